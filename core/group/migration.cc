@@ -108,7 +108,8 @@ bool GroupCoordinator::downgrade_without(std::string_view group, std::string_vie
         }
         return true;
       });
-  const int32_t epoch = hard_state_.consumers.groups.find(group)->epoch;
+  // Members know this epoch. Removals may have raised the group's own since, and they would be fenced by that.
+  const int32_t epoch = hard_state_.consumers.target_metadata.find(group)->epoch;
   std::optional<ClassicGroup> made = ClassicGroup::of_members(std::string(group), epoch, std::move(members), wall_);
   if (!made || made->members.size() > context_.settings.size_max) return false;
 

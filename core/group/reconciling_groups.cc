@@ -296,8 +296,9 @@ ErrorCode ReconcilingGroups<Protocol>::check_commit(const Committer& committer) 
   const ErrorCode error = check_member(key, committer.generation);
   if (error != ErrorCode::stale_member_epoch) return error;
   const Assignment& current = assignment_of(key);
+  const UnitFinder unit_of = unit_finder(key.group);
   const auto has_had_since = [&](const TopicImage& topic, PartitionIndex partition) {
-    return assignment_epoch(key.group, current, topic, partition) <= committer.generation;
+    return current.assignment_epoch(unit_of(topic, partition)) <= committer.generation;
   };
   if (committer.generation < current.epoch && committer.all_partitions(has_had_since)) return ErrorCode::none;
   return committer.in_transaction && !committer.supports_newer_errors() ? ErrorCode::illegal_generation : error;

@@ -181,9 +181,9 @@ class ReconcilingGroups : public GroupKind {
                                         const Units& held) const = 0;
   // The units that turn into these without being revoked. A member keeps them until then.
   [[nodiscard]] virtual Units precursors(const Units&) const { return {}; }
-  // Assignment::assignment_epoch() of the unit that reads a partition.
-  [[nodiscard]] virtual int32_t assignment_epoch(std::string_view group, const Assignment& current,
-                                                 const TopicImage& topic, PartitionIndex partition) const = 0;
+  // Finds the unit that reads a partition. The result is valid until the group changes.
+  using UnitFinder = std::function<typename State::Unit(const TopicImage& topic, PartitionIndex partition)>;
+  [[nodiscard]] virtual UnitFinder unit_finder(std::string_view group) const = 0;
   // Tombstones for records of the protocol's own types, when a member is removed and when the group is.
   virtual void add_own_member_tombstones(CoordinatorRecords&, const MemberKeyView&) const {}
   virtual void add_own_group_tombstones(CoordinatorRecords& records, std::string_view group) const = 0;

@@ -221,7 +221,11 @@ inline constexpr int kPatternDepthMax = 200;
 // The topology of a streams group. A topic counts each time that a subtopology names it.
 inline constexpr size_t kSubtopologiesMax = 1000;
 inline constexpr size_t kTopologyTopicsMax = 10'000;
-inline constexpr size_t kStreamsTasksMax = 50'000;  // active tasks of a group; an assignment must fit into one batch
+inline constexpr size_t kTopologyConfigsMax = 30'000;  // of all its internal topics
+inline constexpr size_t kSubtopologyIdSizeMax = 36;    // Kafka Streams uses small numbers
+// Active tasks of a group. With such ids and two standbys each, a target assignment fits into one batch.
+inline constexpr size_t kStreamsTasksMax = 20'000;
+inline constexpr size_t kStreamsClientTagsMax = 100;  // of a member
 // The latest new topics that a broker lists for its groups. A group that has missed more matches all topics again.
 inline constexpr size_t kCreatedTopicsListedMax = 10'000;
 // The snapshot of a share-partition. No value of share.partition.max.record.locks allows more ranges.

@@ -118,9 +118,8 @@ class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
                                      const Partitions& held) const override {
     return intersection(wanted, held);
   }
-  [[nodiscard]] int32_t assignment_epoch(std::string_view, const Assignment& current, const TopicImage& topic,
-                                         PartitionIndex partition) const override {
-    return current.assignment_epoch({topic.id, partition});
+  [[nodiscard]] UnitFinder unit_finder(std::string_view) const override {
+    return [](const TopicImage& topic, PartitionIndex partition) { return AssignedPartition{topic.id, partition}; };
   }
   void add_own_member_tombstones(CoordinatorRecords& records, const MemberKeyView& key) const override {
     drop_unused_patterns(records, key.group, patterns_in_use(key.group, key.member));

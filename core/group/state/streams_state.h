@@ -4,6 +4,7 @@
 #include <compare>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,11 @@ struct AssignedTask {
   friend auto operator<=>(const AssignedTask&, const AssignedTask&) = default;
 };
 using Tasks = std::vector<AssignedTask>;  // ascending, each once
+
+inline std::span<const AssignedTask> tasks_in_role(const Tasks& tasks, TaskRole role) {
+  return {std::ranges::lower_bound(tasks, role, {}, &AssignedTask::role),
+          std::ranges::upper_bound(tasks, role, {}, &AssignedTask::role)};
+}
 
 // All that a target assignment depends on, apart from the members. Each change begins a new epoch.
 struct StreamsGroup {

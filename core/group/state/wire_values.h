@@ -108,9 +108,7 @@ wire::Array<List> partition_lists(const Partitions& partitions, wire::Arena& are
 }
 template <class List, class Fill = NoFurtherFields>
 wire::Array<List> task_lists(const Tasks& tasks, TaskRole role, wire::Arena& arena, Fill fill = {}) {
-  const std::span<const AssignedTask> of_role(std::ranges::lower_bound(tasks, role, {}, &AssignedTask::role),
-                                              std::ranges::upper_bound(tasks, role, {}, &AssignedTask::role));
-  return lists_by<List>(&AssignedTask::subtopology, of_role, arena, [&](List& list, auto run) {
+  return lists_by<List>(&AssignedTask::subtopology, tasks_in_role(tasks, role), arena, [&](List& list, auto run) {
     list.subtopology_id = std::string_view(run.front().subtopology);
     fill(list, run);
   });

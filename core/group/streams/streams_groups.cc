@@ -135,6 +135,8 @@ GroupError StreamsGroups::validate_request(const Request& request) const {
   const size_t host_size = request.user_endpoint ? request.user_endpoint->host.size() : 0;
   if (std::max(request.process_id.or_empty().size(), host_size) > limits::kGroupStringSizeMax)
     return GroupError::invalid("ProcessId or the host of UserEndpoint is too long.");
+  if (request.client_tags.or_empty().size() > limits::kStreamsClientTagsMax)
+    return GroupError::invalid("A member may have " + std::to_string(limits::kStreamsClientTagsMax) + " ClientTags.");
   const bool joins = request.member_epoch == 0;
   for (const auto* lists : {&request.active_tasks, &request.standby_tasks, &request.warmup_tasks}) {
     if (joins && (lists->is_null() || !lists->or_empty().empty()))
@@ -329,13 +331,17 @@ void StreamsGroups::send_response(const Request& request, const MemberUpdate& up
 
 Tasks StreamsGroups::conflicts(const StreamsMember& member, const Tasks& wanted, const StreamsMember& other,
                                const Tasks& held) const {
-  const bool shares_process = member.process == other.process;
   Tasks excluded;
-  for (const AssignedTask& task : held) {
-    if (shares_process || task.role == TaskRole::active) excluded.push_back(task.as(TaskRole::active));
-    if (shares_process) excluded.push_back(task.as(TaskRole::standby));
-  }
-  std::erase_if(excluded, [&](const AssignedTask& task) { return !std::ranges::binary_search(wanted, task); });
+  const auto exclude = [&](TaskRole wanted_as, TaskRole held_as) {
+    const auto id = [](const AssignedTask& task) { return std::tie(task.subtopology, task.partition); };
+    std::ranges::set_intersection(tasks_in_role(wanted, wanted_as), tasks_in_role(held, held_as),
+                                  std::back_inserter(excluded), {}, id, id);
+  };
+  exclude(TaskRole::active, TaskRole::active);
+  if (member.process != other.process) return excluded;
+  exclude(TaskRole::active, TaskRole::standby);
+  exclude(TaskRole::standby, TaskRole::active);
+  exclude(TaskRole::standby, TaskRole::standby);
   return excluded;
 }
 
@@ -347,18 +353,18 @@ Tasks StreamsGroups::precursors(const Tasks& tasks) const {
   return standbys;
 }
 
-int32_t StreamsGroups::assignment_epoch(std::string_view group, const Assignment& current, const TopicImage& topic,
-                                        PartitionIndex partition) const {
-  for (const Subtopology& part : topology_of(group)->subtopologies) {
-    if (part.reads(topic.name)) return current.assignment_epoch({TaskRole::active, part.id, partition});
-  }
-  return current.epoch;
+// For a topic that the topology does not read, the task is one that nobody has.
+StreamsGroups::UnitFinder StreamsGroups::unit_finder(std::string_view group) const {
+  return [readers = topology_of(group)->readers()](const TopicImage& topic, PartitionIndex partition) {
+    const auto found = readers.find(topic.name);
+    return AssignedTask{TaskRole::active, found == readers.end() ? "" : found->second->id, partition};
+  };
 }
 
 OffsetUsage StreamsGroups::offset_usage(std::string_view group) const {
   if (is_empty(group)) return {};
-  return {.is_subscribed_to = [topology = topology_of(group)](std::string_view topic) {
-    return std::ranges::any_of(topology->subtopologies, [&](const Subtopology& part) { return part.reads(topic); });
+  return {.is_subscribed_to = [readers = topology_of(group)->readers()](std::string_view topic) {
+    return readers.contains(topic);
   }};
 }
 

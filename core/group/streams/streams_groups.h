@@ -82,8 +82,7 @@ class StreamsGroups final : public ReconcilingGroups<StreamsProtocol> {
   [[nodiscard]] Tasks conflicts(const StreamsMember& member, const Tasks& wanted, const StreamsMember& other,
                                 const Tasks& held) const override;
   [[nodiscard]] Tasks precursors(const Tasks& tasks) const override;
-  [[nodiscard]] int32_t assignment_epoch(std::string_view group, const Assignment& current, const TopicImage& topic,
-                                         PartitionIndex partition) const override;
+  [[nodiscard]] UnitFinder unit_finder(std::string_view group) const override;
   void add_own_group_tombstones(CoordinatorRecords& records, std::string_view group) const override;
 
   const TimelineMap<std::string, TopologyPtr>& topologies_;

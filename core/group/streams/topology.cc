@@ -15,9 +15,12 @@ std::vector<std::string_view> Subtopology::inputs() const {
   return names;
 }
 
-bool Subtopology::reads(std::string_view topic) const {
-  return std::ranges::find(sources, topic) != sources.end() ||
-         std::ranges::find(repartition_sources, topic, &StreamsTopic::name) != repartition_sources.end();
+std::map<std::string_view, const Subtopology*> Topology::readers() const {
+  std::map<std::string_view, const Subtopology*> by_topic;
+  for (const Subtopology& part : subtopologies) {
+    for (const std::string_view name : part.inputs()) by_topic.emplace(name, &part);
+  }
+  return by_topic;
 }
 
 const Subtopology* Topology::find(std::string_view id) const {
@@ -42,7 +45,7 @@ using PartitionCountOf = std::function<int32_t(std::string_view)>;
 struct TopologyInput {
   int32_t count = 0;      // 0: not known
   bool is_fixed = false;  // it is a source topic, or the topology has its count
-  std::vector<const Subtopology*> readers;
+  const Subtopology* reader = nullptr;
   std::vector<std::string_view> copartitioned;
 };
 using TopologyInputs = std::map<std::string_view, TopologyInput>;
@@ -68,14 +71,13 @@ void propagate_counts(TopologyInputs& inputs) {
   while (!known.empty()) {
     const auto [count, name] = known.top();
     known.pop();
-    for (const Subtopology* reader : inputs[name].readers) {
-      if (!reached.insert(reader->id).second) continue;
-      for (const std::string& sink : reader->repartition_sinks) {
-        const auto written = inputs.find(sink);
-        if (written == inputs.end() || written->second.count != 0) continue;
-        written->second.count = count;
-        known.emplace(count, sink);
-      }
+    const Subtopology* reader = inputs[name].reader;
+    if (!reached.insert(reader->id).second) continue;
+    for (const std::string& sink : reader->repartition_sinks) {
+      const auto written = inputs.find(sink);
+      if (written == inputs.end() || written->second.count != 0) continue;
+      written->second.count = count;
+      known.emplace(count, sink);
     }
   }
 }
@@ -85,10 +87,7 @@ TopologyInputs inputs_of(const Topology& topology, const PartitionCountOf& parti
   TopologyInputs inputs;
   for (const Subtopology& part : topology.subtopologies) {
     const auto add = [&](std::string_view name, int32_t count) {
-      TopologyInput& input = inputs[name];
-      input.count = std::max(input.count, count);
-      input.is_fixed = input.count > 0;
-      input.readers.push_back(&part);
+      inputs[name] = {.count = count, .is_fixed = count > 0, .reader = &part, .copartitioned = {}};
     };
     for (const std::string& name : part.sources) add(name, partition_count(name));
     for (const StreamsTopic& topic : part.repartition_sources) add(topic.name, topic.partition_count);
@@ -187,8 +186,8 @@ ConfiguredTopology check_internal_topics(const Topology& topology, ConfiguredTop
 
 // The result completes a sentence about the subtopology.
 std::optional<std::string> validate_subtopology(const Subtopology& part) {
-  if (part.id.empty() || part.id.size() > limits::kTopicNameSizeMax)
-    return "needs an id of 1 to " + std::to_string(limits::kTopicNameSizeMax) + " bytes.";
+  if (part.id.empty() || part.id.size() > limits::kSubtopologyIdSizeMax)
+    return "needs an id of 1 to " + std::to_string(limits::kSubtopologyIdSizeMax) + " bytes.";
   if (part.inputs().empty()) return "reads no topic.";
   for (const StreamsTopic& topic : part.changelogs) {
     if (topic.partition_count != 0)
@@ -211,12 +210,17 @@ std::optional<std::string> validate_subtopology(const Subtopology& part) {
 
 bool is_too_large(const Topology& topology) {
   size_t count = 0;
+  size_t config_count = 0;
   for (const Subtopology& part : topology.subtopologies) {
     count +=
         part.sources.size() + part.repartition_sources.size() + part.repartition_sinks.size() + part.changelogs.size();
-    for (const auto& group : part.copartitions) count += group.sources.size() + group.repartition_sources.size();
+    for (const auto& group : part.copartitions)
+      count += std::max<size_t>(1, group.sources.size() + group.repartition_sources.size());
+    for (const StreamsTopic& topic : part.repartition_sources) config_count += topic.configs.size();
+    for (const StreamsTopic& topic : part.changelogs) config_count += topic.configs.size();
   }
-  return count > limits::kTopologyTopicsMax || topology.subtopologies.size() > limits::kSubtopologiesMax;
+  return count > limits::kTopologyTopicsMax || config_count > limits::kTopologyConfigsMax ||
+         topology.subtopologies.size() > limits::kSubtopologiesMax;
 }
 
 }  // namespace
@@ -225,15 +229,21 @@ std::optional<std::string> validate_topology(const Topology& topology) {
   if (topology.epoch < 0) return "The epoch of a topology cannot be negative.";
   if (is_too_large(topology)) {
     return "A topology may have " + std::to_string(limits::kSubtopologiesMax) + " subtopologies, which may name " +
-           std::to_string(limits::kTopologyTopicsMax) + " topics together.";
+           std::to_string(limits::kTopologyTopicsMax) + " topics with " + std::to_string(limits::kTopologyConfigsMax) +
+           " settings together.";
   }
   for (const std::string_view name : topology.topics()) {
     if (validate_topic_name(name)) return quoted(name) + " is not a valid name for a topic.";
     if (is_internal_topic(name)) return "A topology cannot use the cluster's own topic " + std::string(name) + ".";
   }
+  std::set<std::string_view> inputs;
   for (const Subtopology& part : topology.subtopologies) {
     const auto why = topology.find(part.id) == &part ? validate_subtopology(part) : "occurs twice.";
     if (why) return "The subtopology " + ottla::quoted(part.id) + " " + *why;
+    for (const std::string_view name : part.inputs()) {
+      if (!inputs.insert(name).second)
+        return "The topic " + std::string(name) + " is read twice, but a group has only one offset for each partition.";
+    }
   }
   for (const auto& [name, input] : inputs_of(topology, [](std::string_view) { return 1; })) {
     if (input.count == 0)

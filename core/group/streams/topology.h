@@ -45,7 +45,6 @@ struct Subtopology {
 
   // The names of its sources and repartition sources.
   [[nodiscard]] std::vector<std::string_view> inputs() const;
-  [[nodiscard]] bool reads(std::string_view topic) const;
   friend bool operator==(const Subtopology&, const Subtopology&) = default;
 };
 
@@ -55,6 +54,8 @@ struct Topology {
 
   [[nodiscard]] const Subtopology* find(std::string_view id) const;
   [[nodiscard]] std::set<std::string_view> topics() const;
+  // By input topic. In a valid topology each has one reader.
+  [[nodiscard]] std::map<std::string_view, const Subtopology*> readers() const;
   friend bool operator==(const Topology&, const Topology&) = default;
 };
 

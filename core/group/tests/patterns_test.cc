@@ -75,15 +75,15 @@ TEST(ConsumerPattern, the_matching_topics_are_hard_state) {
   Consumer b(fixture, "b", {kTopicA});
   a.join();
   b.join();
-  EXPECT_NE(fixture.groups().hard_state().dump().find("pattern \"g\"\".*-0*1\" topics \"" + kTopicB), std::string::npos)
-      << fixture.groups().hard_state().dump();
+  const ConsumerPattern* stored = fixture.groups().hard_state().consumer_patterns.find(PatternKeyView("g", ".*-0*1"));
+  ASSERT_NE(stored, nullptr);
+  EXPECT_EQ(stored->topics, std::vector{kTopicB});
   fixture.fail_over();
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   EXPECT_EQ(topics_of(a), std::set<TopicId>{fixture.context.image->find_topic(kTopicB)->id});
   EXPECT_EQ(a.epoch(), 2) << "the next coordinator finds the topics that were written";
   EXPECT_EQ(a.leave(), ErrorCode::none);
-  EXPECT_EQ(fixture.groups().hard_state().dump().find("pattern \"g\""), std::string::npos)
-      << "no member subscribes by it any more";
+  EXPECT_TRUE(fixture.groups().hard_state().consumer_patterns.empty()) << "no member subscribes by it any more";
   fixture.expect_replay_matches_at_every_batch();
 }
 

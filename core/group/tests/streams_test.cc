@@ -297,6 +297,8 @@ TEST_F(StreamsGroupTest, invalid_requests_change_nothing) {
   Request::Subtopology part;
   part.source_topic_regex = std::span(&pattern, 1);
   const Request::Topology by_pattern{0, std::span(&part, 1)};
+  const std::vector<Request::KeyValue> tags(limits::kStreamsClientTagsMax + 1);
+  expect_invalid(b, "ClientTags", [&](Request& r) { r.client_tags = tags; });
   expect_invalid(b, "MemberId", [](Request& r) { r.member_id = ""; });
   expect_invalid(b, "RebalanceTimeoutMs", [](Request& r) { r.rebalance_timeout_ms = -1; });
   expect_invalid(b, "Topology must", [](Request& r) { r.topology = wire::null; });

@@ -45,8 +45,8 @@ TEST(Topology, problems_name_their_topics) {
   EXPECT_EQ(problem_of(topology, {{"left", 8}, {"right", 3}, {"log", 3}}), "3 Internal topics are missing: keyed.");
   EXPECT_EQ(problem_of(topology, {{"left", 8}, {"right", 3}, {"log", 4}}),
             "2 The internal topic log has 4 partitions, but the topology needs 3.");
-  EXPECT_EQ(problem_of(topology, {{"left", 50'000}, {"right", 1}}),
-            "2 The partitions of the topics make 50001 tasks. A group may have 50000.");
+  EXPECT_EQ(problem_of(topology, {{"left", 20'000}, {"right", 1}}),
+            "2 The partitions of the topics make 20001 tasks. A group may have 20000.");
   topology.subtopologies[1].repartition_sources[0].partition_count = 5;
   EXPECT_EQ(problem_of(topology, {{"left", 8}, {"right", 3}}),
             "2 The topics keyed and right must have the same number of partitions, but have 5 and 3.");
@@ -71,7 +71,11 @@ TEST(Topology, a_source_topic_may_be_its_own_changelog) {
 TEST(Topology, invalid_ones_are_refused_with_the_reason) {
   const std::pair<Subtopology, std::string> cases[] = {
       {{.id = "1", .sources = {"t"}}, "occurs twice"},
-      {{.id = std::string(250, 'x'), .sources = {"t"}}, "needs an id"},
+      {{.id = std::string(limits::kSubtopologyIdSizeMax + 1, 'x'), .sources = {"t"}}, "needs an id"},
+      {{.id = "2", .sources = {"left"}}, "read twice"},
+      {{.id = "2", .sources = {"t", "t"}}, "read twice"},
+      {{.id = "2", .repartition_sources = {{"r", 1, 0, KeyValues(limits::kTopologyConfigsMax + 1)}}},
+       "settings together"},
       {{.id = "2"}, "reads no topic"},
       {{.id = "2", .sources = {"a b"}}, "not a valid name"},
       {{.id = "2", .sources = {"t"}, .changelogs = {{"__consumer_offsets"}}}, "cluster's own topic"},
