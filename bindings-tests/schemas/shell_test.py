@@ -165,6 +165,18 @@ def test_a_protobuf_record_names_its_message(shell):
     assert "shop.Other" in shell.fails("produce", "events", "--message", "shop.Other")
 
 
+def test_a_copy_keeps_the_message_of_a_protobuf_record(shell):
+    for subject in ("events-value", "copy-value"):
+        shell.add(subject, PROTO + " message Cancel { int64 id = 1; }", name="o.proto")
+    shell("produce", "events", "--message", "shop.Cancel", input='{"id": 1}\n')
+    shell("produce", "events", input='{"id": 1}\n')
+    lines = shell("consume", "events", "--json")
+    shell("produce", "copy", "--json", input=lines)
+    assert shell.stored("copy") == shell.stored("events")
+    shell.add("older-value", PROTO, name="o.proto")
+    assert "shop.Cancel" in shell.fails("produce", "older", "--json", input=lines)
+
+
 def test_each_record_is_decoded_by_its_own_version_also_a_deleted_one(shell):
     shell.add("orders-value", record(ID))
     shell("produce", "orders", input='{"id": 1}\n')

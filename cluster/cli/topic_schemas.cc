@@ -122,7 +122,7 @@ TopicDecoder::Cell TopicDecoder::decode(const RecordColumns& records, size_t ind
   // JSON has line breaks only as white space.
   std::ranges::replace_if(
       json_, [](char one) { return one == '\n' || one == '\r' || one == '\t'; }, ' ');
-  return {json_, id};
+  return {json_, id, deserializer_.last_message()};
 }
 
 }  // namespace ottla::cli

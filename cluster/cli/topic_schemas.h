@@ -53,6 +53,7 @@ class TopicDecoder {
   struct Cell {
     std::optional<std::string_view> bytes;  // valid until the next call
     std::optional<int32_t> schema_id{};     // if it is set, the bytes are JSON, on one line
+    std::string_view message{};             // the full name of their Protobuf message
     std::string error{};                    // why the bytes are as they were, although their schema is the subject's
   };
   Cell decode(const RecordColumns& records, size_t index);

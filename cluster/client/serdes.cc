@@ -119,6 +119,7 @@ Result<void, ClientError> Deserializer::load_writer(const WriterKey& key, Instan
 
 Result<BytesView, ClientError> Deserializer::select_writer(BytesView bytes, std::optional<BytesView> header,
                                                            Instant deadline) {
+  last_message_ = {};
   const auto framed = read_schema_frame(bytes, header);
   if (!framed) {
     return invalid_record(header ? "its header names no schema; expects a one and a GUID"
@@ -155,6 +156,7 @@ Result<Deserializer::Plan*, ClientError> Deserializer::find_plan(BytesView paylo
   auto plan = last_->plans.size() == 1 && !chooses ? last_->plans.begin() : last_->plans.find(message);
   if (plan == last_->plans.end()) plan = last_->plans.emplace(message, make_plan(*writer.codec, message)).first;
   if (plan->second.decoder == nullptr) return bad_record(plan->second.error);
+  last_message_ = plan->first;
   return &plan->second;
 }
 

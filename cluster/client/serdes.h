@@ -47,6 +47,8 @@ class Deserializer {
   Result<const std::shared_ptr<const std::string>*, ClientError> to_json(BytesView bytes,
                                                                          std::optional<BytesView> header,
                                                                          std::string& out, Instant deadline);
+  // The Protobuf message of the value that was decoded last; empty for other formats. Valid until the next call.
+  [[nodiscard]] std::string_view last_message() const { return last_message_; }
 
  private:
   // How one message of a writer's schema is read.
@@ -78,6 +80,7 @@ class Deserializer {
   std::map<WriterKey, Writer> writers_;
   WriterKey last_key_;
   Writer* last_ = nullptr;
+  std::string_view last_message_;
   BytesBuffer joined_;  // Protobuf's message indexes from a header, and the payload
   JsonSink json_;
   std::shared_ptr<const std::string> any_json_;  // the description of what passes as it is

@@ -127,6 +127,7 @@ class RecordPrinter {
     const auto write = [&](const std::string& name, const Cell& cell) {
       if (!cell.schema_id) return write_cell(json, name, cell.bytes);
       json.key(name + "_schema_id"), json.number(*cell.schema_id);
+      if (!cell.message.empty()) json.key(name + "_message"), json.string(cell.message);
       text.append(",\"").append(name).append("\":").append(*cell.bytes);  // it is JSON already
     };
     json.begin_object();

@@ -136,10 +136,11 @@ class CellEncoder {
       throw CommandError("--message: " + type.error());
   }
 
-  std::string from_text(std::string text) {
+  // --message overrides the message that the line names.
+  std::string from_text(std::string text, const std::string& message = "") {
     if (schema_ == nullptr) return text;
     buffer_.clear();
-    const auto encoded = serialize(*schema_, message_, text, buffer_);
+    const auto encoded = serialize(*schema_, message_.empty() ? message : message_, text, buffer_);
     if (encoded.ok()) return std::string(buffer_.view().text());
     throw BadJson("the " + name_ + " does not fit version " + std::to_string(schema_->version) + " of subject " +
                   subject_ + ": " + encoded.error().text);
@@ -158,7 +159,7 @@ class CellEncoder {
     }
     const auto text = object.find(name_);
     if (text == object.end() || (text->second == "null" && !was_decoded)) return std::nullopt;
-    return from_text(text->second);
+    return from_text(text->second, read_cell(object, name_ + "_message").value_or(""));
   }
 
   // Whether a header names the schema of the input. It would override the id in front of the encoded bytes.
@@ -178,8 +179,8 @@ InputRecord read_record(const ProduceOptions& options, CellEncoder& keys, CellEn
   if (options.json) {
     if (!parse_json_or_throw(line).is_object()) throw BadJson("must be an object with key and value");
     const JsonMembers object =
-        members_of(line, {"partition", "offset", "timestamp", "key", "key_bytes", "key_schema_id", "value",
-                          "value_bytes", "value_schema_id", "headers"});
+        members_of(line, {"partition", "offset", "timestamp", "key", "key_bytes", "key_schema_id", "key_message",
+                          "value", "value_bytes", "value_schema_id", "value_message", "headers"});
     record.key = keys.from_object(object);
     record.value = values.from_object(object);
     record.timestamp = read_timestamp(object);
