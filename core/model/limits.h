@@ -232,6 +232,10 @@ inline constexpr size_t kCreatedTopicsListedMax = 10'000;
 inline constexpr size_t kShareRangesMax = 10'000;
 inline constexpr size_t kDeadLetterProblemSizeMax = 512;
 inline constexpr size_t kShareGroupIdSizeMax = 255;  // every save repeats it
+inline constexpr size_t kShareMemberTopicsMax = 1000;
+// Share groups never expire. These two hold for each partition of __consumer_offsets.
+inline constexpr size_t kShareGroupsMax = 10'000;
+inline constexpr size_t kStoredSharePartitionsMax = 100'000;
 
 // --- Transactions
 

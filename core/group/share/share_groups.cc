@@ -9,12 +9,6 @@
 #include "core/model/settings_handles.h"
 
 namespace ottla {
-namespace limits {
-inline constexpr size_t kShareMemberTopicsMax = 1000;
-// Share groups never expire. These two hold for each partition of __consumer_offsets.
-inline constexpr size_t kShareGroupsMax = 10'000;
-inline constexpr size_t kStoredSharePartitionsMax = 100'000;
-}  // namespace limits
 namespace {
 
 constexpr size_t kShareAssignmentMin = 64;  // partitions of a topic for each subscriber
