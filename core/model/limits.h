@@ -248,6 +248,7 @@ inline constexpr size_t kTransactionalIdsMax = 1'000'000;  // per coordinator
 inline constexpr size_t kShareMemberIdSizeMax = 36;             // Kafka's number: a UUID as text
 inline constexpr size_t kShareSessionPartitionsMax = 10'000;    // in one session
 inline constexpr size_t kShareSessionsPartitionsMax = 500'000;  // in all sessions of a node
+inline constexpr size_t kSmallShareSessionPartitionsMax = 250;  // in one session, when the node has that many
 inline constexpr size_t kShareBatchesPerReadMax = 1024;         // whose headers one read of a partition looks at
 // Batches whose records are delivered a few at a time are kept uncompressed. A larger batch is sent whole.
 inline constexpr size_t kUnpackedBatchSizeMax = 2 * kMiB;

@@ -57,10 +57,9 @@ bool ShareSessions::add(ShareSession& session, const ShareTopicPartition& partit
   }
   if (!session.fetched.try_emplace(partition).second) return true;
   // Small sessions always have room, so that a few large ones cannot lock the others out.
-  constexpr size_t kSmallSessionMax = 250;
   const bool is_node_full = ++partition_count_ > limits::kShareSessionsPartitionsMax;
   return session.fetched.size() + session.forgotten.size() <=
-         (is_node_full ? kSmallSessionMax : limits::kShareSessionPartitionsMax);
+         (is_node_full ? limits::kSmallShareSessionPartitionsMax : limits::kShareSessionPartitionsMax);
 }
 
 void ShareSessions::forget(ShareSession& session, const ShareTopicPartition& partition) {
