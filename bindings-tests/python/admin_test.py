@@ -153,6 +153,20 @@ def test_the_library_returns_what_the_program_prints():
         assert settings == printed("config", "show", "topic", "orders", "--all")
 
 
+def test_a_producer_looks_for_a_partition_that_it_does_not_know(kafka, name):
+    kafka.create_topic(name, partitions=1)
+    kafka.topic(name).send(b"x").result()
+    kafka.alter_topic(name, partitions=2)
+    deadline = time.monotonic() + 30  # far below metadata.max.age.ms
+    while True:
+        try:
+            assert kafka.topic(name).send(b"y", partition=1).result().partition == 1
+            break
+        except ottla.UnknownTopicError:
+            assert time.monotonic() < deadline
+            time.sleep(0.02)
+
+
 def test_admin_operations_run_on_an_event_loop(servers, name):
     async def main():
         async with ottla.aio.connect(servers) as kafka:

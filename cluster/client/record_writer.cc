@@ -214,6 +214,10 @@ Result<void, ClientError> RecordWriter::send(SharedClient::Locked& client, Topic
     if (known == nullptr) {
       OTTLA_TRY(known, find_partitions(client, topic_state, deadline));
     }
+    if (partition && partition->value() >= std::ssize(known->partitions)) {
+      client->metadata().refresh();  // the topic may have grown, and then a later attempt succeeds
+      client.wake();
+    }
     OTTLA_TRY(const TopicPartition* const chosen, choose(topic_state, *known, partition, run.records.front(), size));
     const ErrorCode error = producer_->append(*chosen, run, tag);
     if (error == ErrorCode::none) return {};
