@@ -12,7 +12,8 @@ CLIENT_SCOPES = ("producer", "consumer", "admin", "clients", "producer_and_consu
 LIMITS = """
     kFrameSizeMax kBatchUncompressedSizeMax kRequestElementsMax kTagsSkippedMax kPartitionsMax
     kPartitionsPerTopicMax kReplicasPerBrokerMax kQuorumVotersMax kAclsMax kClientQuotasMax kQuotaNameSizeMax
-    kProducersMax kTransactionalIdsMax kTransactionRecordSizeMax kGroupStringSizeMax kSubtopologiesMax
+    kProducersMax kTransactionalIdsMax kTransactionRecordSizeMax kGroupStringSizeMax kShareGroupIdSizeMax
+    kShareMemberTopicsMax kShareGroupsMax kStoredSharePartitionsMax kSubtopologiesMax
     kTopologyTopicsMax kStreamsTasksMax kPatternSizeMax
     kConfigResourcesDescribedMax kAutoCreatedTopicsMax kFetchSessionPartitionsMax kPendingAuthenticationsMax
     kUnauthenticatedRequestsMax

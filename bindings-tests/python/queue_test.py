@@ -180,6 +180,14 @@ def test_a_pickled_job_keeps_its_attempt_but_cannot_be_finished(jobs, name):
         copy.done()
 
 
+def test_a_job_that_fails_after_the_loop_has_accepted_it_is_logged(jobs, name, caplog):
+    with jobs.queue(name, follow=False) as queue:
+        first, *_ = queue
+    with pytest.raises(OSError), first:
+        raise OSError
+    assert f"{name}/0@0 has failed with OSError(), but is done already; without auto_ack=False" in caplog.text
+
+
 def test_a_consumer_group_is_no_queue(jobs, name):
     with jobs.consume(f"{name}-readers") as records, jobs.queue(f"{name}-readers") as queue:
         next(iter(records))

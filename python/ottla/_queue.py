@@ -5,6 +5,7 @@ from __future__ import annotations
 import collections
 import contextlib
 import enum
+import logging
 import math
 import time
 import weakref
@@ -23,6 +24,8 @@ from ottla.errors import ClosedError, DeliveryError, Error
 
 if TYPE_CHECKING:
     from typing_extensions import Self
+
+_log = logging.getLogger("ottla")
 
 K = TypeVar("K")
 V = TypeVar("V")
@@ -104,6 +107,9 @@ class BaseJob(Record[K, V]):
         elif self._outcome is None:
             with contextlib.suppress(ClosedError):  # it must not hide the error that ends the block
                 await self._finish(Outcome.RETRIED)
+        elif self._outcome is Outcome.DONE and error is not None:  # a pool of threads would hide an exception
+            hint = "without auto_ack=False, the loop accepts a job when it asks for the next"
+            _log.warning("%s has failed with %r, but is done already; %s", self._position(), error, hint)
 
     def _position(self) -> str:
         return f"the job {self.topic}/{self.partition}@{self.offset}"

@@ -4,6 +4,7 @@
 //
 // The command gets the job's value on its input, and its exit code is the job's outcome.
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -194,9 +195,18 @@ void set_up_queue(SharedClient& shared, const WorkOptions& options) {
   if (!outcome->ok()) throw CommandError(outcome->error().what());
 }
 
+// Commands inherit the output. With a broken one, every job would fail until it is dead.
+void check_output() {
+  for (const int descriptor : {STDOUT_FILENO, STDERR_FILENO}) {
+    pollfd output{descriptor, 0, 0};
+    if (::poll(&output, 1, 0) > 0) throw CommandError("nothing reads the output any more, so no more jobs are taken");
+  }
+}
+
 void run_jobs(JobReader& reader, JobRunner& runner) {
   RecordColumns jobs;
   while (!is_interrupted()) {
+    check_output();
     const auto outcome = reader.take(1, jobs, monotonic_now() + kTakeInterval);
     if (!outcome.ok()) throw CommandError(outcome.error().text);
     if (*outcome == RecordReader::Outcome::end) return;

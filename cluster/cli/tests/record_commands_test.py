@@ -244,6 +244,17 @@ def test_a_terminated_worker_finishes_its_job_and_a_wrong_command_costs_no_attem
         assert subprocess.check_output(command, text=True, timeout=60) == f"{offset} 1 300000 [a,b]\n"
 
 
+def test_a_worker_whose_output_is_broken_takes_no_job(node, ottla):
+    ottla("produce", "unread", lines=["job"])
+    command = work_command(node, "unread", "--drain", "--", "printenv", "OTTLA_JOB_ATTEMPT")
+    reader, writer = os.pipe()
+    os.close(reader)
+    with open(writer, "wb") as output:
+        done = subprocess.run(command, stdout=output, stderr=subprocess.PIPE, text=True, timeout=60)
+    assert done.returncode == 1 and "nothing reads the output" in done.stderr
+    assert subprocess.check_output(command, text=True, timeout=60) == "1\n"
+
+
 def test_a_command_does_not_outlive_the_lock_of_its_job(node, ottla, tmp_path):
     ottla("produce", "hanging", lines=["job"])
     script = tmp_path / "without-interpreter"

@@ -127,11 +127,8 @@ void DeadLetterJob::add(RecordToAppend letter) {
       header("__dlq.errors.message",
              is_rejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold.")};
   letter.headers = headers;
-  const auto fits = [&] {
-    return builder_.uncompressed_size() + BatchBuilder::record_size_max(letter) <= input_.batch_size_max;
-  };
-  if (offsets_.empty() && !fits()) letter.key = letter.value = std::nullopt;
-  if (!fits() || builder_.uncompressed_size() >= kDeadLettersSize) {
+  const bool fits = builder_.uncompressed_size() + BatchBuilder::record_size_max(letter) <= input_.batch_size_max;
+  if (!fits || builder_.uncompressed_size() >= kDeadLettersSize) {
     due_ = {};
     return;
   }

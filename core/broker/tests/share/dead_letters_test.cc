@@ -80,15 +80,21 @@ TEST_F(DeadLetterTest, an_unfit_topic_gets_nothing_and_the_group_says_why) {
   EXPECT_EQ(host.progress().lag, 0);
 }
 
-TEST_F(DeadLetterTest, only_a_record_that_cannot_fit_loses_its_value) {
+TEST_F(DeadLetterTest, a_record_that_does_not_fit_waits_for_a_topic_that_takes_it) {
   create_topic("dlq.a", {{"max.message.bytes", "1000"}});
   const std::string value(500, 'v');
   host.append({.count = 2, .value = value});
   host.append({.value = value + value});
   ann.fetch(3);
   ann.acknowledge({{0, 2, {kReject}}});
-  EXPECT_EQ(letters(),
-            (std::vector{"0 key0=" + value + headers(0), "1 key1=" + value + headers(1), "2 null=null" + headers(2)}));
+  EXPECT_EQ(letters(), (std::vector{"0 key0=" + value + headers(0), "1 key1=" + value + headers(1)}));
+  EXPECT_EQ(host.progress().ottla_dead_letter_problem.view(), "the topic dlq.a needs a larger max.message.bytes");
+  EXPECT_EQ(host.progress().lag, 1);
+  create_topic("dlq.large");
+  host.configure({{kTopicSetting, "dlq.large"}});
+  host.pass(Duration::from_s(2));
+  EXPECT_EQ(host.fetch("dlq.large", false).high_watermark, 1);
+  EXPECT_EQ(host.progress().lag, 0);
 }
 
 TEST_F(DeadLetterTest, a_letter_needs_no_consumer_after_a_failed_save) {
