@@ -132,6 +132,8 @@ ottla_module(cluster/cli  USES core/base core/model core/io core/os core/record 
 ottla_module(capi USES core/base core/model core/client core/record core/os core/json core/http core/registry core/sim/lab cluster/schema cluster/admin cluster/client cluster/console cluster/embedded LINKS ottla_headers)
 include(.cmake/embed.cmake)
 
+# GCC 12 warns wrongly where an empty std::variant or kj::Maybe that could hold a PeerMessage is moved, also inside KJ.
+target_compile_options(cluster_rpc PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 # The linker takes the test's own copy of each template that the libraries use too. Unoptimised, those slow every seed.
 if(TARGET core_sim_world_test)
   target_compile_options(core_sim_world_test PRIVATE -O1)

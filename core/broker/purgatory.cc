@@ -56,7 +56,7 @@ void* Parked::operator new(size_t size, ParkedMemoryPool& memory) {
   return new (memory.allocate(sizeof(Origin) + size)) Origin{&memory, sizeof(Origin) + size} + 1;
 }
 
-void Parked::operator delete(void* parked) {
+[[gnu::noinline]] void Parked::operator delete(void* parked) {
   Origin* origin = static_cast<Origin*>(parked) - 1;
   if (origin->memory != nullptr) {
     origin->memory->release_to_pool(origin, origin->size);
