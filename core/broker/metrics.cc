@@ -17,8 +17,8 @@ void add_throughput(const TopicMetrics& counts, TopicMetrics& total) {
 }  // namespace
 
 void Histogram::add(Duration took) {
-  const auto bound = std::lower_bound(kBoundsUs.begin(), kBoundsUs.end(), took,
-                                      [](int64_t us, Duration length) { return Duration::from_us(us) < length; });
+  // Most durations are short, so a linear search is faster than a binary one.
+  const auto bound = std::ranges::find_if(kBoundsUs, [took](int64_t us) { return took.ns() <= us * 1000; });
   ++buckets_[static_cast<size_t>(bound - kBoundsUs.begin())];
   ++count_;
   sum_ns_ += took.ns();

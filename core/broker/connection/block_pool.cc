@@ -79,7 +79,7 @@ BlockPool::BlockPool() : shared_(std::make_shared<Shared>()) {}
 BlockPool::~BlockPool() { shared_->open.store(false, std::memory_order_relaxed); }
 
 BytesBlock* BlockPool::take(size_t size) {
-  const auto at = std::lower_bound(kSizes.begin(), kSizes.end(), size);
+  const auto at = std::ranges::find_if(kSizes, [size](size_t one) { return size <= one; });  // most are small
   if (at == kSizes.end()) return BytesBlock::allocate(size);
   const auto size_class = static_cast<size_t>(at - kSizes.begin());
   FreeList& list = shared_->free_lists[size_class];

@@ -41,6 +41,7 @@ size_t SyncRounds::start(Instant now) {
     flush_times_.erase(flushes_.begin()->second);
     flushes_.erase(flushes_.begin());
   }
+  if (metadata_.empty() && persisted_.empty() && names_.empty() && lazy_due_.empty() && closed_.empty()) return 0;
   size_t count = start(metadata, metadata_, Log::SyncScope::all, now);
   count += start(persisted, persisted_, Log::SyncScope::all, now);
   count += start(names, names_, Log::SyncScope::names, now);
