@@ -25,7 +25,6 @@ inline constexpr std::string_view kNoTelemetry = "the node does not ask clients 
 inline constexpr std::string_view kNoTiers = "tiered storage is not built; data is on local disks only";
 inline constexpr std::string_view kNoShareCoordinator = "the group coordinator keeps the state of share groups";
 inline constexpr std::string_view kShareAssignment = "a formula assigns the partitions of share groups at once";
-inline constexpr std::string_view kNoShareGroups = "share groups are not built; ordinary groups are";
 inline constexpr std::string_view kAssignsAtOnce =
     "a new assignment is computed during the heartbeat that makes it necessary";
 inline constexpr std::string_view kNoWarmupTasks = "tasks move at once; there are no warm-up tasks";
