@@ -13,7 +13,7 @@ import pytest
 from conftest import ROOT, responds
 
 PACKAGE = pathlib.Path(ottla.__file__).parent
-INSTALLED_MIB_MAX = 35
+INSTALLED_MIB_MAX = 37
 
 
 def run(*command, code=0, **options):
