@@ -49,6 +49,7 @@ CHANGES = {
     "balance": {},
     "reset_offsets": {"group": "open", "topic": "open", "to": "earliest"},
     "delete_group": {"group": "open"},
+    "configure_queue": {"group": "open", "attempts": 3},
     "register_schema": {"subject": "open-value", "schema": SCHEMA},
     "delete_subject": {"subject": "secret-value"},
     "change_quotas": {"entity": {"user": "other"}, "quotas": {"producer_byte_rate": 1000}},
