@@ -16,8 +16,8 @@
 namespace ottla {
 
 enum class QuotaType : uint8_t { produce, fetch, request, mutation, connection };
-inline constexpr std::array kQuotaTypes = {QuotaType::produce, QuotaType::fetch, QuotaType::request,
-                                           QuotaType::mutation, QuotaType::connection};
+inline constexpr std::array<QuotaType, 5> kQuotaTypes = {QuotaType::produce, QuotaType::fetch, QuotaType::request,
+                                                         QuotaType::mutation, QuotaType::connection};
 std::string_view quota_key(QuotaType type);  // "producer_byte_rate"
 std::optional<QuotaType> find_quota_type(std::string_view key);
 

@@ -4,7 +4,6 @@
 //
 // The command gets the job's value on its input, and its exit code is the job's outcome.
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -31,6 +30,7 @@
 #include "cluster/cli/record_client.h"
 #include "cluster/cli/topic_schemas.h"
 #include "cluster/client/job_reader.h"
+#include "cluster/net/hang_up.h"
 #include "core/os/posix_clock.h"
 
 namespace ottla::cli {
@@ -197,10 +197,8 @@ void set_up_queue(SharedClient& shared, const WorkOptions& options) {
 
 // Commands inherit the output. With a broken one, every job would fail until it is dead.
 void check_output() {
-  for (const int descriptor : {STDOUT_FILENO, STDERR_FILENO}) {
-    pollfd output{descriptor, 0, 0};
-    if (::poll(&output, 1, 0) > 0) throw CommandError("nothing reads the output any more, so no more jobs are taken");
-  }
+  if (has_hung_up(STDOUT_FILENO) || has_hung_up(STDERR_FILENO))
+    throw CommandError("nothing reads the output any more, so no more jobs are taken");
 }
 
 void run_jobs(JobReader& reader, JobRunner& runner) {
