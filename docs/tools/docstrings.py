@@ -124,10 +124,10 @@ def markdown(text, path, public):
 
 class Docstrings(griffe.Extension):
     def on_package(self, *, pkg, **_):
-        for one in public_objects(pkg).values():
-            if one.is_class and one.name != "ErrorCode":
-                own_members(one)
-                describe_attributes(one)
+        classes = [one for one in public_objects(pkg).values() if one.is_class and one.name != "ErrorCode"]
+        for one in sorted(classes, key=lambda one: one.name != "Record"):  # Job inherits the descriptions of Record
+            own_members(one)
+            describe_attributes(one)
         public = public_objects(pkg)
         modules = {module.path: module for module in pkg.modules.values() if module.name[0] != "_"}
         for path, one in (public | modules).items():
