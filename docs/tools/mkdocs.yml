@@ -190,6 +190,7 @@ nav:
       - internals/scale/report.md
       - internals/registry/report.md
       - internals/sql-benchmark/report.md
+      - internals/queues-benchmark/report.md
       - internals/decisions.md
       - internals/code-map.md
       - internals/glossary.md
