@@ -81,7 +81,7 @@ Result<void, ReadStop> RecordAcquirer::walk(Log& log, SharePartition::Offsets of
   return {};
 }
 
-// False: the response has no room for the batch.
+// False: the batch does not fit into the response.
 bool RecordAcquirer::take(const Header& batch, ShareFetchLimits& limits, Acquisition& found) {
   const int64_t start = batches_.empty() ? batch.position : batches_.front().position;
   if (limits.demand.has_records && batch.position + batch.size - start > limits.size_left) return false;

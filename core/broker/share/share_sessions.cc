@@ -56,7 +56,7 @@ bool ShareSessions::add(ShareSession& session, const ShareTopicPartition& partit
     session.fetched.insert(std::move(entry));
   }
   if (!session.fetched.try_emplace(partition).second) return true;
-  // Small sessions always have room, so that a few large ones cannot lock the others out.
+  // The node's limit exempts small sessions, so that a few large ones cannot lock the others out.
   const bool is_node_full = ++partition_count_ > limits::kShareSessionsPartitionsMax;
   return session.fetched.size() + session.forgotten.size() <=
          (is_node_full ? limits::kSmallShareSessionPartitionsMax : limits::kShareSessionPartitionsMax);
