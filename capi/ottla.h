@@ -324,6 +324,26 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_cut_link(ottla_cluster* clu
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_heal_link(ottla_cluster* cluster, int32_t one,
                                                                int32_t other) OTTLA_NOEXCEPT;
 
+/* Bytes that a call has made. */
+typedef struct ottla_buffer ottla_buffer;
+
+/* The bytes. A '\0' follows them, so a text can be used as a string. (since 0.1) */
+OTTLA_API const char* ottla_buffer_data(const ottla_buffer* buffer) OTTLA_NOEXCEPT;
+
+/* Their number; 0 for NULL. (since 0.1) */
+OTTLA_API size_t ottla_buffer_size(const ottla_buffer* buffer) OTTLA_NOEXCEPT;
+
+/* Frees the buffer. (since 0.1) */
+OTTLA_API void ottla_buffer_destroy(ottla_buffer* buffer) OTTLA_NOEXCEPT;
+
+/* Causes, lists or ends a fault: "inject", "move_leader", "advance_time", "heal". docs/reference/faults.md lists all
+ * operations. `arguments` is a JSON object, or NULL. The call returns when every node that runs shows the effect. The
+ * result is JSON; `result` may be NULL. An unknown operation or a wrong argument fails with INVALID_ARGUMENT. If another
+ * thread closes the cluster, the call fails with CLOSED. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_fault(ottla_cluster* cluster, const char* operation,
+                                                           const char* arguments, int64_t wait_ms,
+                                                           ottla_buffer** result) OTTLA_NOEXCEPT;
+
 /* Waits until all replicas of all partitions are in sync. The error TIMED_OUT names an under-replicated partition and
  * the reason. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_wait(ottla_cluster* cluster, int64_t wait_ms) OTTLA_NOEXCEPT;
@@ -869,18 +889,6 @@ OTTLA_API void ottla_worker_destroy(ottla_worker* worker) OTTLA_NOEXCEPT;
  * Values cross as plain JSON: bytes in base64, decimals with all their digits, dates and times in ISO 8601, and a union
  * as its value, or as {"BRANCH": value} if two branches look alike. */
 typedef struct ottla_registry ottla_registry;
-
-/* Bytes that a call has made. */
-typedef struct ottla_buffer ottla_buffer;
-
-/* The bytes. A '\0' follows them, so a text can be used as a string. (since 0.1) */
-OTTLA_API const char* ottla_buffer_data(const ottla_buffer* buffer) OTTLA_NOEXCEPT;
-
-/* Their number; 0 for NULL. (since 0.1) */
-OTTLA_API size_t ottla_buffer_size(const ottla_buffer* buffer) OTTLA_NOEXCEPT;
-
-/* Frees the buffer. (since 0.1) */
-OTTLA_API void ottla_buffer_destroy(ottla_buffer* buffer) OTTLA_NOEXCEPT;
 
 /* Makes a client of a registry, and connects to nothing yet. It has the settings of `client`, and then those of
  * `options`; one of the two may be NULL. The setting schema.registry.url has URLs, separated by commas, and

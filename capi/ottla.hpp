@@ -170,6 +170,9 @@ class Cluster {
   void cut_link(int32_t one, int32_t other) const { throw_if(ottla_cluster_cut_link(handle_.get(), one, other)); }
   void heal_link(int32_t one, int32_t other) const { throw_if(ottla_cluster_heal_link(handle_.get(), one, other)); }
 
+  // Causes, lists or ends a fault. The arguments and the result are JSON (ottla_cluster_fault).
+  std::string fault(const std::string& operation, const std::string& arguments = "{}", int64_t wait_ms = 60'000) const;
+
   // Waits until all replicas of all partitions are in sync; -1 waits for ever.
   void wait(int64_t wait_ms) const { throw_if(ottla_cluster_wait(handle_.get(), wait_ms)); }
 
@@ -732,6 +735,12 @@ inline std::string take_text(ottla_buffer* made) {
 }
 inline const char* or_null(const std::string& text) { return text.empty() ? nullptr : text.c_str(); }
 }  // namespace detail
+
+inline std::string Cluster::fault(const std::string& operation, const std::string& arguments, int64_t wait_ms) const {
+  ottla_buffer* result = nullptr;
+  throw_if(ottla_cluster_fault(handle_.get(), operation.c_str(), arguments.c_str(), wait_ms, &result));
+  return detail::take_text(result);
+}
 
 // A parsed schema (ottla_schema). An empty `message` means the first of a Protobuf file.
 class Schema {

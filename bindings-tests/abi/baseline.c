@@ -72,6 +72,7 @@ SIGNATURE(ottla_cluster_resume_node, ottla_error*, ottla_cluster*, int32_t);
 SIGNATURE(ottla_cluster_node_state, ottla_error*, ottla_cluster*, int32_t, int32_t*);
 SIGNATURE(ottla_cluster_cut_link, ottla_error*, ottla_cluster*, int32_t, int32_t);
 SIGNATURE(ottla_cluster_heal_link, ottla_error*, ottla_cluster*, int32_t, int32_t);
+SIGNATURE(ottla_cluster_fault, ottla_error*, ottla_cluster*, const char*, const char*, int64_t, ottla_buffer**);
 SIGNATURE(ottla_cluster_wait, ottla_error*, ottla_cluster*, int64_t);
 SIGNATURE(ottla_cluster_close, ottla_error*, ottla_cluster*);
 SIGNATURE(ottla_cluster_destroy, void, ottla_cluster*);

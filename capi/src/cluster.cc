@@ -5,10 +5,13 @@
 #include <thread>
 #include <utility>
 
+#include "capi/src/client.h"
 #include "capi/src/handle.h"
 #include "capi/src/options.h"
+#include "capi/src/registry.h"
 #include "capi/src/simulation_view.h"
 #include "cluster/embedded/embedded_cluster.h"
+#include "core/json/json.h"
 
 using ottla::EmbeddedCluster;
 using ottla::ErrorCode;
@@ -22,7 +25,8 @@ struct ottla_cluster : ottla::capi::Handle {
   explicit ottla_cluster(std::unique_ptr<EmbeddedCluster> opened) : cluster(std::move(opened)) {}
 
   const std::unique_ptr<EmbeddedCluster> cluster;
-  std::mutex lifecycle_mutex;  // held during a whole close or change of a node, so that other callers wait for its end
+  std::mutex
+      lifecycle_mutex;  // held during a whole close or the opening of a port, so that other callers wait for its end
   std::atomic<bool> closed = false;
 };
 
@@ -44,15 +48,6 @@ ottla_error* reject_in_log_callback(const char* function, const char* what) {
               std::string(function) + ": the cluster's own log cannot " + what + "; do that in another thread");
 }
 
-int32_t number_of(EmbeddedCluster::NodeState state) {
-  switch (state) {
-    case EmbeddedCluster::NodeState::running: return OTTLA_NODE_RUNNING;
-    case EmbeddedCluster::NodeState::paused: return OTTLA_NODE_PAUSED;
-    case EmbeddedCluster::NodeState::killed: return OTTLA_NODE_KILLED;
-  }
-  return 0;
-}
-
 // Does something with the nodes of an open cluster. Only one caller at a time does.
 template <class Action>
 ottla_error* with_nodes(ottla_cluster* handle, const char* function, Action&& action) {
@@ -62,6 +57,24 @@ ottla_error* with_nodes(ottla_cluster* handle, const char* function, Action&& ac
   if (handle->closed) return fail(ErrorCode::closed, std::string(function) + ": the cluster was closed");
   const auto done = action(*handle->cluster);
   return done.ok() ? nullptr : fail(done.error().code, done.error().text);
+}
+
+// It takes no lock, because an operation may wait for long, and must not hold up another one or the close.
+ottla_error* run_fault(ottla_cluster* handle, const char* function, const char* operation, const std::string& arguments,
+                       int64_t wait_ms = -1, std::string* result = nullptr) {
+  if (ottla_error* error = check(handle, function)) return error;
+  if (handle->cluster->is_logging_here()) return reject_in_log_callback(function, "change or query its nodes");
+  if (handle->closed) return fail(ErrorCode::closed, std::string(function) + ": the cluster was closed");
+  auto done = handle->cluster->fault(operation, arguments, ottla::capi::wait_duration(wait_ms));
+  if (!done.ok()) return fail(done.error().code, done.error().text);
+  if (result != nullptr) *result = std::move(*done);
+  return nullptr;
+}
+
+std::string node_arguments(int32_t number) { return R"({"node":)" + std::to_string(number) + "}"; }
+
+std::string link_arguments(int32_t one, int32_t other) {
+  return R"({"node":)" + std::to_string(one) + R"(,"others":[)" + std::to_string(other) + "]}";
 }
 
 }  // namespace
@@ -106,38 +119,48 @@ ottla_error* ottla_cluster_console_url(ottla_cluster* cluster, const char** url)
   });
 }
 
+ottla_error* ottla_cluster_fault(ottla_cluster* cluster, const char* operation, const char* arguments, int64_t wait_ms,
+                                 ottla_buffer** result) noexcept {
+  if (result != nullptr) *result = nullptr;
+  if (operation == nullptr) return null_argument_error(__func__, "the operation's name");
+  std::string text;
+  ottla_error* error = run_fault(cluster, __func__, operation, arguments == nullptr ? "{}" : arguments, wait_ms, &text);
+  if (error == nullptr && result != nullptr) *result = new ottla_buffer(std::move(text));
+  return error;
+}
+
 ottla_error* ottla_cluster_kill_node(ottla_cluster* cluster, int32_t number) noexcept {
-  return with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) { return nodes.kill_node(number); });
+  return run_fault(cluster, __func__, "kill", node_arguments(number));
 }
 
 ottla_error* ottla_cluster_start_node(ottla_cluster* cluster, int32_t number) noexcept {
-  return with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) { return nodes.start_node(number); });
+  return run_fault(cluster, __func__, "restart", node_arguments(number));
 }
 
 ottla_error* ottla_cluster_pause_node(ottla_cluster* cluster, int32_t number) noexcept {
-  return with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) { return nodes.pause_node(number); });
+  return run_fault(cluster, __func__, "pause", node_arguments(number));
 }
 
 ottla_error* ottla_cluster_resume_node(ottla_cluster* cluster, int32_t number) noexcept {
-  return with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) { return nodes.resume_node(number); });
+  return run_fault(cluster, __func__, "resume", node_arguments(number));
 }
 
 ottla_error* ottla_cluster_node_state(ottla_cluster* cluster, int32_t number, int32_t* state) noexcept {
   if (state == nullptr) return null_argument_error(__func__, "the output pointer for the state");
   *state = 0;
-  return with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) {
-    auto found = nodes.node_state(number);
-    if (found.ok()) *state = number_of(*found);
-    return found;
-  });
+  std::string nodes;
+  if (ottla_error* error = run_fault(cluster, __func__, "nodes", node_arguments(number), -1, &nodes)) return error;
+  const std::string name = ottla::parse_json(nodes).value().elements().at(0).find("state")->text();
+  *state = name == "killed" ? OTTLA_NODE_KILLED : name == "paused" ? OTTLA_NODE_PAUSED : OTTLA_NODE_RUNNING;
+  return nullptr;
 }
 
 ottla_error* ottla_cluster_cut_link(ottla_cluster* cluster, int32_t one, int32_t other) noexcept {
-  return with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) { return nodes.cut_link(one, other); });
+  return run_fault(cluster, __func__, "cut", link_arguments(one, other));
 }
 
 ottla_error* ottla_cluster_heal_link(ottla_cluster* cluster, int32_t one, int32_t other) noexcept {
-  return with_nodes(cluster, __func__, [&](EmbeddedCluster& nodes) { return nodes.heal_link(one, other); });
+  return run_fault(cluster, __func__, "reconnect", link_arguments(one, other));
 }
 
 // Polls, so that others may kill nodes or close the cluster meanwhile.

@@ -299,18 +299,6 @@ HttpResponse Console::describe_session(const Request& request) const {
   std::string text;
   JsonWriter json(text);
   const bool may_inject = faults_ != nullptr && request.session->may_inject_faults();
-  if (request.operation == "describe_faults") {
-    json.begin_array();
-    for (const Faults::Node& node : may_inject ? faults_->nodes() : std::vector<Faults::Node>()) {
-      json.begin_object();
-      json.key("id"), json.number(node.id);
-      json.key("state"), json.string(node.state);
-      json.key("cutFrom"), admin::write_ids(node.cut_from, json);
-      json.end_object();
-    }
-    json.end_array();
-    return json_response(std::move(text));
-  }
   json.begin_object();
   json.key("version"), json.string(OTTLA_VERSION);
   json.key("user"), options_.mechanisms.empty() ? json.null() : json.string(request.session->user());
@@ -333,8 +321,7 @@ HttpResponse Console::inject_fault(const Request& request) {
     const admin::Arguments given(request.arguments, "fault, node");
     const auto node = given.number<int32_t>("node");
     if (!node) admin::Arguments::refuse("node", "the id of a node");
-    const auto done = faults_->inject(given.text("fault"), *node);
-    return done.ok() ? json_response("{}") : error_response(409, ErrorCode::invalid_state, done.error());
+    return json_response("{}");
   } catch (const admin::Error& error) {
     return error_response(error);
   }

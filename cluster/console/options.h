@@ -15,19 +15,17 @@
 namespace ottla::console {
 
 inline constexpr uint16_t kDefaultPort = 9080;
+inline constexpr std::string_view kClientId = "ottla-console";
 
-// The nodes of a cluster that exists to be tried out. The console calls this on its loop.
+// The faults of a cluster that exists for tests (cluster/node/faults/operations.h). The first two throw an admin::Error.
 class Faults {
  public:
-  struct Node {
-    int32_t id = -1;
-    std::string state;                // "running", "paused" or "killed"
-    std::vector<int32_t> cut_from{};  // the nodes to which its links are cut
-  };
   virtual ~Faults() = default;
-  [[nodiscard]] virtual std::vector<Node> nodes() const = 0;
-  // `fault` is "kill", "restart", "pause", "resume", "isolate" or "heal". The error says why that is not possible.
-  virtual Result<void, std::string> inject(std::string_view fault, int32_t node) = 0;
+  // Returns the result as JSON. It blocks, so the loop must not call it.
+  virtual std::string run(std::string_view operation, const JsonValue& arguments, Duration timeout) = 0;
+  [[nodiscard]] virtual bool changes(std::string_view operation) const = 0;
+  // Whether these are the credentials in the admin.properties of a secure cluster. It needs no node.
+  [[nodiscard]] virtual bool is_admin(const std::string& user, const std::string& password) const = 0;
 };
 
 // Returns the result of the operation "simulate", or throws an admin::Error. It is called on any thread, and must give up

@@ -11,8 +11,8 @@
 #include "cluster/net/job_threads.h"
 #include "cluster/node/config/data_directory.h"
 #include "cluster/node/config/divide_settings.h"
+#include "cluster/node/faults/control.h"
 #include "cluster/node/local/local_nodes.h"
-#include "cluster/node/local/node_faults.h"
 #include "cluster/node/local/under_replicated.h"
 #include "cluster/node/log_line.h"
 #include "cluster/node/node_console.h"
@@ -87,8 +87,8 @@ struct EmbeddedCluster::Components {
   std::optional<SecuritySetup> secure;
   std::optional<JobThreads> jobs;
   std::unique_ptr<LoopThread> thread;
+  std::optional<faults::Control> faults;
   std::unique_ptr<LocalNodes> nodes;
-  std::optional<NodeFaults> faults;
   std::optional<console::Options> console_options;
   std::unique_ptr<console::Console> console;
 
@@ -96,7 +96,6 @@ struct EmbeddedCluster::Components {
   Result<void, ClusterError> make_secure();
   Result<void, ClusterError> start_nodes();
   Result<void, ClusterError> open_console(Loop& loop, const console::Simulate& simulate);
-  Result<void, ClusterError> await_restart();
   Result<void, ClusterError> stop_nodes();
   Result<void, ClusterError> close();
 };
@@ -144,14 +143,13 @@ Result<void, ClusterError> EmbeddedCluster::Components::start_nodes() {
         options.open_disk = open_without_syncs;
       }
       if (secure) secure->apply_to(options);
-      auto started = LocalNodes::start(loop, options, node_count);
+      auto started = faults.emplace(loop).start_nodes(options, node_count);
       if (!started.ok()) {
         if (secure) secure->undo();
         failure.emplace(ClusterError{started.error().code, started.error().text});
         return true;
       }
       nodes = std::move(*started);
-      faults.emplace(*nodes, static_cast<int32_t>(settings.get(settings::kNodeId)));
       console_options = console_options_for(nodes->nodes(), settings);
     }
     if (const auto failed = nodes->failed()) failure.emplace(ClusterError{failed->code, failed->text});
@@ -188,23 +186,13 @@ Result<void, ClusterError> EmbeddedCluster::Components::open_console(Loop& loop,
   return {};
 }
 
-Result<void, ClusterError> EmbeddedCluster::Components::await_restart() {
-  std::optional<ClusterError> failure;
-  thread->run_until([&](Loop&) {
-    if (const auto failed = nodes->failed()) failure.emplace(ClusterError{failed->code, failed->text});
-    const bool may_wait = nodes->has_majority() && !nodes->network().has_cuts();
-    return failure.has_value() || !may_wait || nodes->ready();
-  });
-  if (failure) return Failure(std::move(*failure));
-  return {};
-}
-
 Result<void, ClusterError> EmbeddedCluster::Components::stop_nodes() {
   std::optional<ClusterError> failure;
   bool is_stopping = false;
   thread->run_until([&](Loop&) {
+    if (faults) faults->close();
     console.reset();
-    if (nodes == nullptr) return true;
+    if (nodes == nullptr) return faults.reset(), true;
     if (const auto failed = nodes->failed()) failure.emplace(ClusterError{failed->code, failed->text});
     // Nodes in a temporary directory need not stop cleanly, and one that has failed cannot.
     if (!directory && !failure) {
@@ -213,6 +201,7 @@ Result<void, ClusterError> EmbeddedCluster::Components::stop_nodes() {
       if (!nodes->stopped()) return false;
     }
     nodes.reset();
+    faults.reset();
     return true;
   });
   if (failure) return Failure(std::move(*failure));
@@ -272,51 +261,18 @@ EmbeddedCluster::~EmbeddedCluster() {
   if (!closed.ok()) sink_.error("could not close cleanly", {{"text", closed.error().text}});
 }
 
-// --- Nodes and links
-
-Result<void, ClusterError> EmbeddedCluster::change(const std::function<Result<void, StartError>(NodeFaults&)>& change) {
-  Result<void, ClusterError> outcome;
-  components_->thread->run_until([&](Loop&) {
-    if (const auto done = change(*components_->faults); !done.ok())
-      outcome = Failure(ClusterError{done.error().code, done.error().text});
-    return true;
-  });
-  return outcome;
-}
-
-Result<EmbeddedCluster::NodeState, ClusterError> EmbeddedCluster::node_state(int32_t number) {
-  using State = NodeFaults::State;
-  State state = State::running;
-  OTTLA_TRY_DONE(change([&](const NodeFaults& faults) -> NodeFaults::Outcome {
-    OTTLA_TRY(state, faults.state(number));
-    return {};
-  }));
-  return state == State::killed ? NodeState::killed : state == State::paused ? NodeState::paused : NodeState::running;
-}
-
-Result<void, ClusterError> EmbeddedCluster::kill_node(int32_t number) {
-  return change([&](NodeFaults& faults) { return faults.kill(number); });
-}
-
-Result<void, ClusterError> EmbeddedCluster::start_node(int32_t number) {
-  OTTLA_TRY_DONE(change([&](NodeFaults& faults) { return faults.start(number); }));
-  return components_->await_restart();
-}
-
-Result<void, ClusterError> EmbeddedCluster::pause_node(int32_t number) {
-  return change([&](NodeFaults& faults) { return faults.pause(number); });
-}
-
-Result<void, ClusterError> EmbeddedCluster::resume_node(int32_t number) {
-  return change([&](NodeFaults& faults) { return faults.resume(number); });
-}
-
-Result<void, ClusterError> EmbeddedCluster::cut_link(int32_t one, int32_t other) {
-  return change([&](NodeFaults& faults) { return faults.cut(one, other); });
-}
-
-Result<void, ClusterError> EmbeddedCluster::heal_link(int32_t one, int32_t other) {
-  return change([&](NodeFaults& faults) { return faults.heal(one, other); });
+Result<std::string, ClusterError> EmbeddedCluster::fault(std::string_view operation, std::string_view arguments,
+                                                         Duration timeout) {
+  const auto object = parse_json(arguments);
+  if (!object.ok())
+    return Failure(ClusterError{ErrorCode::invalid_argument, std::string(operation) + ": " + object.error()});
+  const std::shared_lock lock(mutex_);
+  if (components_ == nullptr) return Failure(ClusterError{ErrorCode::closed, "the cluster was closed"});
+  try {
+    return components_->faults->run(operation, *object, timeout);
+  } catch (const admin::Error& error) {
+    return Failure(ClusterError{error.code, error.what()});
+  }
 }
 
 // --- Ports that open at their first use
@@ -335,15 +291,14 @@ Result<const char*, ClusterError> EmbeddedCluster::console_url(const console::Si
 
 Result<const char*, ClusterError> EmbeddedCluster::schema_registry_url() {
   if (!schema_registry_url_.empty()) return schema_registry_url_.c_str();
-  OTTLA_TRY_DONE(change([&](NodeFaults&) -> Result<void, StartError> {
-    auto url = components_->nodes->open_registry();
-    if (!url.ok()) return Failure(url.error());
-    if (url->empty())
-      return Failure(StartError{"the cluster has no schema registry: ottla.schema.registry.listener is off",
-                                ErrorCode::invalid_state});
-    schema_registry_url_ = std::move(*url);
-    return {};
-  }));
+  Result<std::string, StartError> url = std::string();
+  components_->thread->run_until([&](Loop&) { return url = components_->nodes->open_registry(), true; });
+  if (!url.ok()) return Failure(ClusterError{url.error().code, url.error().text});
+  if (url->empty()) {
+    return Failure(ClusterError{ErrorCode::invalid_state,
+                                "the cluster has no schema registry: ottla.schema.registry.listener is off"});
+  }
+  schema_registry_url_ = std::move(*url);
   return schema_registry_url_.c_str();
 }
 
@@ -357,7 +312,10 @@ std::string EmbeddedCluster::under_replicated_partition() {
 }
 
 Result<void, ClusterError> EmbeddedCluster::close() {
+  components_->thread->run_until([this](Loop&) { return components_->faults->close(), true; });
+  std::unique_lock lock(mutex_);
   const std::unique_ptr<Components> components = std::move(components_);
+  lock.unlock();
   return components->close();
 }
 

@@ -4,20 +4,21 @@
 
 #include <functional>
 #include <memory>
+#include <shared_mutex>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "cluster/embedded/callback_sink.h"
 #include "core/base/result.h"
+#include "core/base/time.h"
 #include "core/model/errors.h"
 #include "core/model/settings_values.h"
 
 namespace ottla {
 
 class JsonValue;
-class NodeFaults;
-struct StartError;
 
 struct ClusterOptions {
   std::vector<std::pair<std::string, std::string>> settings;  // by Kafka's names; the last value for a name applies
@@ -54,21 +55,10 @@ class EmbeddedCluster {
   // waits for the callback.
   [[nodiscard]] bool is_logging_here() const { return sink_.is_in_callback(); }
 
-  // --- One node. Nodes are numbered from 1
-  enum class NodeState : uint8_t { running, paused, killed };
-  Result<NodeState, ClusterError> node_state(int32_t number);
-  // Kills the node, like kill -9.
-  Result<void, ClusterError> kill_node(int32_t number);
-  // Restarts the node with its data and its port. Returns when it serves clients, or at once if a majority of the
-  // voters is not running or a link is cut.
-  Result<void, ClusterError> start_node(int32_t number);
-  // A paused node does nothing, like a process after SIGSTOP.
-  Result<void, ClusterError> pause_node(int32_t number);
-  Result<void, ClusterError> resume_node(int32_t number);
-
-  // --- The link between two nodes. Clients still reach both nodes
-  Result<void, ClusterError> cut_link(int32_t one, int32_t other);
-  Result<void, ClusterError> heal_link(int32_t one, int32_t other);
+  // Runs an operation of cluster/node/faults/operations.h. The arguments and the result are JSON. Any thread may call
+  // this at any time: close() makes it give up.
+  Result<std::string, ClusterError> fault(std::string_view operation, std::string_view arguments,
+                                          Duration timeout = Duration::from_s(60));
 
   // Names an under-replicated partition and the reason; empty if all replicas are in the ISR.
   std::string under_replicated_partition();
@@ -81,10 +71,9 @@ class EmbeddedCluster {
   struct Components;
   EmbeddedCluster(SettingValues settings, const ClusterOptions& options);
   Result<void, ClusterError> start();
-  // Runs `change` on the loop's thread.
-  Result<void, ClusterError> change(const std::function<Result<void, StartError>(NodeFaults&)>& change);
 
-  CallbackSink sink_;  // outlives the parts, because they log until they are destroyed
+  CallbackSink sink_;        // outlives the parts, because they log until they are destroyed
+  std::shared_mutex mutex_;  // fault() shares it, and close() takes the components under it
   std::unique_ptr<Components> components_;
   std::string bootstrap_servers_;
   std::string data_directory_;

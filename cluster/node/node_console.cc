@@ -43,7 +43,7 @@ std::optional<console::Options> console_options_for(const std::vector<Node*>& no
     if (one == nodes.front() || nodes.size() <= 3) advertised += (advertised.empty() ? "" : ",") + one->bootstrap();
   }
   ConsoleClientSettings client{{"bootstrap.servers", servers},
-                               {"client.id", "ottla-console"},
+                               {"client.id", std::string(console::kClientId)},
                                {"security.protocol", std::string(listener_protocol(node, endpoint.name))}};
   if (first->tls != nullptr) add_trust(node, endpoint.name, client);
   console::Options options{.advertised_host = endpoint.advertised_host, .host_names = first->host_names};

@@ -12,8 +12,8 @@
 #include "cluster/net/job_threads.h"
 #include "cluster/net/loop.h"
 #include "cluster/net/service_notifier.h"
+#include "cluster/node/faults/control.h"
 #include "cluster/node/local/local_nodes.h"
-#include "cluster/node/local/node_faults.h"
 #include "cluster/node/log_line.h"
 #include "cluster/node/membership/startup_logger.h"
 #include "cluster/node/node_console.h"
@@ -81,12 +81,13 @@ Result<StartupSecurity, int> prepare(LoadedSettings& loaded, const SettingsSourc
   return secure;
 }
 
-// Runs the nodes of one loop: a single node with links to others, or several that are a cluster of their own.
+// Runs the nodes of one loop: a single node with links to others, or a cluster for tests.
 class NodeRunner {
  public:
   struct Options {
     OpenDisk open_disk = open_posix_disk;
     size_t node_count = 1;
+    bool is_dev = false;
     size_t nodes_in_process = 1;
     NodeSupervisor* supervisor = nullptr;  // null: the loop has the process to itself
     Instant begun{};
@@ -94,11 +95,13 @@ class NodeRunner {
 
   NodeRunner(LoadedSettings& loaded, StartupSecurity secure, LogSink& sink, Options options)
       : loaded_(loaded), secure_(std::move(secure)), options_(std::move(options)), sink_(sink), threads_(kJobThreads) {
-    if (options_.node_count == 1) links_ = Links::make(loop_, threads_, sink_);
+    if (options_.is_dev) faults_.emplace(loop_);
+    if (!options_.is_dev) links_ = Links::make(loop_, threads_, sink_);
     if (supervisor_ == nullptr) signals_.emplace(loop_), notifier_.emplace(loop_);
     if (supervisor_ != nullptr) supervisor_->set_loop(&loop_);
   }
   ~NodeRunner() noexcept(false) {
+    if (faults_) faults_->close();
     if (supervisor_ != nullptr) supervisor_->set_loop(nullptr);
   }
 
@@ -121,7 +124,7 @@ class NodeRunner {
       if (!finished.ok()) return report_error(supervisor_, finished.error(), kNodeFailed);
       supervisor_ != nullptr ? supervisor_->on_ready(first, secure, console_url()) : print_ready(secure);
       // From here on a node may be gone, and `first` with it.
-      if (console_ != nullptr && options_.node_count > 1) console_->offer(faults_.emplace(*nodes_));
+      if (console_ != nullptr && faults_) console_->offer(*faults_);
       await_catch_up();
     }
     loop_.run_until([this] { return is_stopping() || failure(); });
@@ -129,6 +132,7 @@ class NodeRunner {
     if (failure()) return report_error(supervisor_, failure()->text, kNodeFailed);
     sink_.info("stopping");
     if (console_ != nullptr) console_->close();
+    if (faults_) faults_->close();
     if (notifier_) notifier_->stopping();
     supervisor_ != nullptr ? stop_beside_others(first) : nodes_->stop(kDrainMax);
     loop_.run_until([this] { return nodes_->stopped(); });
@@ -189,7 +193,7 @@ class NodeRunner {
     options.write_metrics = [this](PrometheusPage& page) {
       if (console_ != nullptr) write_console_metrics(page, console_->counts());
     };
-    auto nodes = LocalNodes::start(loop_, options, options_.node_count);
+    auto nodes = faults_ ? faults_->start_nodes(options, options_.node_count) : LocalNodes::start(loop_, options, 1);
     if (!nodes.ok()) return Failure(nodes.error().text);
     nodes_ = std::move(*nodes);
     if (!options.registry_elsewhere.has_value()) {  // the first node of a process has its HTTP ports
@@ -235,10 +239,10 @@ class NodeRunner {
   Loop loop_;
   std::optional<StopSignals> signals_;       // unless there is a supervisor
   std::optional<ServiceNotifier> notifier_;  // the same
-  std::unique_ptr<Links> links_;             // several nodes of one loop have none
+  std::unique_ptr<Links> links_;             // a cluster for tests has none
   std::optional<NodeAuthenticator> authenticator_;
+  std::optional<faults::Control> faults_;  // only a cluster for tests has them
   std::unique_ptr<LocalNodes> nodes_;
-  std::optional<NodeFaults> faults_;
   std::unique_ptr<console::Console> console_;  // null: it is off
 };
 
@@ -312,7 +316,8 @@ int run_supervised_node(LoadedSettings& loaded, const SettingsSource& source, si
       .run();
 }
 
-int run_node(const SettingsSource& source, const OpenDisk& open_disk, size_t node_count) {
+int run_node(const SettingsSource& source, const OpenDisk& open_disk, size_t dev_nodes) {
+  const size_t node_count = std::max<size_t>(dev_nodes, 1);
   const Instant begun = monotonic_now();
   LoadedSettings loaded = read_node_settings(source);
   auto secure = prepare(loaded, source, node_count, nullptr);
@@ -320,7 +325,7 @@ int run_node(const SettingsSource& source, const OpenDisk& open_disk, size_t nod
   set_up_process(1);
   const std::unique_ptr<LogSink> sink = make_program_sink(loaded.values);
   return NodeRunner(loaded, std::move(*secure), *sink,
-                    {.open_disk = open_disk, .node_count = node_count, .begun = begun})
+                    {.open_disk = open_disk, .node_count = node_count, .is_dev = dev_nodes > 0, .begun = begun})
       .run();
 }
 

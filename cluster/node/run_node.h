@@ -24,6 +24,7 @@ inline constexpr int kNodeStopped = 0;      // a signal stopped it
 inline constexpr int kNodeFailed = 1;       // it could not start or had to give up
 inline constexpr int kNodeConfigError = 2;  // its settings are wrong
 
-int run_node(const SettingsSource& source, const OpenDisk& open_disk = open_posix_disk, size_t node_count = 1);
+// With `dev_nodes`, that many nodes form a cluster for tests. No other node can join it, and only it has faults.
+int run_node(const SettingsSource& source, const OpenDisk& open_disk = open_posix_disk, size_t dev_nodes = 0);
 
 }  // namespace ottla

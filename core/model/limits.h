@@ -179,6 +179,8 @@ inline constexpr size_t kProcessNodesMax = 100;
 inline constexpr size_t kProcessNodeDescriptorsMin = 32;  // for each: its directory, listener, clients and a few logs
 // How many of them bootstrap their cluster and vote: all, or the first five if a quorum cannot have that many.
 constexpr size_t process_voter_count(size_t node_count) { return node_count <= kQuorumVotersMax ? node_count : 5; }
+inline constexpr size_t kFaultsMax = 10'000;       // that last at a time; every link of the largest cluster can be cut
+inline constexpr size_t kFaultHistoryMax = 1'000;  // that have ended
 
 // --- Links between nodes (cluster/rpc/peer.capnp)
 

@@ -97,6 +97,7 @@ nav:
       - start/shell.md
   - Guides:
       - guides/testing.md
+      - guides/faults.md
       - guides/producing-and-consuming.md
       - guides/consumer-groups.md
       - guides/queues.md
@@ -142,6 +143,7 @@ nav:
       - Python API:
           - Overview: reference/python.md
           - reference/python/cluster.md
+          - reference/python/faults.md
           - reference/python/connection.md
           - reference/python/schemas.md
           - reference/python/consumers.md
@@ -158,6 +160,7 @@ nav:
       - reference/sql.md
       - reference/settings.md
       - reference/admin.md
+      - reference/faults.md
       - reference/console-api.md
       - reference/errors.md
       - reference/metrics.md

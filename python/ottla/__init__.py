@@ -48,6 +48,7 @@ from ottla.errors import (
     TopicExistsError,
     UnknownTopicError,
 )
+from ottla.faults._base import Fault, UnmatchedFaultWarning
 from ottla.simulation import Simulation
 
 __version__ = _version()
@@ -66,6 +67,7 @@ __all__ = [
     "DeliveryError",
     "Error",
     "ErrorCode",
+    "Fault",
     "FencedError",
     "Group",
     "GroupMember",
@@ -97,6 +99,7 @@ __all__ = [
     "Transaction",
     "TransactionalProducer",
     "UnknownTopicError",
+    "UnmatchedFaultWarning",
     "__version__",
     "connect",
 ]

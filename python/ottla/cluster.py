@@ -25,6 +25,12 @@ from ottla._sync import run_blocking
 from ottla._validation import milliseconds
 from ottla.connection import ClientApi, Connection, connect
 from ottla.errors import Error, InUseError
+from ottla.faults._base import Fault
+from ottla.faults._chaos import ChaosFaults
+from ottla.faults._cluster import ClusterFaults
+from ottla.faults._disks import DiskFaults
+from ottla.faults._requests import RequestFaults
+from ottla.faults._time import TimeFaults
 
 __all__ = ["Cluster", "LogCallback", "NetworkPartition", "Node"]
 
@@ -58,24 +64,24 @@ class Node:
 
     def kill(self) -> None:
         """Ends the node as `kill -9` ends a process."""
-        self._cluster._native.kill_node(self.number)
+        self._cluster._fault("kill", node=self.number)
 
     def restart(self) -> None:
         """Starts the node again after it was killed, with its data and at its port."""
-        self._cluster._native.start_node(self.number)
+        self._cluster._fault("restart", node=self.number, timeout=None)
 
     def pause(self) -> None:
         """Pauses the node, as SIGSTOP pauses a process: it keeps its connections, and does nothing."""
-        self._cluster._native.pause_node(self.number)
+        self._cluster._fault("pause", node=self.number)
 
     def resume(self) -> None:
         """Resumes a paused node. It does not notice the pause, but the others may have fenced it meanwhile."""
-        self._cluster._native.resume_node(self.number)
+        self._cluster._fault("resume", node=self.number)
 
     @property
     def state(self) -> str:
         """One of "running", "paused" and "killed"."""
-        return ("running", "paused", "killed")[self._cluster._native.node_state(self.number) - 1]
+        return str(self._cluster._fault("nodes", node=self.number)[0]["state"])
 
     @property
     def alive(self) -> bool:
@@ -95,21 +101,14 @@ class Node:
 class NetworkPartition:
     """A network partition between nodes; `Cluster.cut` creates it."""
 
-    def __init__(self, cluster: Cluster, links: list[tuple[int, int]]) -> None:
+    def __init__(self, cluster: Cluster, links: list[Fault]) -> None:
         self._cluster = cluster
-        self._links: list[tuple[int, int]] = []
-        try:
-            for one, other in links:
-                cluster._native.cut_link(one, other)
-                self._links.append((one, other))
-        except BaseException:
-            self.heal()
-            raise
+        self._links = links
 
     def heal(self) -> None:
         """Restores the links. A second call does nothing."""
-        while self._links:
-            self._cluster._native.heal_link(*self._links.pop())
+        for link in self._links:
+            link.heal()
 
     def __enter__(self) -> NetworkPartition:
         return self
@@ -121,7 +120,7 @@ class NetworkPartition:
             self.heal()
 
 
-class Cluster(ClientApi, Displayable):
+class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, ChaosFaults, Displayable):
     """A Kafka-compatible cluster inside this process. It also has every method of a `Connection`.
 
     By default it listens on a free port of 127.0.0.1 and keeps its data in a temporary directory, which is removed when
@@ -271,9 +270,8 @@ class Cluster(ClientApi, Displayable):
         for number in (first, *rest):
             if not isinstance(number, int):
                 raise TypeError(f"cut: expects nodes or their numbers, not {number!r}")
-        return NetworkPartition(
-            self, [(first, other) for other in rest or (one.number for one in self.nodes if one.number != first)]
-        )
+        rest = rest or [one.number for one in self.nodes if one.number != first]
+        return NetworkPartition(self, [Fault(self, link) for link in self._fault("cut", node=first, others=rest)])
 
     def wait(self, timeout: float = 30) -> None:
         """Waits until all replicas are in sync. The TimedOutError names an under-replicated partition and the reason.

@@ -77,28 +77,10 @@ class SharedCluster {
     wait_for([cluster = cluster_, url] { *url = cluster->console_url(); });
     return *url;
   }
-  void kill_node(int32_t number) const {
-    wait_for([cluster = cluster_, number] { cluster->kill_node(number); });
-  }
-  void start_node(int32_t number) const {
-    wait_for([cluster = cluster_, number] { cluster->start_node(number); });
-  }
-  void pause_node(int32_t number) const {
-    wait_for([cluster = cluster_, number] { cluster->pause_node(number); });
-  }
-  void resume_node(int32_t number) const {
-    wait_for([cluster = cluster_, number] { cluster->resume_node(number); });
-  }
-  [[nodiscard]] int32_t node_state(int32_t number) const {
-    auto state = std::make_shared<int32_t>();
-    wait_for([cluster = cluster_, number, state] { *state = cluster->node_state(number); });
-    return *state;
-  }
-  void cut_link(int32_t one, int32_t other) const {
-    wait_for([cluster = cluster_, one, other] { cluster->cut_link(one, other); });
-  }
-  void heal_link(int32_t one, int32_t other) const {
-    wait_for([cluster = cluster_, one, other] { cluster->heal_link(one, other); });
+  [[nodiscard]] std::string fault(const std::string& operation, const std::string& arguments, int64_t wait_ms) const {
+    auto result = std::make_shared<std::string>();
+    wait_for([=, cluster = cluster_] { *result = cluster->fault(operation, arguments, wait_ms); });
+    return *result;
   }
   void wait(int64_t wait_ms) const {
     wait_for([cluster = cluster_, wait_ms] { cluster->wait(wait_ms); });
@@ -121,13 +103,7 @@ void add_cluster(py::module_& module) {
       .def("data_directory", &SharedCluster::data_directory)
       .def("schema_registry_url", &SharedCluster::schema_registry_url)
       .def("console_url", &SharedCluster::console_url)
-      .def("kill_node", &SharedCluster::kill_node, py::arg("number"))
-      .def("start_node", &SharedCluster::start_node, py::arg("number"))
-      .def("pause_node", &SharedCluster::pause_node, py::arg("number"))
-      .def("resume_node", &SharedCluster::resume_node, py::arg("number"))
-      .def("node_state", &SharedCluster::node_state, py::arg("number"))
-      .def("cut_link", &SharedCluster::cut_link, py::arg("one"), py::arg("other"))
-      .def("heal_link", &SharedCluster::heal_link, py::arg("one"), py::arg("other"))
+      .def("fault", &SharedCluster::fault, py::arg("operation"), py::arg("arguments"), py::arg("wait_ms"))
       .def("wait", &SharedCluster::wait, py::arg("wait_ms"))
       .def("close", &SharedCluster::close);
 }

@@ -157,7 +157,7 @@ class Demo {
 
   void kill_a_leader(ProgressBar& bar) {
     const int32_t leader = client_.metadata().find(partition(0))->leader.value();
-    const auto killed = cluster_->kill_node(leader);
+    const auto killed = cluster_->fault("kill", R"({"node":)" + std::to_string(leader) + "}");
     OTTLA_ASSERT(killed.ok(), leader);
     killed_at_ = monotonic_now();
     bar.print_line("node " + std::to_string(leader) + " is killed, and the others take over");

@@ -63,7 +63,7 @@ void add_node_command(CLI::App& program, int& exit_code) {
                    "The variable OTTLA_TOKEN may have it instead.")
       ->type_name("FILE")
       ->needs("--join");
-  auto nodes = std::make_shared<size_t>(1);
+  auto nodes = std::make_shared<size_t>(0);
   command
       ->add_option("--dev", *nodes,
                    "Runs this number of nodes in this process, as a cluster to try things with. The first listens as "

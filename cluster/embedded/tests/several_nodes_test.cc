@@ -103,11 +103,11 @@ TEST(SeveralNodes, stay_available_when_any_one_is_killed) {
   for (int32_t node = 1; node <= kNodes; ++node) {
     reader.write("t", std::to_string(node));
     written.insert(written.end(), kNodes, std::to_string(node));
-    ASSERT_TRUE(cluster->kill_node(node).ok());
+    ASSERT_TRUE(cluster->fault("kill", R"({"node":)" + std::to_string(node) + "}").ok());
     // The first request may go to the killed node. Then it is unknown whether the topic exists.
     const std::string topic = "without-" + std::to_string(node);
     EXPECT_TRUE(reader.create(topic) || reader.create(topic + "-again"));
-    const auto started = cluster->start_node(node);
+    const auto started = cluster->fault("restart", R"({"node":)" + std::to_string(node) + "}");
     ASSERT_TRUE(started.ok()) << started.error().text;
     EXPECT_EQ(reader.read("t", written.size()), written);
   }

@@ -73,8 +73,8 @@ LocalNodes::~LocalNodes() {
   for (const auto& member : members_) member->end();
 }
 
-Result<std::unique_ptr<LocalNodes>, StartError> LocalNodes::start(Loop& loop, const NodeOptions& options,
-                                                                  size_t count) {
+Result<std::unique_ptr<LocalNodes>, StartError> LocalNodes::start(Loop& loop, const NodeOptions& options, size_t count,
+                                                                  std::vector<Observer*> observers) {
   std::unique_ptr<LocalNodes> nodes(new LocalNodes(loop));
   if (!options.registry_elsewhere.has_value()) nodes->registry_ = std::make_unique<RegistryPort>(loop, options);
   if (count == 1) {
@@ -84,7 +84,11 @@ Result<std::unique_ptr<LocalNodes>, StartError> LocalNodes::start(Loop& loop, co
     OTTLA_TRY_DONE(nodes->divide(options, count));
     OTTLA_TRY_DONE(nodes->find_cluster_id(*options.entropy));
   }
-  for (size_t number = 1; number <= count; ++number) OTTLA_TRY_DONE(nodes->start(number));
+  nodes->observers_ = std::move(observers);
+  for (size_t number = 1; number <= count; ++number) {
+    for (Observer* observer : nodes->observers_) observer->configure(number, nodes->members_[number - 1]->options);
+    OTTLA_TRY_DONE(nodes->start(number));
+  }
   return nodes;
 }
 
@@ -134,6 +138,7 @@ Result<void, StartError> LocalNodes::start(size_t number) {
   member.options.registry = registry_.get();
   OTTLA_TRY(member.node, Node::start(loop_, member.options));
   member.options.admin.reset();  // or a restart would bring the first password back
+  for (Observer* observer : observers_) observer->on_started(number, *member.node);
   return {};
 }
 

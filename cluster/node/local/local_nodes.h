@@ -21,10 +21,21 @@ Result<void, StartError> check_descriptor_limit(size_t node_count, size_t for_ea
 
 class LocalNodes {
  public:
+  // Lets the faults of a test cluster take part in the life of each node. It outlives the nodes.
+  class Observer {
+   public:
+    virtual ~Observer() = default;
+    // Once for each node, before its first start. The options hold for its restarts, too.
+    virtual void configure(size_t /*number*/, NodeOptions&) {}
+    // After each start, before the node's first turn.
+    virtual void on_started(size_t /*number*/, Node&) {}
+  };
+
   // The loop and everything in the options must outlive the nodes. Several nodes divide the settings
   // (divide_settings.h), and know each other: their options name no links and no cluster. They have the numbers from 1
   // on. Directories in which a cluster of fewer nodes was kept get new nodes; one of more nodes is refused.
-  static Result<std::unique_ptr<LocalNodes>, StartError> start(Loop& loop, const NodeOptions& options, size_t count);
+  static Result<std::unique_ptr<LocalNodes>, StartError> start(Loop& loop, const NodeOptions& options, size_t count,
+                                                               std::vector<Observer*> observers = {});
   ~LocalNodes();
   LocalNodes(const LocalNodes&) = delete;
   LocalNodes& operator=(const LocalNodes&) = delete;
@@ -67,6 +78,7 @@ class LocalNodes {
   Result<void, StartError> find_cluster_id(Entropy& entropy);
 
   Loop& loop_;
+  std::vector<Observer*> observers_;
   std::unique_ptr<RegistryPort> registry_;  // null if a node on another thread has it
   // Used only with several nodes:
   SharedCluster cluster_;

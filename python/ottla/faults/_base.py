@@ -1,0 +1,139 @@
+"""What all faults share: the call into the library's table of operations, and the handle of a lasting fault."""
+
+from __future__ import annotations
+
+import datetime
+import json
+import math
+import operator
+import re
+import warnings
+from types import TracebackType
+from typing import Any, TypeVar, Union
+
+from ottla import _native
+from ottla._error_codes import ErrorCode
+from ottla.errors import Error
+
+Seconds = Union[float, datetime.timedelta]
+_F = TypeVar("_F", bound="Fault")
+
+
+def duration_ms(what: str, duration: Seconds | None) -> int | None:
+    """Rounds up, so that a short duration does not vanish."""
+    if duration is None:
+        return None
+    seconds = duration.total_seconds() if isinstance(duration, datetime.timedelta) else duration
+    if not isinstance(seconds, (int, float)) or isinstance(seconds, bool):
+        raise TypeError(f"{what}: expects a number of seconds or a timedelta, not {duration!r}")
+    if not 0 <= seconds < math.inf:
+        raise ValueError(f"{what}: expects a duration from 0 on, not {duration!r}")
+    return math.ceil(round(seconds * 1000, 3))
+
+
+class UnmatchedFaultWarning(UserWarning):
+    """The block of a fault has ended, and nothing met the fault. So the test has not tested what it was meant to."""
+
+
+class Fault:
+    """A fault that lasts until its `with` block ends, or until it is healed. It is active from its creation on.
+
+    id            its number in its cluster
+    description   what it does, in one line
+
+    >>> with ottla.Cluster(nodes=3) as cluster:
+    ...     cluster.nodes[1].pause()
+    ...     [fault] = cluster.faults()
+    ...     fault.heal()
+    ...     fault.description, fault.active
+    ('node 2 is paused', False)
+    """
+
+    def __init__(self, cluster: FaultApi, state: dict[str, Any]) -> None:
+        self._cluster = cluster
+        self._state = state
+        self.id: int = state["id"]
+        self.description: str = state["description"]
+
+    def _update(self, operation: str = "describe") -> dict[str, Any]:
+        if self._state["active"]:
+            try:
+                self._state = self._cluster._fault(operation, id=self.id)
+            except Error as error:
+                if error.code not in (ErrorCode.CLOSED, ErrorCode.RESOURCE_NOT_FOUND):
+                    raise
+                self._state = {"active": False, "hits": self._state["hits"] or None}
+        return self._state
+
+    @property
+    def hits(self) -> int:
+        """How often it has taken effect. It is 0 for a fault with nothing to count, such as a killed node."""
+        return self._update()["hits"] or 0
+
+    @property
+    def active(self) -> bool:
+        """Whether it has not been healed yet."""
+        return bool(self._update()["active"])
+
+    def heal(self) -> None:
+        """Ends the fault. A second call does nothing."""
+        self._update("remove")
+
+    def __enter__(self: _F) -> _F:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self.heal()
+        if kind is None and self._state["hits"] == 0:
+            warnings.warn(f"this fault never matched: {self.description}", UnmatchedFaultWarning, stacklevel=2)
+
+    def __repr__(self) -> str:
+        return f"<ottla.Fault {self.id}: {self.description}>"
+
+
+class FaultApi:
+    """The methods of a `Cluster` that list and end faults."""
+
+    _native: _native.Cluster
+
+    def _fault(self, operation: str, /, *, timeout: Seconds | None = 60, **arguments: Any) -> Any:
+        """Runs an operation of docs/reference/faults.md. `client_id` is clientId there, and None is a missing value."""
+        named = {re.sub("_(.)", lambda found: found[1].upper(), name): value for name, value in arguments.items()}
+        wait_ms = duration_ms("timeout", timeout)
+        text = json.dumps(named, default=self._plain_argument)
+        return json.loads(self._native.fault(operation, text, -1 if wait_ms is None else wait_ms))
+
+    def _plain_argument(self, value: Any) -> Any:
+        from ottla._group import Group
+        from ottla._topic import Topic
+        from ottla.cluster import Node
+
+        if isinstance(value, Node):
+            if value._cluster is not self:
+                raise ValueError(f"{value!r} belongs to another cluster")
+            return value.number
+        if isinstance(value, (Topic, Group)):
+            return value.name
+        if hasattr(value, "__index__"):
+            return operator.index(value)
+        raise TypeError(f"a fault expects names, numbers and nodes as its arguments, not {value!r}")
+
+    def faults(self) -> list[Fault]:
+        """The active faults, the oldest first. Killed and paused nodes and cut links are among them."""
+        return [Fault(self, state) for state in self._fault("list")]
+
+    def heal(self, timeout: Seconds = 60) -> None:
+        """Ends all faults, and waits until all nodes serve clients and all replicas are in sync.
+
+        It does not bring back records that a fault has lost or expired.
+
+        >>> with ottla.Cluster(nodes=3) as cluster:
+        ...     cluster.nodes[0].kill()
+        ...     cluster.nodes[1].pause()
+        ...     cluster.heal()
+        ...     [node.state for node in cluster.nodes]
+        ['running', 'running', 'running']
+        """
+        self._fault("heal", timeout=timeout)
