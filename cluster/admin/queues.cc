@@ -30,10 +30,12 @@ std::vector<SettingChange> missing_settings(const ShownSettings& shown, const Wa
 }
 
 Future<Done> change_what_differs(Admin admin, const SettingsOwner& owner, const ShownSettings& shown,
-                                 const WantedSettings& wanted) {
+                                 const WantedSettings& wanted, bool is_dry_run = false) {
   std::vector<SettingChange> changes = missing_settings(shown, wanted);
   if (changes.empty()) return Done();
-  return change_settings(admin, owner, std::move(changes)).then([](const ShownSettings&) { return Done(); });
+  return change_settings(admin, owner, std::move(changes), is_dry_run).then([](const ShownSettings&) {
+    return Done();
+  });
 }
 
 // Fails with a retriable error if a broker does not show the settings.
@@ -154,9 +156,10 @@ Future<Done> configure_queue(Admin admin, std::string group, QueueSettings setti
   const SettingsOwner owner{"group", std::move(group)};
   return fetch_settings(admin, owner, {}).then([=](const ShownSettings& shown) {
     const WantedSettings wanted = wanted_for(settings, shown);
-    return prepare_dead_letter_topic(admin, settings.dead_letters.value_or("")).then([=](Done) {
-      return apply_everywhere(admin, owner, shown, wanted);
-    });
+    // A dry run comes first, so that a refused value leaves no dead-letter topic behind.
+    return change_what_differs(admin, owner, shown, wanted, true)
+        .then([=](Done) { return prepare_dead_letter_topic(admin, settings.dead_letters.value_or("")); })
+        .then([=](Done) { return apply_everywhere(admin, owner, shown, wanted); });
   });
 }
 

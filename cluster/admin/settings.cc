@@ -124,12 +124,14 @@ Future<SettingInfos> fetch_topic_settings(Admin admin, std::vector<std::string> 
   return previous.then([list](Done) { return std::move(*list); });
 }
 
-Future<SettingInfos> change_settings(Admin admin, SettingsOwner owner, std::vector<SettingChange> changes) {
+Future<SettingInfos> change_settings(Admin admin, SettingsOwner owner, std::vector<SettingChange> changes,
+                                     bool is_dry_run) {
   using Request = wire::IncrementalAlterConfigsRequest;
   const ConfigResource resource = resource_of(owner);
   return admin.send<Request, wire::IncrementalAlterConfigsResponse>(
-      {.to = resource.to, .is_change = true},
-      [resource, changes](Request& request, wire::Arena& arena) {
+      {.to = resource.to, .is_change = !is_dry_run},
+      [resource, changes, is_dry_run](Request& request, wire::Arena& arena) {
+        request.validate_only = is_dry_run;
         const auto configs = arena.array<Request::Config>(changes.size());
         for (size_t i = 0; i < configs.size(); ++i) {
           const auto& [name, value] = changes[i];

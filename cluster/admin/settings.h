@@ -39,7 +39,8 @@ Future<std::vector<SettingInfo>> fetch_topic_settings(Admin admin, std::vector<s
 
 // Without a value, the setting gets its default again.
 using SettingChange = std::pair<std::string, std::optional<std::string>>;
-// Makes all changes or none, and returns them.
-Future<std::vector<SettingInfo>> change_settings(Admin admin, SettingsOwner owner, std::vector<SettingChange> changes);
+// Makes all changes or none, and returns them. A dry run only has the cluster validate them.
+Future<std::vector<SettingInfo>> change_settings(Admin admin, SettingsOwner owner, std::vector<SettingChange> changes,
+                                                 bool is_dry_run = false);
 
 }  // namespace ottla::admin
