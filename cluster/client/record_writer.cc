@@ -12,8 +12,18 @@ namespace {
 
 constexpr Duration kCreationWait = Duration::from_s(10);
 constexpr int8_t kBrokerResource = 4;
+// One refresh is not enough to find a new partition: it may be in flight already, or come from a broker that lags.
+constexpr int kPartitionLookupRefreshes = 5;
 
 ClientError queue_full_error(std::string_view why) { return {ErrorCode::queue_full, std::string(why)}; }
+
+ClientError record_size_error(size_t size, const ProducerOptions& options) {
+  const std::string limit =
+      size > Producer::kRunSizeMax
+          ? "this client sends at most " + std::to_string(Producer::kRunSizeMax) + ", whatever max.request.size is"
+          : "max.request.size allows " + std::to_string(options.request_size_max);
+  return {ErrorCode::message_too_large, "the record takes " + std::to_string(size) + " bytes, and " + limit};
+}
 
 ProducerOptions options_of(const ClientSettings& settings, std::string transactional_id) {
   ProducerOptions options = settings.producer();
@@ -58,6 +68,10 @@ void RecordWriter::on_turn() {
       return one.error != ErrorCode::none && one.error != ErrorCode::transaction_abortable;
     });
     if (failed != deliveries_.end()) failed_ = *failed;
+  }
+  for (const auto& [tag, error] : std::exchange(ended_, {})) {
+    const bool has_reason = failed_ && failed_->error == error && failed_->reason != nullptr;
+    queue_->add(tag, error, has_reason ? *failed_->reason : std::string());
   }
   if (init_tag_ && (producer_->is_ready() || producer_->fatal_error() != ErrorCode::none)) {
     queue_->add(*std::exchange(init_tag_, std::nullopt), producer_->fatal_error(), {});
@@ -136,7 +150,7 @@ Result<void, ClientError> RecordWriter::end_transaction(bool commit, uint64_t ta
   if (queue_->reserve() == 0) return Failure(queue_full_error("too many results wait in the queue; take them first"));
   const SharedClient::Locked client = client_->lock();
   producer_->end_transaction(commit, std::exchange(offsets_, {}), monotonic_now() + block_max_,
-                             [queue = queue_, tag](ErrorCode error) { queue->add(tag, error, {}); });
+                             [this, tag](ErrorCode error) { ended_.emplace_back(tag, error); });
   client.wake();
   return {};
 }
@@ -205,18 +219,18 @@ Result<void, ClientError> RecordWriter::send(SharedClient::Locked& client, Topic
                                              const ClientTopic*& known, std::optional<PartitionIndex> partition,
                                              const Producer::Run& run, uint64_t tag, LazyDeadline& deadline) {
   const size_t size = run.size_max;
-  if (size > options_.request_size_max) {
-    return Failure(ClientError{ErrorCode::message_too_large, "the record takes " + std::to_string(size) +
-                                                                 " bytes, and max.request.size allows " +
-                                                                 std::to_string(options_.request_size_max)});
-  }
+  if (size > std::min(options_.request_size_max, Producer::kRunSizeMax))
+    return Failure(record_size_error(size, options_));
   while (true) {
     if (known == nullptr) {
       OTTLA_TRY(known, find_partitions(client, topic_state, deadline));
     }
-    if (partition && partition->value() >= std::ssize(known->partitions)) {
-      client->metadata().refresh();  // the topic may have grown, and then a later attempt succeeds
-      client.wake();
+    if (partition && partition->value() >= std::ssize(known->partitions) &&
+        look_for_partition(client, topic_state.second.lookup, known->partitions.size())) {
+      known = nullptr;
+      if (client.await_activity(deadline.deadline())) continue;
+      return Failure(
+          queue_full_error("there is no metadata yet for " + TopicPartition{topic_state.first, *partition}.text()));
     }
     OTTLA_TRY(const TopicPartition* const chosen, choose(topic_state, *known, partition, run.records.front(), size));
     const ErrorCode error = producer_->append(*chosen, run, tag);
@@ -245,8 +259,10 @@ bool RecordWriter::can_retry_send() const {
   if (blocked_topic_.empty()) return true;
   const ClientTopic* known = metadata_->find(blocked_topic_);
   if (known == nullptr) return false;
-  if (!known->partitions.empty()) return producer_->has_buffer_space();
   const auto topic_state = topics_.find(blocked_topic_);
+  if (topic_state != topics_.end() && metadata_->refresh_count() < topic_state->second.lookup.awaited_refresh)
+    return false;
+  if (!known->partitions.empty()) return producer_->has_buffer_space();
   if (known->error != ErrorCode::unknown_topic_or_partition || topic_state == topics_.end())
     return !is_retriable(known->error);
   return topic_state->second.creation == AutoCreation::none ||
@@ -307,6 +323,21 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
       return Failure(queue_full_error("there is no metadata yet for topic " + name));
     }
   }
+}
+
+bool RecordWriter::look_for_partition(SharedClient::Locked& client, PartitionLookup& lookup, size_t partition_count) {
+  ClientMetadata& metadata = client->metadata();
+  if (lookup.partition_count != partition_count) lookup = {partition_count, kPartitionLookupRefreshes};
+  if (metadata.refresh_count() < lookup.awaited_refresh) return true;
+  if (lookup.refreshes_left == 0) {
+    lookup = {};
+    return false;
+  }
+  --lookup.refreshes_left;
+  lookup.awaited_refresh = metadata.refresh_count() + 1;
+  metadata.refresh();
+  client.wake();
+  return true;
 }
 
 // Sends a Metadata request that auto-creates the topic, if the cluster allows that.

@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cluster/client/event_queue.h"
@@ -27,7 +28,7 @@ class RecordWriter final : SharedClient::Observer {
 
   // Copies the records, and sets `taken` to how many it accepted: all, or those before the one that failed. Their
   // delivery reports come as events with the tags `first_tag`, `first_tag` + 1 and so on. Without a partition the key
-  // chooses one. If the buffer is full, or the topic's metadata is missing, this blocks for up to `wait` and then
+  // chooses one. If the buffer is full, or the partition's metadata is missing, this blocks for up to `wait` and then
   // returns queue_full. `partitions` is empty, or has one for each record, where -1 stands for `partition`.
   Result<void, ClientError> send(std::string_view topic, std::optional<PartitionIndex> partition,
                                  std::span<const RecordToAppend> records, uint64_t first_tag, Duration wait,
@@ -58,11 +59,18 @@ class RecordWriter final : SharedClient::Observer {
  private:
   // The progress of a topic's auto-creation.
   enum class AutoCreation : uint8_t { none, requested, responded, forbidden };
+  // The search for a partition that the cached metadata lacks.
+  struct PartitionLookup {
+    size_t partition_count = 0;  // when it began
+    int refreshes_left = 0;
+    uint64_t awaited_refresh = 0;  // see ClientMetadata::refresh_count()
+  };
   struct TopicState {
     std::vector<TopicPartition> partitions{};  // as many as were written to
     Partitioner partitioner;
     AutoCreation creation = AutoCreation::none;
     Instant creation_deadline{};  // until when the topic may still appear
+    PartitionLookup lookup{};
   };
   using TopicStates = std::map<std::string, TopicState, std::less<>>;
 
@@ -91,6 +99,8 @@ class RecordWriter final : SharedClient::Observer {
   // Waits until the topic's partitions are known. The result is valid until the lock is released.
   Result<const ClientTopic*, ClientError> find_partitions(SharedClient::Locked& client, TopicStates::value_type& topic,
                                                           LazyDeadline& deadline);
+  // Refreshes the metadata of a topic that may have grown. False when it has not, and the search is over.
+  static bool look_for_partition(SharedClient::Locked& client, PartitionLookup& lookup, size_t partition_count);
   void create(SharedClient::Locked& client, const std::string& topic);
   void request_auto_create_setting(ClientAdmin& admin, BrokerId broker, const std::string& topic);
 
@@ -109,6 +119,8 @@ class RecordWriter final : SharedClient::Observer {
   TransactionOffsets offsets_;        // that the open transaction commits
   std::optional<uint64_t> init_tag_;  // of the pending notify_initialized()
   std::optional<Delivery> failed_;    // the first record of the open transaction that has failed by itself
+  // The tags and results of end_transaction(). on_turn() reports them, when it knows why a record has failed.
+  std::vector<std::pair<uint64_t, ErrorCode>> ended_;
   Prng prng_;
 };
 

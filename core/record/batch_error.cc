@@ -3,6 +3,7 @@
 #include <array>
 
 #include "core/base/assert.h"
+#include "core/model/limits.h"
 
 namespace ottla {
 namespace {
@@ -13,6 +14,8 @@ struct Row {
   std::string_view name;
   std::string_view message;
 };
+
+static_assert(limits::kBatchUncompressedSizeMax == 128 << 20, "a message names this limit");
 
 #define OTTLA_BATCH_ERROR(name, code, message) \
   Row { BatchErrorKind::name, ErrorCode::code, #name, message }
@@ -55,8 +58,9 @@ constexpr std::array kRows = {
                       "The batch is transactional but has no producer id."),
 
     OTTLA_BATCH_ERROR(compressed_malformed, invalid_record, "The batch's records do not decompress."),
-    OTTLA_BATCH_ERROR(uncompressed_too_large, message_too_large,
-                      "The batch's records are too large once they are decompressed."),
+    OTTLA_BATCH_ERROR(
+        uncompressed_too_large, message_too_large,
+        "The batch's records are larger than 128 MiB once they are decompressed. No setting raises that."),
 
     OTTLA_BATCH_ERROR(records_missing, invalid_record, "The batch ends before its last record."),
     OTTLA_BATCH_ERROR(bytes_after_records, invalid_record, "There are bytes after the batch's last record."),

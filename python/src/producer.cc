@@ -143,6 +143,8 @@ class PythonProducer {
     if (!wait_until(wait_ms, [&] { return bulk.completed == 1; })) return std::nullopt;
     return bulk.code;
   }
+  // What the broker has said about that code.
+  [[nodiscard]] py::bytes result_reason() const { return started_ ? py::bytes(started_->bulk->reason) : py::bytes(); }
 
   // Waits until the delivery has its result, or all have if there is none. False: the time is over. -1 waits for ever.
   // It sends them first. Both steps have the GIL, so it never waits for a record of another thread that still lingers.
@@ -536,6 +538,7 @@ void add_producer(py::module_& module) {
            py::arg("topic"), py::arg("partition"), py::arg("next_offset"))
       .def("end_transaction", &PythonProducer::end_transaction, py::arg("commit"))
       .def("wait_for_result", &PythonProducer::wait_for_result, py::arg("wait_ms"))
+      .def("result_reason", &PythonProducer::result_reason)
       .def("wait", &PythonProducer::wait, py::arg("delivery"), py::arg("wait_ms"))
       .def("close_generation", &PythonProducer::close_generation)
       .def("is_complete", &PythonProducer::is_complete, py::arg("generation"))

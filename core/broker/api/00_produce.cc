@@ -183,6 +183,8 @@ class ProduceOperation {
   void fail(PartitionStatus& part, ErrorCode error, std::string_view message = {});
   void fail(PartitionStatus& part, const BatchValidationError& validation_error);
   void fail(PartitionStatus& part, std::span<const SchemaViolation> violations);
+  void fail_for_size(PartitionStatus& part, ErrorCode error, size_t limit, std::string_view topic_setting,
+                     std::string_view node_setting);
   std::span<wire::ProduceResponse::RecordError> list_record_errors(PartitionStatus& part, size_t count);
   void record_rejected_batch(const PartitionStatus& part, ErrorCode why);
   void respond();
@@ -396,6 +398,10 @@ BatchToValidate ProduceOperation::to_validate(const PartitionStatus& part, const
 void ProduceOperation::on_not_validated(PartitionStatus& part, const TopicImage& topic,
                                         const BatchValidationError& why) {
   if (why.too_large_for_event_loop) return set_stage(part, Stage::needs_validation_job);
+  if (why.exceeds_topic_limit) {
+    const size_t limit = std::min(services_->topic_log_config(topic).batch_size_max, limits::kBatchSizeMax);
+    return fail_for_size(part, why.code, limit, settings::kMaxMessageBytes.name, "message.max.bytes");
+  }
   const std::vector<SchemaKey>& needed = why.schemas.needed;
   if (needed.empty()) return why.schemas.violations.empty() ? fail(part, why) : fail(part, why.schemas.violations);
 
@@ -455,6 +461,10 @@ void ProduceOperation::append_now(PartitionStatus& part, Replica& replica, const
   if (const auto why = services_->rejected_batches->pending_error(replica.log(), view)) return fail(part, *why);
   const auto appended = replica.append(batch);
   if (appended.ok()) return on_appended(part, replica, topic, batch, *appended);
+  if (appended.error() == LogError::batch_too_large) {
+    const auto limit = static_cast<size_t>(services_->topic_settings(topic).get(settings::kSegmentBytes));
+    return fail_for_size(part, error_code(appended.error()), limit, settings::kSegmentBytes.name, "log.segment.bytes");
+  }
   if (appended.error() != LogError::not_ready) {
     return fail(part, error_code(appended.error()), text(appended.error().code()));
   }
@@ -887,6 +897,14 @@ void ProduceOperation::fail(PartitionStatus& part, std::span<const SchemaViolati
     errors[i].batch_index = violations[i].record_index;
     errors[i].batch_index_error_message = arena.copy(violations[i].message);
   }
+}
+
+void ProduceOperation::fail_for_size(PartitionStatus& part, ErrorCode error, size_t limit,
+                                     std::string_view topic_setting, std::string_view node_setting) {
+  const std::string message = "The batch is larger than the " + std::to_string(limit) + " bytes that the topic's " +
+                              std::string(topic_setting) + " allows. Its default is the broker's " +
+                              std::string(node_setting) + ".";
+  fail(part, error, context_->arena().copy(message).view());
 }
 
 // Makes room in the response for up to `count` errors.

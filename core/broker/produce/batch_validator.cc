@@ -13,6 +13,7 @@ BatchValidationError to_error(BatchError refusal) {
   BatchValidationError problem{
       .code = error_code(refusal.kind), .message = batch_error_message(refusal.kind), .records = {}};
   if (refusal.record_index >= 0) problem.records.push_back(refusal);
+  problem.exceeds_topic_limit = refusal.kind == BatchErrorKind::size_too_large;
   return problem;
 }
 

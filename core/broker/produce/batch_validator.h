@@ -41,6 +41,7 @@ struct BatchValidationError {
   std::vector<BatchError> records;        // the records at fault; empty where the batch as a whole is
   bool too_large_for_event_loop = false;  // not refused: a job has to validate the batch
   SchemaCheck::Findings schemas{};        // if it needs schemas, the batch is not refused either
+  bool exceeds_topic_limit = false;       // max.message.bytes
 };
 
 class BatchValidator {

@@ -97,6 +97,7 @@ void ClientMetadata::on_response(const ClientResponse& raw_response) {
     ++failures_;
     return;
   }
+  ++refreshes_;
   last_response_at_ = network_.now();
   expires_ = network_.now() + options_.age_max;
   cluster_id_ = response.cluster_id.or_empty().view();

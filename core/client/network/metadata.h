@@ -58,6 +58,8 @@ class ClientMetadata {
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
   // The number of errors in responses, partitions without a leader included.
   [[nodiscard]] uint64_t failure_count() const { return failures_; }
+  // How often the cache was refreshed.
+  [[nodiscard]] uint64_t refresh_count() const { return refreshes_; }
 
  private:
   void send_request(BrokerId broker);
@@ -77,6 +79,7 @@ class ClientMetadata {
   uint64_t last_failed_count_ = 0;  // connections that had failed when it last looked
   Instant not_before_;
   uint64_t failures_ = 0;
+  uint64_t refreshes_ = 0;
   Instant last_response_at_;
   Instant expires_ = Instant::never();
 };

@@ -57,14 +57,22 @@ bool is_authorization_error(ErrorCode error) {
   return error == ErrorCode::topic_authorization_failed || error == ErrorCode::transactional_id_authorization_failed;
 }
 
+bool is_size_error(ErrorCode error) {
+  return error == ErrorCode::message_too_large || error == ErrorCode::record_list_too_large;
+}
+
 // The deliveries begin with those of the refused batch. The rest are of a transaction that has failed with it.
 void add_reasons(std::span<Delivery> deliveries, const wire::ProduceResponse::Partition& response) {
   const auto keep = [](const auto& text) {
     return std::make_shared<const std::string>(text.or_empty().view().substr(0, limits::kRecordErrorSizeMax));
   };
-  const auto of_batch = keep(response.error_message);
+  const ErrorCode error = error_from_wire(response.error_code);
+  // Apache Kafka refuses a large batch without a message.
+  const auto of_batch = response.error_message || !is_size_error(error)
+                            ? keep(response.error_message)
+                            : std::make_shared<const std::string>(error_info(error).description);
   for (Delivery& delivery : deliveries) {
-    if (delivery.error == ErrorCode::invalid_record) delivery.reason = of_batch;
+    if (delivery.error == error) delivery.reason = of_batch;
   }
   for (const auto& record : response.record_errors) {
     const auto index = static_cast<size_t>(record.batch_index);
@@ -89,7 +97,7 @@ Producer::~Producer() = default;
 
 ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint64_t first_token) {
   const size_t size_max = run.size_max;
-  if (size_max > limits::kBatchSizeMax / 2) return ErrorCode::message_too_large;
+  if (size_max > kRunSizeMax) return ErrorCode::message_too_large;
   if (transactions_ != nullptr) {
     if (!in_transaction_ || pending_end_) return ErrorCode::invalid_state;
     const ErrorCode abortable_error = transactions_->abortable_error();
@@ -480,7 +488,7 @@ void Producer::on_response(const ClientResponse& raw_response, const Sent& sent)
     }
     const size_t first = deliveries_.size();
     on_response(*queue, number, error, offset);
-    if (found != nullptr && error == ErrorCode::invalid_record)
+    if (found != nullptr && (error == ErrorCode::invalid_record || is_size_error(error)))
       add_reasons(std::span(deliveries_).subspan(first), *found);
   }
 }

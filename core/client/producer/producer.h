@@ -34,6 +34,7 @@
 #include "core/client/network/metadata.h"
 #include "core/client/producer/partitioner.h"
 #include "core/client/producer/transaction_manager.h"
+#include "core/model/limits.h"
 #include "core/record/batch_builder.h"
 #include "core/record/decompression_scratch.h"
 
@@ -72,6 +73,8 @@ struct ProducerOptions {
 
 class Producer {
  public:
+  static constexpr size_t kRunSizeMax = limits::kBatchSizeMax / 2;  // of the records of one append()
+
   Producer(ClientNetwork& network, ClientMetadata& metadata, ClientAdmin& admin, ProducerOptions options);
   ~Producer();
   Producer(const Producer&) = delete;
