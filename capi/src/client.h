@@ -7,6 +7,7 @@
 #include "capi/src/handle.h"
 #include "cluster/client/event_queue.h"
 #include "cluster/client/shared_client.h"
+#include "cluster/client/takeover_ids.h"
 #include "cluster/embedded/callback_sink.h"
 #include "core/client/client_settings.h"
 #include "core/os/posix_clock.h"
@@ -37,6 +38,7 @@ struct ottla_client : ottla::capi::Handle {
   const std::shared_ptr<ottla::SharedClient> shared;
   const ottla::ClientSettings settings;
   const std::shared_ptr<ottla::CallbackSink> log;  // only for warnings that no call can return
+  ottla::TakeoverIds takeover_ids;
 };
 
 namespace ottla::capi {

@@ -55,6 +55,7 @@ ottla_error* ottla_consumer_open(ottla_client* client, const char* group, size_t
   auto dedicated_client = SharedClient::start(client->settings.client());
   if (!dedicated_client.ok()) return fail(dedicated_client.error());
   options.on_poll_timeout = ottla::capi::poll_timeout_logger(client->log, group);
+  options.takeover_id = client->takeover_ids.add_consumer(options.group, options.topics);
   *consumer = new ottla_consumer(std::move(dedicated_client).value(), client->settings, std::move(options));
   return nullptr;
 }

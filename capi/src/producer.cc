@@ -28,6 +28,7 @@ struct ottla_producer : ottla::capi::Handle {
       : writer(client.shared, client.settings, queue.events, std::move(transactional_id)) {}
 
   ottla::RecordWriter writer;
+  ottla::TakeoverIds::Held held_id;  // of a transactional producer
 };
 
 namespace {
@@ -71,6 +72,7 @@ ottla_error* ottla_producer_open_transactional(ottla_client* client, ottla_queue
   auto opened = std::make_unique<ottla_producer>(*client, *queue, transactional_id);
   const auto started = opened->writer.notify_initialized(tag);
   if (!started.ok()) return fail(started.error());
+  opened->held_id = client->takeover_ids.add_producer(transactional_id);
   *producer = opened.release();
   return nullptr;
 }

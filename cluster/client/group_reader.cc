@@ -21,6 +21,7 @@ GroupConsumerOptions consumer_options(const GroupReader::Options& options, const
   made.member.group = options.group;
   made.member.id = Uuid::random(entropy).text();
   made.member.topics = options.topics;
+  if (options.takeover_id != nullptr) made.member.takeover_id = *options.takeover_id;
   made.is_unbounded = options.is_unbounded;
   made.wall_clock = wall_now;
   made.member.manual_assignment = made.reports_rebalances = options.is_manual;
@@ -41,7 +42,8 @@ GroupReader::GroupReader(std::shared_ptr<SharedClient> client, const ClientSetti
       is_unbounded_(options.is_unbounded),
       auto_commit_(consumer_options(options, settings).auto_commit),
       on_poll_timeout_(std::move(options.on_poll_timeout)),
-      poll_records_max_(settings.poll_records_max()) {
+      poll_records_max_(settings.poll_records_max()),
+      takeover_id_(options.takeover_id) {
   SharedClient::Locked locked = client_->lock();
   consumer_ = &locked->add_consumer(consumer_options(options, settings));
   locked.add_observer(*this);
@@ -249,6 +251,7 @@ Result<void, ClientError> GroupReader::close(Instant deadline) {
   consumer_->leave();
   while (!consumer_->has_left() && client.await_turn(deadline)) {
   }
+  takeover_id_.reset();
   return committed;
 }
 
@@ -279,6 +282,7 @@ void GroupReader::on_turn() {
   }
   report_positions();
   if (!close_waiters_.empty() && consumer_->has_left()) {
+    takeover_id_.reset();
     const ErrorCode error = *last_commit_;
     for (const auto& [queue, tag] : std::exchange(close_waiters_, {})) {
       queue->add(tag, error, error == ErrorCode::none ? std::string() : commit_error_text(group_, error));

@@ -14,6 +14,7 @@
 #include "cluster/client/record_columns.h"
 #include "cluster/client/record_reader.h"
 #include "cluster/client/shared_client.h"
+#include "cluster/client/takeover_ids.h"
 #include "core/client/client_settings.h"
 #include "core/client/consumer/group_consumer.h"
 
@@ -30,6 +31,7 @@ class GroupReader final : SharedClient::Observer {
     // The caller subscribes or assigns partitions later, and handles rebalances. Without a group it cannot commit.
     bool is_manual = false;
     bool auto_commit = true;  // unless enable.auto.commit is false
+    TakeoverIds::Held takeover_id{};
   };
 
   // Brokers may hold the client's requests until there are records.
@@ -129,6 +131,7 @@ class GroupReader final : SharedClient::Observer {
   std::optional<Decoded> decoded_;
   // Guarded by the lock of client_:
   GroupConsumer* consumer_;
+  TakeoverIds::Held takeover_id_;  // until it is closed
   std::optional<GroupConsumer::PollResult> prefetched_;
   ConsumerError error_;
   std::vector<Waiter> waiting_;  // for notify_readable()

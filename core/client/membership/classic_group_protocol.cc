@@ -75,7 +75,8 @@ void ClassicGroupProtocol::leave() {
   ++request_count_;  // a JoinGroup may wait for long; its response does not matter any more
   in_flight_ = false;
   // A static member sends no LeaveGroup. It stays in the group until its session times out.
-  step_ = membership_.id.empty() || coordinator_.options.instance ? Step::left : Step::leaving;
+  const bool is_nameless = membership_.id.empty() && !membership_.instance;
+  step_ = is_nameless || coordinator_.options.instance ? Step::left : Step::leaving;
   next_ = coordinator_.now();
 }
 
@@ -91,8 +92,7 @@ void ClassicGroupProtocol::send(std::function<void(Request&, wire::Arena&)> buil
         request.group_id = std::string_view(coordinator_.options.group);
         if constexpr (requires { request.group_instance_id; }) {
           request.member_id = std::string_view(membership_.id);
-          if (coordinator_.options.instance)
-            request.group_instance_id = std::string_view(*coordinator_.options.instance);
+          if (membership_.instance) request.group_instance_id = std::string_view(*membership_.instance);
         }
         build(request, arena);
       },
@@ -116,6 +116,10 @@ bool ClassicGroupProtocol::handle_error(ErrorCode error) {
     case ErrorCode::rebalance_in_progress: request_rejoin(); return true;
     case ErrorCode::illegal_generation: begin(true); return true;
     case ErrorCode::unknown_member_id: begin(false); return true;
+    case ErrorCode::fenced_instance_id:
+      if (!membership_.drop_takeover_id(coordinator_.options)) break;
+      begin(false);
+      return true;
     default: break;
   }
   if (coordinator_.should_retry(error)) {
@@ -176,7 +180,8 @@ void ClassicGroupProtocol::on_join_response(ErrorCode error, const wire::JoinGro
   assignments_.clear();
   partition_counts_.clear();
   step_ = Step::syncing;
-  if (response.leader.view() != membership_.id || response.skip_assignment) return;
+  if (response.leader.view() != membership_.id) return;
+  // With skip_assignment the group ignores the result, but its leader must still watch the partition counts (KIP-814).
   step_ = Step::assigning;
   for (const auto& member : response.members) {
     MemberSubscription subscription = read_subscription(member.metadata.view().text()).value_or(MemberSubscription());
@@ -271,6 +276,7 @@ void ClassicGroupProtocol::send_leave_group() {
         request.member_id = std::string_view(membership_.id);
         const auto members = arena.array<wire::LeaveGroupRequest::Member>(1);
         members[0].member_id = std::string_view(membership_.id);
+        if (membership_.instance) members[0].group_instance_id = std::string_view(*membership_.instance);
         request.members = members;
       },
       [this](ErrorCode, const wire::LeaveGroupResponse&) { step_ = Step::left; });

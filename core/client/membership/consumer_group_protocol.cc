@@ -10,6 +10,7 @@ namespace {
 
 constexpr int32_t kStaticLeaveGroupEpoch = -2;  // a static member that will rejoin
 constexpr Duration kAssignmentPollInterval = Duration::from_ms(200);
+constexpr Duration kUnreleasedBackoff = Duration::from_ms(500);
 
 }  // namespace
 
@@ -57,7 +58,7 @@ void ConsumerGroupProtocol::send_heartbeat() {
         request.member_epoch = !leaves                         ? membership_.epoch
                                : coordinator_.options.instance ? kStaticLeaveGroupEpoch
                                                                : kLeaveGroupEpoch;
-        if (coordinator_.options.instance) request.instance_id = std::string_view(*coordinator_.options.instance);
+        if (membership_.instance) request.instance_id = std::string_view(*membership_.instance);
         if (!leaves && sends_owned) fill_request(request, arena, is_full);
       },
       [this, leaves, sent](ErrorCode error, const wire::ConsumerGroupHeartbeatResponse& response) {
@@ -91,11 +92,12 @@ void ConsumerGroupProtocol::fill_request(wire::ConsumerGroupHeartbeatRequest& re
   request.topic_partitions = topics.first(count);
 }
 
+void ConsumerGroupProtocol::retry_after(Duration backoff) {
+  needs_full_request_ = true;
+  next_heartbeat_ = coordinator_.now() + backoff;
+}
+
 void ConsumerGroupProtocol::on_response(ErrorCode error, const wire::ConsumerGroupHeartbeatResponse& response) {
-  const auto again = [&](Duration backoff) {
-    needs_full_request_ = true;
-    next_heartbeat_ = coordinator_.now() + backoff;
-  };
   switch (error) {
     case ErrorCode::none: break;
     case ErrorCode::group_id_not_found:
@@ -108,20 +110,23 @@ void ConsumerGroupProtocol::on_response(ErrorCode error, const wire::ConsumerGro
     case ErrorCode::unknown_member_id:
     case ErrorCode::fenced_member_epoch: return join(membership_.epoch > kJoinGroupEpoch);
     case ErrorCode::unsupported_version: is_unsupported_ = true; return;
-    case ErrorCode::unreleased_instance_id:  // the session of this member's last incarnation has not expired yet
-      return again(Duration::from_ms(500));
+    case ErrorCode::unreleased_instance_id: return on_unreleased_instance();
+    case ErrorCode::fenced_instance_id:
+      if (membership_.drop_takeover_id(coordinator_.options)) return join(true);
+      [[fallthrough]];
     default:
-      if (coordinator_.should_retry(error)) return again(CoordinatorClient::kRetryBackoff);
+      if (coordinator_.should_retry(error)) return retry_after(CoordinatorClient::kRetryBackoff);
       membership_.fatal_error = error;
       return;
   }
   membership_.epoch = response.member_epoch;
   membership_.is_joined = true;
+  membership_.releases_left = 0;
   // A little early, so that the response arrives while the session is known to be valid.
   next_heartbeat_ = membership_.session_valid_until - Duration::from_ms(response.heartbeat_interval_ms) / 4;
   if (response.assignment) {
     if (!coordinator_.read_assignment(*response.assignment, membership_.assigned))
-      return again(CoordinatorClient::kRetryBackoff);
+      return retry_after(CoordinatorClient::kRetryBackoff);
     membership_.has_assignment = !membership_.assigned.empty();
   }
   if (membership_.assigned.empty()) check_empty_assignment();
@@ -148,6 +153,17 @@ bool ConsumerGroupProtocol::is_assignment_final(const wire::ConsumerGroupDescrib
 // later: Kafka does that once a second. Then the member sends its next heartbeat early to get it.
 void ConsumerGroupProtocol::check_empty_assignment() {
   if (membership_.has_assignment || std::exchange(describe_in_flight_, true)) return;
+  describe_group([this](const wire::ConsumerGroupDescribeResponse::Group* group) {
+    describe_in_flight_ = false;
+    if (!membership_.assigned.empty()) return;
+    membership_.has_assignment = group == nullptr || is_assignment_final(*group);
+    if (!membership_.has_assignment)
+      next_heartbeat_ = std::min(next_heartbeat_, coordinator_.now() + kAssignmentPollInterval);
+  });
+}
+
+void ConsumerGroupProtocol::describe_group(
+    std::function<void(const wire::ConsumerGroupDescribeResponse::Group*)> done) {
   using Response = wire::ConsumerGroupDescribeResponse;
   coordinator_.send<wire::ConsumerGroupDescribeRequest, Response>(
       [this](wire::ConsumerGroupDescribeRequest& request, wire::Arena& arena) {
@@ -155,14 +171,45 @@ void ConsumerGroupProtocol::check_empty_assignment() {
         groups[0] = std::string_view(coordinator_.options.group);
         request.group_ids = groups;
       },
-      [this](ErrorCode error, const Response& response) {
-        describe_in_flight_ = false;
-        if (!membership_.assigned.empty()) return;
+      [done = std::move(done)](ErrorCode error, const Response& response) {
         const bool is_known =
             error == ErrorCode::none && response.groups.size() == 1 && response.groups[0].error_code == 0;
-        membership_.has_assignment = !is_known || is_assignment_final(response.groups[0]);
-        if (!membership_.has_assignment)
-          next_heartbeat_ = std::min(next_heartbeat_, coordinator_.now() + kAssignmentPollInterval);
+        done(is_known ? &response.groups[0] : nullptr);
+      });
+}
+
+// Another member has the instance id: most likely this worker before its crash. The newer process wins, as in the
+// classic protocol. If it may not describe the group, the other member stays until its session times out.
+void ConsumerGroupProtocol::on_unreleased_instance() {
+  if (membership_.releases_left == 0 || leaving_)
+    return retry_after(membership_.drop_takeover_id(coordinator_.options) ? Duration() : kUnreleasedBackoff);
+  --membership_.releases_left;
+  in_flight_ = true;
+  describe_group([this](const wire::ConsumerGroupDescribeResponse::Group* group) {
+    in_flight_ = false;
+    retry_after(CoordinatorClient::kRetryBackoff);
+    if (group == nullptr || leaving_) return;
+    for (const auto& member : group->members) {
+      if (member.instance_id.or_empty().view() == membership_.instance)
+        return release_instance(std::string(member.member_id.view()));
+    }
+  });
+}
+
+// Sends the heartbeat that the holder would have sent at its close. The group then keeps its partitions for this
+// member, whereas a LeaveGroup would give them to others.
+void ConsumerGroupProtocol::release_instance(std::string holder) {
+  in_flight_ = true;
+  coordinator_.send<wire::ConsumerGroupHeartbeatRequest, wire::ConsumerGroupHeartbeatResponse>(
+      [this, holder = std::move(holder)](wire::ConsumerGroupHeartbeatRequest& request, wire::Arena&) {
+        request.group_id = std::string_view(coordinator_.options.group);
+        request.member_id = std::string_view(holder);
+        request.member_epoch = kStaticLeaveGroupEpoch;
+        request.instance_id = std::string_view(*membership_.instance);
+      },
+      [this](ErrorCode, const wire::ConsumerGroupHeartbeatResponse&) {
+        in_flight_ = false;
+        retry_after(Duration());  // the join shows whether it has worked
       });
 }
 

@@ -28,6 +28,11 @@ class ConsumerGroupProtocol final : public GroupProtocol {
   void send_heartbeat();
   void fill_request(wire::ConsumerGroupHeartbeatRequest& request, wire::Arena& arena, bool is_full) const;
   void on_response(ErrorCode error, const wire::ConsumerGroupHeartbeatResponse& response);
+  void retry_after(Duration backoff);
+  void on_unreleased_instance();
+  void release_instance(std::string holder);
+  // `done` gets null if the request has failed.
+  void describe_group(std::function<void(const wire::ConsumerGroupDescribeResponse::Group*)> done);
   void check_empty_assignment();
   [[nodiscard]] bool is_assignment_final(const wire::ConsumerGroupDescribeResponse::Group& group) const;
 

@@ -8,16 +8,25 @@
 #include "core/client/membership/manual_assignment.h"
 
 namespace ottla {
+namespace {
+
+constexpr int kInstanceReleaseAttempts = 3;
+
+}  // namespace
 
 GroupMember::GroupMember(ClientNetwork& network, ClientMetadata& metadata, ClientAdmin& admin, MemberOptions options)
     : options_(std::move(options)), coordinator_(network, metadata, admin, options_), classic_(options_.classic) {
   for (const std::string& topic : options_.topics) metadata.add_topic(topic);
+  membership_.releases_left = kInstanceReleaseAttempts;
   join();
 }
 
 void GroupMember::join() {
   if (protocol_ != nullptr) ended_.push_back(std::move(protocol_));
-  membership_ = Membership{.id = options_.id, .times_lost = membership_.times_lost};
+  membership_ = Membership{.id = options_.id,
+                           .instance = options_.instance ? options_.instance : options_.takeover_id,
+                           .releases_left = membership_.releases_left,
+                           .times_lost = membership_.times_lost};
   if (options_.manual_assignment) {
     protocol_ = std::make_unique<ManualAssignment>(membership_);
   } else if (classic_) {
@@ -88,7 +97,10 @@ void GroupMember::on_topics(const wire::MetadataResponse& response) {
   pattern_ = std::move(pattern);
 }
 
-void GroupMember::leave() { protocol_->leave(); }
+void GroupMember::leave() {
+  options_.takeover_id.reset();  // a successor may have it when this member joins again
+  protocol_->leave();
+}
 
 void GroupMember::tick() {
   offsets_.tick();

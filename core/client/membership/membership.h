@@ -30,6 +30,9 @@ struct MemberOptions {
   bool manual_assignment = false;  // the caller assigns partitions itself, until it subscribes
   Duration pattern_refresh_interval = Duration::from_s(300);  // between lookups of matching topics
   std::optional<std::string> instance{};                      // group.instance.id of a static member
+  // The instance id of a member that is not static. With it, a restarted process gets the partitions of the one that
+  // has crashed. Unlike a static member it leaves for good, and it goes on without the id if another member takes that.
+  std::optional<std::string> takeover_id{};
   std::optional<std::string> rack{};
   Duration rebalance_timeout = Duration::from_s(300);  // how long it may take to revoke a partition
 
@@ -42,6 +45,10 @@ struct MemberOptions {
 
 struct Membership {
   std::string id;
+  std::optional<std::string> instance{};  // with which it joins: the static id, or the takeover id
+  // How often it may still try to release its instance id from another member. It is 0 from the first join on, so two
+  // live members never take the id from each other in turn.
+  int releases_left = 0;
   int32_t epoch = -1;      // the member's epoch, or the group's generation
   bool is_joined = false;  // the coordinator has accepted its join
   MemberPartitions assigned{};
@@ -57,6 +64,12 @@ struct Membership {
     is_joined = has_assignment = false;
     assigned.clear();
     owned.clear();
+  }
+  // False if it has none.
+  bool drop_takeover_id(const MemberOptions& options) {
+    if (options.instance || !instance) return false;
+    instance.reset();
+    return true;
   }
 };
 
