@@ -217,6 +217,10 @@ OTTLA_API ottla_options* ottla_options_create(void) OTTLA_NOEXCEPT;
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_options_set(ottla_options* options, const char* name,
                                                          const char* value) OTTLA_NOEXCEPT;
 
+/* Whether a scope, such as "node", "topic", "producer" or "consumer", has a setting of exactly this name. False for
+ * NULL. (since 0.1) */
+OTTLA_API bool ottla_setting_exists(const char* scope, const char* name) OTTLA_NOEXCEPT;
+
 /* Sets how many nodes a cluster has: from 1, the default, to 100. Up to nine are all voters; of more, the first five
  * are. The number is checked when the options are used. So is the process's limit on file descriptors, which must
  * allow 32 for each of several nodes. The library does not raise it. (since 0.1) */
@@ -492,9 +496,9 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_many(ottla_producer* 
 typedef struct ottla_table ottla_table;
 
 /* Opens a table from Arrow's C interface, and takes ownership of the stream. Each value is a JSON object with the
- * columns as its fields. `key` names the column that has the keys, which must be text, and `timestamp` the one with the
- * records' timestamps; both may be NULL. In the JSON, timestamps become ISO 8601. Fails with INVALID_ARGUMENT, and
- * names the column, if a column cannot become JSON. (since 0.1) */
+ * columns as its fields. `key` names the column that has the keys, and `timestamp` the one with the records'
+ * timestamps; both may be NULL. Keys are text, or integers, which become their digits. In the JSON, timestamps become
+ * ISO 8601. Fails with INVALID_ARGUMENT, and names the column, if a column cannot become JSON. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_table_open(struct ArrowArrayStream* stream, const char* key,
                                                         const char* timestamp, ottla_table** table) OTTLA_NOEXCEPT;
 
@@ -606,7 +610,10 @@ OTTLA_API void ottla_reader_destroy(ottla_reader* reader) OTTLA_NOEXCEPT;
 
 /* Creates a consumer that subscribes to the topics and handles rebalances by itself. With `follow` it never ends;
  * otherwise it ends at the end offsets that its partitions had when they were assigned. A group without committed
- * offsets starts at the earliest offset (auto.offset.reset). (since 0.1) */
+ * offsets starts at the earliest offset (auto.offset.reset).
+ *
+ * Open the client's transactional producer first. After a crash, a consumer with the same transactional id and topics
+ * then gets this one's partitions at once. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_open(ottla_client* client, const char* group, size_t topic_count,
                                                            const char* const* topics, bool follow,
                                                            ottla_consumer** consumer) OTTLA_NOEXCEPT;

@@ -60,6 +60,11 @@ enum class LogLevel : int32_t {
   error = OTTLA_LOG_ERROR
 };
 
+// Whether a scope, such as "node" or "producer", has a setting of this name.
+inline bool setting_exists(const std::string& scope, const std::string& name) noexcept {
+  return ottla_setting_exists(scope.c_str(), name.c_str());
+}
+
 // The settings, the log callback and the number of nodes that a cluster is opened with. Copies share them: a change to
 // one changes all.
 class Options {

@@ -60,6 +60,7 @@ SIGNATURE(ottla_options_set, ottla_error*, ottla_options*, const char*, const ch
 SIGNATURE(ottla_options_set_log, ottla_error*, ottla_options*, void (*)(void*, int32_t, const char*), void*);
 SIGNATURE(ottla_options_set_node_count, ottla_error*, ottla_options*, int32_t);
 SIGNATURE(ottla_options_destroy, void, ottla_options*);
+SIGNATURE(ottla_setting_exists, bool, const char*, const char*);
 
 SIGNATURE(ottla_cluster_open, ottla_error*, const ottla_options*, ottla_cluster**);
 SIGNATURE(ottla_cluster_bootstrap_servers, ottla_error*, const ottla_cluster*, const char**);

@@ -171,8 +171,8 @@ def test_a_column_that_cannot_be_json_or_the_key_is_named(orders):
         orders.send_many(polars.DataFrame({"id": [1], "picture": [b"x"]}))
     with pytest.raises(ottla.Error, match="column place.since has a type that cannot become JSON"):
         orders.send_many(polars.DataFrame({"place": [{"since": datetime.timedelta(1)}]}))
-    with pytest.raises(ottla.Error, match="column id is no text, so it cannot be the key"):
-        orders.send_many(polars.DataFrame({"id": [1]}), key="id")
+    with pytest.raises(ottla.Error, match="column id has neither text nor integers, so it cannot be the key"):
+        orders.send_many(polars.DataFrame({"id": [1.5]}), key="id")
     with pytest.raises(ottla.Error, match="column eye is not there"):
         orders.send_many(polars.DataFrame({"id": [1]}), key="eye")
     assert list(orders.read()) == []

@@ -18,6 +18,7 @@ __extension__ using UInt128 = unsigned __int128;
 
 // Stands in the text for a value that JSON cannot express. No JSON has this byte, and the text is never sent.
 constexpr char kUnprintable = '\0';
+constexpr size_t kIntegerTextSizeMax = 20;  // of 64 bits, with the sign
 
 void print_text(std::string_view text, std::string& out) {
   out += '"';
@@ -342,6 +343,11 @@ bool JsonCell::is_text() const {
   return print_ == &Printers::text || (index_ != nullptr && parts_[0].print_ == &Printers::text);
 }
 
+bool JsonCell::is_integer() const {
+  if (index_ != nullptr) return parts_[0].is_integer();
+  return std::ranges::any_of(Printers::kIndexes, [this](const Kind& integer) { return integer.format == format_; });
+}
+
 std::optional<std::string_view> JsonCell::text(int64_t row) const {
   const int64_t at = row + array_->offset;
   if (is_null(at)) return std::nullopt;
@@ -370,9 +376,9 @@ Result<void, ClientError> JsonRows::read_schema(const ArrowSchema& schema) {
   if (!key_name_.empty()) {
     key_ = table_->find(key_name_);
     if (key_ == nullptr) return Failure(column_error(key_name_, "is not there"));
-    if (!key_->is_text()) {
+    if (!key_->is_text() && !key_->is_integer()) {
       return Failure(
-          column_error(key_name_, "is no text, so it cannot be the key; cast it to text, or name one that is"));
+          column_error(key_name_, "has neither text nor integers, so it cannot be the key; cast it to text"));
     }
   }
   if (!timestamp_name_.empty()) {
@@ -401,6 +407,14 @@ std::string JsonRows::error_of(const ArrowArray& batch, int64_t row, std::string
   return time && time->ms() < 0 ? "its timestamp is before 1970, which a record cannot have" : "";
 }
 
+std::optional<std::string_view> JsonRows::key_of(int64_t row) {
+  if (key_->is_text()) return key_->text(row);
+  const size_t start = key_digits_.size();
+  key_->print(row, key_digits_);
+  const std::string_view digits = std::string_view(key_digits_).substr(start);
+  return digits == "null" ? std::nullopt : std::optional(digits);
+}
+
 Result<void, ClientError> JsonRows::convert(const ArrowArray& batch, int64_t first, int64_t end) {
   text_.clear();
   ends_.clear();
@@ -412,6 +426,8 @@ Result<void, ClientError> JsonRows::convert(const ArrowArray& batch, int64_t fir
     if (!error.empty()) break;
     ends_.push_back(text_.size());
   }
+  key_digits_.clear();
+  key_digits_.reserve(ends_.size() * kIntegerTextSizeMax);  // the keys point into it, so it must not grow
   const Timestamp now = wall_now();
   size_t start = 0;
   int64_t at = first + batch.offset;
@@ -421,7 +437,7 @@ Result<void, ClientError> JsonRows::convert(const ArrowArray& batch, int64_t fir
     record.value = BytesView::of(std::string_view(text_).substr(start, text_end - start));
     start = text_end;
     if (key_ != nullptr) {
-      if (const auto key = key_->text(at)) record.key = BytesView::of(*key);
+      if (const auto key = key_of(at)) record.key = BytesView::of(*key);
     }
     if (timestamp_ != nullptr) record.timestamp = timestamp_->timestamp(at).value_or(now);
     ++at;

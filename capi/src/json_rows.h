@@ -24,6 +24,7 @@ class JsonCell {
   // The text of a row, or nothing for a null. Only for columns of text.
   [[nodiscard]] std::optional<std::string_view> text(int64_t row) const;
   [[nodiscard]] bool is_text() const;
+  [[nodiscard]] bool is_integer() const;
   // The timestamp of a row, or nothing for a null. Only for timestamp columns.
   [[nodiscard]] std::optional<Timestamp> timestamp(int64_t row) const;
   [[nodiscard]] bool is_timestamp() const;
@@ -69,6 +70,8 @@ class JsonRows final : public TableRows {
   Result<void, ClientError> bind(const ArrowArray& batch) override;
   Result<void, ClientError> convert(const ArrowArray& batch, int64_t first, int64_t end) override;
   [[nodiscard]] std::string error_of(const ArrowArray& batch, int64_t row, std::string_view text) const;
+  // Nothing for a null. It is valid until the next convert().
+  std::optional<std::string_view> key_of(int64_t row);
 
   const std::string key_name_;
   const std::string timestamp_name_;
@@ -76,6 +79,7 @@ class JsonRows final : public TableRows {
   const JsonCell* key_ = nullptr;  // their columns, if there are any
   const JsonCell* timestamp_ = nullptr;
   std::string text_;
+  std::string key_digits_;
   std::vector<size_t> ends_;
 };
 

@@ -1,6 +1,9 @@
 #include "capi/src/options.h"
 
+#include <algorithm>
 #include <string>
+
+#include "core/model/settings.h"
 
 using ottla::capi::check;
 using ottla::capi::null_argument_error;
@@ -19,6 +22,13 @@ ottla_error* ottla_options_set(ottla_options* options, const char* name, const c
   if (value == nullptr) return null_argument_error(__func__, "the value");
   options->values.settings.emplace_back(name, value);
   return nullptr;
+}
+
+bool ottla_setting_exists(const char* scope, const char* name) noexcept {
+  if (scope == nullptr || name == nullptr) return false;
+  return std::ranges::any_of(ottla::kSettingScopes, [&](ottla::SettingScope one) {
+    return ottla::scope_name(one) == scope && ottla::find_setting(one, name) != nullptr;
+  });
 }
 
 ottla_error* ottla_options_set_log(ottla_options* options, ottla_log_callback callback, void* context) noexcept {
