@@ -6,11 +6,14 @@
 #include "core/wire/internal_records.h"
 #include "core/wire/messages/08_offset_commit.h"
 #include "core/wire/messages/09_offset_fetch.h"
+#include "core/wire/messages/13_leave_group.h"
 #include "core/wire/messages/15_describe_groups.h"
 #include "core/wire/messages/16_list_groups.h"
 #include "core/wire/messages/42_delete_groups.h"
 #include "core/wire/messages/69_consumer_group_describe.h"
+#include "core/wire/messages/76_share_group_heartbeat.h"
 #include "core/wire/messages/77_share_group_describe.h"
+#include "core/wire/messages/88_streams_group_heartbeat.h"
 #include "core/wire/messages/89_streams_group_describe.h"
 #include "core/wire/records/consumer_protocol.h"
 
@@ -32,6 +35,7 @@ void add_member(GroupDescription& info, const Member& member) {
   if (host.starts_with('/')) host.remove_prefix(1);  // as Java writes an address without a name
   info.members.push_back(
       {std::string(member.member_id.view()), std::string(member.client_id.view()), std::string(host)});
+  if constexpr (requires { member.instance_id; }) info.members.back().instance = member.instance_id.or_empty().view();
 }
 
 void assign(MemberDescription& member, std::string_view topic, const wire::Array<int32_t>& partitions) {
@@ -105,6 +109,7 @@ Future<FoundGroup> fetch_classic_group(Admin admin, const std::string& name) {
         if (info.state == "dead") return std::nullopt;  // as older versions report it
         for (const Response::Member& member : group.members) {
           add_member(info, member);
+          info.members.back().instance = member.group_instance_id.or_empty().view();
           if (group.protocol_type.view() != "consumer") continue;
           // Any client may have written the assignment.
           const auto record = wire::parse_record_envelope(wire::message_of<wire::ConsumerProtocolAssignment>(),
@@ -118,6 +123,23 @@ Future<FoundGroup> fetch_classic_group(Admin admin, const std::string& name) {
         }
         return info;
       });
+}
+
+Done check_member_left(int16_t code, const std::string& group) {
+  if (error_from_wire(code) != ErrorCode::unknown_member_id) check_code(code, "group " + group);
+  return {};
+}
+
+template <class Request, class Response>
+Future<Done> send_last_heartbeat(Admin admin, const std::string& group, const std::string& member) {
+  return admin.send<Request, Response>(
+      {.to = CoordinatorKey::of_group(group), .is_change = true},
+      [group, member](Request& request, wire::Arena&) {
+        request.group_id = std::string_view(group);
+        request.member_id = std::string_view(member);
+        request.member_epoch = -1;
+      },
+      [group](const Response& response) { return check_member_left(response.error_code, group); });
 }
 
 Future<CommittedOffsets> fetch_consumer_offsets(Admin admin, const std::string& group, bool requires_stable) {
@@ -370,10 +392,16 @@ Future<FoundGroup> fetch_members(Admin admin, std::string group) {
       });
 }
 
-Future<GroupDescription> fetch_group(Admin admin, std::string group) {
-  return fetch_members(admin, group).then([admin, group](FoundGroup found) {
+Future<GroupDescription> fetch_existing_members(Admin admin, std::string group) {
+  return fetch_members(admin, group).then([group](FoundGroup found) {
     if (!found) throw unknown_group(group);
-    return add_progress(admin, std::move(*found));
+    return std::move(*found);
+  });
+}
+
+Future<GroupDescription> fetch_group(Admin admin, std::string group) {
+  return fetch_existing_members(admin, std::move(group)).then([admin](GroupDescription found) {
+    return add_progress(admin, std::move(found));
   });
 }
 
@@ -430,6 +458,26 @@ Future<std::vector<PartitionReset>> reset_offsets(Admin admin, ResetGoal goal) {
           return store(admin, goal.group, std::move(offsets)).then([resets](Done) { return resets; });
         });
   });
+}
+
+Future<Done> remove_member(Admin admin, const GroupDescription& group, const std::string& member) {
+  const std::string& name = group.name;
+  if (group.is_share())
+    return send_last_heartbeat<wire::ShareGroupHeartbeatRequest, wire::ShareGroupHeartbeatResponse>(admin, name,
+                                                                                                    member);
+  if (group.is_streams())
+    return send_last_heartbeat<wire::StreamsGroupHeartbeatRequest, wire::StreamsGroupHeartbeatResponse>(admin, name,
+                                                                                                        member);
+  return admin.send<wire::LeaveGroupRequest, wire::LeaveGroupResponse>(
+      {.to = CoordinatorKey::of_group(name), .is_change = true},
+      [name, member](wire::LeaveGroupRequest& request, wire::Arena& arena) {
+        request.group_id = std::string_view(name);
+        add_only(request.members, arena).member_id = std::string_view(member);
+      },
+      [name](const wire::LeaveGroupResponse& response) {
+        check_code(response.error_code, "group " + name);
+        return check_member_left(only_result(response.members, "group " + name).error_code, name);
+      });
 }
 
 Future<DeletedGroup> delete_group(Admin admin, std::string group, bool may_be_missing) {

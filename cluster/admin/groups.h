@@ -33,6 +33,7 @@ struct MemberDescription {
   std::string id;
   std::string client;
   std::string host;
+  std::string instance{};                   // of a static member
   std::set<TopicPartition> partitions{};    // its assignment; in a streams group, the inputs of its active tasks
   std::vector<std::string> active_tasks{};  // only in a streams group, as "0_1"
   std::vector<std::string> standby_tasks{};
@@ -75,7 +76,9 @@ std::optional<ShareTotals> share_totals(const GroupDescription& group);
 
 // The state and the members, without `partitions`. Nothing if there is no such group.
 Future<std::optional<GroupDescription>> fetch_members(Admin admin, std::string group);
-// The same with committed offsets and lags. Fails if there is no such group.
+// The same, but it fails if there is no such group.
+Future<GroupDescription> fetch_existing_members(Admin admin, std::string group);
+// The same with committed offsets and lags.
 Future<GroupDescription> fetch_group(Admin admin, std::string group);
 
 // A partition of a group, or a member that has no partition to itself. It points into its description.
@@ -121,6 +124,9 @@ struct PartitionReset {
 void write(const PartitionReset& reset, JsonWriter& json);
 // Fails if the group has members, and if a partition has no such offset. Nothing has changed then.
 Future<std::vector<PartitionReset>> reset_offsets(Admin admin, ResetGoal goal);
+
+// Leaves the group in a member's name. It is no error if that member has left already.
+Future<Done> remove_member(Admin admin, const GroupDescription& group, const std::string& member);
 
 struct DeletedGroup {
   std::string name;

@@ -153,6 +153,23 @@ Future<Done> abort_hanging(Admin admin, OpenProducer hanging) {
       });
 }
 
+// A new producer of the same id fences the old one, and the coordinator aborts what that has left open.
+Future<Done> replace_producer(Admin admin, const TransactionDescription& info) {
+  return admin.send<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
+      {.to = CoordinatorKey::of_transactions(info.id),
+       .highest = kInitProducerIdVersionBefore2pc,
+       .is_change = true,
+       .is_idempotent = false},
+      [info](wire::InitProducerIdRequest& request, wire::Arena&) {
+        request.transactional_id = std::string_view(info.id);
+        request.transaction_timeout_ms = static_cast<int32_t>(info.timeout_ms);
+      },
+      [about = info.id](const wire::InitProducerIdResponse& response) {
+        check_code(response.error_code, about);
+        return Done();
+      });
+}
+
 }  // namespace
 
 Future<TransactionList> fetch_transactions(Admin admin) {
@@ -168,25 +185,18 @@ Future<TransactionDescription> fetch_transaction(Admin admin, std::string id) {
   });
 }
 
-// A new producer of the same id fences the old one, and the coordinator aborts what that has left open.
+Future<Done> fence_producer(Admin admin, std::string id) {
+  return fetch_transaction(admin, std::move(id)).then([admin](const TransactionDescription& info) {
+    return replace_producer(admin, info);
+  });
+}
+
 Future<Done> abort_transaction(Admin admin, std::string id) {
   return fetch_transaction(admin, std::move(id)).then([admin](const TransactionDescription& info) {
     if (!info.is_open()) {
       throw Error(ErrorCode::invalid_txn_state, info.id + " has no transaction open; its state is " + info.state);
     }
-    return admin.send<wire::InitProducerIdRequest, wire::InitProducerIdResponse>(
-        {.to = CoordinatorKey::of_transactions(info.id),
-         .highest = kInitProducerIdVersionBefore2pc,
-         .is_change = true,
-         .is_idempotent = false},
-        [info](wire::InitProducerIdRequest& request, wire::Arena&) {
-          request.transactional_id = std::string_view(info.id);
-          request.transaction_timeout_ms = static_cast<int32_t>(info.timeout_ms);
-        },
-        [about = info.id](const wire::InitProducerIdResponse& response) {
-          check_code(response.error_code, about);
-          return Done();
-        });
+    return replace_producer(admin, info);
   });
 }
 

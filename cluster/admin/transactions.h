@@ -41,7 +41,9 @@ void write(const TransactionList& list, JsonWriter& json);
 Future<TransactionList> fetch_transactions(Admin admin);
 // Fails if there is no such id.
 Future<TransactionDescription> fetch_transaction(Admin admin, std::string id);
-// Aborts the open transaction of this id, and fences its producer. Fails if none is open.
+// Fences the producer of this id, and aborts its open transaction. Fails if there is no such id.
+Future<Done> fence_producer(Admin admin, std::string id);
+// The same, but it fails if no transaction is open.
 Future<Done> abort_transaction(Admin admin, std::string id);
 
 // The producers with open transactions in these partitions, or in all. Partitions without a leader are left out.

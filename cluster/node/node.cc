@@ -376,4 +376,10 @@ RegistryAddress Node::registry_address() const {
 std::string Node::registry_url() const { return components_->registry == nullptr ? "" : components_->registry->url(); }
 const Broker& Node::broker() const { return *components_->broker; }
 
+void Node::change(const std::function<void(Broker&)>& step) {
+  components_->broker->tick(monotonic_now(), wall_now());
+  step(*components_->broker);
+  components_->host->request_turn();
+}
+
 }  // namespace ottla

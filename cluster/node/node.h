@@ -129,6 +129,8 @@ class Node {
   // The same for the clients of the first listener: "http://127.0.0.1:8081", or empty.
   [[nodiscard]] std::string registry_url() const;
   [[nodiscard]] const Broker& broker() const;
+  // Gives the broker the time, calls `step` with it, and asks for a turn. Faults are injected so.
+  void change(const std::function<void(Broker&)>& step);
 
  private:
   struct Components;

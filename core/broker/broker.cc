@@ -37,8 +37,10 @@ namespace {
 // A turn repeats until no component makes progress, but at most this often. The next turn does the rest.
 constexpr int kRoundsMax = 64;
 
-// The controller waits until all brokers have a change of ACLs or credentials, or know that another one stops.
+// The controller waits until all brokers have new partitions or a change of ACLs or credentials, or know that another
+// one stops.
 bool is_awaited(const MetadataDelta& delta) {
+  if (delta.after()->brokers().size() > 1 && delta.creates_partitions()) return true;
   const auto stops = [](const auto& each) { return each.second->shutting_down && !each.second->fenced; };
   return delta.acls_changed() || delta.credentials_changed() || std::ranges::any_of(delta.after()->brokers(), stops);
 }
@@ -776,6 +778,17 @@ QuorumView Broker::quorum() const {
   const Quorum& quorum = *parts_->quorum;
   return {.epoch = quorum.epoch(), .leader = quorum.leader(), .is_voter = quorum.is_voter()};
 }
+void Broker::force_leader(const ForcedElection& election) {
+  parts_->woken = true;
+  parts_->controller->force_leader(election);
+}
+
+ErrorCode Broker::force_rebalance(std::string_view group) {
+  parts_->woken = true;
+  const GroupCoordinators::Access access = parts_->groups->find(group);
+  return access.error != ErrorCode::none ? access.error : access.coordinator->force_rebalance(group);
+}
+
 const Replica* Broker::replica(const TopicImage& topic, PartitionIndex partition) const {
   return parts_->replicas->peek(topic.id, partition);
 }

@@ -165,6 +165,10 @@ class Broker {
   // A node that has a later recovery, and knows the leader of its quorum, has refused a link. The broker fails.
   void superseded_by(BrokerId peer, Offset later_recovery);
 
+  // --- Faults that a test asks for. No request leads to these calls.
+  void force_leader(const ForcedElection& election);  // as in ControllerRuntime
+  ErrorCode force_rebalance(std::string_view group);  // as in GroupCoordinator, or why this broker is not that now
+
   void completed(JobId id, JobResult result);
 
   // Ends the turn. `effects` is cleared first.

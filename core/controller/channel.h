@@ -123,6 +123,15 @@ struct ControllerResponse {
   Offset applied_end{0};  // see above; 0: no need to wait
 };
 
+// An election that a test asks for. It is no ControllerRequest, so it cannot come from a client or another node.
+// The new leader also becomes the preferred one, or the next leader balance would undo the election.
+struct ForcedElection {
+  TopicId topic;
+  PartitionIndex index;
+  BrokerId leader = kNoBroker;
+  bool is_unclean = false;  // it need not be in the ISR, and the other replicas lose the records that it lacks
+};
+
 class ControllerChannel {
  public:
   virtual ~ControllerChannel() = default;

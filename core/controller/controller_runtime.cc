@@ -14,8 +14,9 @@ namespace {
 
 constexpr Duration kReconcileInterval = Duration::from_s(1);
 constexpr Duration kPropagationMax = Duration::from_s(20);  // until all brokers have a security change, or are fenced
-constexpr int64_t kReadSizeMax = 64 * limits::kKiB;         // of one read of the log
-constexpr int64_t kReadBytesPerWork = 16;                   // a record has at least twice as many
+constexpr Duration kAnnouncementMax = Duration::from_ms(500);  // until all brokers know new partitions
+constexpr int64_t kReadSizeMax = 64 * limits::kKiB;            // of one read of the log
+constexpr int64_t kReadBytesPerWork = 16;                      // a record has at least twice as many
 // Publishing a changed partition frees a chunk of the image before, and the node's modules look at it.
 constexpr size_t kPublishingWork = 2;
 
@@ -39,6 +40,12 @@ Duration timeout_of(const ControllerRequest& request) {
 bool changes_security(const ControllerRequest& request) {
   const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
   return forwarded != nullptr && (forwarded->api_key == 30 || forwarded->api_key == 31 || forwarded->api_key == 51);
+}
+
+// A client's CreateTopics or CreatePartitions. One that finds the topic waits, too: another client has just created it.
+bool asks_for_partitions(const ControllerRequest& request) {
+  const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
+  return forwarded != nullptr && !forwarded->is_internal && (forwarded->api_key == 19 || forwarded->api_key == 37);
 }
 
 // What it costs to publish the delta. Those who get all partitions of a new topic or of a first image must themselves
@@ -95,13 +102,14 @@ void ControllerRuntime::tick(Instant now, Timestamp wall) {
   propagating_.expire(now_, [&](const PendingResponse& late) {
     respond(late, ErrorCode::request_timed_out, "This is done, but a broker does not know it yet.");
   });
+  announcing_.expire(now_, [&](PendingResponse&& done) { replies_.push_back(std::move(done.reply)); });
 }
 
 Instant ControllerRuntime::next_deadline() const {
   const bool has_unpublished = !to_publish_.empty() && !publish_budget_.has_left();
   if (!queued_.empty() || fencing_ || reconciliation_ || has_unread_ || has_unpublished) return now_;
-  return std::min(
-      {waiting_.next_deadline(), propagating_.next_deadline(), sessions_.next_deadline(), next_reconcile()});
+  return std::min({waiting_.next_deadline(), propagating_.next_deadline(), announcing_.next_deadline(),
+                   sessions_.next_deadline(), next_reconcile()});
 }
 
 // An operation that has begun comes first, then failovers, then requests, and last the periodic work.
@@ -123,7 +131,7 @@ void ControllerRuntime::continue_operations() {
 
 ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
   const ControllerRequestId id(++last_request_);
-  if (queued_.size() + waiting_.size() + propagating_.size() >= limits::kControllerRequestsMax) {
+  if (queued_.size() + waiting_.size() + propagating_.size() + announcing_.size() >= limits::kControllerRequestsMax) {
     replies_.push_back({id, error_response(ErrorCode::request_timed_out, "The controller has too much to do.")});
     return id;
   }
@@ -182,12 +190,15 @@ bool ControllerRuntime::step(QueuedRequest& queued) {
   executed.response.applied_end = executed.until;
   const bool needs_check = !executed.wrote && options_.check != nullptr;
   const uint64_t leadership_check = needs_check ? options_.check->request_leadership_check() : 0;
+  const bool announces = options_.check != nullptr && latest()->brokers().size() > 1 && asks_for_partitions(request);
   waiting_.push(executed.until, now_ + timeout_of(request),
                 {{queued.id, std::move(executed.response)},
                  executed.wrote,
                  broker,
                  leadership_check,
-                 changes_security(request) ? security_change_end_ : Offset(0)});
+                 changes_security(request) ? security_change_end_ : Offset(0),
+                 queued.deadline - timeout_of(request) / 2,  // the response must reach its broker in time
+                 announces ? creation_end_ : Offset(0)});
   return true;
 }
 
@@ -310,6 +321,12 @@ void ControllerRuntime::balance() {
   if (result.records.empty() || !append(result.records).ok()) balancer_->on_refused(now_);
 }
 
+void ControllerRuntime::force_leader(const ForcedElection& election) {
+  if (!is_active_ || failed_ || is_within_operation()) return;
+  const RecordList records = ottla::force_leader(context(), election).records;
+  if (!records.empty()) (void)append(records);
+}
+
 // Called when there is nothing to do for partitions. So those without a leader whose wait is over need an operator.
 void ControllerRuntime::log_leaderless_partitions() {
   UncleanRecovery& recovery = sessions_.recovery();
@@ -387,6 +404,7 @@ Result<Offset, ControllerResponse> ControllerRuntime::append(const RecordList& r
   log_unclean_elections(*delta);
   if (delta->acls_changed()) authorizer_.reset();
   if (delta->acls_changed() || delta->credentials_changed()) security_change_end_ = delta->end();
+  if (delta->creates_partitions()) creation_end_ = delta->end();
   appended_.push_back(std::move(delta));
   return appended->last_offset + 1;
 }
@@ -453,19 +471,28 @@ std::span<const ControllerReply> ControllerRuntime::take_responses() {
   std::swap(returned_, replies_);
   if (is_publishing_) {
     const auto is_confirmed = [&](const PendingResponse& one) { return is_leadership_confirmed(one); };
-    waiting_.release(published_image_->end(), is_confirmed, [&](PendingResponse&& done) {
-      sessions_.on_response(done.broker);
-      if (done.security_change_end == Offset(0)) return returned_.push_back(std::move(done.reply));
-      const Offset end = done.reply.response.applied_end;
-      propagating_.push(end, now_ + kPropagationMax, std::move(done));
-    });
+    waiting_.release(published_image_->end(), is_confirmed,
+                     [&](PendingResponse&& done) { on_committed(std::move(done)); });
     const auto is_propagated = [&](const PendingResponse& one) {
       return is_active_ && sessions_.all_caught_up_to(*published_image_, one.security_change_end, kNoBroker);
     };
-    propagating_.release(published_image_->end(), is_propagated,
-                         [&](PendingResponse&& done) { returned_.push_back(std::move(done.reply)); });
+    const auto is_announced = [&](const PendingResponse& one) {
+      return !is_active_ || sessions_.all_caught_up_to(*published_image_, one.creation_end, kNoBroker);
+    };
+    const auto pass_on = [&](PendingResponse&& done) { returned_.push_back(std::move(done.reply)); };
+    propagating_.release(published_image_->end(), is_propagated, pass_on);
+    announcing_.release(published_image_->end(), is_announced, pass_on);
   }
   return returned_;
+}
+
+void ControllerRuntime::on_committed(PendingResponse&& done) {
+  sessions_.on_response(done.broker);
+  const Offset end = done.reply.response.applied_end;
+  if (done.security_change_end != Offset(0)) return propagating_.push(end, now_ + kPropagationMax, std::move(done));
+  if (done.creation_end == Offset(0) || done.announce_until <= now_) return returned_.push_back(std::move(done.reply));
+  const Instant deadline = std::min(done.announce_until, now_ + kAnnouncementMax);
+  announcing_.push(end, deadline, std::move(done));
 }
 
 void ControllerRuntime::committed(Offset end) {
@@ -601,6 +628,7 @@ void ControllerRuntime::activate() {
   is_active_ = true;
   balancer_ = std::make_unique<AutoBalancer>(*options_.node, options_.jobs, *options_.sink, now_);
   security_change_end_ = latest()->end();
+  creation_end_ = Offset(0);
   sessions_.begin(*latest(), options_.check == nullptr ? FormerLeader() : options_.check->former_leader());
   // The last controller may have exited, and its broker with it.
   for (const auto& [broker, incarnation] : exited_) end_session(broker, incarnation);

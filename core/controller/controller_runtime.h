@@ -13,7 +13,8 @@
 // are safe to retry.
 //
 // The response to a change of ACLs or credentials waits longer, until all active brokers have the change. Then a
-// revoked permission is gone everywhere.
+// revoked permission is gone everywhere. So does the response to CreateTopics or CreatePartitions, so that the client's
+// next request can go to any broker. But that one waits only for a moment, and never fails because of the wait.
 //
 // The runtime loads a snapshot when the log needs that, and writes one when the log wants it. While it leads, it fences
 // brokers whose sessions have expired.
@@ -92,6 +93,8 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   void broker_exited(BrokerId broker, const Incarnation& incarnation);
   // The broker is reachable after all, or again.
   void broker_reconnected(BrokerId broker) { exited_.erase(broker); }
+  // Does nothing if this node cannot elect that replica now. The caller watches the image, and may repeat the call.
+  void force_leader(const ForcedElection& election);
 
   // The next committed change, as a finished delta; null when there is none at the moment. The first delta makes the
   // whole image. It comes when the node has read all that was committed before its start, and the registration of its
@@ -142,6 +145,8 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
     BrokerId broker = kNoBroker;    // that sent the request for itself
     uint64_t leadership_check = 0;  // which the response waits for
     Offset security_change_end{0};  // all brokers must have read the log up to here; 0: no need
+    Instant announce_until{};       // it may wait so long for all brokers to know new partitions
+    Offset creation_end{0};         // of those partitions; 0: it does not wait
   };
 
   void committed(Offset end) override;
@@ -184,6 +189,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   std::optional<ExecutedRequest> execute(const ControllerRequest& request, OperationProgress& progress);
   void abandon_operations();
   BrokerId renew_session(const ControllerRequest& request, const ExecutedRequest& executed);
+  void on_committed(PendingResponse&& done);
   void respond(const PendingResponse& waiting, ErrorCode code, std::string_view why);
   void refuse(const PendingResponse& lost);
   void end_session(BrokerId broker, const Incarnation& incarnation);
@@ -211,6 +217,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   std::optional<LeaderEpoch> leader_epoch_;
   Offset epoch_start_{0};
   Offset security_change_end_{0};    // no ACL and no credential has changed since
+  Offset creation_end_{0};           // no partition was created since
   bool is_active_ = false;           // see is_active()
   bool is_publishing_ = false;       // the first image was published, so changes are published too
   bool is_behind_ = false;           // the log could not be read when there was more
@@ -232,6 +239,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   uint64_t last_request_ = 0;
   CommitQueue<PendingResponse> waiting_;      // for commits that their responses depend on
   CommitQueue<PendingResponse> propagating_;  // committed security changes, which wait until all brokers have them
+  CommitQueue<PendingResponse> announcing_;   // the same for new partitions
   std::vector<ControllerReply> replies_;
   std::vector<ControllerReply> returned_;
 

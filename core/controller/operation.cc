@@ -177,6 +177,13 @@ ControllerResult start_moves(const OperationContext& context, std::span<const Pl
   return end_step(operation);
 }
 
+ControllerResult force_leader(const OperationContext& context, const ForcedElection& election) {
+  wire::Arena arena;
+  Operation operation = begin(context, arena);
+  operations::force_leader(operation, election);
+  return end_step(operation);
+}
+
 ControllerResult bootstrap(const OperationContext& context) {
   wire::Arena arena;
   Operation operation = begin(context, arena);

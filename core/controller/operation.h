@@ -171,6 +171,8 @@ struct PlannedMove {
   std::vector<BrokerId> to;
 };
 ControllerResult start_moves(const OperationContext& context, std::span<const PlannedMove> moves);
+// Makes no records if that is done already, or if the replica cannot be elected.
+ControllerResult force_leader(const OperationContext& context, const ForcedElection& election);
 // Makes the first records of an empty metadata log.
 ControllerResult bootstrap(const OperationContext& context);
 // Makes the records that a running cluster lacks: if an earlier version has written its log, or if it is to be secure.

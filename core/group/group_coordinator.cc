@@ -135,6 +135,11 @@ void GroupCoordinator::consumer_heartbeat(const wire::ConsumerGroupHeartbeatRequ
   consumers_.heartbeat(request, client, check_kind(id, consumers_), std::move(reply));
 }
 
+ErrorCode GroupCoordinator::force_rebalance(std::string_view group) {
+  GroupKind* kind = kind_of(group);
+  return kind == nullptr || kind->is_empty(group) ? ErrorCode::group_id_not_found : kind->force_rebalance(group);
+}
+
 // --- Deletion and expiration of groups
 
 ErrorCode GroupCoordinator::delete_group(std::string_view id, ReplyPtr& reply) {

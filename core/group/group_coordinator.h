@@ -63,6 +63,8 @@ class GroupCoordinator final : public CoordinatorShard {
   void leave(const wire::LeaveGroupRequest& request, GroupReplyPtr reply);
   void consumer_heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client,
                           GroupReplyPtr reply);
+  // For tests of applications. Fails with group_id_not_found if the group has no members.
+  ErrorCode force_rebalance(std::string_view group);
   [[nodiscard]] StreamsGroups& streams() { return streams_; }
 
   // --- Share groups

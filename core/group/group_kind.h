@@ -62,6 +62,8 @@ class GroupKind {
   [[nodiscard]] virtual bool may_expire(std::string_view group) const { return is_empty(group); }
   // Removes an empty group with all its records, except committed offsets. The error is the writer's.
   virtual ErrorCode remove(std::string_view group) = 0;
+  // Starts a rebalance of a group that has members, although nothing has changed.
+  virtual ErrorCode force_rebalance(std::string_view /*group*/) { return ErrorCode::invalid_request; }
 
   // --- The committed offsets of such a group
   [[nodiscard]] virtual ErrorCode check_commit(const Committer& committer) const = 0;

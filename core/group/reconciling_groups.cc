@@ -208,13 +208,32 @@ bool ReconcilingGroups<Protocol>::may_own_any(const MemberUpdate& update, const 
 }
 
 template <class Protocol>
+ErrorCode ReconcilingGroups<Protocol>::force_rebalance(std::string_view id) {
+  Group bumped = *state_.groups.find(id);
+  ++bumped.epoch;
+  CoordinatorRecords records;
+  add_group(records, id, bumped);
+  if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) return error;
+  forced_epochs_[std::string(id)] = bumped.epoch;
+  on_epoch_bumped(id);
+  return ErrorCode::none;
+}
+
+template <class Protocol>
+bool ReconcilingGroups<Protocol>::must_revoke_all(const MemberUpdate& update) const {
+  const auto forced = forced_epochs_.find(update.group);
+  return forced != forced_epochs_.end() && update.current.epoch > 0 && update.current.epoch < forced->second &&
+         may_own_any(update, update.current.assigned);
+}
+
+template <class Protocol>
 void ReconcilingGroups<Protocol>::reconcile(MemberUpdate& update) const {
   const Assignment& current = update.current;
   if (current.state == ReconciliationState::stable && current.epoch == update.group_epoch) return;
   const bool joins = current.epoch == 0;
   if (!joins && may_own_any(update, current.revoking)) return;  // it has not acknowledged its revocation yet
-  Assignment after =
-      next_assignment(update, update.new_target ? *update.new_target : target_of({update.group, update.stored_id()}));
+  const Units& target = update.new_target ? *update.new_target : target_of({update.group, update.stored_id()});
+  Assignment after = next_assignment(update, must_revoke_all(update) ? no_assignment_.assigned : target);
   after.previous_epoch = after.epoch == current.epoch ? current.previous_epoch : current.epoch;
   for (const auto& unit : union_of(after.assigned, after.revoking)) {
     const bool is_kept = !joins && std::ranges::binary_search(current.assigned, unit);
@@ -369,6 +388,7 @@ template <class Protocol>
 void ReconcilingGroups<Protocol>::drop_soft_state(std::string_view group) {
   sessions_.erase_group(group);
   epoch_bumped_at_.erase(std::string(group));
+  forced_epochs_.erase(std::string(group));
 }
 
 template <class Protocol>
@@ -390,6 +410,7 @@ void ReconcilingGroups<Protocol>::on_loaded(Instant now, Timestamp wall) {
   wall_ = wall;
   sessions_ = MemberSessions();
   epoch_bumped_at_.clear();
+  forced_epochs_.clear();
   state_.groups.for_each([&](const std::string& id, const Group&) {
     start_sessions(id);
     return true;

@@ -64,6 +64,8 @@ class ReconcilingGroups : public GroupKind {
   void list(std::vector<ListedGroup>& groups) const override;
   [[nodiscard]] bool is_empty(std::string_view group) const override { return !has_members(state_.members, group); }
   ErrorCode remove(std::string_view group) override;
+  // The assignor would move nothing. So each member revokes all its units, and then gets its target again.
+  ErrorCode force_rebalance(std::string_view group) override;
   // An older member epoch is accepted for partitions that the member has had ever since. A commit can be under way
   // while a heartbeat brings the next epoch, and refusing it would abort the member's transaction.
   [[nodiscard]] ErrorCode check_commit(const Committer& committer) const override;
@@ -199,6 +201,7 @@ class ReconcilingGroups : public GroupKind {
   [[nodiscard]] GroupError check_epoch(int32_t epoch, const MemberUpdate& update) const;
   [[nodiscard]] ErrorCode check_member(const MemberKeyView& key, int32_t epoch) const;
   [[nodiscard]] bool may_own_any(const MemberUpdate& update, const Units& units) const;
+  [[nodiscard]] bool must_revoke_all(const MemberUpdate& update) const;
   void reconcile(MemberUpdate& update) const;
   [[nodiscard]] Assignment next_assignment(const MemberUpdate& update, const Units& target) const;
   void renew_session(const MemberKeyView& key);
@@ -207,6 +210,7 @@ class ReconcilingGroups : public GroupKind {
 
   const Assignment no_assignment_ = {};
   std::map<std::string, Instant, std::less<>> epoch_bumped_at_;  // by group
+  std::map<std::string, int32_t, std::less<>> forced_epochs_;    // of each group's last force_rebalance()
 };
 
 extern template class ReconcilingGroups<ConsumerProtocol>;

@@ -735,4 +735,10 @@ void MetadataDelta::find_changes() {
   producer_ids_changed_ = before_->next_producer_id() != after_->next_producer_id();
 }
 
+bool MetadataDelta::creates_partitions() const {
+  return std::ranges::any_of(topics(), [](const TopicChange& one) {
+    return one.before == nullptr || one.topic().partitions.size() > one.before->partitions.size();
+  });
+}
+
 }  // namespace ottla

@@ -81,6 +81,7 @@ class MetadataDelta {
   [[nodiscard]] std::span<const ConfigResource> configs() const { return changed_configs_; }  // ascending
   [[nodiscard]] bool features_changed() const { return features_changed_; }
   [[nodiscard]] bool producer_ids_changed() const { return producer_ids_changed_; }
+  [[nodiscard]] bool creates_partitions() const;
   [[nodiscard]] bool acls_changed() const { return acls_changed_; }
   [[nodiscard]] bool credentials_changed() const { return credentials_changed_; }
   [[nodiscard]] bool client_quotas_changed() const { return client_quotas_changed_; }

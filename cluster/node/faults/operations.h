@@ -50,7 +50,8 @@ struct Subject {
 // Each is in the file of its name.
 Subject request_faults();
 Subject node_faults();
-Subject cluster_faults();
+Subject leader_faults();
+Subject group_faults();
 Subject disk_faults();
 Subject time_faults();
 Subject chaos_faults();

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "core/os/posix_clock.h"
+
 namespace ottla {
 
 void LocalNetwork::cut(BrokerId one, BrokerId other) {
@@ -34,6 +36,7 @@ LocalLinks::~LocalLinks() {
 
 void LocalLinks::lose(BrokerId peer, PeerCloseReason loss) {
   std::erase_if(events_, [&](const PeerEvent& event) { return event.peer == peer; });
+  delayed_.drop_from(peer);
   events_.push_back({peer, loss});
 }
 
@@ -53,7 +56,23 @@ void LocalLinks::take(AcceptedSocket connection) {
   sink_.warn("refused a node of another process: this cluster runs in one", {{"address", connection.address.text}});
 }
 
-void LocalLinks::deliver_events() { dispatch_events(events_, listener_); }
+void LocalLinks::receive(BrokerId from, PeerMessage&& message) {
+  auto* batches = std::get_if<ReplicationBatches>(std::get_if<ReplicationMessage>(&message.what));
+  if (batches != nullptr && (!delayed_.empty() || network_.delay_of(self_.id) > Duration())) {
+    delayed_.hold(from, *batches, monotonic_now());
+    if (batches->partitions.empty()) return;
+  }
+  events_.push_back({from, std::move(message)});
+}
+
+Instant LocalLinks::next_deadline() const {
+  return delayed_.empty() ? Instant::never() : delayed_.first_sent() + network_.delay_of(self_.id);
+}
+
+void LocalLinks::deliver_events() {
+  if (!delayed_.empty()) delayed_.release(monotonic_now() - network_.delay_of(self_.id), events_);
+  dispatch_events(events_, listener_);
+}
 
 // The broker has just received all events, so its messages are meant for the peer's current incarnation.
 void LocalLinks::send(std::vector<PeerEnvelope>& messages) {
@@ -64,7 +83,7 @@ void LocalLinks::send(std::vector<PeerEnvelope>& messages) {
     } else if (to == network_.running_.end()) {
       events_.push_back({envelope.to, PeerCloseReason::process});
     } else {
-      to->second->events_.push_back({self_.id, std::move(envelope.message)});
+      to->second->receive(self_.id, std::move(envelope.message));
     }
   }
   messages.clear();

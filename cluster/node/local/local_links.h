@@ -12,13 +12,14 @@
 #include <variant>
 #include <vector>
 
+#include "cluster/node/local/delayed_batches.h"
 #include "cluster/rpc/links.h"
 
 namespace ottla {
 
 class LocalLinks;
 
-// What the links of a cluster share: which nodes run now, and which links are cut.
+// What the links of a cluster share: which nodes run now, which links are cut, and which followers are slow.
 class LocalNetwork {
  public:
   // Both nodes lose their link, and none can be opened until it heals. Each reaches all others as before.
@@ -27,8 +28,17 @@ class LocalNetwork {
   [[nodiscard]] bool is_cut(BrokerId one, BrokerId other) const { return cuts_.contains(std::minmax(one, other)); }
   [[nodiscard]] bool has_cuts() const { return !cuts_.empty(); }
 
+  // The records of partitions reach this follower so much later, also those that are on their way. Delays add up.
+  void add_replication_delay(BrokerId follower, Duration delay) { delays_[follower] = delay_of(follower) + delay; }
+  void remove_replication_delay(BrokerId follower, Duration delay) { delays_[follower] = delay_of(follower) - delay; }
+
  private:
   friend class LocalLinks;
+  [[nodiscard]] Duration delay_of(BrokerId node) const {
+    return delays_.contains(node) ? delays_.at(node) : Duration();
+  }
+
+  std::map<BrokerId, Duration> delays_;
   std::map<BrokerId, LocalLinks*> running_;
   std::set<std::pair<BrokerId, BrokerId>> cuts_;  // the lower id first
 };
@@ -50,6 +60,7 @@ class LocalLinks final : public Links {
   // --- PeerTransport
   void take(AcceptedSocket connection) override;
   [[nodiscard]] bool has_events() const override { return !events_.empty(); }
+  [[nodiscard]] Instant next_deadline() const override;
   void deliver_events() override;
   void send(std::vector<PeerEnvelope>& messages) override;
 
@@ -57,12 +68,14 @@ class LocalLinks final : public Links {
   friend class LocalNetwork;
   // The link to this node has closed, and its undelivered messages are lost.
   void lose(BrokerId peer, PeerCloseReason loss);
+  void receive(BrokerId from, PeerMessage&& message);
 
   LocalNetwork& network_;
   LogSink& sink_;
   PeerNode self_;
   PeerListener* listener_ = nullptr;
   std::deque<PeerEvent> events_;
+  DelayedBatches delayed_;
 };
 
 }  // namespace ottla

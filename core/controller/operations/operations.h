@@ -51,6 +51,7 @@ void allocate_producer_ids(Operation& operation, const AllocateProducerIds& requ
 void remove_topics(Operation& operation);
 // Adds the records that fence a broker, unless it is fenced already.
 void fence_broker(Operation& operation, BrokerId broker);
+void force_leader(Operation& operation, const ForcedElection& election);
 // The periodic work on the partitions of a cluster with several brokers. `rebalance`: preferred replicas become
 // leaders.
 void reconcile_partitions(Operation& operation, bool rebalance);

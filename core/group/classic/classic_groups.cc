@@ -332,6 +332,13 @@ void ClassicGroups::rebalance_or_complete(ClassicGroup& group, std::string_view 
   prepare_rebalance(group, reason);
 }
 
+ErrorCode ClassicGroups::force_rebalance(std::string_view id) {
+  ClassicGroup& group = *find_mutable(id);
+  rebalance_or_complete(group, "a fault was injected");
+  schedule(group);
+  return ErrorCode::none;
+}
+
 void ClassicGroups::prepare_rebalance(ClassicGroup& group, std::string_view reason) {
   if (group.state == ClassicGroupState::completing_rebalance)
     fail_pending_syncs(group, ErrorCode::rebalance_in_progress);

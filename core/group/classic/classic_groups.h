@@ -55,6 +55,7 @@ class ClassicGroups final : public GroupKind {
   // Not while a client that was given a member id has yet to join with it.
   [[nodiscard]] bool may_expire(std::string_view group) const override;
   ErrorCode remove(std::string_view group) override;
+  ErrorCode force_rebalance(std::string_view group) override;
   [[nodiscard]] ErrorCode check_commit(const Committer& committer) const override;
   // An offset commit renews the member's session.
   void on_offset_commit(const Committer& committer) override;

@@ -1,7 +1,0 @@
-#include "cluster/node/faults/context.h"
-
-namespace ottla::faults {
-
-Subject cluster_faults() { return {}; }
-
-}  // namespace ottla::faults
