@@ -178,6 +178,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   broker.sink = options.sink;
   broker.entropy = options.entropy;
   broker.ephemeral = options.ephemeral;
+  broker.time_advances = options.time_advances;
   const DescriptorBudget descriptors = DescriptorBudget::of_this_process(options.nodes_in_process);
   broker.files_open_max = descriptors.files_max;
   broker.boot_id = boot_id();

@@ -59,6 +59,7 @@ struct NodeOptions {
   OpenDisk open_disk = open_posix_disk;
   size_t nodes_in_process = 1;  // they share its file descriptors
   bool ephemeral = false;       // the data directories are deleted with the process, so nothing is synced
+  const TimeAdvances* time_advances = nullptr;  // only in a test cluster
   // To other nodes. Without links no node can join this one, and it joins none.
   Links* links = nullptr;
   const SharedCluster* cluster = nullptr;    // null: the settings name the other nodes

@@ -215,7 +215,8 @@ void Broker::Parts::open(OpenDirectories opened) {
                                                                           .parking = parking.get(),
                                                                           .entropy = options.entropy,
                                                                           .sink = options.sink,
-                                                                          .turn_work_max = options.turn_work_max},
+                                                                          .turn_work_max = options.turn_work_max,
+                                                                          .time_advances = options.time_advances},
                                                now, wall);
   MarkerChannel* marker_channel = markers.get();
   if (transaction_router != nullptr) marker_channel = transaction_router.get();
@@ -227,12 +228,14 @@ void Broker::Parts::open(OpenDirectories opened) {
                                        .parking = parking.get(),
                                        .markers = marker_channel,
                                        .sink = options.sink,
-                                       .turn_work_max = options.turn_work_max},
+                                       .turn_work_max = options.turn_work_max,
+                                       .time_advances = options.time_advances},
       now, wall);
   if (options.schema_parser != nullptr)
     schema_registry = std::make_unique<SchemaRegistry>(*this, *options.schema_parser, options.turn_work_max);
   group_lag = std::make_unique<GroupLagMonitor>(*this, node.find(settings::kMetricsListener).has_value(),
                                                 options.turn_work_max);
+  if (options.time_advances != nullptr) time_catch_up = std::make_unique<TimeCatchUp>(*this, *options.time_advances);
   make_registration(incarnation);
   cluster_id = directories->cluster_id;
   sasl_secret = options.sasl_secret.empty() ? Uuid::random(*options.entropy).text() : options.sasl_secret;
@@ -287,6 +290,7 @@ ShutdownKind Broker::Parts::last_shutdown() const {
 void Broker::Parts::make_replicas() {
   std::vector<ReplicaManager::Directory> log_dirs;
   for (const OpenDirectory& directory : directories->directories) {
+    directory.logs->time_advances = options.time_advances;
     log_dirs.push_back({.logs = directory.logs.get(), .id = directory.id});
   }
   replicas = std::make_unique<ReplicaManager>(
@@ -329,6 +333,7 @@ void Broker::tick(Instant now, Timestamp wall) {
   if (p.schema_registry != nullptr) p.schema_registry->tick();
   if (p.stage == Parts::Stage::ready) {
     p.group_lag->tick();
+    if (p.time_catch_up != nullptr) p.time_catch_up->tick();
     p.activity->tick(wall, *p.metrics, p.quorum_leader);
   }
   // Three kinds of requests get a budget each, so that none can starve another: those that earlier turns left undone,
@@ -613,6 +618,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
   }
   node_liveness->apply(delta, now);
   metadata_cache->apply(delta);
+  if (time_catch_up != nullptr) time_catch_up->apply(delta);
   if (first) {
     write_boot_id();
   } else {
@@ -752,6 +758,7 @@ Instant Broker::next_deadline() const {
   if (p.transaction_router != nullptr) next = std::min(next, p.transaction_router->next_deadline());
   if (p.schema_registry != nullptr) next = std::min(next, p.schema_registry->next_deadline());
   if (p.stage == Parts::Stage::ready) next = std::min(next, p.group_lag->next_deadline());
+  if (p.time_catch_up != nullptr && ready()) next = std::min(next, p.time_catch_up->next_deadline());
   for (const DiskMonitor& monitor : p.disk_monitors) {
     if (p.stage < Parts::Stage::closing) next = std::min(next, monitor.next_deadline());
   }
@@ -772,6 +779,7 @@ std::string Broker::coordinator_error() const {
 }
 const ImagePtr& Broker::image() const { return parts_->image; }
 const std::string& Broker::cluster_id() const { return parts_->cluster_id; }
+const TimeCatchUp* Broker::time_catch_up() const { return parts_->time_catch_up.get(); }
 const Metrics& Broker::metrics() const { return *parts_->metrics; }
 const Incarnation& Broker::incarnation() const { return parts_->incarnation; }
 QuorumView Broker::quorum() const {

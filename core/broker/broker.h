@@ -35,6 +35,8 @@
 namespace ottla {
 
 class SchemaParser;
+class TimeAdvances;
+class TimeCatchUp;
 class TokenValidator;
 
 struct BrokerListener {
@@ -91,6 +93,7 @@ struct BrokerOptions {
   int64_t turn_work_max = kTurnWorkDefault;
   // Files that the broker keeps open at one time, in all data directories and jobs together. At least kFilesOpenMin.
   size_t files_open_max = 768;
+  const TimeAdvances* time_advances = nullptr;  // only in a test cluster; outlives the broker
   const SchemaParser* schema_parser = nullptr;  // outlives the broker; null: registry_request() must not be called
   // Where a client of a listener finds the registry; empty if it is off, or out of that client's reach. The call may
   // open the registry's port.
@@ -189,7 +192,8 @@ class Broker {
   [[nodiscard]] QuorumView quorum() const;
   // Null unless the replica is on this broker and in use. Valid until the next turn.
   [[nodiscard]] const Replica* replica(const TopicImage& topic, PartitionIndex partition) const;
-  [[nodiscard]] std::vector<BrokerId> voters() const;  // of the metadata quorum, as far as this node knows
+  [[nodiscard]] std::vector<BrokerId> voters() const;      // of the metadata quorum, as far as this node knows
+  [[nodiscard]] const TimeCatchUp* time_catch_up() const;  // null without BrokerOptions::time_advances
   [[nodiscard]] const Metrics& metrics() const;
   [[nodiscard]] int64_t turn_work() const;      // units that all modules have spent since the last tick
   void write_metrics(std::string& page) const;  // appends Prometheus' text

@@ -19,6 +19,7 @@
 #include "core/broker/peers/quorum_requests.h"
 #include "core/broker/peers/registration.h"
 #include "core/broker/services.h"
+#include "core/broker/time_catch_up.h"
 #include "core/controller/controller_runtime.h"
 #include "core/raft/quorum.h"
 #include "core/replica/data_directories.h"
@@ -75,7 +76,8 @@ struct Broker::Parts final : RequestSink, Services {
   Connections connections;
   std::unique_ptr<Registration> registration;
   std::unique_ptr<GroupLagMonitor> group_lag;
-  std::vector<DiskMonitor> disk_monitors;  // by data directory; none if those are ephemeral
+  std::unique_ptr<TimeCatchUp> time_catch_up;  // only in a test cluster
+  std::vector<DiskMonitor> disk_monitors;      // by data directory; none if those are ephemeral
   Instant next_disk_usage;
   InitialCatchUp initial_catch_up;
   bool has_done_its_part = false;                         // see Readiness

@@ -21,7 +21,7 @@ Result<BatchFilter::Outcome, BatchError> BatchFilter::apply(const BatchView& bat
     OTTLA_TRY(const auto type, control_type(batch));
     const CompactionTransactions::Marker marker = transactions_.on_control_batch(batch, type);
     still_aborted = marker.still_aborted;
-    const bool due = !type.has_value() || (old_horizon.has_value() && rules_.now >= *old_horizon);
+    const bool due = !type.has_value() || (old_horizon.has_value() && rules_.now + added_age(batch) >= *old_horizon);
     discards = marker.discardable && due && batch.last_offset() < rules_.read_from;
     needs_delete_horizon = marker.discardable && !due;
     if (discards) forget(batch.last_offset());
@@ -40,10 +40,11 @@ Result<BatchFilter::Outcome, BatchError> BatchFilter::apply(const BatchView& bat
     OTTLA_TRY(const RecordScan found, scan_records(batch));
     needs_delete_horizon = (needs_delete_horizon || found.has_tombstone) && !old_horizon.has_value();
     if (found.has_tombstone) marks_.hit(Mark::tombstone_kept);
+    counts_.has_kept_tombstones |= found.has_tombstone;
     std::optional<Timestamp> horizon = old_horizon;
     int64_t difference = 0;
     if (needs_delete_horizon) {
-      const Timestamp at = rules_.now + Duration::from_ms(rules_.delete_retention_ms);
+      const Timestamp at = new_delete_horizon(batch);
       // The horizon takes the place of the base timestamp. If a record's timestamp is too far from it, there is none.
       if (__builtin_sub_overflow(found.earliest.ms(), at.ms(), &difference)) {
         needs_delete_horizon = false;
@@ -110,6 +111,14 @@ Result<BatchFilter::RecordScan, BatchError> BatchFilter::scan_records(const Batc
   return found;
 }
 
+// If a test has aged the batch, this pass stands for the earliest one that could have run in the skipped time.
+Timestamp BatchFilter::new_delete_horizon(const BatchView& batch) const {
+  const Duration lag = Duration::from_ms(rules_.min_compaction_lag_ms);
+  const bool has_waited = lag > Duration() && added_age(batch) > Duration();
+  const Timestamp first_pass = has_waited ? std::max(rules_.now, batch.max_timestamp() + lag) : rules_.now;
+  return first_pass + Duration::from_ms(rules_.delete_retention_ms);
+}
+
 // The newest record of a key stays, unless it is a tombstone whose horizon has passed. So does a record whose key did
 // not fit into the map. A record without a key is older than the topic's compaction. No newer record can supersede it,
 // so it is removed, as in Kafka.
@@ -119,7 +128,7 @@ bool BatchFilter::should_retain(const BatchView& batch, const RecordView& record
   if (newest.has_value() && record.offset() < *newest) return false;
   if (record.has_value()) return true;
   const std::optional<Timestamp> horizon = batch.delete_horizon();
-  const bool due = horizon.has_value() && rules_.now >= *horizon;
+  const bool due = horizon.has_value() && rules_.now + added_age(batch) >= *horizon;
   if (!due || record.offset() >= rules_.read_from) return true;
   marks_.hit(Mark::tombstone_dropped);
   forget(record.offset());

@@ -25,6 +25,7 @@
 #include "core/cleanup/offset_map.h"
 #include "core/log/marks.h"
 #include "core/model/ids.h"
+#include "core/model/time_advances.h"
 #include "core/record/batch_builder.h"
 #include "core/record/batch_view.h"
 #include "core/record/decompression_scratch.h"
@@ -48,6 +49,9 @@ struct FilterOptions {
   Offset mapped_end;
   // A follower is still replicating from this offset. A replica that has a value must also get its tombstone.
   Offset read_from{INT64_MAX};
+  // For a log whose records a test has aged.
+  RecordAges ages{};
+  int64_t min_compaction_lag_ms = 0;
 };
 
 struct FilterCounts {
@@ -55,6 +59,7 @@ struct FilterCounts {
   uint64_t records_kept = 0;
   uint64_t batches_read = 0;
   uint64_t batches_verbatim = 0;
+  bool has_kept_tombstones = false;
   Offset removed_tombstones_end{};  // after the last tombstone or marker that was dropped
 };
 
@@ -87,6 +92,10 @@ class BatchFilter {
 
   Result<std::optional<ControlRecordType>, BatchErrorKind> control_type(const BatchView& batch);
   Result<RecordScan, BatchError> scan_records(const BatchView& batch);
+  [[nodiscard]] Duration added_age(const BatchView& batch) const {
+    return rules_.ages.at({batch.leader_epoch(), batch.last_offset()});
+  }
+  [[nodiscard]] Timestamp new_delete_horizon(const BatchView& batch) const;
   [[nodiscard]] bool should_retain(const BatchView& batch, const RecordView& record);
   void forget(Offset offset) { counts_.removed_tombstones_end = std::max(counts_.removed_tombstones_end, offset + 1); }
   [[nodiscard]] bool is_last_of_producer(const BatchView& batch) const;

@@ -186,7 +186,9 @@ void CompactionPass::begin_compaction() {
                   FilterOptions{.now = input_.now,
                                 .delete_retention_ms = input_.settings->delete_retention_ms,
                                 .mapped_end = mapped_end_,
-                                .read_from = input_.read_from},
+                                .read_from = input_.read_from,
+                                .ages = std::move(input_.ages),
+                                .min_compaction_lag_ms = input_.settings->min_compaction_lag_ms},
                   *input_.marks);
   phase_ = Phase::opening;
 }

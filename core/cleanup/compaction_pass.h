@@ -64,6 +64,7 @@ struct CompactionInput {
   LastRecordsOfProducers producers;
   LogSettingsPtr settings;
   Timestamp now = Timestamp::none();
+  RecordAges ages{};
   HashSecret secret{};
   size_t map_size_max = limits::kCleanerMapSizeMax;
   std::shared_ptr<const std::atomic<bool>> cancelled;  // once true, the pass fails at its next step

@@ -21,6 +21,7 @@ std::vector<SegmentInfo> segment_infos(const Log& log) {
                                                      : int64_t{content.index_checksum().size},
                     .time_index_size = indexes != nullptr ? static_cast<int64_t>(indexes->times.encoded_size())
                                                           : int64_t{content.time_index_checksum().size}});
+    info.back().added_age = log.added_age(info.back().end - 1);
   }
   return info;
 }
@@ -36,7 +37,7 @@ CompactionRange compactable_range(std::span<const SegmentInfo> segments, Offset 
 
   range.compactable_end = segments.back().base;
   for (const SegmentInfo& segment : closed) {
-    const bool young = settings.min_compaction_lag_ms > 0 && segment.largest_timestamp > too_young;
+    const bool young = settings.min_compaction_lag_ms > 0 && segment.largest_timestamp > too_young + segment.added_age;
     if (segment.end > last_stable_offset || (young && segment.end > range.first_dirty)) {
       range.compactable_end = segment.base;
       break;
@@ -58,7 +59,9 @@ std::vector<SegmentGroup> group_segments(std::span<const SegmentInfo> segments, 
   SegmentInfo sum;
   for (size_t i = 0; i < segments.size() && segments[i].base < end; ++i) {
     const SegmentInfo& next = segments[i];
-    const bool joins = !groups.empty() && sum.size + next.size <= settings.segment_size_max &&
+    // Retention would keep the older records of a merged segment as long as the newer ones.
+    const bool ages_alike = !settings.deletes || next.added_age == sum.added_age;
+    const bool joins = !groups.empty() && ages_alike && sum.size + next.size <= settings.segment_size_max &&
                        sum.index_size + next.index_size <= settings.segment_index_size_max &&
                        sum.time_index_size + next.time_index_size <= settings.segment_index_size_max &&
                        next.end - sum.base <= INT32_MAX;

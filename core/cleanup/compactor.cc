@@ -155,6 +155,22 @@ void Compactor::tick(std::span<const Candidate> candidates, Timestamp wall, Inst
     states_[chosen->partition()].not_before = at + options_.retry_after;
 }
 
+bool Compactor::catch_up(Log& log, Offset high_watermark, Offset read_from, Timestamp wall, Instant at) {
+  State& state = state_of(log);
+  const CompactionRange range =
+      compactable_range(segment_infos(log), log.log_start(), compactable_below(log, high_watermark),
+                        state.compacted_end, log.settings(), wall);
+  const uint64_t round = directory_.time_advances->round();
+  const bool is_dirty = range.dirty_size > 0 && log.added_age(range.first_dirty) > Duration();
+  const bool checks_tombstones =
+      range.compacted_size > 0 && state.may_have_tombstones && state.tombstones_round != round;
+  if (!is_dirty && !checks_tombstones) return true;
+  if (compacting() || at < state.not_before) return false;
+  if (!start_pass(log, range, read_from, wall, at)) state.not_before = at + options_.retry_after;
+  if (!is_dirty) tombstones_round_ = round;
+  return false;
+}
+
 bool Compactor::start_pass(Log& log, const CompactionRange& range, Offset read_from, Timestamp wall, Instant at) {
   auto aborted = log.aborted_in(log.segment(0).base(), range.compactable_end);
   if (!aborted.ok()) return false;
@@ -188,6 +204,7 @@ bool Compactor::start_pass(Log& log, const CompactionRange& range, Offset read_f
   }
   input.settings = std::make_shared<const LogSettings>(log.settings());
   input.now = wall;
+  if (const RecordAges* ages = log.record_ages()) input.ages = *ages;
   std::array<uint8_t, sizeof(HashSecret)> secret;
   entropy_.fill(secret);
   std::memcpy(input.secret.data(), secret.data(), secret.size());
@@ -196,6 +213,7 @@ bool Compactor::start_pass(Log& log, const CompactionRange& range, Offset read_f
   partition_ = log.partition();
   log_ = log.number();
   generation_ = log.generation();
+  tombstones_round_ = 0;
   continue_pass(std::make_unique<CompactionPass>(std::move(input)), at);
   return true;
 }
@@ -274,6 +292,8 @@ void Compactor::pass_ended(CompactionPass::Progress progress, CompactionPass& pa
   State& state = states_[partition_];
   if (progress == CompactionPass::Progress::finished) {
     state.compacted_end = pass.compacted_end();
+    state.may_have_tombstones = pass.counts().has_kept_tombstones;
+    state.tombstones_round = tombstones_round_;
     ++passes_count_;
     unsynced_.insert(partition_);
     checkpoint();

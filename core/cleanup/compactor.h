@@ -47,6 +47,9 @@ class Compactor {
   // Begins a pass if none is running and one of the logs needs it. `at` is the clock for retries, `wall` the one for
   // lags and delete horizons.
   void tick(std::span<const Candidate> candidates, Timestamp wall, Instant at);
+  // Compacts the records of a ready log that a test has aged, whatever its dirty ratio. One more pass in each round
+  // (time_advances.h) drops the tombstones that are due. Call it until it returns true.
+  bool catch_up(Log& log, Offset high_watermark, Offset read_from, Timestamp wall, Instant at);
   // Continues a paused pass when its pause is over. `bytes_per_second`: log.cleaner.io.max.bytes.per.second.
   void resume(double bytes_per_second, Instant at);
   [[nodiscard]] Instant next_deadline() const;
@@ -64,6 +67,7 @@ class Compactor {
   // known.
   [[nodiscard]] bool is_compacted(const Log& log) const;
   [[nodiscard]] bool compacting() const { return job_.has_value() || paused_ != nullptr; }
+  [[nodiscard]] bool is_compacting(const Log& log) const { return compacting() && log_ == log.number(); }
   [[nodiscard]] uint64_t passes_count() const { return passes_count_; }
   // The log is compacted below this offset; 0 when nothing is known.
   [[nodiscard]] Offset compacted_end(const TopicPartition& partition) const;
@@ -74,6 +78,8 @@ class Compactor {
     std::optional<LogNumber> log;  // the log that `generation` belongs to
     uint64_t generation = 0;
     Instant not_before;
+    bool may_have_tombstones = true;  // below compacted_end
+    uint64_t tombstones_round = 0;    // in which catch_up() has last dropped them
   };
 
   void read_checkpoint();
@@ -98,6 +104,7 @@ class Compactor {
   TopicPartition partition_;  // the log of the running pass
   LogNumber log_{0};
   uint64_t generation_ = 0;
+  uint64_t tombstones_round_ = 0;  // for the state of its log, if the running pass finishes
   std::optional<JobId> save_job_;
   bool save_again_ = false;
   std::set<TopicPartition> unsynced_;  // partitions whose directories may have names that are not durable

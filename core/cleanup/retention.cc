@@ -20,7 +20,7 @@ RetentionPlan plan_retention(std::span<const SegmentInfo> segments, Offset log_s
     } else if (settings.deletes && settings.retention_size >= 0 && excess >= segment.size) {
       ++plan.by_size;
     } else if (settings.deletes && settings.retention_ms >= 0 && segment.largest_timestamp >= Timestamp::from_ms(0) &&
-               now - segment.largest_timestamp > Duration::from_ms(settings.retention_ms)) {
+               now - segment.largest_timestamp + segment.added_age > Duration::from_ms(settings.retention_ms)) {
       ++plan.by_time;
     } else {
       break;
@@ -41,7 +41,8 @@ bool needs_retention(const Log& dormant, Timestamp now) {
       {.base = dormant.log_start(),
        .end = oldest->end,
        .size = oldest->size,
-       .largest_timestamp = oldest->largest_timestamp},
+       .largest_timestamp = oldest->largest_timestamp,
+       .added_age = dormant.added_age(oldest->end - 1)},
       {.base = oldest->end, .end = dormant.log_end(), .size = dormant.size() - oldest->size},
   };
   const size_t count = oldest->end == dormant.log_end() && oldest->size == dormant.size() ? 1 : 2;

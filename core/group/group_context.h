@@ -11,6 +11,7 @@
 #include "core/group/group_settings.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/image.h"
+#include "core/model/time_advances.h"
 
 namespace ottla {
 
@@ -31,6 +32,7 @@ struct GroupContext {
   Offset topics_changed{0};  // end of the image in which topics were last created, deleted or expanded
   Entropy* entropy = nullptr;
   LogSink* sink = nullptr;
+  const TimeAdvances* time_advances = nullptr;  // only in a test cluster
   // The topics that were created in images that end after `created_after`, each with that end, the oldest first.
   std::deque<std::pair<Offset, std::string>> created_topics = {};
   Offset created_after{0};

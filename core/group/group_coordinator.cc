@@ -205,6 +205,13 @@ Instant GroupCoordinator::next_deadline() const {
   return may_expire ? std::min(next, expire_at_) : next;
 }
 
+void GroupCoordinator::expire_now() {
+  expire_from_ = first_key_of({});
+  expire_at_ = now_;
+}
+
+bool GroupCoordinator::is_expiring() const { return now_ >= expire_at_; }
+
 // --- OffsetFetch, DescribeGroups and ListGroups
 
 void GroupCoordinator::fetch_offsets(const wire::OffsetFetchRequest::Group& request, bool require_stable,

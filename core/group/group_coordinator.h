@@ -116,6 +116,8 @@ class GroupCoordinator final : public CoordinatorShard {
   void on_unloaded(ErrorCode reason) override;
   void tick(Instant now, Timestamp wall) override;
   [[nodiscard]] Instant next_deadline() const override;
+  void expire_now() override;
+  [[nodiscard]] bool is_expiring() const override;
 
  private:
   // Null: there is no such group, or it has only offsets.

@@ -173,7 +173,13 @@ Offset Log::last_stable_offset(Offset high_watermark) const {
 
 void Log::expire_producers(Timestamp now) {
   if (state_ != LogState::ready) return;
-  for (size_t left = producers_.expire(now, settings_->producer_expiration); left > 0; --left) {
+  ProducerState::AddedAge added;
+  if (record_ages() != nullptr) {
+    added = [this](std::optional<Offset> data, Timestamp stamped) {
+      return data.has_value() ? added_age(*data) : host_.time_advances->added_since(stamped);
+    };
+  }
+  for (size_t left = producers_.expire(now, settings_->producer_expiration, added); left > 0; --left) {
     host_.marks.hit(Mark::producer_expired);
   }
 }
@@ -201,6 +207,13 @@ std::optional<OldestSegment> Log::oldest_segment() const {
   return OldestSegment{.end = segments_.size() > 1 ? segments_[1]->base() : log_end_,
                        .size = oldest.size(),
                        .largest_timestamp = oldest.content().largest_timestamp()};
+}
+
+Duration Log::added_age(Offset offset) const {
+  const RecordAges* ages = record_ages();
+  if (ages == nullptr) return {};
+  if (epochs_.empty()) return state_ == LogState::dormant ? ages->at({}) : Duration();
+  return ages->at({std::max(epochs_.at(offset), epochs_.lines().front().epoch), offset});
 }
 
 size_t Log::segment_at(Offset offset) const {

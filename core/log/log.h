@@ -221,6 +221,13 @@ class Log {
   [[nodiscard]] const Segment& segment(size_t index) const { return *segments_[index]; }
   [[nodiscard]] const Segment& active() const { return *segments_.back(); }
   [[nodiscard]] uint64_t generation() const { return generation_; }
+  // What tests have added to the ages of its records (time_advances.h). Null: nothing.
+  [[nodiscard]] const RecordAges* record_ages() const {
+    const TimeAdvances* advances = host_.time_advances;
+    return advances == nullptr || advances->count() == 0 ? nullptr : advances->find({topic_id_, partition_.partition});
+  }
+  // The same for one record. It may be too much while the log is dormant, and too little below the log start.
+  [[nodiscard]] Duration added_age(Offset offset) const;
 
   // Drops the segments that lie whole below the log start, and returns how many. A seal unlinks their files,
   // file.delete.delay.ms from `now`, once the side file does not list them. So a listed segment without a file is
@@ -279,6 +286,11 @@ class Log {
 
   // log_append.cc: rolling
   LogResult<> begin_segment(Offset base);
+  // Whether a test has advanced time between the last record and this batch. They must not share a segment then.
+  [[nodiscard]] bool follows_time_advance(RecordPosition batch) const {
+    const RecordAges* ages = record_ages();
+    return ages != nullptr && ages->at(batch) != added_age(log_end_ - 1);
+  }
   // Why the active segment, which is not empty, takes no `size` more bytes. Nothing if it does.
   [[nodiscard]] std::optional<Mark> roll_reason(int64_t size, Timestamp largest, Timestamp now) const;
   LogResult<> maybe_roll(int64_t size, Offset first_offset, Offset last_offset, Timestamp largest, Timestamp now);

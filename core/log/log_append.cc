@@ -78,6 +78,7 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
   }
 
   const auto size = static_cast<int64_t>(batch.size());
+  if (follows_time_advance({append.epoch, first})) OTTLA_TRY_DONE(roll());
   OTTLA_TRY_DONE(maybe_roll(size, first, last, append.max_timestamp, append.now));
   const BatchHeader header = stored_header(append, first);
   const BytesView parts[] = {BytesView(header), batch.body()};
@@ -89,7 +90,7 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
 
 bool Log::has_room(int64_t size, const LeaderAppend& last) const {
   return check_open().ok() && !active().empty() && active().size() + size <= settings_->segment_size_max &&
-         !roll_reason(size, last.max_timestamp, last.now);
+         !roll_reason(size, last.max_timestamp, last.now) && !follows_time_advance({epochs_.latest(), log_end_});
 }
 
 // Nothing changes before the write has succeeded. So a producer's second batch is checked against its first one here,
@@ -161,6 +162,10 @@ LogResult<> Log::append_as_follower(const Bytes& batches, Timestamp now) {
       }
       if (rejection.has_value()) break;
       const auto size = static_cast<int64_t>(batch->size());
+      if (follows_time_advance({batch->leader_epoch(), batch->base_offset()})) {
+        if (!run.empty()) break;
+        OTTLA_TRY_DONE(roll());
+      }
       if (run.empty()) {
         OTTLA_TRY_DONE(maybe_roll(size, batch->base_offset(), batch->last_offset(), batch->max_timestamp(), now));
       } else if (active().size() + static_cast<int64_t>(run.size()) + size > settings_->segment_size_max ||

@@ -14,6 +14,7 @@
 #include "core/log/marks.h"
 #include "core/log/segment/file_pool.h"
 #include "core/model/ids.h"
+#include "core/model/time_advances.h"
 
 namespace ottla {
 
@@ -33,6 +34,7 @@ class LogHost {
   LogSink& sink;
   Marks& marks;
   FilePool files;
+  const TimeAdvances* time_advances = nullptr;  // only in a test cluster
   // A shutdown has begun. Appends and truncations fail with not_ready, so that the ends in its checkpoint stay true.
   bool closing = false;
   // The disk was full a short time ago, so logs reserve no space.

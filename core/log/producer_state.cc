@@ -280,9 +280,16 @@ Offset ProducerState::last_stable_after(const CompletedTransaction& ended) const
   return open_.empty() ? ended.last_offset + 1 : open_.front().first_offset;
 }
 
-size_t ProducerState::expire(Timestamp now, Duration expiration) {
+size_t ProducerState::expire(Timestamp now, Duration expiration, const AddedAge& added) {
+  const auto age = [&](const Producer& producer) {
+    if (!added) return now - producer.last_timestamp;
+    const Batch* last = producer.window.count == 0 ? nullptr : &producer.window.batches[producer.window.count - 1];
+    std::optional<Offset> data;
+    if (last != nullptr && last->timestamp == producer.last_timestamp) data = last->last_offset;
+    return now - producer.last_timestamp + added(data, producer.last_timestamp);
+  };
   size_t expired = 0;
-  while (oldest_idle_ != kNoProducer && now - producers_.find(oldest_idle_)->last_timestamp >= expiration) {
+  while (oldest_idle_ != kNoProducer && age(*producers_.find(oldest_idle_)) >= expiration) {
     forget_oldest();
     ++expired;
   }

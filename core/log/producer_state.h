@@ -18,6 +18,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <vector>
 
@@ -136,9 +137,11 @@ class ProducerState {
   // The last stable offset once `ended` is done. An aborted index stores it beside the abort.
   [[nodiscard]] Offset last_stable_after(const CompletedTransaction& ended) const;
 
+  // What tests have added to the age of a producer's last batch. `data` is its offset, unless it is a marker.
+  using AddedAge = std::function<Duration(std::optional<Offset> data, Timestamp stamped)>;
   // Forgets idle producers whose last batch is `expiration` old, up to the first one whose batch is younger. Returns
   // how many.
-  size_t expire(Timestamp now, Duration expiration);
+  size_t expire(Timestamp now, Duration expiration, const AddedAge& added = nullptr);
   // Hanging transactions: they are open, and their last batch is older than `timeout_max`, the longest that a
   // coordinator allows.
   [[nodiscard]] std::vector<ProducerView> late_transactions(Timestamp now, Duration timeout_max) const;

@@ -117,7 +117,7 @@ bool LogMaintenance::needs(const Log& log, Offset high_watermark, Timestamp wall
   return log.settings().compacts && compactors_[directory_of(log.number())]->needs_pass(log, high_watermark, wall);
 }
 
-void LogMaintenance::enforce_retention(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall) {
+bool LogMaintenance::enforce_retention(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall) {
   LogDirectory& directory = *directories_[directory_of(replica.number())];
   const Offset start_before = replica.log_start();
   const auto gone = replica.enforce_retention(wall, now, directory.marks);
@@ -126,12 +126,44 @@ void LogMaintenance::enforce_retention(Replica& replica, ReplicaContext& context
   if (!gone.ok()) {
     directory.sink.warn("could not delete old segments",
                         {{"partition", replica.partition().text()}, {"reason", text(gone.error().code())}});
-    return;
+    return false;
   }
-  if (*gone == 0) return;
+  if (*gone == 0) return true;
   directory.sink.info(
       "deleted old segments",
       {{"partition", replica.partition().text()}, {"segments", *gone}, {"log_start", replica.log_start().value()}});
+  return true;
+}
+
+std::string_view LogMaintenance::catch_up(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall) {
+  if (replica.state() == ReplicaState::failed || replica.leader() == kNoBroker) return {};
+  if (!replica.ready() || compactors_.empty()) return "the recovery";
+  Log& log = replica.log();
+  const auto is_aged = [&](Offset offset) { return offset < log.log_end() && log.added_age(offset) > Duration(); };
+  log.expire_producers(wall);
+  if (!is_aged(log.segment(0).base())) return {};
+
+  Compactor& compactor = *compactors_[directory_of(log.number())];
+  if (compactor.is_compacting(log)) return "the compaction";
+  if (is_aged(log.log_end() - 1) && !log.roll().ok()) return "a new segment";
+  // A segment is neither released nor compacted before it is synced.
+  if (log.synced_end() < log.active().base()) {
+    if (!log.syncing()) directories_[directory_of(log.number())]->on_flush_due(log);
+    return "a sync";
+  }
+  // Aged records may be above the high watermark, and so may the marker of their transaction.
+  const Offset stable = replica.last_stable_offset();
+  const bool is_behind =
+      is_aged(replica.high_watermark()) || (is_aged(stable) && stable < log.last_stable_offset(log.log_end()));
+  const bool compacts = log.settings().compacts;
+  if (is_behind && (compacts || replica.is_leader())) return "the high watermark";
+
+  if (!enforce_retention(replica, context, now, wall)) return "the retention";
+  // The check brings the log start and the high watermark to the followers without delay.
+  (void)replica.request_leadership_check();
+  if (compacts && !compactor.catch_up(log, replica.high_watermark(), replica.read_from(), wall, now))
+    return "the compaction";
+  return {};
 }
 
 void LogMaintenance::write_log_starts(ReplicaContext& context, Instant now) {

@@ -11,7 +11,7 @@
 
 #include <memory>
 #include <optional>
-
+#include <string_view>
 #include <vector>
 
 #include "core/base/entropy.h"
@@ -44,6 +44,9 @@ class LogMaintenance {
   void hurry(Instant now) {
     if (!compactors_.empty()) next_retention_ = std::min(next_retention_, now + Duration::from_s(5));
   }
+  // Does the next step of what is due for a replica whose records a test has aged. Returns what that waits for, such as
+  // "the compaction", or nothing when all is done.
+  std::string_view catch_up(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
   // Whether this ready log will be worked on soon, so that it should stay in memory.
   [[nodiscard]] bool needs(const Log& log, Offset high_watermark, Timestamp wall);
@@ -70,7 +73,8 @@ class LogMaintenance {
   [[nodiscard]] Duration retention_interval() const;
   [[nodiscard]] Duration compaction_interval() const;
   void scan_logs(ReplicaLookup& lookup, ReplicaContext& context, Instant now, Timestamp wall);
-  void enforce_retention(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall);
+  // Returns false if it failed.
+  bool enforce_retention(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall);
   void write_log_starts(ReplicaContext& context, Instant now);
   // Returns false if there are more replicas to look at.
   bool compact(const Replicas& replicas, Instant now, Timestamp wall);

@@ -179,6 +179,11 @@ void ReplicaManager::tick(Instant now, Timestamp wall) {
   if (now >= next_idle_scan_) unload_idle_logs(wall);
 }
 
+std::string_view ReplicaManager::catch_up(const TopicImage& topic, PartitionIndex partition) {
+  Replica* replica = find(topic, partition);
+  return replica == nullptr ? std::string_view() : maintenance_.catch_up(*replica, context_, now_, wall_);
+}
+
 Instant ReplicaManager::next_deadline() const {
   if (!context_.changed.empty() && !notice_budget_.has_left()) return now_;
   Instant next = maintenance_.next_deadline();

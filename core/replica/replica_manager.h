@@ -124,6 +124,8 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
 
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
+  // As LogMaintenance::catch_up(). It loads a dormant log, and does nothing for a partition that is not here.
+  std::string_view catch_up(const TopicImage& topic, PartitionIndex partition);
   // Begins a sync round in every directory that has writes of persisted topics to sync and runs no round yet.
   void sync();
   // False, and the result is untouched, if the job was not started here.

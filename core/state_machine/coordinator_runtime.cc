@@ -60,6 +60,15 @@ bool CoordinatorRuntime::is_busy() const {
   return batch_open_ || failed_append_.has_value() || waiting_count() > 0 || shard_->awaits_results();
 }
 
+bool CoordinatorRuntime::catch_up(uint64_t round) {
+  if (std::exchange(catch_up_round_, round) != round) {
+    catch_up_end_.reset();
+    shard().expire_now();
+  }
+  if (!catch_up_end_.has_value() && !shard().is_expiring()) catch_up_end_ = written_end_;
+  return catch_up_end_.has_value() && committed_end_ >= *catch_up_end_;
+}
+
 void CoordinatorRuntime::report_activity() const {
   if (options_.on_activity) options_.on_activity();
 }
@@ -113,6 +122,7 @@ void CoordinatorRuntime::load_step() {
   if (position_ < load_end_) return;
   timeline_->commit(load_end_);
   written_end_ = position_;
+  catch_up_round_ = 0;
   state_ = State::active;
   options_.sink->debug("loaded a coordinator",
                        {{"log", options_.name}, {"end", position_.value()}, {"unknown", unknown_count_}});
@@ -284,6 +294,7 @@ void CoordinatorRuntime::roll_back_failed_append() {
   }
   timeline_->roll_back(append.from);
   written_end_ = append.from;
+  catch_up_round_ = 0;
   deferred_replies_.refuse_above(append.from, refuse_with(append.reason));
   shard_->on_rolled_back(append.reason);
 }

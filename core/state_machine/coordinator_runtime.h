@@ -71,6 +71,8 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   // (transaction_coordinator_fenced, invalid_producer_epoch). After an error nothing has happened. To be called while
   // active, and never from within the shard.
   ErrorCode end_transaction(TransactionEnd end, int16_t transaction_version, ReplyPtr& reply);
+  // Calls the shard's expire_now() once for this round. True when what that has written is committed. Only while active.
+  bool catch_up(uint64_t round);
   // The log has gone, or will go before the next call. Refuses everything that waits, and never touches the log again.
   void abandon();
   // Refuses everything that waits, and serves nothing from now on.
@@ -140,6 +142,8 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   Offset written_end_{0};  // after everything that was written, appended or not
   Offset committed_end_{0};
   CommitQueue<ReplyPtr> deferred_replies_;
+  uint64_t catch_up_round_ = 0;         // 0 after a load or a rollback
+  std::optional<Offset> catch_up_end_;  // written_end_, when the shard had finished that round
 
   // Records that the log refused, and that have yet to be rolled back.
   struct FailedAppend {

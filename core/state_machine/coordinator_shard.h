@@ -138,6 +138,11 @@ class CoordinatorShard {
   // Whether it has asked another module for something, and gets the result directly. It is ticked in every turn then.
   // Otherwise it is ticked only at its deadline, and before an operation.
   [[nodiscard]] virtual bool awaits_results() const { return false; }
+
+  // A test has advanced time (core/model/time_advances.h). The next ticks expire what is old enough now.
+  virtual void expire_now() {}
+  // Whether some of the records for that have yet to be written.
+  [[nodiscard]] virtual bool is_expiring() const { return false; }
 };
 
 class CoordinatorShardFactory {

@@ -6,6 +6,7 @@
 #include "core/base/log_sink.h"
 #include "core/base/time.h"
 #include "core/metadata/image.h"
+#include "core/model/time_advances.h"
 #include "core/transaction/marker_channel.h"
 
 namespace ottla {
@@ -31,6 +32,7 @@ struct TransactionContext {
   MarkerChannel* markers = nullptr;
   ProducerIdSource* producer_ids = nullptr;
   LogSink* sink = nullptr;
+  const TimeAdvances* time_advances = nullptr;  // only in a test cluster
 };
 
 }  // namespace ottla

@@ -97,7 +97,7 @@ void TransactionCoordinator::update_soft_state(std::string_view id) {
     if (const auto found = soft_state_.pending_markers.find(id); found != soft_state_.pending_markers.end())
       soft_state_.pending_markers.erase(found);
     if (txn->status != TransactionStatus::ongoing) return schedule_at(id, Instant::never());
-    const Duration left = txn->started_at + txn->timeout - wall_;
+    const Duration left = txn->timeout - age(txn->started_at);
     return schedule_at(id, now_ + std::clamp(left, Duration(), std::max(Duration(), txn->timeout)));
   }
   soft_state_.pending_markers[std::string(id)] = {
@@ -142,6 +142,25 @@ void TransactionCoordinator::tick(Instant now, Timestamp wall) {
     soft_state_.expire_at = now_ + context_.settings.id_check_interval;
     break;
   }
+}
+
+void TransactionCoordinator::expire_now() {
+  soft_state_.expire_from.clear();
+  soft_state_.expire_at = now_;
+  hard_state_.transactions.for_each([&](const std::string& id, const TransactionPtr& transaction) {
+    if (transaction->status == TransactionStatus::ongoing) update_soft_state(id);
+    return true;
+  });
+}
+
+// Transactions that began after the last advance do not count: a busy producer always has one that is ending.
+bool TransactionCoordinator::is_expiring() const {
+  bool is_ending = false;
+  for_each_open([&](const Transaction& txn) {
+    const bool is_aged = age(txn.started_at) > wall_ - txn.started_at;
+    is_ending |= is_aged && (txn.is_prepared() || age(txn.started_at) >= txn.timeout);
+  });
+  return is_ending || now_ >= soft_state_.expire_at;
 }
 
 Instant TransactionCoordinator::next_deadline() const {
@@ -499,7 +518,7 @@ bool TransactionCoordinator::expire_some_ids() {
           return false;
         }
         ++count;
-        const bool unused = wall_ - transaction->updated_at >= context_.settings.id_retention;
+        const bool unused = age(transaction->updated_at) >= context_.settings.id_retention;
         if (!transaction->open() && unused) add_transaction_tombstone(records, id);
         return true;
       });

@@ -101,6 +101,8 @@ class TransactionCoordinator final : public CoordinatorShard {
   void tick(Instant now, Timestamp wall) override;
   [[nodiscard]] Instant next_deadline() const override;
   [[nodiscard]] bool awaits_results() const override { return !soft_state_.pending_markers.empty(); }
+  void expire_now() override;
+  [[nodiscard]] bool is_expiring() const override;
 
  private:
   // A transaction whose end is decided.
@@ -162,6 +164,7 @@ class TransactionCoordinator final : public CoordinatorShard {
   void complete(const std::string& id);
 
   // Expiration
+  [[nodiscard]] Duration age(Timestamp stamped) const { return age_of(stamped, wall_, context_.time_advances); }
   bool expire_some_ids();
 
   TransactionContext& context_;

@@ -147,6 +147,15 @@ std::vector<CoordinatorShard*> CoordinatorShards::serving() {
   return found;
 }
 
+std::string CoordinatorShards::catch_up(uint64_t round) {
+  std::string pending;
+  for (const Access& one : all()) {
+    if (one.loading || (one.coordinator != nullptr && !shards_.at(one.partition).runtime->catch_up(round)))
+      pending = TopicPartition{std::string(options_.topic), one.partition}.text();
+  }
+  return pending;
+}
+
 std::string CoordinatorShards::error() const {
   for (const auto& [index, shard] : shards_) {
     if (shard.runtime->state() != CoordinatorRuntime::State::failed) continue;
@@ -164,7 +173,7 @@ CoordinatorShards::Access CoordinatorShards::access(const TopicImage& topic, Par
   const ErrorCode error = found->runtime->check();
   if (error == ErrorCode::none) return {error, &found->runtime->shard(), false, found->number, index};
   const bool later = will_load(*found->runtime);
-  return {later ? ErrorCode::coordinator_load_in_progress : error, nullptr, later};
+  return {later ? ErrorCode::coordinator_load_in_progress : error, nullptr, later, LogNumber(0), index};
 }
 
 void CoordinatorShards::end_transaction(PartitionIndex partition, const TransactionEnd& end,

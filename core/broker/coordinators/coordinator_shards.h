@@ -70,6 +70,8 @@ class CoordinatorShards {
                        ReplyPtr reply);
   // The coordinators that can serve now.
   std::vector<CoordinatorShard*> serving();
+  // As CoordinatorRuntime::catch_up(), for all. Returns the partition of one that has not finished, or nothing.
+  std::string catch_up(uint64_t round);
   // Why a coordinator cannot follow its log any more; empty if all can.
   [[nodiscard]] std::string error() const;
   // Wakes the request (Parked::Wake::completed) when any coordinator has loaded.

@@ -24,6 +24,7 @@ class GroupCoordinators final : private CoordinatorShardFactory {
     Entropy* entropy = nullptr;
     LogSink* sink = nullptr;
     int64_t turn_work_max = kTurnWorkDefault;
+    const TimeAdvances* time_advances = nullptr;
   };
   // The coordinator of a group, or the error for its request.
   struct Access {
@@ -42,6 +43,7 @@ class GroupCoordinators final : private CoordinatorShardFactory {
   void tick(Instant now, Timestamp wall) { shards_.tick(now, wall); }
   [[nodiscard]] Instant next_deadline() const { return shards_.next_deadline(); }
   bool turn() { return shards_.turn(); }
+  std::string catch_up(uint64_t round) { return shards_.catch_up(round); }
   [[nodiscard]] int64_t turn_work() const { return shards_.turn_work(); }
 
   Access find(std::string_view group) { return access(shards_.find(group)); }

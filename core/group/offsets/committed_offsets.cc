@@ -217,8 +217,10 @@ bool CommittedOffsets::expire(OffsetKey& from, const OffsetUsage& use, Timestamp
     }
     ++count;
     const Timestamp since = use.empty_since != Timestamp::none() ? use.empty_since : committed.committed_at;
-    const bool is_expired =
-        committed.expires_at ? wall >= *committed.expires_at : wall - since >= context_.settings.offset_retention;
+    const auto age = [&](Timestamp stamped) { return age_of(stamped, wall, context_.time_advances); };
+    const bool is_expired = committed.expires_at
+                                ? age(committed.committed_at) >= *committed.expires_at - committed.committed_at
+                                : age(since) >= context_.settings.offset_retention;
     if (is_expired && !use.is_subscribed_to(key.topic) && hard_state_.unstable.find(key) == nullptr)
       keys_to_delete.push_back(key);
     return true;

@@ -1,0 +1,73 @@
+#include "core/broker/time_catch_up.h"
+
+#include <algorithm>
+
+#include "core/broker/coordinators/group_coordinators.h"
+#include "core/broker/coordinators/transaction_coordinators.h"
+#include "core/broker/services.h"
+#include "core/replica/replica_manager.h"
+
+namespace ottla {
+
+void TimeCatchUp::apply(const MetadataDelta& delta) {
+  if (round_ == 0) return;
+  for (const TopicChange& change : delta.topics()) {
+    for (const PartitionIndex index : change.partitions) {
+      if (advances_.find({change.after->id, index}) != nullptr) enqueue({change.after->id, index});
+    }
+    next_step_ = progress_at_ = services_.now;  // also for a coordinator that has moved here
+  }
+}
+
+void TimeCatchUp::enqueue(const TimeAdvances::Partition& partition) { pending_.emplace(partition, "the retention"); }
+
+void TimeCatchUp::begin_round() {
+  round_ = advances_.round();
+  for (const auto& [partition, ages] : advances_.partitions()) enqueue(partition);
+  next_step_ = progress_at_ = services_.now;
+}
+
+void TimeCatchUp::tick() {
+  if (round_ != advances_.round()) begin_round();
+  if (services_.now < next_step_) return;
+  visit_partitions();
+  pending_coordinator_ = services_.transactions->catch_up(round_);
+  if (pending_coordinator_.empty()) pending_coordinator_ = services_.groups->catch_up(round_);
+  // A round that is stuck takes fewer and fewer steps.
+  const Duration pause = std::clamp((services_.now - progress_at_) / 8, Duration::from_ms(1), Duration::from_s(1));
+  next_step_ = pending_.empty() && pending_coordinator_.empty() ? Instant::never() : services_.now + pause;
+}
+
+Instant TimeCatchUp::next_deadline() const { return round_ == advances_.round() ? next_step_ : services_.now; }
+
+void TimeCatchUp::visit_partitions() {
+  constexpr size_t kVisitsPerStepMax = 256;
+  for (size_t left = std::min(pending_.size(), kVisitsPerStepMax); left > 0; --left) {
+    auto next = pending_.upper_bound(last_visited_);
+    if (next == pending_.end()) next = pending_.begin();
+    last_visited_ = next->first;
+    const TopicImage* topic = services_.image->find_topic(last_visited_.first);
+    const std::string_view awaited = topic == nullptr ? "" : services_.replicas->catch_up(*topic, last_visited_.second);
+    if (awaited != next->second) progress_at_ = services_.now;
+    next->second = awaited;
+    if (awaited.empty()) pending_.erase(next);
+  }
+}
+
+std::string TimeCatchUp::waits_for() const {
+  if (next_deadline() == Instant::never()) return {};
+  if (!pending_coordinator_.empty()) return "the coordinator of " + pending_coordinator_;
+  for (const auto& [partition, awaited] : pending_) {
+    const TopicImage* topic = services_.image->find_topic(partition.first);
+    if (topic != nullptr) return std::string(awaited) + " of " + TopicPartition{topic->name, partition.second}.text();
+  }
+  return "its next turn";
+}
+
+std::optional<TimeCatchUp::LogRange> TimeCatchUp::log_range(const TopicImage& topic, PartitionIndex index) const {
+  const Log* log = services_.replicas->find_log(topic, index);
+  if (log == nullptr || !log->ends_known()) return std::nullopt;
+  return LogRange{log->log_start(), log->log_end()};
+}
+
+}  // namespace ottla

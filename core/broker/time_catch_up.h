@@ -1,0 +1,57 @@
+// Runs retention, compaction and expiration at once when a test has advanced time (core/model/time_advances.h), instead
+// of at their intervals. Only the brokers of a test cluster have one.
+//
+// A round visits each coordinator and each aged partition of this broker until it has nothing left to do. A broker that
+// starts or resumes runs the round that it has missed. A partition is visited again when its leader or its ISR changes.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "core/base/time.h"
+#include "core/metadata/delta.h"
+#include "core/model/time_advances.h"
+
+namespace ottla {
+
+struct Services;
+
+class TimeCatchUp {
+ public:
+  struct LogRange {
+    Offset start;
+    Offset end;
+  };
+
+  // Both outlive this object.
+  TimeCatchUp(Services& services, const TimeAdvances& advances) : services_(services), advances_(advances) {}
+
+  void apply(const MetadataDelta& delta);
+  // Only while the broker is ready.
+  void tick();
+  [[nodiscard]] Instant next_deadline() const;
+
+  // Something that the latest round waits for: "the compaction of orders-0". Empty when the round has ended.
+  [[nodiscard]] std::string waits_for() const;
+  // Nothing if this broker has no such log, or has yet to recover it.
+  [[nodiscard]] std::optional<LogRange> log_range(const TopicImage& topic, PartitionIndex index) const;
+
+ private:
+  void begin_round();
+  void enqueue(const TimeAdvances::Partition& partition);
+  void visit_partitions();
+
+  Services& services_;
+  const TimeAdvances& advances_;
+  uint64_t round_ = 0;
+  std::map<TimeAdvances::Partition, std::string_view> pending_;  // each with what it waits for
+  TimeAdvances::Partition last_visited_{};
+  std::string pending_coordinator_;  // the name of its partition
+  Instant progress_at_;
+  Instant next_step_ = Instant::never();
+};
+
+}  // namespace ottla
