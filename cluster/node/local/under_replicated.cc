@@ -5,15 +5,6 @@
 namespace ottla {
 namespace {
 
-// The newest metadata that a node has. Others may still name replicas that have just been lost.
-ImagePtr newest_image(const LocalNodes& nodes) {
-  ImagePtr newest = MetadataImage::empty();
-  for (const Node* node : nodes.nodes()) {
-    if (!node->paused() && node->broker().image()->end() > newest->end()) newest = node->broker().image();
-  }
-  return newest;
-}
-
 // Why this replica cannot be in sync, or is not; empty if it is.
 std::string why_not_in_sync(const LocalNodes& nodes, const PartitionImage& partition, BrokerId replica) {
   // The only node of a cluster may have any id.
@@ -28,6 +19,14 @@ std::string why_not_in_sync(const LocalNodes& nodes, const PartitionImage& parti
 }
 
 }  // namespace
+
+ImagePtr newest_image(const LocalNodes& nodes) {
+  ImagePtr newest = MetadataImage::empty();
+  for (const Node* node : nodes.nodes()) {
+    if (!node->paused() && node->broker().image()->end() > newest->end()) newest = node->broker().image();
+  }
+  return newest;
+}
 
 std::string find_under_replicated_partition(const LocalNodes& nodes) {
   std::string found;

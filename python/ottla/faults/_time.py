@@ -2,8 +2,45 @@
 
 from __future__ import annotations
 
-from ottla.faults._base import FaultApi
+import datetime
+
+from ottla.faults._base import FaultApi, Seconds, duration_ms
 
 
 class TimeFaults(FaultApi):
     """The methods of a `Cluster` for the passing of time."""
+
+    def advance_time(
+        self,
+        by: Seconds = 0,
+        *,
+        days: float = 0,
+        hours: float = 0,
+        minutes: float = 0,
+        seconds: float = 0,
+        timeout: Seconds = 30,
+    ) -> None:
+        """Ages what the cluster holds, and waits until retention, compaction and expiration have caught up.
+
+        The records of all topics age, and so do committed offsets, open transactions and the ids of producers. What is
+        written afterwards is new. No clock and no timestamp changes. The amounts add up; `by` is seconds or a timedelta.
+
+        >>> with ottla.Cluster() as cluster:
+        ...     orders = cluster.create_topic("orders")
+        ...     _ = orders.append("old")
+        ...     cluster.advance_time(days=8)
+        ...     _ = orders.append("new")
+        ...     [record.value for record in orders.read()]
+        [b'new']
+        """
+        try:
+            amount = datetime.timedelta(
+                days=days, hours=hours, minutes=minutes, seconds=seconds, milliseconds=duration_ms("by", by) or 0
+            )
+        except OverflowError:
+            raise ValueError("advance_time: expects at most 200 years") from None
+        if amount <= datetime.timedelta():
+            raise ValueError(
+                f"advance_time: expects an amount above 0, such as days=8, not {amount.total_seconds():g} s"
+            )
+        self._fault("advance_time", by_ms=duration_ms("by", amount), timeout=timeout)
