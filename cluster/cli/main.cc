@@ -88,6 +88,7 @@ int run(int argc, char** argv) {
   ottla::cli::add_acl_command(program);
   ottla::cli::add_quota_command(program);
   ottla::cli::add_report_command(program);
+  ottla::cli::add_fault_command(program);
   ottla::cli::add_demo_command(program);
   ottla::cli::add_log_command(program);
   ottla::cli::add_wire_command(program);

@@ -15,8 +15,6 @@ constexpr ApiOperation kApiOperations[] = {
     {"login", ""},
     {"logout", ""},
     {"session", ""},
-    {"describe_faults", ""},
-    {"inject_fault", "", nullptr, kIsChange},
     {"simulate", ""},
     {"view_cluster", "", view_cluster},
     {"view_topics", "filter, internal, sort, descending, first, count", view_topics},

@@ -10,6 +10,7 @@
 namespace ottla::console {
 namespace {
 
+constexpr Duration kFaultTimeout = Duration::from_s(40);  // a page and the HTTP server wait longer
 constexpr std::string_view kApiPath = "/api/v1";
 constexpr std::string_view kBearer = "Bearer ";
 constexpr Duration kSweepInterval = Duration::from_s(10);
@@ -34,7 +35,7 @@ std::string subject_of(const JsonValue& arguments) {
   constexpr size_t kSizeMax = 1000;
   JsonValue named = JsonValue::object();
   for (const char* name : {"topic", "partition", "group", "to", "id", "subject", "user", "operation", "type", "kind",
-                           "name", "deny", "nodes", "node", "fault"}) {
+                           "name", "deny", "nodes", "node", "api"}) {
     if (const JsonValue* value = arguments.find(name)) named.add(name, *value);
   }
   return named.dump().substr(0, kSizeMax);
@@ -123,7 +124,8 @@ void Console::serve_api(HttpCallId id, const HttpRequest& http, const ClientAddr
   const bool is_get = http.method == "GET";
   if (is_closed_) return respond(id, error_response(503, ErrorCode::closed, "the console is closing"));
   if (!is_get && http.method != "POST") return respond(id, refusal(405, "only GET and POST"));
-  if (!target || target->path.size() != 3 || !target->query.empty())
+  const bool is_fault = target && target->path.size() == 4 && target->path[2] == "fault";
+  if (!target || (target->path.size() != 3 && !is_fault) || !target->query.empty())
     return respond(id, refusal(404, "expects /api/v1/OPERATION, with the arguments in the body"));
   Request request{.id = id, .address = address.text, .operation = target->path[2]};
   if (const auto header = http.header("authorization"); header && header->starts_with(kBearer))
@@ -140,7 +142,7 @@ void Console::serve_api(HttpCallId id, const HttpRequest& http, const ClientAddr
   if (!arguments.ok()) return respond(id, refusal(400, "the body is not JSON: " + arguments.error()));
   request.arguments = std::move(*arguments);
   try {
-    dispatch(std::move(request), is_get);
+    is_fault ? dispatch_fault(std::move(request), target->path[3], is_get) : dispatch(std::move(request), is_get);
   } catch (const admin::Error& error) {
     respond(id, error_response(error));
   }
@@ -154,33 +156,48 @@ void Console::dispatch(Request request, bool is_get) {
   const bool changes = operation.changes && !(operation.has_dry_run() && dry_run != nullptr && dry_run->is_true());
   if (is_get && (operation.changes || name == "login" || name == "logout"))
     return respond(request.id, refusal(405, name + " needs POST"));
-  if (changes && options_.is_read_only)
-    return respond(request.id, error_response(403, ErrorCode::policy_violation, "this console is read-only"));
-
   if (name == "login") return log_in(std::move(request));
-  if (name == "session" || name == "describe_faults") return respond(request.id, describe_session(request));
+  if (name == "session") return respond(request.id, describe_session(request));
   if (name == "logout") {
     workers_.release(logins_.remove(request.token));
     return respond(request.id, json_response("{}"));
   }
-  const bool needs_permission = faults_ != nullptr && !options_.mechanisms.empty();
-  if (name == "inject_fault" && !needs_permission) return finish(request, true, inject_fault(request));
-
-  const auto shared = std::make_shared<Request>(std::move(request));
-  const auto work = [this, operation, changes, request = shared.get()] {
-    if (operation.name == "inject_fault") return request->session->check_fault_permission(is_closed_), std::string();
+  start(std::move(request), changes, [this, operation, changes](const Request& given) {
     if (operation.name != "simulate")
-      return run_operation(operation, *request->session, request->arguments, changes, is_closed_);
+      return run_operation(operation, *given.session, given.arguments, changes, is_closed_);
     if (options_.simulate == nullptr)
       throw admin::Error(ErrorCode::invalid_state,
                          "this console cannot simulate; ottla.Simulation().console() in Python can");
-    return options_.simulate(request->arguments, [this] { return is_closed_.load(); });
-  };
-  run(shared->session.get(), work, [this, shared, changes](HttpResponse response) {
-    if (shared->operation == "inject_fault" && response.status == 200) response = inject_fault(*shared);
-    finish(*shared, changes, std::move(response));
-    workers_.release(std::move(shared->session));
+    return options_.simulate(given.arguments, [this] { return is_closed_.load(); });
   });
+}
+
+// The request log shows what every user has sent. So an operation that changes nothing needs the permission, too.
+void Console::dispatch_fault(Request request, const std::string& name, bool is_get) {
+  if (faults_ == nullptr) {
+    return respond(request.id, error_response(403, ErrorCode::policy_violation,
+                                              "faults are only for `ottla node --dev` and embedded clusters"));
+  }
+  const bool changes = faults_->changes(name);
+  request.operation += "/" + name;
+  if (is_get && changes) return respond(request.id, refusal(405, request.operation + " needs POST"));
+  start(std::move(request), changes, [this, name](const Request& given) {
+    if (!options_.mechanisms.empty()) given.session->check_fault_permission(is_closed_);
+    if (!given.session->may_inject_faults())
+      throw admin::Error(ErrorCode::cluster_authorization_failed, "faults need the ACL alter for the cluster");
+    return faults_->run(name, given.arguments, kFaultTimeout);
+  });
+}
+
+void Console::start(Request request, bool changes, std::function<std::string(const Request&)> work) {
+  if (changes && options_.is_read_only)
+    return respond(request.id, error_response(403, ErrorCode::policy_violation, "this console is read-only"));
+  const auto shared = std::make_shared<Request>(std::move(request));
+  run(shared->session.get(), std::bind_front(std::move(work), std::cref(*shared)),
+      [this, shared, changes](HttpResponse response) {
+        finish(*shared, changes, std::move(response));
+        workers_.release(std::move(shared->session));
+      });
 }
 
 void Console::run(const void* owner, std::function<std::string()> work, std::function<void(HttpResponse)> done) {
@@ -282,9 +299,9 @@ void Console::log_in(Request request) {
   if (options_.mechanisms.empty()) return admit(logins_.common_session());
 
   const auto session = std::make_shared<Session>(client_settings_for(options_, credentials), credentials.name());
-  const auto work = [this, session, checks_faults = faults_ != nullptr] {
-    session->authenticate(is_closed_);
-    if (checks_faults) session->check_fault_permission(is_closed_);
+  const auto work = [this, session, credentials, faults = faults_] {
+    session->authenticate(is_closed_, faults != nullptr && faults->is_admin(credentials.user, credentials.password));
+    if (faults != nullptr) session->check_fault_permission(is_closed_);
     return std::string();
   };
   run(&logins_, work, [this, session, fail, admit](HttpResponse response) {
@@ -309,22 +326,6 @@ HttpResponse Console::describe_session(const Request& request) const {
   json.key("commandOptions"), json.string(options_.command_options);
   json.end_object();
   return json_response(std::move(text));
-}
-
-HttpResponse Console::inject_fault(const Request& request) {
-  if (faults_ == nullptr)
-    return error_response(403, ErrorCode::policy_violation,
-                          "faults are only for `ottla node --dev` and embedded clusters");
-  if (!request.session->may_inject_faults())
-    return error_response(403, ErrorCode::cluster_authorization_failed, "faults need the ACL alter for the cluster");
-  try {
-    const admin::Arguments given(request.arguments, "fault, node");
-    const auto node = given.number<int32_t>("node");
-    if (!node) admin::Arguments::refuse("node", "the id of a node");
-    return json_response("{}");
-  } catch (const admin::Error& error) {
-    return error_response(error);
-  }
 }
 
 }  // namespace ottla::console

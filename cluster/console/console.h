@@ -29,7 +29,7 @@ class Console final : private EventHandler {
 
   // The address of a page, with the token if the link needs one. `page` is "/" or "/simulation?seed=7".
   [[nodiscard]] std::string url(const std::string& page = "/") const;
-  // From now on the pages have buttons for faults. `faults` outlives the console.
+  // From now on the API has faults, and the pages have buttons for some. `faults` outlives the console.
   void offer(Faults& faults) { faults_ = &faults; }
   // Accepts no more connections, and makes its operations give up. It does not block.
   void close();
@@ -56,9 +56,11 @@ class Console final : private EventHandler {
   void serve_file(HttpCallId id, const HttpRequest& request);
   void serve_api(HttpCallId id, const HttpRequest& http, const ClientAddress& address);
   void dispatch(Request request, bool is_get);
+  void dispatch_fault(Request request, const std::string& name, bool is_get);
+  // Runs `work` for a request on another thread, unless it is a change and the console is read-only.
+  void start(Request request, bool changes, std::function<std::string(const Request&)> work);
   void log_in(Request request);
   [[nodiscard]] HttpResponse describe_session(const Request& request) const;
-  [[nodiscard]] HttpResponse inject_fault(const Request& request);
   [[nodiscard]] HttpResponse login_needed(std::string_view why) const;
   // Runs `work` on another thread, and then `done` with its response on the loop.
   void run(const void* owner, std::function<std::string()> work, std::function<void(HttpResponse)> done);

@@ -29,9 +29,13 @@ std::shared_ptr<Session::Clients> Session::clients() {
   return clients_;
 }
 
-void Session::authenticate(const std::atomic<bool>& is_closed) {
-  may_inject_faults_ = false;
-  const Call connected(*this, kLoginTimeout, is_closed);
+void Session::authenticate(const std::atomic<bool>& is_closed, bool is_fault_admin) {
+  may_inject_faults_ = is_fault_admin;
+  try {
+    const Call connected(*this, kLoginTimeout, is_closed);
+  } catch (const admin::Error& error) {
+    if (!is_fault_admin || !admin::should_retry(error)) throw;
+  }
 }
 
 void Session::check_fault_permission(const std::atomic<bool>& is_closed) {

@@ -28,9 +28,10 @@ class Session {
 
   [[nodiscard]] const std::string& user() const { return user_; }
   [[nodiscard]] const ClientSettings& settings() const { return *settings_; }
-  // These three throw an admin::Error. The second waits until a broker has accepted the credentials.
+  // These three throw an admin::Error. The second waits until a broker has accepted the credentials. While none
+  // responds, it admits the admin of a cluster with faults, who has to heal it.
   std::shared_ptr<Clients> clients();
-  void authenticate(const std::atomic<bool>& is_closed);
+  void authenticate(const std::atomic<bool>& is_closed, bool is_fault_admin);
   // Asks whether the user may alter the cluster. While no node responds, the last answer holds: somebody has to restart one.
   void check_fault_permission(const std::atomic<bool>& is_closed);
   [[nodiscard]] bool may_inject_faults() const { return may_inject_faults_; }

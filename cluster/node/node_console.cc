@@ -1,6 +1,7 @@
 #include "cluster/node/node_console.h"
 
 #include <algorithm>
+#include <set>
 
 #include "cluster/node/config/ports.h"
 #include "cluster/node/descriptor_budget.h"
@@ -23,6 +24,10 @@ void add_trust(const SettingValues& node, const std::string& listener, ConsoleCl
        {settings::kSslTruststoreLocation, settings::kSslTruststorePassword, settings::kSslTruststoreCertificates}) {
     if (const auto value = node.find(setting, listener)) client.emplace_back(setting.name, *value);
   }
+}
+
+std::string published_name(const std::string& address) {
+  return "ottla-dev/" + (address.starts_with("localhost:") ? "127.0.0.1" + address.substr(address.find(':')) : address);
 }
 
 }  // namespace
@@ -89,6 +94,23 @@ Result<std::unique_ptr<console::Console>, StartError> open_node_console(Loop& lo
   auto opened = console::Console::open(loop, *options.threads, *options.sink, std::move(*console));
   if (!opened.ok()) return Failure(cannot_listen(name, opened.error()));
   return std::move(*opened);
+}
+
+std::vector<std::unique_ptr<LocalName>> publish_console(Loop& loop, LogSink& sink, const std::vector<Node*>& nodes,
+                                                        const std::string& url) {
+  std::set<std::string> names;
+  for (const Node* node : nodes)
+    names.insert({published_name(node->bootstrap()), published_name(node->local_address())});
+  std::vector<std::unique_ptr<LocalName>> published;
+  for (const std::string& name : names) {
+    if (published.emplace_back(LocalName::publish(loop, name, url)) == nullptr)
+      sink.warn("`ottla fault` needs --console to find this cluster", {{"socket", name}});
+  }
+  return published;
+}
+
+std::optional<std::string> find_published_console(const std::string& address) {
+  return LocalName::find(published_name(address));
 }
 
 }  // namespace ottla

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cluster/console/console.h"
+#include "cluster/net/local_name.h"
 #include "cluster/node/node.h"
 
 namespace ottla {
@@ -17,5 +18,11 @@ std::optional<console::Options> console_options_for(const std::vector<Node*>& no
 // Opens the console at ottla.console.listener. The result is null if it is off.
 Result<std::unique_ptr<console::Console>, StartError> open_node_console(Loop& loop, const NodeOptions& options,
                                                                         const std::vector<Node*>& nodes);
+
+// Lets `ottla fault` find a console's URL by the address of any of these nodes, even while none of them runs. The URL
+// is empty if the console is off.
+std::vector<std::unique_ptr<LocalName>> publish_console(Loop& loop, LogSink& sink, const std::vector<Node*>& nodes,
+                                                        const std::string& url);
+std::optional<std::string> find_published_console(const std::string& address);
 
 }  // namespace ottla

@@ -122,6 +122,7 @@ class NodeRunner {
       if (report.has_value()) report->end();
       const auto finished = SecuritySetup::finish(secure, first);
       if (!finished.ok()) return report_error(supervisor_, finished.error(), kNodeFailed);
+      if (faults_) console_names_ = publish_console(loop_, sink_, nodes_->nodes(), console_url());
       supervisor_ != nullptr ? supervisor_->on_ready(first, secure, console_url()) : print_ready(secure);
       // From here on a node may be gone, and `first` with it.
       if (console_ != nullptr && faults_) console_->offer(*faults_);
@@ -244,6 +245,7 @@ class NodeRunner {
   std::optional<faults::Control> faults_;  // only a cluster for tests has them
   std::unique_ptr<LocalNodes> nodes_;
   std::unique_ptr<console::Console> console_;  // null: it is off
+  std::vector<std::unique_ptr<LocalName>> console_names_;
 };
 
 }  // namespace
@@ -320,6 +322,8 @@ int run_node(const SettingsSource& source, const OpenDisk& open_disk, size_t dev
   const size_t node_count = std::max<size_t>(dev_nodes, 1);
   const Instant begun = monotonic_now();
   LoadedSettings loaded = read_node_settings(source);
+  if (dev_nodes == 1 && (!join_addresses(loaded.values).empty() || !initial_voters(loaded.values).empty()))
+    loaded.errors.emplace_back("--dev: is a cluster of its own, and the settings name other nodes; expects none");
   auto secure = prepare(loaded, source, node_count, nullptr);
   if (!secure.ok()) return secure.error();
   set_up_process(1);

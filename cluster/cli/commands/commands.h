@@ -16,6 +16,7 @@ class CommandError : public std::runtime_error {
 
 void add_wire_command(CLI::App& program);
 void add_log_command(CLI::App& program);
+void add_fault_command(CLI::App& program);
 void add_demo_command(CLI::App& program);
 // With --check or can-stop, its exit code is its answer.
 void add_cluster_command(CLI::App& program, int& exit_code);

@@ -69,7 +69,8 @@ void add_node_command(CLI::App& program, int& exit_code) {
                    "Runs this number of nodes in this process, as a cluster to try things with. The first listens as "
                    "the setting "
                    "listeners says, and each other at the next port: 9092, 9093, 9094. Their data are in the folders "
-                   "node-1, node-2, ... of log.dirs. They share one thread.")
+                   "node-1, node-2, ... of log.dirs. They share one thread. Only such a cluster obeys "
+                   "`ottla fault`.")
       ->type_name("NUMBER")
       ->check(CLI::Range(size_t{1}, limits::kProcessNodesMax));
   auto threads = std::make_shared<std::optional<size_t>>();

@@ -90,7 +90,7 @@ function parseExactly(text) {
  */
 export async function call(operation, given = {}, signal) {
   // The console answers sooner, so a longer wait means that it hangs, or that the network does.
-  const isRead = /^(view|list|describe|session)/.test(operation);
+  const isRead = /^(view|list|describe|session|fault\/nodes)/.test(operation);
   const timeout = AbortSignal.timeout(isRead ? 6000 : 45_000);
   let response, body;
   try {

@@ -14,6 +14,8 @@ const OUTCOMES = {
   isolate: (id) => [`Node ${id} is cut off from the other nodes.`, `cut = cluster.cut(${id})`],
   heal: (id) => [`Node ${id} has its links again.`, "cut.heal()"],
 };
+/** @type {Record<string, string>} The operations whose names differ from those of their buttons. */
+const OPERATIONS = { isolate: "cut", heal: "reconnect" };
 
 /**
  * @param {{id: number, state: string, cutFrom: number[]}[]} nodes
@@ -54,10 +56,10 @@ export function faultBar(nodes, inject, denied = "") {
 /** Returns the view of the bar for the console's own cluster. @param {import("./page.js").Page} page */
 export function clusterFaults(page) {
   if (!session.info.faults) return () => null;
-  const nodes = page.watch("describe_faults", () => ({}), 500);
+  const nodes = page.watch("fault/nodes", () => ({}), 500);
   const inject = async (/** @type {string} */ fault, /** @type {number} */ node) => {
     try {
-      await call("inject_fault", { fault, node });
+      await call(`fault/${OPERATIONS[fault] ?? fault}`, { node });
       toast(...OUTCOMES[fault](node));
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;

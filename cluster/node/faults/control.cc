@@ -3,6 +3,7 @@
 #include "cluster/node/faults/context.h"
 #include "cluster/node/node_console.h"
 #include "cluster/node/security/security_setup.h"
+#include "core/base/sha2.h"
 #include "core/model/properties.h"
 #include "core/model/settings_handles.h"
 
@@ -38,7 +39,14 @@ std::string Control::run(std::string_view operation, const JsonValue& arguments,
 
 bool Control::changes(std::string_view operation) const { return find_operation(operation).changes; }
 
-bool Control::is_admin(const std::string&, const std::string&) const { return false; }
+bool Control::is_admin(const std::string& user, const std::string& password) const {
+  try {
+    const auto known = admin_settings().client().network.connection.credentials;
+    return known && known->user == user && constant_time_equal(BytesView::of(known->password), BytesView::of(password));
+  } catch (const Error&) {
+    return false;
+  }
+}
 
 ClientSettings Control::admin_settings() const {
   const Error no_access(ErrorCode::invalid_state,

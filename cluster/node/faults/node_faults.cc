@@ -148,22 +148,19 @@ void restart_node(const Context& context, LocalNodes& nodes, size_t number) {
   end_fault(context, node_name(number));
 }
 
-bool restore_nodes(const Context& context, LocalNodes& nodes) {
+void restore_nodes(const Context& context, LocalNodes& nodes) {
   for (size_t one = 1; one <= nodes.count() && nodes.network().has_cuts(); ++one) {
     for (size_t other = one + 1; other <= nodes.count(); ++other) {
       if (is_link_cut(context, nodes, one, other) && !has_fault(context, link_name(one, other)))
         nodes.network().heal(context.id_of(one), context.id_of(other));
     }
   }
-  size_t running_count = 0;
   for (size_t number = 1; number <= nodes.count(); ++number) {
     if (has_fault(context, node_name(number))) continue;
     if (nodes.node(number) != nullptr && nodes.node(number)->failed()) nodes.kill(number);
     if (nodes.node(number) == nullptr) restart_node(context, nodes, number);
     if (nodes.node(number)->paused()) nodes.node(number)->resume();
-    ++running_count;
   }
-  return running_count == nodes.count() && !nodes.network().has_cuts();
 }
 
 void await_ready(const Context& context) {

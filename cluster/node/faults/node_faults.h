@@ -14,8 +14,8 @@ Fault kill_node(const Context& context, LocalNodes& nodes, size_t number, std::s
 // Starts a killed node, and does not wait for it.
 void restart_node(const Context& context, LocalNodes& nodes, size_t number);
 // Restarts and resumes the nodes, and heals the links, for which the registry has no fault. That includes nodes that
-// have failed. Returns whether all nodes run with all their links.
-bool restore_nodes(const Context& context, LocalNodes& nodes);
+// have failed.
+void restore_nodes(const Context& context, LocalNodes& nodes);
 
 // Waits until the nodes that run serve clients. Returns at once if most voters do not run, or a link is cut.
 void await_ready(const Context& context);

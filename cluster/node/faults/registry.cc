@@ -11,10 +11,10 @@ namespace ottla::faults {
 void write(const Fault& fault, JsonWriter& json) {
   json.begin_object();
   json.key("id"), json.number(fault.id);
-  json.key("description"), json.string(fault.description);
   json.key("timeMs"), json.number(fault.time.ms());
   json.key("active"), json.boolean(fault.is_active);
   json.key("hits"), fault.hits != nullptr ? json.number(fault.hits->load()) : json.null();
+  json.key("description"), json.string(fault.description);
   json.end_object();
 }
 

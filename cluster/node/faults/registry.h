@@ -25,8 +25,9 @@ struct Fault {
   // Ends a lasting fault. It is called once, on the thread of an operation, and must work while no node runs. It is
   // null for the faults of node_faults.h.
   std::function<void(Context&)> undo = nullptr;
-  Hits hits = nullptr;  // null: it has nothing to count
-  std::string key{};    // of a fault that can last only once at a time: "full disk 2"
+  Hits hits = nullptr;                // null: it has nothing to count
+  std::string key{};                  // of a fault that can last only once at a time: "full disk 2"
+  bool affects_only_clients = false;  // replicas get in sync while it lasts
 
   // The registry sets these.
   FaultId id = 0;

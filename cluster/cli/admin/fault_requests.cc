@@ -1,0 +1,89 @@
+#include "cluster/cli/admin/fault_requests.h"
+
+#include <utility>
+
+#include "cluster/cli/record_client.h"
+#include "cluster/http/client.h"
+#include "cluster/node/node_console.h"
+#include "core/model/settings_load.h"
+
+namespace ottla::cli {
+namespace {
+
+constexpr Duration kFaultRequestTimeout = Duration::from_s(60);  // the console gives up sooner
+constexpr std::string_view kLinkParameter = "link=";
+
+std::string find_dev_console(const std::string& bootstrap) {
+  for (const ClientEndpoint& one : read_addresses(bootstrap)) {
+    const auto url = find_published_console(address_text(one.host, one.port));
+    if (url == "") throw CommandError("faults need the console, and the cluster at " + bootstrap + " has none");
+    if (url) return *url;
+  }
+  throw CommandError("faults are only for `ottla node --dev`, and this user runs none at " + bootstrap +
+                     " on this machine; --console names the console of another one");
+}
+
+// A session of the console. It logs in if the URL has a token, or the settings have credentials.
+class ConsoleSession {
+ public:
+  ConsoleSession(const std::string& url, const ClientRegistryOptions& access) : http_(http_options(url, access)) {
+    JsonValue login = JsonValue::object();
+    if (const size_t link = url.find(kLinkParameter); link != url.npos)
+      login.add("link", JsonValue::of_string(url.substr(link + kLinkParameter.size())));
+    if (const auto& credentials = access.cluster_credentials) {
+      if (!http_.url().is_tls && !is_loopback(http_.url().host))
+        throw CommandError("--console: would get the password without TLS; expects https, or a loopback address");
+      if (credentials->user) login.add("user", JsonValue::of_string(*credentials->user));
+      login.add(credentials->user ? "password" : "token", JsonValue::of_string(credentials->secret));
+    }
+    if (login.members().empty()) return;
+    const JsonValue admitted = call("login", login);
+    if (const JsonValue* token = admitted.find("session")) token_ = token->text();
+  }
+  ~ConsoleSession() {
+    if (!token_.empty()) (void)post("logout", JsonValue::object());
+  }
+
+  JsonValue call(const std::string& operation, const JsonValue& arguments) {
+    const auto response = post(operation, arguments);
+    if (!response.ok()) throw CommandError(response.error().text);
+    auto result = parse_json(response->body, {.value_count_max = response->body.size()});
+    if (result.ok() && response->status == 200) return std::move(*result);
+    const JsonValue* error = result.ok() ? result->find("error") : nullptr;
+    if (error == nullptr) throw CommandError(http_.url().text() + " does not respond as a console does");
+    throw CommandError(error->text() + (response->status == 401 ? "; --command-config names the credentials" : ""));
+  }
+
+ private:
+  static HttpClient::Options http_options(const std::string& url, const ClientRegistryOptions& access) {
+    const auto parsed = HttpUrl::parse(url.substr(0, url.find('#')));
+    if (!parsed.ok()) throw CommandError("--console: " + parsed.error());
+    if (!parsed->is_tls || !access.cluster_encryption) return {.url = *parsed};
+    const auto tls = make_client_tls(*access.cluster_encryption);
+    if (!tls.ok()) throw CommandError(tls.error());
+    return {.url = *parsed, .tls = *tls};
+  }
+
+  Result<HttpResponse, HttpError> post(const std::string& operation, const JsonValue& arguments) {
+    HttpRequest request{.method = "POST", .target = "/api/v1/" + operation, .body = arguments.dump()};
+    request.headers.push_back({"content-type", "application/json"});
+    if (!token_.empty()) request.headers.push_back({"authorization", "Bearer " + token_});
+    return http_.send(request, kFaultRequestTimeout);
+  }
+
+  HttpClient http_;
+  std::string token_;
+};
+
+}  // namespace
+
+JsonValue request_fault(const ConnectionOptions& options, const std::string& console, const std::string& operation,
+                        const JsonValue& arguments) {
+  const ClientConfig config = find_client_config(options.bootstrap, options.config);
+  const auto access = read_client_settings({options.bootstrap, options.config}).registry();
+  if (!access.ok()) throw CommandError(access.error().text);
+  ConsoleSession session(console.empty() ? find_dev_console(config.bootstrap) : console, *access);
+  return session.call("fault/" + operation, arguments);
+}
+
+}  // namespace ottla::cli
