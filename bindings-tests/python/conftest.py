@@ -11,6 +11,7 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 
 import ottla
 import pytest
@@ -30,6 +31,14 @@ GROUP_PROTOCOLS = {
         "partition_assignment_strategy": "cooperative-sticky",
     },
 }
+
+
+def eventually(condition):
+    deadline = time.monotonic() + SECONDS
+    while not (result := condition()):
+        assert time.monotonic() < deadline
+        time.sleep(0.02)
+    return result
 
 
 def responds(servers):

@@ -4,23 +4,14 @@ import datetime
 import os
 import subprocess
 import sys
-import time
 
 import confluent_kafka
 import ottla
 import pytest
 from confluent_kafka import AcknowledgeType
-from conftest import SECONDS
+from conftest import eventually
 
 STREAMS_GROUP_DESCRIBE = 89
-
-
-def eventually(condition):
-    deadline = time.monotonic() + SECONDS
-    while not (result := condition()):
-        assert time.monotonic() < deadline
-        time.sleep(0.02)
-    return result
 
 
 @pytest.fixture

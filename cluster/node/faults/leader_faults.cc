@@ -170,7 +170,7 @@ std::string change_leader(Context& context, const Arguments& given, LeaderChange
   std::string text;
   JsonWriter json(text);
   json.begin_object();
-  json.key("from"), json.number(change.from.value());
+  json.key("from"), change.from == kNoBroker ? json.null() : json.number(change.from.value());
   json.key("to"), json.number(change.to.value());
   if (change.is_unclean) json.key("lost"), admin::write_optional(change.lost, json);
   json.end_object();

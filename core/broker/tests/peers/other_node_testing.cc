@@ -99,6 +99,12 @@ void TwoNodeHost::set_isr(std::string_view name, const std::vector<int32_t>& nod
 }
 
 void TwoNodeHost::create_on(std::string_view name, const std::vector<int32_t>& nodes, int32_t partition_count) {
+  send_creation(name, nodes, partition_count);
+  heartbeat();
+  EXPECT_EQ(receive<wire::CreateTopicsResponse>(client).topics[0].error_code, 0);
+}
+
+void TwoNodeHost::send_creation(std::string_view name, const std::vector<int32_t>& nodes, int32_t partition_count) {
   std::vector<wire::CreateTopicsRequest::Assignment> assignments(static_cast<size_t>(partition_count));
   for (int32_t index = 0; index < partition_count; ++index) {
     assignments[static_cast<size_t>(index)] = {.partition_index = index, .broker_ids = nodes};
@@ -109,7 +115,8 @@ void TwoNodeHost::create_on(std::string_view name, const std::vector<int32_t>& n
   topic.assignments = assignments;
   wire::CreateTopicsRequest request;
   request.topics = std::span(&topic, 1);
-  EXPECT_EQ(call<wire::CreateTopicsResponse>(client, request, 7).topics[0].error_code, 0);
+  send(client, request, 7);
+  settle();
 }
 
 const PartitionImage& TwoNodeHost::partition(std::string_view topic, int32_t index) {

@@ -30,6 +30,9 @@ struct TwoNodeHost : TransactionHost {
   void create_on_peer(std::string_view name, int32_t partition_count = 1);
   // A topic whose partitions have replicas on these nodes. The first one leads.
   void create_on(std::string_view name, const std::vector<int32_t>& nodes, int32_t partition_count = 1);
+  // Only the request for that. Its response waits for a heartbeat, in which node 2 says that it has all metadata.
+  void send_creation(std::string_view name, const std::vector<int32_t>& nodes, int32_t partition_count = 1);
+  void heartbeat(bool wants_fence = false);
   // Node 2 leads the partition, and asks for another ISR.
   void set_isr(std::string_view name, const std::vector<int32_t>& nodes);
   // Fences node 2 and lets it return, so that it leads its partitions in a new epoch.
@@ -38,7 +41,6 @@ struct TwoNodeHost : TransactionHost {
 
  private:
   ControllerResponse send_to_controller(ControllerRequest request);
-  void heartbeat(bool wants_fence = false);
 
   Incarnation incarnation_{{2}};
   int64_t epoch_ = -1;
