@@ -196,6 +196,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     broker.listeners.push_back({endpoint.name, endpoint.advertised_host, endpoint.advertised_port, true});
   }
   broker.schema_parser = &schema_parser();
+  broker.make_interceptor = options.make_interceptor;
   broker.registry_url = [options, listeners = broker.listeners](ListenerId id, const std::string& client_address) {
     return find_registry_url(options, listeners.at(id.value()).advertised_host, client_address);
   };

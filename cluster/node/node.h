@@ -75,6 +75,7 @@ struct NodeOptions {
   std::vector<std::string> certificate_names{};  // of a secure node
   bool is_embedded = false;                      // it opens no port for the schema registry until somebody asks
   RegistryPort* registry = nullptr;              // LocalNodes makes it
+  decltype(BrokerOptions::make_interceptor) make_interceptor = nullptr;
   // In place of `registry`: a node on another thread has the port of the process.
   std::optional<RegistryAddress> registry_elsewhere{};
   std::function<void(PrometheusPage&)> write_metrics = nullptr;  // of what the process has beside its nodes

@@ -101,6 +101,7 @@ Broker::Parts::Parts(const BrokerOptions& given, BrokerId id, Instant at, Timest
   now = at;
   wall = date;
   connections.tick(at);
+  if (options.make_interceptor) interceptor = options.make_interceptor(*this, connections.requests());
 }
 
 // Whatever holds a request is destroyed first, because requests return to the pool of the connections. The coordinators
@@ -567,6 +568,7 @@ void Broker::take_effects(Effects& effects) {
     }
     // The last broker to stop begins no new requests: it could not create a topic any more, and nobody else will.
     if (p.stage == Parts::Stage::controlled_shutdown && p.is_last()) p.connections.set_running(false);
+    if (p.interceptor != nullptr) moved |= p.interceptor->turn(p.connections.is_running());
     moved |= p.connections.run();
     moved |= p.append_queue->flush();
     moved |= p.shares->turn();
@@ -756,6 +758,7 @@ Instant Broker::next_deadline() const {
                 p.replicas->next_deadline(), p.log_bounds->next_deadline(), p.shares->next_deadline()});
   if (p.stage < Parts::Stage::closing) next = std::min(next, p.share_router->next_deadline());
   if (p.transaction_router != nullptr) next = std::min(next, p.transaction_router->next_deadline());
+  if (p.interceptor != nullptr) next = std::min(next, p.interceptor->next_deadline());
   if (p.schema_registry != nullptr) next = std::min(next, p.schema_registry->next_deadline());
   if (p.stage == Parts::Stage::ready) next = std::min(next, p.group_lag->next_deadline());
   if (p.time_catch_up != nullptr && ready()) next = std::min(next, p.time_catch_up->next_deadline());

@@ -34,9 +34,12 @@
 
 namespace ottla {
 
+class RequestInterceptor;
+class RequestPool;
 class SchemaParser;
 class TimeAdvances;
 class TimeCatchUp;
+struct Services;
 class TokenValidator;
 
 struct BrokerListener {
@@ -98,6 +101,8 @@ struct BrokerOptions {
   // Where a client of a listener finds the registry; empty if it is off, or out of that client's reach. The call may
   // open the registry's port.
   std::function<std::string(ListenerId, const std::string& client_address)> registry_url = nullptr;
+  // See connection/request_interceptor.h. Both arguments outlive the interceptor.
+  std::function<std::shared_ptr<RequestInterceptor>(Services&, RequestPool&)> make_interceptor = nullptr;
 };
 
 // What a node knows of the metadata quorum.

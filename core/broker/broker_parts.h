@@ -11,6 +11,7 @@
 #include "core/broker/api/served.h"
 #include "core/broker/broker.h"
 #include "core/broker/connection/connections.h"
+#include "core/broker/connection/request_interceptor.h"
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
 #include "core/broker/monitoring/group_lag.h"
@@ -40,7 +41,13 @@ struct Broker::Parts final : RequestSink, Services {
 
   // --- RequestSink
   [[nodiscard]] const SupportedApi* find(int16_t key) const override { return find_supported_api(key); }
-  void begin(const SupportedApi& api, RequestContextPtr context) override { api.handle(*this, std::move(context)); }
+  void begin(const SupportedApi& api, RequestContextPtr context) override {
+    if (interceptor != nullptr) return interceptor->begin(api, std::move(context));
+    api.handle(*this, std::move(context));
+  }
+  void on_errors(RequestContext& context, std::span<const int16_t> codes, std::span<const Bytes> body) override {
+    if (interceptor != nullptr) interceptor->on_errors(context, codes, body);
+  }
 
   void open(OpenDirectories opened);
   void make_replicas();
@@ -74,6 +81,7 @@ struct Broker::Parts final : RequestSink, Services {
   Incarnation incarnation;
   std::map<BrokerId, Incarnation> peers;  // the last known incarnation of each node
   Connections connections;
+  std::shared_ptr<RequestInterceptor> interceptor;  // null in a production node
   std::unique_ptr<Registration> registration;
   std::unique_ptr<GroupLagMonitor> group_lag;
   std::unique_ptr<TimeCatchUp> time_catch_up;  // only in a test cluster

@@ -181,6 +181,11 @@ inline constexpr size_t kProcessNodeDescriptorsMin = 32;  // for each: its direc
 constexpr size_t process_voter_count(size_t node_count) { return node_count <= kQuorumVotersMax ? node_count : 5; }
 inline constexpr size_t kFaultsMax = 10'000;       // that last at a time; every link of the largest cluster can be cut
 inline constexpr size_t kFaultHistoryMax = 1'000;  // that have ended
+inline constexpr size_t kRequestLogEntriesMax = 20'000;
+inline constexpr size_t kRequestLogSizeMax = 32 * kMiB;
+inline constexpr size_t kLoggedMessageSizeMax = 256 * kKiB;  // as JSON
+inline constexpr size_t kClientErrorsMax = 20;               // distinct ones, for the report of a failed test
+inline constexpr size_t kDelayedClosedConnectionsMax = 256;  // per node; the delayed requests of others are lost
 // advance_time(): the calls in a cluster's life, and what they add to one age. That is 200 years: a setting that means
 // "for ever" counts as 292 years, and must never be reached.
 inline constexpr size_t kTimeAdvancesMax = 100'000;

@@ -1,12 +1,14 @@
-#include "core/wire/codec.h"
+#include "core/wire/json.h"
+
 #include "core/wire/tags.h"
 
 namespace ottla::wire {
 namespace {
 
-void write_struct(const Schema& schema, const void* structure, Version version, JsonWriter& json);
+void write_struct(const Schema& schema, const void* structure, Version version, JsonWriter& json,
+                  const MemberWriter& custom);
 
-void write_one(const Field& field, const void* value, Version version, JsonWriter& json) {
+void write_one(const Field& field, const void* value, Version version, JsonWriter& json, const MemberWriter& custom) {
   switch (field.kind) {
     case Kind::boolean: json.boolean(value_at<bool>(value)); return;
     case Kind::int8: json.number(value_at<int8_t>(value)); return;
@@ -24,41 +26,49 @@ void write_one(const Field& field, const void* value, Version version, JsonWrite
       records.is_external() ? json.number(records.size()) : json.base64(records.view());
       return;
     }
-    case Kind::structure: write_struct(*field.nested, value, version, json); return;
+    case Kind::structure: write_struct(*field.nested, value, version, json, custom); return;
   }
 }
 
-void write_member(const Field& field, const void* structure, Version version, JsonWriter& json) {
+void write_member(const Field& field, const void* structure, Version version, JsonWriter& json,
+                  const MemberWriter& custom) {
   const void* member = field.in(structure);
   if (field.null_in(structure)) {
     json.null();
   } else if (field.array) {
     const View view = view_at(member);
     json.begin_array();
-    for (uint32_t i = 0; i < view.count; ++i) write_one(field, element_at(view, element_size(field), i), version, json);
+    for (uint32_t i = 0; i < view.count; ++i)
+      write_one(field, element_at(view, element_size(field), i), version, json, custom);
     json.end_array();
   } else {
-    write_one(field, field.is_pointer() ? pointee_at(member) : member, version, json);
+    write_one(field, field.is_pointer() ? pointee_at(member) : member, version, json, custom);
   }
 }
 
-void write_struct(const Schema& schema, const void* structure, Version version, JsonWriter& json) {
+void write_struct(const Schema& schema, const void* structure, Version version, JsonWriter& json,
+                  const MemberWriter& custom) {
   json.begin_object();
   for (const Field& field : schema.all()) {
     const bool present =
         field.tagged() ? is_written_tag(field, schema, structure, version) : field.versions.contains(version);
-    if (!present) continue;
+    if (!present || (custom && custom(schema, field, structure))) continue;
     json.key(field.name);
-    write_member(field, structure, version, json);
+    write_member(field, structure, version, json, custom);
   }
   json.end_object();
 }
 
 }  // namespace
 
-void write_json(const Message& message, const void* structure, Version version, JsonWriter& json) {
+void write_json(const Message& message, const void* structure, Version version, JsonWriter& json,
+                const MemberWriter& custom) {
   OTTLA_ASSERT(message.versions.contains(version), message.name(), version);
-  write_struct(*message.schema, structure, version, json);
+  write_struct(*message.schema, structure, version, json, custom);
+}
+
+void write_json(const Message& message, const void* structure, Version version, JsonWriter& json) {
+  write_json(message, structure, version, json, nullptr);
 }
 
 }  // namespace ottla::wire

@@ -31,6 +31,8 @@ class RequestSink {
   // Null: the API is not served.
   [[nodiscard]] virtual const SupportedApi* find(int16_t key) const = 0;
   virtual void begin(const SupportedApi& api, RequestContextPtr context) = 0;
+  // A response has these error codes. Or its handler has encoded its body, which may have some.
+  virtual void on_errors(RequestContext&, std::span<const int16_t> /*codes*/, std::span<const Bytes> /*body*/) {}
 };
 
 class Connections {
@@ -70,6 +72,7 @@ class Connections {
 
   // Whether requests are begun. Until the first call with true, everything that comes in waits.
   void set_running(bool running);
+  [[nodiscard]] bool is_running() const { return running_; }
   // Goes on with connections that were blocked by earlier requests. True if a request was begun.
   bool run();
   // Goes on with connections that found the budget used up: one request of each in turn, until it is used up again.

@@ -4,6 +4,7 @@
 #include <span>
 
 #include "core/base/assert.h"
+#include "core/model/edit_distance.h"
 #include "core/model/limits.h"
 #include "core/model/quoted.h"
 #include "core/model/settings.h"
@@ -55,40 +56,13 @@ const FormerName* find_former(SettingScope scope, std::string_view name) {
   return nullptr;
 }
 
-// Number of letters to change, add, drop or swap with a neighbour to turn one name into the other; at most `bound`.
-// Names that are longer than all of ours have the distance `bound`.
-constexpr size_t kComparedMax = 96;
-
-size_t distance(std::string_view a, std::string_view b, size_t bound) {
-  if (a.size() > kComparedMax || b.size() > kComparedMax) return bound;
-  if (a.size() + bound <= b.size() || b.size() + bound <= a.size()) return bound;
-  std::array<std::array<size_t, kComparedMax + 1>, 3> rows{};  // the current row and the two before it
-  for (size_t j = 0; j <= b.size(); ++j) rows[0][j] = j;
-  for (size_t i = 1; i <= a.size(); ++i) {
-    auto& row = rows[i % 3];
-    const auto& above = rows[(i + 2) % 3];
-    const auto& two_above = rows[(i + 1) % 3];
-    row[0] = i;
-    size_t least = i;
-    for (size_t j = 1; j <= b.size(); ++j) {
-      row[j] = std::min({above[j] + 1, row[j - 1] + 1, above[j - 1] + (a[i - 1] == b[j - 1] ? 0 : 1)});
-      if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1]) {
-        row[j] = std::min(row[j], two_above[j - 2] + 1);
-      }
-      least = std::min(least, row[j]);
-    }
-    if (least > bound) return bound;  // later rows cannot end lower, not even by a swap
-  }
-  return std::min(rows[a.size() % 3][b.size()], bound);
-}
-
 // Compares words between dots. They count as the same when one begins with the other, or when a single typo separates
 // them.
 bool is_same_word(std::string_view a, std::string_view b) {
   constexpr size_t kPrefixMin = 3;  // letters; shorter beginnings fit too many words
   const size_t shorter = std::min(a.size(), b.size());
   if (shorter >= kPrefixMin && a.substr(0, shorter) == b.substr(0, shorter)) return true;
-  return a == b || (shorter > kPrefixMin && distance(a, b, 2) < 2);
+  return a == b || (shorter > kPrefixMin && edit_distance(a, b, 2) < 2);
 }
 
 std::string_view take_word(std::string_view& rest) {
@@ -124,7 +98,7 @@ WordOverlap word_overlap(std::string_view a, std::string_view b) {
 std::string_view nearest_by_words(SettingScope scope, std::string_view name) {
   WordOverlap best{1, 4};
   std::string_view nearest;
-  if (name.size() > kComparedMax) return nearest;
+  if (name.size() > kComparedNameSizeMax) return nearest;
   for (const Setting& setting : all_settings()) {
     if (!setting.in(scope)) continue;
     const WordOverlap found = word_overlap(name, setting.name);
@@ -198,7 +172,7 @@ std::string_view nearest_setting(SettingScope scope, std::string_view name) {
   std::string_view nearest;
   for (const Setting& setting : all_settings()) {
     if (!setting.in(scope)) continue;
-    const size_t found = distance(name, setting.name, best);
+    const size_t found = edit_distance(name, setting.name, best);
     if (found < best) {
       best = found;
       nearest = setting.name;
