@@ -138,6 +138,23 @@ def test_the_examples_build_with_cmake(prefix, environment, tmp_path):
         assert lines[3:] == [f"read {order}" for order in orders] + [f"billed {order}" for order in orders]
 
 
+def test_a_c_program_sees_each_kind_of_request_fault(environment, tmp_path):
+    flags = run("pkg-config", "--cflags", "--libs", "ottla", env=environment).split()
+    run("gcc", "-std=c11", "-Wall", "-Wextra", "-Werror", EXAMPLES / "faults.c", *flags, "-o", tmp_path / "faults")
+    seen = re.findall(r"(\S+): after (\d+) ms (.*)", run(tmp_path / "faults", env=environment, timeout=60))
+    assert {name: outcome for name, _, outcome in seen} == {
+        "error": "error POLICY_VIOLATION, throttled for 0 ms; 1 hit, no topic",
+        "error-applied": "error POLICY_VIOLATION, throttled for 0 ms; 1 hit, the topic exists",
+        "delay": "error NONE, throttled for 0 ms; 1 hit, the topic exists",
+        "drop-request": "no response; 1 hit, no topic",
+        "drop-response": "no response; 1 hit, the topic exists",
+        "disconnect": "no response; 1 hit, no topic",
+        "throttle": "error NONE, throttled for 200 ms; 1 hit, the topic exists",
+    }
+    # A delay counts from the start of the broker's turn, which may be a moment before the request.
+    assert {name for name, ms, _ in seen if int(ms) >= 150} >= {"delay", "drop-request", "drop-response"}
+
+
 def test_the_example_prints_errors(environment, tmp_path):
     flags = run("pkg-config", "--cflags", "--libs", "ottla", env=environment).split()
     program = tmp_path / "cluster"

@@ -62,7 +62,7 @@ def test_the_reference_has_every_operation_with_its_arguments(api):
     pages = "".join((ROOT / "docs/reference" / name).read_text() for name in ("console-api.md", "admin.md"))
     rows = dict(re.findall(r"^\| `(\w+)` \|([^|]*)\|", pages, re.M))
     assert len(names) > 50
-    for name in set(names) - {"logout", "session", "describe_faults"}:
+    for name in set(names) - {"logout", "session"}:
         arguments = refusal(getattr(api, name), unheard=1).text.partition("only ")[2]
         assert set(re.findall(r"\w+", arguments)) <= set(re.findall(r"`(\w+)`", rows[name])), name
 
@@ -91,8 +91,8 @@ def test_the_reference_has_every_operation_with_its_arguments(api):
         ("produce", {"topic": "T", "value": "x" * (2 << 20)}, 409, "max.request.size allows 1048576"),
         ("reset_offsets", {"group": "g", "topic": "T", "to": "7"}, 409, "has the offsets 0 to 0"),
         ("list_offsets", {"timestamps": [1] * 40_000}, 400, "timestamps: expects at most 16"),
-        ("inject_fault", {"fault": "melt", "node": 1}, 409, "expects kill, restart"),
-        ("inject_fault", {"fault": "kill", "node": 4}, 409, "there is no node 4"),
+        ("fault/melt", {"node": 1}, 400, "kill, restart"),
+        ("fault/kill", {"node": 4}, 400, "there is no node 4"),
         ("simulate", {"at": "5", "steps": ["run 1000000"]}, 400, "and no run"),
         ("simulate", {"at": "5", "steps": ["kill 9"]}, 400, "there is no node 9"),
     ],
@@ -360,7 +360,7 @@ def test_a_node_that_is_cut_off_does_not_bring_its_old_metadata_into_a_page(node
             return {one["leader"] for one in api.view_topic(topic="orders")["shown"]}
 
         assert leaders() == {1, 2, 3}
-        api.inject_fault(fault="isolate", node=node)
+        api.call("fault/cut", {"node": node})
         others = {1, 2, 3} - {node}
         assert eventually(
             lambda: all(
@@ -369,7 +369,7 @@ def test_a_node_that_is_cut_off_does_not_bring_its_old_metadata_into_a_page(node
             )
         )
         assert [leaders() for _ in range(12)] == [others] * 12
-        assert api.describe_faults()[node - 1] == {"id": node, "state": "running", "cutFrom": sorted(others)}
+        assert api.call("fault/nodes", {})[node - 1] == {"id": node, "state": "running", "cutFrom": sorted(others)}
 
 
 def test_a_simulation_is_replayed_to_the_last_record():

@@ -19,7 +19,6 @@ ACL = {"user": "other", "operation": "read", "type": "topic", "name": "open"}
 # topic `open` and describe the group `open`. An admin gets 200 in this order, but for the last ones.
 ROUTES = {
     "session": ({}, 200),
-    "describe_faults": ({}, 200),
     "describe_permissions": ({"topic": "open", "group": "open"}, 200),
     **dict.fromkeys(["view_cluster", "describe_cluster", "describe_quorum", "describe_activity"], ({}, 200)),
     **dict.fromkeys(["describe_upgrade", "list_topics", "view_topics", "list_groups", "view_groups"], ({}, 200)),
@@ -65,7 +64,7 @@ IDLE_CHANGES = {
     "cancel_moves": ({}, 200, 200),
     "elect_leaders": ({"topic": "secret"}, 403, 200),
     "abort_transaction": ({"id": "none"}, 403, 404),
-    "inject_fault": ({"fault": "kill", "node": 1}, 403, 403),
+    "fault/kill": ({"node": 1}, 403, 403),
 }
 
 
@@ -92,7 +91,7 @@ def user(nodes, name, *acls):
 def operations(api):
     with pytest.raises(Refused) as caught:
         api.nothing()
-    return set(caught.value.text.partition("only ")[2].split(", "))
+    return set(caught.value.text.partition("only ")[2].split(", ")) | {"fault/kill"}
 
 
 def test_every_route_as_nobody_as_a_viewer_and_as_admin(secure):
@@ -221,16 +220,16 @@ def test_in_a_secure_embedded_cluster_faults_need_the_right_to_alter_it():
     with ottla.Cluster(secure=True) as cluster:
         cluster.admin("set_password", {"user": "guest", "password": "guest"})
         guest = Api(cluster.console().url, logs_in=False).log_in(user="guest", password="guest")
-        assert guest.status("inject_fault", {"fault": "kill", "node": 1}) == 403 and guest.describe_faults() == []
+        assert guest.status("fault/kill", {"node": 1}) == guest.status("fault/requests", {}) == 403
         password = re.search(r'password="(\w+)"', cluster.config.read_text())[1]
         admin = Api(cluster.console().url, logs_in=False).log_in(user="admin", password=password)
         for fault, state in {"kill": "killed", "restart": "running"}.items():
-            admin.inject_fault(fault=fault, node=1)
+            admin.call(f"fault/{fault}", {"node": 1})
             assert cluster.nodes[0].state == state
         acl = {"user": "guest", "operation": "alter", "type": "cluster"}
         for change, status in (("create_acl", 409), ("delete_acl", 403)):  # a permission counts from now on
             cluster.admin(change, acl)
-            assert eventually(lambda: guest.status("inject_fault", {"fault": "resume", "node": 1}) == status)
+            assert eventually(lambda: guest.status("fault/resume", {"node": 1}) == status)
 
 
 # --- Where a node has its console
@@ -250,7 +249,7 @@ def test_a_node_has_its_console_on_loopback_and_only_dev_has_faults(tmp_path):
             api = Api(process.url)
             assert api.url.hostname == "127.0.0.1" and api.view_cluster()["health"] in ("healthy", "degraded")
             assert "frame-ancestors 'none'" in api.request("GET", "/")[1]["Content-Security-Policy"]
-            assert api.status("inject_fault", {"fault": "kill", "node": 1}) == (200 if name == "dev" else 403)
+            assert api.status("fault/kill", {"node": 1}) == (200 if name == "dev" else 403)
             process.terminate()
             assert process.wait(30) == 0
 

@@ -33,6 +33,7 @@ def docstrings_with_examples():
     names = [
         module.name for module in pkgutil.iter_modules(ottla.__path__, "ottla.") if module.name != "ottla.__main__"
     ]
+    names += [module.name for module in pkgutil.iter_modules(ottla.faults.__path__, "ottla.faults.")]
     for name in ["ottla", *names, "ottla.sql.rows", "ottla.sql.query", "ottla.sql.aio"]:
         for test in doctest.DocTestFinder().find(importlib.import_module(name), globs={}):
             if test.examples:

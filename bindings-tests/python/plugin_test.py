@@ -188,3 +188,77 @@ def test_no_cluster_is_opened_if_no_test_uses_one(pytester):
         assert len(os.listdir("/proc/self/task")) == 1
     """)
     pytester.runpytest_subprocess("-p", "no:cacheprovider").assert_outcomes(passed=1)
+
+
+OWN_CLUSTER = """
+    import ottla
+
+    @pytest.fixture(scope="module")
+    def shared():
+        with ottla.Cluster(nodes=3) as cluster:
+            yield cluster
+
+    @pytest.fixture
+    def ottla_cluster(shared):
+        return shared
+"""
+
+
+@pytest.mark.parametrize("fixtures", ["", OWN_CLUSTER], ids=["the plugin's cluster", "a cluster of its own"])
+def test_a_failed_test_prints_its_faults_and_leaves_none(run, fixtures):
+    tests = """
+    def test_earlier(ottla_cluster):
+        ottla_cluster.nodes[2].pause()
+
+    def test_breaks(ottla_cluster, ottla_topic):
+        ottla_cluster.record_requests()
+        ottla_cluster.inject("Produce", error="NOT_ENOUGH_REPLICAS", times=2)
+        ottla_cluster.topic(ottla_topic).send(b"tea").result()
+        ottla_cluster.nodes[0].kill()
+        ottla_cluster.nodes[1].kill()
+        assert False
+
+    def test_next(ottla_cluster):
+        assert ottla_cluster.faults() == [] and ottla_cluster.topics() == []
+        ottla_cluster.create_topic("orders", replication_factor=3)
+        with pytest.raises(Exception, match="record_requests"):
+            ottla_cluster.requests()
+    """
+    output = run(fixtures + tests, "ottla_nodes = 3", passed=2, failed=1).stdout
+    faults = ["*- Ottla: faults -*", "* 2  *NOT_ENOUGH_REPLICAS*", "* node 1 is killed", "* node 2 is killed"]
+    output.fnmatch_lines([*faults, "*- Ottla: last errors given to clients -*", "* Produce * NOT_ENOUGH_REPLICAS *"])
+    output.no_fnmatch_line("*node 3 is paused*")
+
+
+def test_the_faults_of_a_fixture_last_as_long_as_it_does(run):
+    run("""
+    @pytest.fixture(scope="module")
+    def slow(ottla_cluster):
+        ottla_cluster.record_requests()
+        with ottla_cluster.inject("CreateTopics", delay=0.001) as fault:
+            yield fault
+
+    @pytest.fixture
+    def paused(ottla_cluster):
+        ottla_cluster.nodes[0].pause()
+        yield
+        assert len(ottla_cluster.faults()) == 2  # the test's own has ended
+        ottla_cluster.nodes[0].resume()
+
+    @pytest.fixture
+    def careless(ottla_cluster):
+        ottla_cluster.nodes[0].kill()
+
+    def test_first(ottla_cluster, ottla_topic, paused, slow):
+        ottla_cluster.inject(disconnect=True)
+
+    def test_second(ottla_topic, careless):
+        pass
+
+    def test_third(careless):
+        pass
+
+    def test_last(ottla_cluster, slow):
+        assert [fault.id for fault in ottla_cluster.faults()] == [slow.id]
+        assert len(ottla_cluster.requests("CreateTopics")) == 0 and ottla_cluster.topics() == []
+    """)

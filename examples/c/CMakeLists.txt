@@ -14,3 +14,8 @@ foreach(example cluster orders)
   target_link_libraries(${example}_cpp PRIVATE ottla::ottla)
   set_target_properties(${example}_cpp PROPERTIES CXX_STANDARD 17 CXX_STANDARD_REQUIRED ON CXX_EXTENSIONS OFF)
 endforeach()
+
+# faults injects each kind of request fault.
+add_executable(faults faults.c)
+target_link_libraries(faults PRIVATE ottla::ottla)
+set_target_properties(faults PROPERTIES C_STANDARD 11 C_STANDARD_REQUIRED ON C_EXTENSIONS OFF)

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 import secrets
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 from typing import Any
 
 import pytest
 
 from ottla.cluster import Cluster
+from ottla.faults._isolation import Checkpoint, Isolation
 
 __all__ = ["ottla_cluster", "ottla_topic"]
 
@@ -33,6 +34,43 @@ def pytest_configure(config: pytest.Config) -> None:
         "markers",
         "ottla_topic(partitions=None, settings=None): options of the topic that the fixture ottla_topic creates",
     )
+
+
+def _isolate(item: Any, cluster: object = None) -> Isolation | None:
+    """Begins a test's isolation as soon as it has its cluster. Hooks do this, so it works for any `ottla_cluster`."""
+    cluster = cluster or (getattr(item, "funcargs", None) or {}).get("ottla_cluster")
+    if _isolation_of(item) is None and isinstance(cluster, Cluster) and not cluster.closed:
+        item._ottla_isolation = Isolation(cluster)
+        item.addfinalizer(lambda: vars(item).pop("_ottla_isolation").end())
+    return _isolation_of(item)
+
+
+def _isolation_of(item: pytest.Item) -> Isolation | None:
+    return getattr(item, "_ottla_isolation", None)
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_fixture_setup(fixturedef: Any, request: pytest.FixtureRequest) -> Generator[None, Any, None]:
+    """The fixtures of wider scopes come first. So their faults are older than the isolation, and stay."""
+    if request.scope == "function":
+        _isolate(request.node)
+    outcome = yield
+    if request.scope == "function" and fixturedef.argname == "ottla_cluster" and outcome.excinfo is None:
+        _isolate(request.node, outcome.get_result())
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_call(item: pytest.Item) -> None:
+    """The test's own faults end before its fixtures do, which may have clients to close."""
+    if (isolation := _isolate(item)) and not isolation.cluster.closed:
+        item.addfinalizer(Checkpoint(isolation.cluster).heal)
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+    outcome = yield
+    if outcome.excinfo is None and outcome.get_result().failed and (isolation := _isolation_of(item)):
+        outcome.get_result().sections += isolation.report()
 
 
 def _scope(fixture_name: str, config: pytest.Config) -> Any:
@@ -63,6 +101,9 @@ def _nodes(config: pytest.Config) -> int:
 def ottla_cluster(pytestconfig: pytest.Config) -> Iterator[Cluster]:
     """An open `ottla.Cluster`. Clients connect to its bootstrap_servers, and serializers to its schema_registry_url.
 
+    After each test its faults are healed, and its request log is emptied. A test that fails prints the faults, and the
+    last errors that clients were given.
+
     By default the whole session shares one, which is enough if each test has its own topics. If the tests of one folder
     need another cluster, define a fixture of this name in the folder's conftest.py. These ini options configure it:
 
@@ -80,7 +121,8 @@ def ottla_topic(request: pytest.FixtureRequest, ottla_cluster: Cluster) -> Itera
 
     A mark sets its options: `@pytest.mark.ottla_topic(partitions=3, settings={"cleanup.policy": "compact"})`.
 
-    It is deleted afterwards if all nodes run, so no group keeps its offsets for the next test.
+    It is deleted afterwards, so no group keeps its offsets for the next test. It stays if an earlier fixture still
+    keeps a node from running.
     """
     mark = request.node.get_closest_marker("ottla_topic")
     if mark is not None and mark.args:
@@ -88,6 +130,8 @@ def ottla_topic(request: pytest.FixtureRequest, ottla_cluster: Cluster) -> Itera
     prefix = re.sub(r"[^a-zA-Z0-9._-]+", "-", request.node.name).strip("-")[:NAME_MAX]
     name = f"{prefix}-{secrets.token_hex(4)}"
     ottla_cluster.create_topic(name, **(mark.kwargs if mark else {}))
+    checkpoint = Checkpoint(ottla_cluster)
     yield name
+    checkpoint.heal()
     if not ottla_cluster.closed and all(node.state == "running" for node in ottla_cluster.nodes):
         ottla_cluster.delete_topic(name, missing_ok=True)

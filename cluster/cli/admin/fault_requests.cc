@@ -58,7 +58,9 @@ class ConsoleSession {
   static HttpClient::Options http_options(const std::string& url, const ClientRegistryOptions& access) {
     const auto parsed = HttpUrl::parse(url.substr(0, url.find('#')));
     if (!parsed.ok()) throw CommandError("--console: " + parsed.error());
-    if (!parsed->is_tls || !access.cluster_encryption) return {.url = *parsed};
+    if (!parsed->is_tls) return {.url = *parsed};
+    if (!access.cluster_encryption)
+      throw CommandError("the cluster needs TLS; --command-config names a file with a client's settings");
     const auto tls = make_client_tls(*access.cluster_encryption);
     if (!tls.ok()) throw CommandError(tls.error());
     return {.url = *parsed, .tls = *tls};

@@ -8,7 +8,7 @@ from node_program import OTTLA, ottla
 
 COMMANDS = (
     "node, produce, consume, work, cluster, console, balance, scrub, quorum, upgrade, topic, schema, group, config,"
-    " transaction, health, invite, user, acl, quota, report, demo, log, wire, completion"
+    " transaction, health, invite, user, acl, quota, report, fault, demo, log, wire, completion"
 )
 
 
@@ -57,6 +57,7 @@ CLIENT_COMMANDS = [
     "transaction list",
     "user list",
     "acl list",
+    "fault list",
     "demo",
 ]
 

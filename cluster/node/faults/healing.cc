@@ -1,4 +1,6 @@
 // The operations that list faults and end them.
+#include <algorithm>
+
 #include "cluster/node/faults/node_faults.h"
 #include "cluster/node/local/under_replicated.h"
 
@@ -44,11 +46,19 @@ std::vector<Fault> undo_all(Context& context, FaultId after) {
   return ended;
 }
 
+std::string find_unhealed(const LocalNodes& nodes) {
+  const ImagePtr newest = newest_image(nodes);
+  for (const Node* node : nodes.nodes()) {
+    if (node->broker().image()->end() < newest->end()) return "not all nodes have the newest metadata";
+  }
+  return nodes.ready() ? find_under_replicated_partition(nodes) : "not all nodes serve clients";
+}
+
 std::string run_heal(Context& context, const Arguments& given) {
   const std::vector<Fault> ended = undo_all(context, after_of(given));
   context.on_loop([&](LocalNodes& nodes) { restore_nodes(context, nodes); });
   await_ready(context);
-  if (context.registry().active().empty()) context.wait(find_under_replicated_partition);
+  if (std::ranges::all_of(context.registry().active(), &Fault::affects_only_clients)) context.wait(find_unhealed);
   return to_json(ended);
 }
 

@@ -32,7 +32,18 @@ def duration_ms(what: str, duration: Seconds | None) -> int | None:
 
 
 class UnmatchedFaultWarning(UserWarning):
-    """The block of a fault has ended, and nothing met the fault. So the test has not tested what it was meant to."""
+    """The block of a fault has ended, and nothing met the fault. So the test has not tested what it was meant to.
+
+    The option `-W error::ottla.UnmatchedFaultWarning` of pytest makes such a test fail.
+
+    >>> import warnings
+    >>> with ottla.Cluster() as cluster, warnings.catch_warnings(record=True) as caught:
+    ...     warnings.simplefilter("always")
+    ...     with cluster.inject("Produce", topic="ordres", disconnect=True):
+    ...         pass
+    >>> print(caught[-1].message)
+    this fault never matched: ...
+    """
 
 
 class Fault:
@@ -97,6 +108,7 @@ class FaultApi:
     """The methods of a `Cluster` that list and end faults."""
 
     _native: _native.Cluster
+    _known_fault_id = 0
 
     def _fault(self, operation: str, /, *, timeout: Seconds | None = 60, **arguments: Any) -> Any:
         """Runs an operation of docs/reference/faults.md. `client_id` is clientId there, and None is a missing value."""
@@ -119,6 +131,11 @@ class FaultApi:
         if hasattr(value, "__index__"):
             return operator.index(value)
         raise TypeError(f"a fault expects names, numbers and nodes as its arguments, not {value!r}")
+
+    def _last_fault_id(self) -> int:
+        for fault in self._fault("history", after=self._known_fault_id):
+            self._known_fault_id = fault["id"]
+        return self._known_fault_id
 
     def faults(self) -> list[Fault]:
         """The active faults, the oldest first. Killed and paused nodes and cut links are among them."""

@@ -1,0 +1,72 @@
+"""Keeps the faults of one test from the next, for the pytest plugin."""
+
+from __future__ import annotations
+
+import datetime
+from typing import Any
+
+from ottla._display import Grid, printable
+from ottla.cluster import Cluster
+from ottla.errors import Error
+
+_ROWS_MAX = 60
+
+
+class Checkpoint:
+    """A point in the history of a cluster's faults."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self._after = cluster._last_fault_id()
+
+    def heal(self) -> None:
+        """Ends the later faults. The earlier ones belong to fixtures that still live."""
+        if not self.cluster.closed and self.cluster._last_fault_id() != self._after:
+            self.cluster._fault("heal", after=self._after)
+
+    def faults(self) -> list[dict[str, Any]]:
+        """The later faults, and the earlier ones that are active."""
+        return [one for one in self.cluster._fault("history") if one["active"] or one["id"] > self._after]
+
+
+class Isolation(Checkpoint):
+    """One test's use of a cluster, from before its first fixture until after its last."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        super().__init__(cluster)
+        cluster._fault("client_errors", clear=True)
+        self._was_recording = _is_recording(cluster)
+
+    def end(self) -> None:
+        if not self.cluster.closed:
+            self.cluster._fault("record_requests", enabled=self._was_recording)  # this empties the log
+        self.heal()
+
+    def report(self) -> list[tuple[str, str]]:
+        """The sections for the report of a failure, each as a title and a text."""
+        if self.cluster.closed:
+            return []
+        faults = [(_time(one), one["hits"], printable(one["description"])) for one in self.faults()]
+        errors = [
+            (_time(one), one["node"], printable(one["clientId"]), one["api"], one["error"], one["count"])
+            for one in self.cluster._fault("client_errors")["errors"]
+        ]
+        tables = {
+            "Ottla: faults": Grid(("time", "hits", "fault"), faults, rows_max=_ROWS_MAX),
+            "Ottla: last errors given to clients": Grid(
+                ("time", "node", "client", "api", "error", "count"), errors, rows_max=_ROWS_MAX
+            ),
+        }
+        return [(title, table.text()) for title, table in tables.items() if table.rows]
+
+
+def _is_recording(cluster: Cluster) -> bool:
+    try:
+        cluster._fault("requests", last=1)
+    except Error:
+        return False
+    return True
+
+
+def _time(entry: dict[str, Any]) -> str:
+    return datetime.datetime.fromtimestamp(entry["timeMs"] / 1000).time().isoformat("milliseconds")
