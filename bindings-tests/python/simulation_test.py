@@ -266,3 +266,66 @@ def test_the_command_ends_quietly_when_its_pipe_is_closed():
 def test_a_replication_factor_without_a_workload_is_refused():
     with pytest.raises(ValueError, match="needs a workload"):
         ottla.Simulation(nodes=3, replication_factor=2)
+
+
+def waits_ms(writer, start, end):
+    """How long the records waited for their acknowledgements that were sent in this time."""
+    return [row.acknowledged_ms - row.sent_ms for row in writer.deliveries if start <= row.sent_ms < end]
+
+
+def a_follower(sim):
+    return next(node for node in sim.nodes if node != sim.leader("orders"))
+
+
+def test_latency_delays_acks_all_by_a_round_trip_until_it_is_healed():
+    sim, writer = begin(acks="all")
+    quick = sim.writer("orders", acks=1)
+    sim.run(ms=50)
+    with sim.latency(a_follower(sim).number, ms=20):
+        sim.run(ms=150)
+    sim.run(ms=200)
+    assert min(waits_ms(writer, 50, 150)) >= 40
+    assert max(waits_ms(quick, 50, 150) + waits_ms(writer, 300, 350)) < 10
+    assert list(sim.at(ms=400).history("orders")) == list(sim.history("orders"))
+
+
+def test_a_slow_follower_holds_the_high_watermark_back():
+    sim, writer = begin(acks="all")
+    sim.run(ms=50)
+    slow = a_follower(sim)
+    with slow.slow(ms=40):
+        sim.run(ms=100)
+        assert f"node {slow.number}, which is slow, is in the ISR" in sim.explain("orders")
+    sim.run(ms=100)
+    assert max(waits_ms(writer, 50, 150)) > 35
+    assert max(waits_ms(writer, 180, 230)) < 10
+    with pytest.raises(ValueError, match="slow: expects milliseconds from 0 on"):
+        slow.slow(ms=-1)
+
+
+def test_a_leader_with_a_full_disk_hands_over_and_rejoins_the_isr():
+    sim, _ = begin(acks="all")
+    sim.run(ms=50)
+    full = sim.leader("orders")
+    with full.full_disk():
+        sim.run(ms=200)
+        assert sim.leader("orders") != full
+        assert not sim.history("orders").where(node=full.number)["in_isr"][-1]
+    sim.run(ms=500)
+    assert sim.history("orders").where(node=full.number)["in_isr"][-1]
+    assert len(sim.lost()) == len(sim.duplicates()) == 0
+
+
+def test_a_single_full_disk_refuses_writes_also_after_a_restart():
+    sim = ottla.Simulation(nodes=1)
+    sim.create_topic("orders")
+    writer, node = sim.writer("orders", every_ms=20), sim.node(1)
+    with node.full_disk():
+        sim.run(ms=100)
+        node.kill()
+        node.restart()
+        sim.run(ms=1000)
+        assert len(sim.log("orders")) == 0
+        assert sim.explain(writer).endswith("orders-0 refuses writes. The disk of sim on node 1 is full.")
+    sim.run(ms=2000)
+    assert sim.log("orders")["record"][:2] == ["order 1", "order 2"]

@@ -1,6 +1,7 @@
 // Adapts the broker to a Host, and passes it the messages from other nodes.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <string>
 #include <utility>
@@ -8,8 +9,10 @@
 
 #include "cluster/net/protocol_handler.h"
 #include "cluster/net/socket.h"
+#include "cluster/node/delayed_syncs.h"
 #include "cluster/rpc/links.h"
 #include "core/model/settings_handles.h"
+#include "core/os/posix_clock.h"
 
 namespace ottla {
 
@@ -17,8 +20,9 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
  public:
   using ForeignNodeCallback = std::function<void(const PeerNode& foreign_node)>;
   // `on_foreign` is called when a node of another cluster treats this one as a member of its cluster.
-  BrokerHandler(Broker& broker, const SettingValues& settings, ForeignNodeCallback on_foreign)
-      : broker_(broker), settings_(settings), on_foreign_node_(std::move(on_foreign)) {}
+  BrokerHandler(Broker& broker, const SettingValues& settings, ForeignNodeCallback on_foreign,
+                const Duration* sync_delay)
+      : broker_(broker), settings_(settings), on_foreign_node_(std::move(on_foreign)), delayed_syncs_(sync_delay) {}
 
   // The broker gets the request in its host's next turn.
   void queue_registry_request(HttpCallId id, HttpRequest request, const ClientAddress& address) {
@@ -29,8 +33,13 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
   }
   [[nodiscard]] bool ready() const { return broker_.ready(); }
 
-  void tick(Instant now, Timestamp wall_time) override { broker_.tick(now, wall_time); }
-  [[nodiscard]] Instant next_deadline() const override { return broker_.next_deadline(); }
+  void tick(Instant now, Timestamp wall_time) override {
+    broker_.tick(now, wall_time);
+    delayed_syncs_.complete_due(broker_, now);
+  }
+  [[nodiscard]] Instant next_deadline() const override {
+    return std::min(broker_.next_deadline(), delayed_syncs_.next_deadline());
+  }
   void client_accepted(ConnectionId connection, const ClientAddress& address) override {
     broker_.client_accepted(connection, address);
   }
@@ -62,7 +71,10 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
   [[nodiscard]] BrokerId quorum_leader() const override { return broker_.quorum().leader; }
   void on_foreign_node(const PeerNode& foreign_node) override { on_foreign_node_(foreign_node); }
   void superseded_by(BrokerId peer, Offset later_recovery) override { broker_.superseded_by(peer, later_recovery); }
-  void completed(JobId id, JobResult result) override { broker_.completed(id, std::move(result)); }
+  void completed(JobId id, JobResult result) override {
+    if (delayed_syncs_.applies_to(*result)) return delayed_syncs_.hold(id, std::move(result), monotonic_now());
+    broker_.completed(id, std::move(result));
+  }
   void take_effects(Effects& effects) override {
     for (QueuedRequest& each : registry_requests_)
       broker_.registry_request(each.id, std::move(each.request), kFirstClientListener, each.address);
@@ -83,6 +95,7 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
   Broker& broker_;
   const SettingValues& settings_;
   ForeignNodeCallback on_foreign_node_;
+  DelayedSyncs delayed_syncs_;
   std::vector<QueuedRequest> registry_requests_;
   std::function<void(HttpCallId, HttpResponse)> on_http_response_;
 };

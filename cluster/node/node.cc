@@ -250,7 +250,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   const auto claimed = [&all, &settings, begun = monotonic_now()](const PeerNode& foreign_node) {
     all.on_foreign_node(foreign_node, settings, begun);
   };
-  components->handler.emplace(*components->broker, settings, claimed);
+  components->handler.emplace(*components->broker, settings, claimed, options.sync_delay);
   components->host = std::make_unique<Host>(loop, *components->handler, *options.threads, &settings, *options.sink);
   // Nodes that share a loop serve tests and demos, whose clients seldom spread evenly.
   if (is_reachable) components->host->limit_clients(descriptors.clients_max);

@@ -57,9 +57,10 @@ struct NodeOptions {
   Entropy* entropy = nullptr;
   JobThreads* threads = nullptr;  // at least two; nodes may share them
   OpenDisk open_disk = open_posix_disk;
-  size_t nodes_in_process = 1;  // they share its file descriptors
-  bool ephemeral = false;       // the data directories are deleted with the process, so nothing is synced
+  size_t nodes_in_process = 1;                  // they share its file descriptors
+  bool ephemeral = false;                       // as in BrokerOptions
   const TimeAdvances* time_advances = nullptr;  // only in a test cluster
+  const Duration* sync_delay = nullptr;         // only in a test cluster (delayed_syncs.h)
   // To other nodes. Without links no node can join this one, and it joins none.
   Links* links = nullptr;
   const SharedCluster* cluster = nullptr;    // null: the settings name the other nodes

@@ -21,6 +21,7 @@
 #include "core/broker/peers/node_liveness.h"
 #include "core/broker/peers/share_router.h"
 #include "core/broker/peers/transaction_router.h"
+#include "core/broker/power_cut.h"
 #include "core/broker/produce/append_queue.h"
 #include "core/broker/registry/registry_access.h"
 #include "core/broker/registry/schema_registry.h"
@@ -298,7 +299,6 @@ void Broker::Parts::make_replicas() {
       ReplicaManager::Options{.self = self,
                               .node = options.settings,
                               .profile = options.settings->profile(),
-                              .ephemeral = options.ephemeral,
                               .replication_window_size = options.replication_window_size,
                               .fetch_from_follower = fetch_from_follower,
                               .turn_work_max = options.turn_work_max},
@@ -355,7 +355,7 @@ void Broker::Parts::watch_disks() {
     DiskMonitor& monitor = disk_monitors[at];
     if (directories->directories[at].logs->has_failed()) continue;
     has_changed |= monitor.tick(now);
-    replicas->set_critical(at, monitor.is_critical());
+    replicas->set_critical(at, monitor.is_critical() || are_disks_set_full);
     if (monitor.failure().empty()) continue;
     const std::string_view name = options.disks[at]->name();
     if (at == 0 && !failure.has_value()) {
@@ -368,23 +368,40 @@ void Broker::Parts::watch_disks() {
     replicas->fail_directory(at);
     has_changed = true;
   }
-  if (has_changed) {
-    std::vector<Uuid> working;
-    std::vector<Uuid> full;
-    for (size_t at = 0; at < disk_monitors.size(); ++at) {
-      const OpenDirectory& directory = directories->directories[at];
-      if (directory.logs->has_failed()) continue;
-      working.push_back(directory.id);
-      if (disk_monitors[at].is_full()) full.push_back(directory.id);
-    }
-    registration->set_directories(std::move(working), std::move(full));
-  }
+  if (has_changed) report_directories();
   if (now < next_disk_usage || image->brokers().size() < 2 || !settings->get(settings::kBalanceAuto)) return;
   next_disk_usage = now + kDiskUsageInterval;
   DiskUsage usage = replicas->disk_usage();
   usage.free_size = disk_monitors.empty() ? INT64_MAX : 0;
   for (const DiskMonitor& monitor : disk_monitors) usage.free_size += monitor.plannable_size();
   registration->set_usage(std::move(usage));
+}
+
+void Broker::Parts::report_directories() {
+  std::vector<Uuid> working;
+  std::vector<Uuid> full;
+  for (size_t at = 0; at < directories->directories.size(); ++at) {
+    const OpenDirectory& directory = directories->directories[at];
+    if (directory.logs->has_failed()) continue;
+    working.push_back(directory.id);
+    if (are_disks_set_full || (!disk_monitors.empty() && disk_monitors[at].is_full())) full.push_back(directory.id);
+  }
+  registration->set_directories(std::move(working), std::move(full));
+}
+
+void Broker::set_disks_full(bool are_full) {
+  Parts& p = *parts_;
+  if (std::exchange(p.are_disks_set_full, are_full) == are_full) return;
+  for (size_t at = 0; at < p.options.disks.size(); ++at) p.replicas->set_critical(at, are_full);
+  p.report_directories();
+  p.registration->hurry();
+}
+
+std::vector<UnsyncedTails> Broker::unsynced_tails() const {
+  std::vector<UnsyncedTails> all;
+  for (const OpenDirectory& directory : parts_->directories->directories)
+    all.push_back(find_unsynced_tails(*directory.logs));
+  return all;
 }
 
 bool Broker::is_secure() const { return parts_->image->feature(kSecure) != 0; }

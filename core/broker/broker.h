@@ -72,7 +72,7 @@ struct BrokerOptions {
   std::vector<BrokerListener> listeners;  // by ListenerId
   LogSink* sink = nullptr;
   Entropy* entropy = nullptr;
-  bool ephemeral = false;  // the directories are deleted with the process, so nothing needs to be synced
+  bool ephemeral = false;  // the directories are deleted with the process, so the metadata wait for no sync
   // The initial voters of the metadata quorum. Not given: a single-node cluster.
   std::optional<std::vector<BrokerId>> voters;
   std::optional<std::string> cluster_id;   // of new directories, if the nodes have agreed on one
@@ -114,6 +114,7 @@ struct QuorumView {
 
 class Metrics;
 class Replica;
+struct UnsyncedTails;
 
 class Broker {
  public:
@@ -178,6 +179,12 @@ class Broker {
   ErrorCode force_rebalance(std::string_view group);  // as in GroupCoordinator, or why this broker is not that now
 
   void completed(JobId id, JobResult result);
+
+  // --- For a host that injects faults into the disks
+  // All data directories count as full, as if another program had taken their free space. A turn must follow.
+  void set_disks_full(bool are_full);
+  // What a power cut would lose now, by data directory (power_cut.h).
+  [[nodiscard]] std::vector<UnsyncedTails> unsynced_tails() const;
 
   // Ends the turn. `effects` is cleared first.
   void take_effects(Effects& effects);

@@ -55,6 +55,7 @@ struct Broker::Parts final : RequestSink, Services {
   [[nodiscard]] ShutdownKind last_shutdown() const;
 
   void watch_disks();
+  void report_directories();
   void take_committed(const MetadataDelta& delta);
   bool dispatch_controller_replies();
   bool take_change_events();

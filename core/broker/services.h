@@ -75,6 +75,7 @@ struct Services {
   decltype(BrokerOptions::registry_url) registry_url = nullptr;
   std::string cluster_id;
   std::string sasl_secret;           // see BrokerOptions
+  bool are_disks_set_full = false;   // Broker::set_disks_full()
   bool fetch_from_follower = false;  // replica.selector.class
 
   ImagePtr image;  // the newest; a request that waits keeps a copy if it needs this one

@@ -550,8 +550,7 @@ TopicSettingsPtr ReplicaManager::settings_of(const TopicImage& topic) {
   if (configs == nullptr || configs->empty()) return default_settings_;
   TopicSettingsPtr& settings = settings_[topic.id];
   if (settings == nullptr) {
-    settings = topic_settings(topic_values(configs, *options_.node, options_.profile, sink_), *options_.node,
-                              options_.ephemeral);
+    settings = topic_settings(topic_values(configs, *options_.node, options_.profile, sink_), *options_.node);
   }
   return settings;
 }
@@ -562,8 +561,7 @@ void ReplicaManager::apply_settings(const MetadataDelta& delta) {
     return one.type == ConfigResource::Type::broker;
   });
   if (first || node_changed) {
-    default_settings_ = topic_settings(topic_values(nullptr, *options_.node, options_.profile, sink_), *options_.node,
-                                       options_.ephemeral);
+    default_settings_ = topic_settings(topic_values(nullptr, *options_.node, options_.profile, sink_), *options_.node);
     settings_.clear();
   }
   if (first) return;

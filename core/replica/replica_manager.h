@@ -79,7 +79,6 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
     BrokerId self = kNoBroker;
     const SettingValues* node = nullptr;  // outlives this; its changes take effect with the next apply()
     SettingProfile profile = SettingProfile::node;
-    bool ephemeral = false;                             // the directories go with the process
     size_t replication_window_size = 4 * limits::kMiB;  // bytes in flight to a follower, in each window
     bool fetch_from_follower = false;                   // then followers get a new high watermark without delay
     int64_t turn_work_max = kTurnWorkDefault;

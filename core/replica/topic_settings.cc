@@ -4,16 +4,9 @@
 
 namespace ottla {
 
-TopicSettingsPtr topic_settings(const SettingValues& topic, const SettingValues& node, bool ephemeral) {
-  LogSettings log(topic, node);
-  if (ephemeral) {
-    log.persisted = false;
-    log.flush_interval = Duration::from_ms(INT64_MAX);
-    log.flush_records = INT64_MAX;
-  }
-
+TopicSettingsPtr topic_settings(const SettingValues& topic, const SettingValues& node) {
   TopicSettings result;
-  result.log = std::make_shared<const LogSettings>(log);
+  result.log = std::make_shared<const LogSettings>(topic, node);
   result.min_isr = static_cast<int32_t>(topic.get(settings::kMinInsyncReplicas));
   return std::make_shared<const TopicSettings>(std::move(result));
 }

@@ -18,8 +18,7 @@ struct TopicSettings {
 };
 using TopicSettingsPtr = std::shared_ptr<const TopicSettings>;
 
-// `ephemeral`: the data directories are deleted with the process, so nothing in them needs to be synced.
-TopicSettingsPtr topic_settings(const SettingValues& topic, const SettingValues& node, bool ephemeral);
+TopicSettingsPtr topic_settings(const SettingValues& topic, const SettingValues& node);
 
 // The values of a topic that sets `configs` (null: nothing), over the node's. A setting that cannot be read is logged
 // and left out, since the metadata log may hold settings that only another implementation knows.

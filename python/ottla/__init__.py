@@ -49,6 +49,7 @@ from ottla.errors import (
     UnknownTopicError,
 )
 from ottla.faults._base import Fault, UnmatchedFaultWarning
+from ottla.faults._disks import LostRecords
 from ottla.simulation import Simulation
 
 __version__ = _version()
@@ -75,6 +76,7 @@ __all__ = [
     "InUseError",
     "Job",
     "LogCallback",
+    "LostRecords",
     "Node",
     "NotConnectedError",
     "PartitionState",

@@ -11,7 +11,7 @@ from ottla._console import Console
 from ottla._settings import SettingValue, pairs_of
 from ottla._table import Table
 
-__all__ = ["Cut", "Reader", "SimulatedNode", "Simulation", "Worker", "Writer"]
+__all__ = ["Reader", "SimulatedFault", "SimulatedNode", "Simulation", "Worker", "Writer"]
 
 
 def _line(command: str, *words: object, **named: object) -> str:
@@ -80,6 +80,14 @@ class SimulatedNode:
     def resume(self) -> None:
         """Resumes a paused node."""
         self._simulation._do("resume", self.number)
+
+    def slow(self, ms: float) -> SimulatedFault:
+        """Makes the node react up to `ms` later to each request, message and timer, like an overloaded machine."""
+        return SimulatedFault(self._simulation, [_line("slow", self.number, ms)], [_line("slow", self.number, 0)])
+
+    def full_disk(self) -> SimulatedFault:
+        """Fills the node's disk. Its partitions go on without it if they can, and otherwise refuse writes."""
+        return SimulatedFault(self._simulation, [_line("full-disk", self.number)], [_line("free-disk", self.number)])
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, SimulatedNode) and (self._simulation, self.number) == (other._simulation, other.number)
@@ -197,22 +205,22 @@ class Worker(Member):
         return self._simulation._do("error", self.name) or None
 
 
-class Cut:
-    """A network partition, which lasts until heal() or the end of the `with` block."""
+class SimulatedFault:
+    """A fault of a simulation, which lasts until heal() or the end of the `with` block."""
 
-    def __init__(self, simulation: Simulation, pairs: list[tuple[int, int]]) -> None:
+    def __init__(self, simulation: Simulation, steps: list[str], healing_steps: list[str]) -> None:
         self._simulation = simulation
-        self._pairs = pairs
-        for pair in pairs:
-            simulation._do("cut", *pair)
+        self._healing_steps = healing_steps
+        for step in steps:
+            simulation._native.call(step)
 
     def heal(self) -> None:
-        """Restores the links. A second call does nothing."""
-        for pair in self._pairs:
-            self._simulation._do("heal", *pair)
-        self._pairs = []
+        """Ends the fault. A second call does nothing."""
+        for step in self._healing_steps:
+            self._simulation._native.call(step)
+        self._healing_steps = []
 
-    def __enter__(self) -> Cut:
+    def __enter__(self) -> SimulatedFault:
         return self
 
     def __exit__(
@@ -322,7 +330,7 @@ class Simulation:
         """
         return self.nodes[int(self._do("leader", topic, partition=partition)) - 1]
 
-    def cut(self, node: int, *others: int) -> Cut:
+    def cut(self, node: int, *others: int) -> SimulatedFault:
         """Cuts the links between a node and others, or all others. Clients still reach it.
 
         >>> sim = ottla.Simulation(nodes=3)
@@ -330,9 +338,27 @@ class Simulation:
         >>> with sim.cut(1, 3):
         ...     sim.run(ms=50)
         """
-        return Cut(
-            self, [(node, other) for other in others or (one.number for one in self.nodes if one.number != node)]
+        return SimulatedFault(self, self._for_links("cut", node, others), self._for_links("heal", node, others))
+
+    def latency(self, node: int, *others: int, ms: float) -> SimulatedFault:
+        """Adds `ms` to each message between a node and others, or all others, in both directions.
+
+        It replaces the latency that these links had. Clients reach the node as quickly as before.
+
+        >>> sim = ottla.Simulation(nodes=3)
+        >>> sim.create_topic("orders")
+        >>> with sim.latency(3, ms=20):
+        ...     sim.run(ms=50)
+        """
+        return SimulatedFault(
+            self, self._for_links("latency", node, others, ms), self._for_links("latency", node, others, 0)
         )
+
+    def _for_links(self, command: str, node: int, others: tuple[int, ...], *words: object) -> list[str]:
+        peers = others or [one.number for one in self.nodes if one.number != node]
+        if not peers and command == "latency":
+            raise ValueError("latency: a single node has no links; slow() delays what it does for its clients")
+        return [_line(command, node, peer, *words) for peer in peers]
 
     def create_topic(
         self,

@@ -152,6 +152,7 @@ Node* LocalNodes::node(size_t number) const { return members_.at(number - 1)->no
 void LocalNodes::kill(size_t number) {
   Member& member = *members_.at(number - 1);
   if (member.node == nullptr) return;
+  for (Observer* observer : observers_) observer->on_kill(number, *member.node);
   // When it starts again, clients expect it at the same ports.
   std::string listeners;
   for (const std::string& listener : member.node->listeners()) listeners += (listeners.empty() ? "" : ",") + listener;

@@ -29,6 +29,8 @@ class LocalNodes {
     virtual void configure(size_t /*number*/, NodeOptions&) {}
     // After each start, before the node's first turn.
     virtual void on_started(size_t /*number*/, Node&) {}
+    // After the last turn of a node that is killed.
+    virtual void on_kill(size_t /*number*/, const Node&) {}
   };
 
   // The loop and everything in the options must outlive the nodes. Several nodes divide the settings

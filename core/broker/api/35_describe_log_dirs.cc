@@ -133,7 +133,7 @@ class DirectoryListing {
       return;
     }
     result.total_bytes = space->capacity;
-    result.usable_bytes = space->available;
+    result.usable_bytes = services_->are_disks_set_full ? 0 : space->available;
     result.topics = topics;
     result.is_cordoned = is_cordoned(*services_->image, services_->self);
     if (includes_health_) add_health(directory, result);

@@ -46,6 +46,10 @@ void Registration::turn(const MetadataImage& image, BrokerId controller, Replica
   watch_controller(controller_leads);
   is_usage_sent_ &= !is_new;
   if (!controller_leads || is_new || (unfenced_ && reported_end_ < awaited_end_)) next_ = Instant();
+  if (is_hurried_ && !in_flight_.has_value() && image.end() >= registered_end_) {
+    is_hurried_ = false;
+    next_ = Instant();
+  }
   if (in_flight_.has_value() || may_stop_ || !error_.empty() || !controller_leads || now_ < next_) return;
   if (epoch_ < 0 || (!has_just_registered_ && !is_new && has_stale_directories(image))) {
     RegisterBroker request = broker_;

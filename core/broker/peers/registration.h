@@ -44,6 +44,8 @@ class Registration {
   void report(Offset end) { awaited_end_ = end; }
   // The directories that work, and those of them that are full. The broker registers again until the image has them.
   void set_directories(std::vector<Uuid> directories, std::vector<Uuid> full);
+  // The next request does not wait for the heartbeat interval, even if another one is in flight now.
+  void hurry() { is_hurried_ = true; }
   // The next heartbeat has it, and the first one to each new controller.
   void set_usage(DiskUsage usage) { usage_ = std::move(usage), is_usage_sent_ = false; }
   // False: the response is for another sender.
@@ -85,6 +87,7 @@ class Registration {
   std::optional<DiskUsage> usage_;
   bool is_usage_sent_ = false;
   bool has_just_registered_ = false;  // a heartbeat comes next, so that the session lasts whatever the image says
+  bool is_hurried_ = false;
   BrokerId last_controller_ = kNoBroker;
   Instant now_;
   Instant next_;  // when the next message is due

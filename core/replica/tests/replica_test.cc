@@ -70,13 +70,6 @@ TEST(Replica, persists_a_topic_with_flush_messages_1) {
   EXPECT_EQ(world.find("t")->high_watermark(), Offset(0));
 }
 
-TEST(Replica, does_not_wait_for_the_disk_in_an_ephemeral_directory) {
-  ReplicaWorld world(5, {.disk_count = 1, .ephemeral = true});
-  world.create_topic("t", 1, {{"ottla.durability", "persisted"}});
-  ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
-  EXPECT_EQ(world.find("t")->high_watermark(), Offset(1));
-}
-
 TEST(Replica, gives_one_notice_for_all_changes_of_a_turn) {
   ReplicaWorld world(6);
   world.create_topic("t", 2);

@@ -68,7 +68,6 @@ bool ReplicaWorld::start() {
   replicas_ = std::make_unique<ReplicaManager>(
       ReplicaManager::Options{.self = options_.id,
                               .node = &node,
-                              .ephemeral = options_.ephemeral,
                               .replication_window_size = options_.replication_window_size,
                               .turn_work_max = options_.turn_work_max},
       std::move(owned), jobs, entropy_, lines, now);

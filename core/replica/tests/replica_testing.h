@@ -30,7 +30,6 @@ class ReplicaWorld {
  public:
   struct Options {
     size_t disk_count = 1;
-    bool ephemeral = false;
     BrokerId id{1};
     sim::SimDiskOptions disk = {};
     Configs node = {};

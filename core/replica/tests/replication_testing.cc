@@ -16,8 +16,7 @@ namespace {
 
 // In every third run a follower receives only a few batches at a time. In some others, turns leave work undone.
 ReplicaWorld::Options broker_options(BrokerId id, uint64_t seed) {
-  ReplicaWorld::Options options{
-      .disk_count = 1, .ephemeral = false, .id = id, .disk = {}, .node = {{"min.insync.replicas", "2"}}};
+  ReplicaWorld::Options options{.disk_count = 1, .id = id, .disk = {}, .node = {{"min.insync.replicas", "2"}}};
   if (seed % 3 == 0) options.replication_window_size = 300;
   if (seed % 6 == 1 || seed % 12 == 2) options.turn_work_max = 5;
   return options;

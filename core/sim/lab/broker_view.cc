@@ -32,6 +32,10 @@ const Replica* BrokerView::replica(const TopicPartition& partition) const {
   return log == nullptr ? nullptr : replicas.find(log->number());
 }
 
+std::string BrokerView::full_disk_of(const Replica& leader) const {
+  return parts_of(broker_).replicas->full_disk_of(leader);
+}
+
 const GroupCoordinator* BrokerView::groups() const {
   if (!broker_.ready()) return nullptr;
   for (const auto& one : parts_of(broker_).groups->all()) {

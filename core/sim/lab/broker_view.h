@@ -3,6 +3,7 @@
 // All pointers are valid until the broker's next turn. They are null if this broker has no such thing in use.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "core/broker/broker.h"
@@ -18,6 +19,8 @@ class BrokerView {
   explicit BrokerView(const Broker& broker) : broker_(broker) {}
 
   [[nodiscard]] const Replica* replica(const TopicPartition& partition) const;
+  // As ReplicaManager::full_disk_of().
+  [[nodiscard]] std::string full_disk_of(const Replica& leader) const;
   // The coordinator of groups or of transactions, if there is one that can serve now. It is the only one where the
   // coordinators' topics have one partition.
   [[nodiscard]] const GroupCoordinator* groups() const;

@@ -30,6 +30,14 @@ std::string explain_no_leader(const LabWorld& world, const std::string& name, co
          (electable.size() == 1 ? ", is" : ", are") + " sure to have every acknowledged record.";
 }
 
+// Empty unless a full disk keeps the leader, which runs, from taking records.
+std::string explain_full_disk(LabWorld& world, const TopicPartition& partition, BrokerId leader) {
+  const BrokerView broker(world.machine(leader).broker());
+  const Replica* replica = broker.replica(partition);
+  const std::string why = replica == nullptr ? "" : broker.full_disk_of(*replica);
+  return why.empty() ? why : partition.text() + " refuses writes. " + why;
+}
+
 std::string explain_high_watermark(LabWorld& world, const TopicPartition& partition, const PartitionImage& image,
                                    const Replica& leader) {
   const Offset now = leader.high_watermark();
@@ -48,6 +56,7 @@ std::string explain_high_watermark(LabWorld& world, const TopicPartition& partit
     const bool is_cut = runs && world.is_cut(node, image.leader);
     std::string who = world.describe(node) + (runs ? "" : ",");
     if (is_cut) who += ", which " + node_name(image.leader) + " cannot reach,";
+    if (runs && !is_cut && world.machine(node).is_slow()) who += ", which is slow,";
     const bool is_there = world.machine(node).running();
     const Replica* replica = is_there ? BrokerView(world.machine(node).broker()).replica(partition) : nullptr;
     if (replica == nullptr || !replica->ready()) {
@@ -80,7 +89,8 @@ std::string explain_partition(LabWorld& world, const TopicPartition& partition, 
   if (replica == nullptr || !replica->ready() || !replica->is_leader()) {
     return capitalized(node_name(image.leader)) + " was elected to lead " + name + ", and is about to begin.";
   }
-  return explain_high_watermark(world, partition, image, *replica);
+  const std::string full = explain_full_disk(world, partition, image.leader);
+  return explain_high_watermark(world, partition, image, *replica) + (full.empty() ? "" : " " + full);
 }
 
 std::string explain_writer(LabWorld& world, const LabWriter& writer) {
@@ -101,6 +111,8 @@ std::string explain_writer(LabWorld& world, const LabWriter& writer) {
     const auto stored = read_stored_log(world.machine(image.leader), waits->partition);
     const auto found = std::ranges::find(stored, value, &StoredRecord::value);
     if (found == stored.end()) {
+      if (const std::string full = explain_full_disk(world, waits->partition, image.leader); !full.empty())
+        return text + full;
       return text + "It has not reached the leader yet, which is " + node_name(image.leader) + ".";
     }
     text += "The leader has it at offset " + std::to_string(found->offset.value());

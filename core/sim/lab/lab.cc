@@ -44,6 +44,10 @@ std::span<const Lab::Entry<Lab::Command>> Lab::commands() {
       {"resume", &Lab::resume},
       {"cut", &Lab::cut},
       {"heal", &Lab::heal},
+      {"slow", &Lab::slow},
+      {"latency", &Lab::latency},
+      {"full-disk", &Lab::fill_disk},
+      {"free-disk", &Lab::free_disk},
       {"stop", &Lab::stop},
       {"drop", &Lab::drop},
       {"explain", &Lab::explain},
@@ -135,6 +139,13 @@ BrokerId Lab::node(Step& step) {
   return BrokerId(1);
 }
 
+std::pair<BrokerId, BrokerId> Lab::link(Step& step) {
+  const BrokerId one = node(step);
+  const BrokerId other = node(step);
+  if (one == other) step.reject("expects two nodes, not node " + std::to_string(one.value()) + " twice");
+  return {one, other};
+}
+
 TopicPartition Lab::partition(Step& step) {
   const std::string topic = step.word("a topic");
   const auto index = static_cast<int32_t>(step.integer("partition", 0, 0, INT32_MAX));
@@ -205,11 +216,9 @@ void Lab::run_to(Duration time) {
 }
 
 LabResult<std::string> Lab::run(Step& step) {
-  const std::string word = step.word("milliseconds");
-  const auto time = Step::parse_ms(word);
-  if (!time) step.reject("expects milliseconds from 0 on, with up to three digits behind the point, not " + word);
+  const Duration time = step.ms_word();
   OTTLA_TRY_DONE(step.end());
-  run_to(world_.now() + *time);
+  run_to(world_.now() + time);
   return std::string();
 }
 
@@ -397,11 +406,32 @@ LabResult<std::string> Lab::restart(Step& step) { return change(step, LabWorld::
 LabResult<std::string> Lab::resume(Step& step) { return change(step, LabWorld::NodeState::running); }
 
 LabResult<std::string> Lab::cut(Step& step, bool is_cut) {
-  const BrokerId one = node(step);
-  const BrokerId other = node(step);
-  if (one == other) step.reject("expects two nodes, not node " + std::to_string(one.value()) + " twice");
+  const auto [one, other] = link(step);
   OTTLA_TRY_DONE(record_step(step));
   world_.cut(one, other, is_cut);
+  return std::string();
+}
+
+LabResult<std::string> Lab::slow(Step& step) {
+  const BrokerId which = node(step);
+  const Duration delay = step.ms_word();
+  OTTLA_TRY_DONE(record_step(step));
+  world_.machine(which).set_slow(delay);
+  return std::string();
+}
+
+LabResult<std::string> Lab::latency(Step& step) {
+  const auto [one, other] = link(step);
+  const Duration added = step.ms_word();
+  OTTLA_TRY_DONE(record_step(step));
+  world_.world().links().set_latency(one, other, added);
+  return std::string();
+}
+
+LabResult<std::string> Lab::set_disk(Step& step, bool is_full) {
+  const BrokerId which = node(step);
+  OTTLA_TRY_DONE(record_step(step));
+  world_.machine(which).set_disks_full(is_full);
   return std::string();
 }
 

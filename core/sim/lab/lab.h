@@ -21,6 +21,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "core/sim/lab/group_history.h"
@@ -90,6 +91,11 @@ class Lab {
   LabResult<std::string> cut(Step& step, bool is_cut);
   LabResult<std::string> cut(Step& step) { return cut(step, true); }
   LabResult<std::string> heal(Step& step) { return cut(step, false); }
+  LabResult<std::string> slow(Step& step);
+  LabResult<std::string> latency(Step& step);
+  LabResult<std::string> set_disk(Step& step, bool is_full);
+  LabResult<std::string> fill_disk(Step& step) { return set_disk(step, true); }
+  LabResult<std::string> free_disk(Step& step) { return set_disk(step, false); }
   LabResult<std::string> stop(Step& step);
   LabResult<std::string> drop(Step& step);
   // Fails if the step is not in order. From here on it counts as taken, whatever comes of it.
@@ -124,6 +130,7 @@ class Lab {
 
   // Each reads the next word, and refuses the step if it names nothing that is there.
   BrokerId node(Step& step);
+  std::pair<BrokerId, BrokerId> link(Step& step);  // two words
   TopicPartition partition(Step& step);
   LabWriter* writer(Step& step);
   LabMember* member(std::string_view name);

@@ -51,6 +51,13 @@ std::optional<std::string> Step::optional_word() {
   return words_[next_word_++];
 }
 
+Duration Step::ms_word() {
+  const std::string given = word("milliseconds");
+  const auto time = parse_ms(given);
+  if (!time) reject("expects milliseconds from 0 on, with up to three digits behind the point, not " + given);
+  return time.value_or(Duration());
+}
+
 std::optional<std::string> Step::take(const char* name) {
   known_.emplace_back(name);
   const auto found = named_.find(name);

@@ -38,6 +38,7 @@ class Step {
   // The next word that has no name. `what` tells a person what is missing.
   std::string word(const char* what);
   std::optional<std::string> optional_word();
+  Duration ms_word();  // that word as milliseconds
   // The same word that the next call returns; empty if there is none.
   [[nodiscard]] std::string peek_word() const { return next_word_ < words_.size() ? words_[next_word_] : ""; }
   // Named values, or `default_value` if they are not given.

@@ -2,8 +2,59 @@
 
 from __future__ import annotations
 
-from ottla.faults._base import FaultApi
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from ottla.faults._base import Fault, FaultApi, Seconds, duration_ms
+
+if TYPE_CHECKING:
+    from ottla.cluster import Node
+
+
+@dataclass(frozen=True)
+class LostRecords:
+    """The records that one replica has lost in a power cut. Other replicas may still have them.
+
+    node        the id of the replica's node
+    topic       the topic, which may be an internal one
+    partition   the partition
+    start       the offset of the first lost record
+    end         the offset after the last one
+    """
+
+    node: int
+    topic: str
+    partition: int
+    start: int
+    end: int
 
 
 class DiskFaults(FaultApi):
     """The methods of a `Cluster` for faults of disks."""
+
+    def slow_disk(self, node: Node | int, delay: Seconds) -> Fault:
+        """Makes each of a node's writes of records take `delay` longer, and each sync that a producer waits for.
+
+        That delays producers and commits at this node, and `acks=all` wherever it is an in-sync follower.
+        """
+        return Fault(self, self._fault("slow_disk", node=node, delay_ms=duration_ms("delay", delay)))
+
+    def full_disk(self, node: Node | int) -> Fault:
+        """Leaves a node no disk space for the records of producers. Reads and offset commits go on.
+
+        Its partitions continue without it if `min.insync.replicas` other replicas have space. The others refuse writes
+        with KAFKA_STORAGE_ERROR.
+        """
+        return Fault(self, self._fault("full_disk", node=node))
+
+    def power_cut(self, *nodes: Node | int, restart: bool = True) -> list[LostRecords]:
+        """Ends these nodes at the same moment, or all nodes, and loses the records that they have not synced.
+
+        Returns what each replica has lost. The nodes that ran start again, unless `restart` is false.
+
+        >>> with ottla.Cluster() as cluster:
+        ...     _ = cluster.topic("clicks").send_many([b"a", b"b"])
+        ...     cluster.power_cut()
+        [LostRecords(node=1, topic='clicks', partition=0, start=0, end=2)]
+        """
+        return [LostRecords(**one) for one in self._fault("power_cut", nodes=nodes or None, restart=restart)["lost"]]

@@ -146,9 +146,9 @@ SimLinks::NodePair& SimLinks::pair_of(BrokerId one, BrokerId other) {
   return pair;
 }
 
-Duration SimLinks::latency() {
+Duration SimLinks::latency(const NodePair& pair) {
   const Duration usual = Duration::from_us(prng_.between(20, 500));
-  return slow_one_in_ > 0 && prng_.chance(1, slow_one_in_) ? usual * 100 : usual;
+  return pair.added_latency + (slow_one_in_ > 0 && prng_.chance(1, slow_one_in_) ? usual * 100 : usual);
 }
 
 void SimLinks::send(BrokerId from, PeerEnvelope envelope) {
@@ -157,7 +157,7 @@ void SimLinks::send(BrokerId from, PeerEnvelope envelope) {
   Endpoint& end = end_of(pair, from);
   if (end.link == 0 && pair.initiator == nullptr) open(pair, end);
   const uint64_t link = end.link == 0 ? pair.link : end.link;
-  Instant arrives = clock_.now() + latency();
+  Instant arrives = clock_.now() + latency(pair);
   // The message overtakes slower ones of other channels.
   auto place = end.sent.end();
   for (; place != end.sent.begin(); --place) {
@@ -177,7 +177,7 @@ void SimLinks::open(NodePair& pair, Endpoint& from) {
   const uint64_t link = ++pair.link;
   pair.initiator = &from;
   pair.connecting_since = clock_.now();
-  clock_.after(latency(), [this, &pair, link] { try_connect(pair, link); });
+  clock_.after(latency(pair), [this, &pair, link] { try_connect(pair, link); });
 }
 
 void SimLinks::try_connect(NodePair& pair, uint64_t link) {
@@ -321,6 +321,11 @@ void SimLinks::delay(BrokerId from, BrokerId to, Duration duration) {
   end.delayed_until = std::max(end.delayed_until, clock_.now() + duration);
 }
 
+void SimLinks::set_latency(BrokerId one, BrokerId other, Duration added) {
+  trace_.record(one, other, "the link has " + std::to_string(added.us()) + " us of added latency");
+  pair_of(one, other).added_latency = added;
+}
+
 void SimLinks::refuse(BrokerId node, bool refuses) {
   trace_.record(node, refuses ? "refuses new links" : "takes new links again");
   refuses ? (void)refusing_.insert(node) : (void)refusing_.erase(node);
@@ -353,7 +358,7 @@ void SimLinks::process_ended(BrokerId node, bool closes_links) {
     }
     if (!closes_links && other.link != 0 && other.link == end.link) time_out_later(pair, other);
     if (end.link != 0 && closes_links) {
-      Instant arrives = clock_.now() + latency();
+      Instant arrives = clock_.now() + latency(pair);
       if (!end.sent.empty()) arrives = std::max(arrives, end.sent.back().arrives);
       end.sent.push_back({.link = end.link, .arrives = arrives, .message = std::nullopt});
       deliver_later(pair, end);

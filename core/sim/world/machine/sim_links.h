@@ -44,6 +44,8 @@ class SimLinks {
   void cut(BrokerId from, BrokerId to);
   void heal(BrokerId from, BrokerId to);
   void delay(BrokerId from, BrokerId to, Duration duration);
+  // Each message between the two takes so much longer from now on, in both directions.
+  void set_latency(BrokerId one, BrokerId other, Duration added);
   void drop(BrokerId one, BrokerId other);
   void refuse(BrokerId node, bool refuses);
   void heal_all();
@@ -78,6 +80,7 @@ class SimLinks {
     uint64_t link = 0;  // the latest
     Endpoint* initiator = nullptr;
     Instant connecting_since;
+    Duration added_latency;
     std::array<Endpoint, 2> ends;
     Endpoint& other(const Endpoint& end) { return &end == ends.data() ? ends[1] : ends[0]; }
   };
@@ -87,7 +90,7 @@ class SimLinks {
     return pair.ends[0].node == node ? pair.ends[0] : pair.ends[1];
   }
   SimMachine& machine(const Endpoint& end) { return *machines_.at(end.node); }
-  Duration latency();
+  Duration latency(const NodePair& pair);
   Duration retry_delay() { return Duration::from_ms(prng_.between(10, 100)); }  // before something is sent again
   [[nodiscard]] bool is_cut(const Endpoint& from, const Endpoint& to) const {
     return cuts_.contains({from.node, to.node});

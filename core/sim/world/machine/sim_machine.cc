@@ -106,6 +106,7 @@ bool SimMachine::start() {
     return false;
   }
   broker_ = std::move(started).value();
+  broker_->set_disks_full(has_full_disks_);
   stopping_ = false;
   wake();
   return true;
@@ -158,16 +159,25 @@ void SimMachine::stop(Duration drain) {
 void SimMachine::pause(Duration duration) {
   if (options_.trace != nullptr && options_.trace->on()) trace("is paused " + pause_text(duration));
   paused_until_ = clock_.now() + duration;
-  if (turn_event_) clock_.cancel(*turn_event_);
-  turn_event_.reset();
-  wake();
+  reschedule_turn();
 }
 
 void SimMachine::resume() {
   trace("is resumed");
   paused_until_ = Instant();
-  if (turn_event_) clock_.cancel(*turn_event_);
-  turn_event_.reset();
+  reschedule_turn();
+}
+
+void SimMachine::set_slow(Duration delay) {
+  slow_by_ = delay;
+  trace(is_slow() ? "is slow by " + std::to_string(delay.us()) + " us" : "is not slow any more");
+  reschedule_turn();
+}
+
+void SimMachine::set_disks_full(bool are_full) {
+  has_full_disks_ = are_full;
+  trace(are_full ? "its disk is full" : "its disk has space again");
+  if (broker_ != nullptr) broker_->set_disks_full(are_full);
   wake();
 }
 
@@ -234,7 +244,13 @@ bool SimMachine::accept(const SimConnectionPtr& socket) {
 void SimMachine::wake() {
   if (turn_event_ || broker_ == nullptr) return;
   const Duration delay = Duration::from_ns(prng_.between(options_.turn_delay_min.ns(), options_.turn_delay_max.ns()));
-  turn_event_ = clock_.at(std::max(paused_until_, clock_.now() + delay), [this] { turn(); });
+  turn_event_ = clock_.at(std::max(paused_until_, clock_.now() + delay + slow_by_), [this] { turn(); });
+}
+
+void SimMachine::reschedule_turn() {
+  if (turn_event_) clock_.cancel(*turn_event_);
+  turn_event_.reset();
+  wake();
 }
 
 bool SimMachine::is_idle() const {

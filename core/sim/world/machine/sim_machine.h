@@ -103,11 +103,15 @@ class SimMachine {
   void stop(Duration drain);      // running() becomes false when it is done
   void pause(Duration duration);  // the process is stopped and continued; what comes in meanwhile waits
   void resume();                  // before the time is up
+  // These two last beyond a restart. A slow process reacts to everything up to `delay` later; 0 ends that.
+  void set_slow(Duration delay);
+  void set_disks_full(bool are_full);  // as in Broker
   // Writes into the node's settings file, which is read at the next start.
   void write_setting(const std::string& name, const std::string& value) { options_.settings[name] = value; }
 
   [[nodiscard]] bool running() const { return broker_ != nullptr; }
   [[nodiscard]] bool has_power() const { return has_power_; }
+  [[nodiscard]] bool is_slow() const { return slow_by_ > Duration(); }
   [[nodiscard]] bool stopping() const { return stopping_; }
   [[nodiscard]] bool ready() const { return broker_ != nullptr && broker_->ready(); }
   // No job runs, no turn is due, and all output is sent.
@@ -150,6 +154,7 @@ class SimMachine {
   [[nodiscard]] Duration sync_time() const;  // of all syncs so far
   [[nodiscard]] int64_t disk_work() const;   // of all calls so far
   void wake();
+  void reschedule_turn();
   void turn();
   void run_broker();
   void deliver_bytes();
@@ -184,9 +189,11 @@ class SimMachine {
   uint64_t turns_ = 0;
   uint64_t boots_ = 1;
   Instant paused_until_;
+  Duration slow_by_;
   Load load_;
   bool is_in_broker_ = false;
   bool has_power_ = true;
+  bool has_full_disks_ = false;
   bool stopping_ = false;
   bool power_loss_reported_ = false;
   std::string start_error_;

@@ -1,0 +1,71 @@
+#include "core/broker/power_cut.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/broker/broker_parts.h"
+#include "core/io/whole_file.h"
+#include "core/log/files/segment_files.h"
+#include "core/log/log_directory.h"
+#include "core/log/read/batch_header_iterator.h"
+#include "core/model/limits.h"
+
+namespace ottla {
+namespace {
+
+IoResult<int64_t> size_of_batches_below(const File& segment, Offset end) {
+  OTTLA_TRY(const int64_t size, segment.size());
+  BatchHeaderIterator batches(segment, 0, size, true);
+  for (BatchHeaderIterator::Header batch;;) {
+    OTTLA_TRY(const bool has_more, batches.next(batch));
+    if (!has_more) return size;
+    if (batch.base >= end) return batch.position;
+  }
+}
+
+// A truncation would change pages that sendfile has given to a socket, and a client would read damaged batches.
+IoResult<> replace_by_synced_part(Disk& disk, const std::string& path, Offset synced_end) {
+  OTTLA_TRY(const FilePtr segment, disk.open(path, Access::read));
+  OTTLA_TRY(const int64_t size, size_of_batches_below(*segment, synced_end));
+  OTTLA_TRY_DONE(write_replacement(disk, path, {}));
+  OTTLA_TRY(const FilePtr copy, disk.open(path + std::string(kReplacementSuffix), Access::read_write));
+  std::vector<uint8_t> buffer;
+  for (int64_t position = 0; position < size; position += std::ssize(buffer)) {
+    buffer.resize(static_cast<size_t>(std::min<int64_t>(size - position, limits::kMiB)));
+    OTTLA_TRY_DONE(read_exactly(*segment, position, buffer));
+    OTTLA_TRY_DONE(copy->write(position, BytesView(buffer)));
+  }
+  if (size > 0) OTTLA_TRY_DONE(copy->sync());
+  return commit_replacement(disk, path);
+}
+
+}  // namespace
+
+UnsyncedTails find_unsynced_tails(LogDirectory& logs) {
+  UnsyncedTails found{std::string(logs.disk.name())};
+  TopicPartition position{};
+  logs.visit_from(position, [&](const Log& log) {
+    if (log.state() != LogState::ready || log.is_metadata_log()) return true;
+    UnsyncedTail tail{log.partition(), std::max(log.synced_end(), log.segment(0).base()), log.log_end()};
+    for (size_t at = log.segment_count(); at > 0 && log.segment(at - 1).end() > tail.start; --at)
+      tail.segments.push_back(log.segment(at - 1).base());
+    if (!tail.segments.empty()) found.tails.push_back(std::move(tail));
+    return true;
+  });
+  return found;
+}
+
+IoResult<> cut_power(Disk& disk, const UnsyncedTails& unsynced) {
+  OTTLA_TRY(const auto lock, disk.lock());
+  // The machine's boot id stays the same. Without this file it does not count, also for a later process.
+  OTTLA_TRY_DONE(unlink_if_exists(disk, std::string(kBootFile)));
+  for (const UnsyncedTail& tail : unsynced.tails) {
+    for (const Offset base : tail.segments) {
+      const std::string path = segment_file_path(tail.partition.text(), base, kLogSuffix);
+      OTTLA_TRY_DONE(replace_by_synced_part(disk, path, tail.start));
+    }
+  }
+  return {};
+}
+
+}  // namespace ottla
