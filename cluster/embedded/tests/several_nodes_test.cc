@@ -3,11 +3,13 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
+#include <fstream>
 #include <optional>
 #include <set>
 
 #include "cluster/embedded/embedded_cluster.h"
 #include "cluster/net/client_host.h"
+#include "cluster/node/config/divide_settings.h"
 #include "core/model/settings/rules.h"
 #include "core/model/settings_values.h"
 #include "core/os/posix_clock.h"
@@ -92,6 +94,30 @@ class Reader {
 std::string error_of(const ClusterOptions& options) {
   const auto opened = EmbeddedCluster::open(options);
   return opened.ok() ? "" : opened.error().text;
+}
+
+TEST(SeveralNodes, keep_their_synced_records_in_a_power_cut) {
+  const auto cluster = EmbeddedCluster::open({.settings = {}, .log = {}, .node_count = kNodes}).value();
+  Reader reader(*cluster);
+  ASSERT_TRUE(reader.create("t"));
+  reader.write("t", "synced");
+  for (int32_t node = 1; node <= kNodes; ++node)
+    ASSERT_TRUE(cluster->fault("kill", R"({"node":)" + std::to_string(node) + "}").ok());
+  ASSERT_TRUE(cluster->fault("heal", "{}").ok());  // recovery syncs what it finds
+  reader.write("t", "lost");
+  ASSERT_TRUE(cluster->fault("power_cut", "{}").ok());
+  EXPECT_EQ(Reader(*cluster).read("t", kNodes), std::vector<std::string>(kNodes, "synced")) << "after the power cut";
+}
+
+TEST(SeveralNodes, know_that_they_have_lost_power) {
+  const auto cluster = EmbeddedCluster::open({.settings = {}, .log = {}, .node_count = kNodes}).value();
+  ASSERT_TRUE(cluster->fault("power_cut", R"({"restart":false})").ok());
+  ASSERT_TRUE(cluster->fault("restart", R"({"node":1})").ok());
+  // Alone it cannot register, so it keeps its note for the controller.
+  std::string note;
+  std::getline(std::ifstream(std::string(cluster->data_directory()) + "/" + node_directory_name(1) + "/ottla.boot"),
+               note);
+  EXPECT_EQ(note, "lost power");
 }
 
 TEST(SeveralNodes, stay_available_when_any_one_is_killed) {

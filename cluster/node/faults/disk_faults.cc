@@ -1,5 +1,7 @@
-// Slow disks, full disks and power cuts. Nothing stands between a broker and its files, so they cost nothing until then.
+#include "cluster/node/faults/disk_faults.h"
+
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -16,7 +18,7 @@ class DiskStates final : public State {
  public:
   struct OfNode {
     Duration sync_delay;
-    bool is_full = false;
+    std::optional<bool> is_full;          // nothing: no fault has set it
     std::vector<UnsyncedTails> unsynced;  // what a killed node has left in the page cache
   };
   OfNode& of(size_t number) { return nodes_[number]; }
@@ -25,7 +27,7 @@ class DiskStates final : public State {
   void configure(size_t number, NodeOptions& options) override { options.sync_delay = &of(number).sync_delay; }
   void on_started(size_t number, Node& node) override {
     of(number).unsynced.clear();
-    if (of(number).is_full) node.change([](Broker& broker) { broker.set_disks_full(true); });
+    if (of(number).is_full == true) node.change([](Broker& broker) { broker.set_disks_full(true); });
   }
   void on_kill(size_t number, const Node& node) override { of(number).unsynced = node.broker().unsynced_tails(); }
   void close() override {
@@ -81,19 +83,8 @@ void set_disk_full(const Context& context, const LocalNodes& nodes, size_t numbe
   if (Node* node = nodes.node(number)) node->change([&](Broker& broker) { broker.set_disks_full(is_full); });
 }
 
-// The node reports its disk to the controller. This does not wait if it may be unable to.
-void await_disk_in_metadata(const Context& context, size_t number) {
-  context.wait([&](const LocalNodes& nodes) {
-    const Node* owner = nodes.node(number);
-    if (owner == nullptr || owner->paused() || !nodes.has_majority() || nodes.network().has_cuts()) return "";
-    const bool is_full = context.state<DiskStates>().of(number).is_full;
-    for (const Node* node : nodes.nodes()) {
-      const BrokerImage* known = node->broker().image()->find_broker(context.id_of(number));
-      if (!node->paused() && (known == nullptr || known->full.empty() == is_full))
-        return "not all nodes know the state of the disk";
-    }
-    return "";
-  });
+void await_disk_reports(const Context& context) {
+  context.wait([&](const LocalNodes& nodes) { return find_unreported_disk(context, nodes); });
 }
 
 std::string run_full_disk(Context& context, const Arguments& given) {
@@ -101,14 +92,14 @@ std::string run_full_disk(Context& context, const Arguments& given) {
   const std::string description = node_name(number) + " has a full disk";
   const auto undo = [number](Context& healing) {
     healing.on_loop([&](LocalNodes& nodes) { set_disk_full(healing, nodes, number, false); });
-    await_disk_in_metadata(healing, number);
+    await_disk_reports(healing);
   };
   const Fault fault = context.on_loop([&](LocalNodes& nodes) {
     Fault added = context.registry().add({.description = description, .undo = undo, .key = description});
     set_disk_full(context, nodes, number, true);
     return added;
   });
-  await_disk_in_metadata(context, number);
+  await_disk_reports(context);
   return to_json(fault);
 }
 
@@ -196,6 +187,20 @@ std::string run_power_cut(Context& context, const Arguments& given) {
 }
 
 }  // namespace
+
+std::string find_unreported_disk(const Context& context, const LocalNodes& nodes) {
+  if (!nodes.has_majority() || nodes.network().has_cuts() || nodes.failed()) return "";
+  for (size_t number = 1; number <= nodes.count(); ++number) {
+    const std::optional<bool> is_full = context.state<DiskStates>().of(number).is_full;
+    if (!is_full.has_value() || nodes.node(number) == nullptr || nodes.node(number)->paused()) continue;
+    for (const Node* node : nodes.nodes()) {
+      const BrokerImage* known = node->broker().image()->find_broker(context.id_of(number));
+      if (!node->paused() && (known == nullptr || known->full.empty() == *is_full))
+        return "not all nodes know the state of the disk of " + node_name(number);
+    }
+  }
+  return "";
+}
 
 Subject disk_faults() {
   const Parameter node{"node", Parameter::number, "The node.", Parameter::required};

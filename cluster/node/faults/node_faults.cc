@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/node/faults/disk_faults.h"
+
 namespace ottla::faults {
 namespace {
 
@@ -164,10 +166,10 @@ void restore_nodes(const Context& context, LocalNodes& nodes) {
 }
 
 void await_ready(const Context& context) {
-  context.wait([](const LocalNodes& nodes) {
+  context.wait([&](const LocalNodes& nodes) {
     if (const auto failed = nodes.failed()) throw Error(failed->code, failed->text);
     const bool may_wait = nodes.has_majority() && !nodes.network().has_cuts();
-    return !may_wait || nodes.ready() ? "" : "not all nodes serve clients";
+    return !may_wait || nodes.ready() ? find_unreported_disk(context, nodes) : "not all nodes serve clients";
   });
 }
 
