@@ -2,8 +2,204 @@
 
 from __future__ import annotations
 
-from ottla.faults._base import FaultApi
+import dataclasses
+import datetime
+import functools
+import importlib
+import re
+import warnings
+from collections.abc import Iterable
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any, Literal
+
+from ottla._display import Displayable, Grid, Page, count, printable
+from ottla.faults._base import Fault, FaultApi, Seconds, duration_ms
+
+if TYPE_CHECKING:
+    from ottla._group import Group
+    from ottla._topic import Topic
+    from ottla.cluster import Node
+
+
+@functools.cache
+def _snake_case(name: str) -> str:
+    return re.sub("([A-Z])", r"_\1", name).lower()
+
+
+def _with_attributes(value: Any) -> Any:
+    if isinstance(value, dict):
+        return SimpleNamespace(**{_snake_case(name): _with_attributes(one) for name, one in value.items()})
+    return [_with_attributes(one) for one in value] if isinstance(value, list) else value
+
+
+@dataclasses.dataclass(frozen=True)
+class LoggedRequest:
+    """A request that a client has sent. Any other attribute is a field of `request`, such as `acks`.
+
+    time        when it arrived
+    node        the id of the node that got it
+    client_id   the client's `client.id`
+    api         such as "Produce"
+    version     of that API
+    groups      the names of its groups
+    topics      the names of its topics, also if it has only their ids
+    duration    in seconds; None while it is pending
+    outcome     "answered", "pending", "unacknowledged" (acks=0), "request lost" or "response lost"
+    errors      the names of the errors in its response
+    faults      what faults did to it
+    request     its fields, with Kafka's names in snake_case; None if it is too large for the log
+    response    the same, also if the response was lost; None if there is none
+    """
+
+    time: datetime.datetime = dataclasses.field(repr=False)
+    node: int
+    client_id: str
+    api: str
+    version: int
+    groups: list[str]
+    topics: list[str]
+    duration: float | None
+    outcome: str
+    errors: list[str]
+    faults: list[str]
+    request: Any = dataclasses.field(repr=False)
+    response: Any = dataclasses.field(repr=False)
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("_"):
+            raise AttributeError(name)
+        if self.request is None:
+            raise AttributeError(f"this {self.api} request is too large for the log, which has none of its fields")
+        fields = vars(self.request)
+        if name not in fields:
+            raise AttributeError(f"{self.api} version {self.version} has no field {name!r}, only {', '.join(fields)}")
+        return fields[name]
+
+
+def _logged_request(entry: dict[str, Any]) -> LoggedRequest:
+    time = datetime.datetime.fromtimestamp(entry.pop("timeMs") / 1000, datetime.timezone.utc)
+    took_ms = entry.pop("durationMs")
+    return LoggedRequest(time, duration=took_ms and took_ms / 1000, **vars(_with_attributes(entry)))
+
+
+class RequestLog(Displayable, list[LoggedRequest]):
+    """A list of requests in the order of their arrival. `print()` and a notebook show it as a table.
+
+    dropped   how many old requests the full log has dropped, whether they match or not
+    """
+
+    def __init__(self, requests: Iterable[LoggedRequest] = (), dropped: int = 0) -> None:
+        super().__init__(requests)
+        self.dropped = dropped
+
+    def to_pandas(self) -> Any:
+        """A DataFrame with a column for each attribute of `LoggedRequest`. It needs pandas."""
+        columns = [field.name for field in dataclasses.fields(LoggedRequest)]
+        return importlib.import_module("pandas").DataFrame(map(vars, self), columns=columns)
+
+    def _page(self) -> Page:
+        rows = [
+            (
+                one.time.astimezone().time().isoformat("milliseconds"),
+                one.node,
+                printable(one.client_id, 30),
+                f"{one.api} v{one.version}",
+                printable(", ".join(one.groups + one.topics), 40),
+                one.duration and round(one.duration * 1000, 1),
+                ", ".join(one.errors) if one.errors and one.outcome == "answered" else one.outcome,
+                ", ".join(one.faults),
+            )
+            for one in self
+        ]
+        title = count(len(self), "request") + (f"; the log has dropped {self.dropped} older" if self.dropped else "")
+        return Page(title, [Grid(["time", "node", "client", "api", "for", "ms", "result", "fault"], rows, rows_max=60)])
 
 
 class RequestFaults(FaultApi):
     """The methods of a `Cluster` for faults on requests, and the request log."""
+
+    def inject(
+        self,
+        api: str | None = None,
+        *,
+        error: str | int | None = None,
+        delay: Seconds | None = None,
+        throttle: Seconds | None = None,
+        drop: Literal["request", "response"] | None = None,
+        disconnect: bool = False,
+        applied: bool = False,
+        node: Node | int | None = None,
+        topic: Topic | str | None = None,
+        partition: int | None = None,
+        group: Group | str | None = None,
+        client_id: str | None = None,
+        times: int | None = None,
+        probability: float | None = None,
+        seed: int | None = None,
+    ) -> Fault:
+        """Makes the requests that arrive from now on fail, wait or get lost. It also turns the request log on.
+
+        A request must match all of `api`, `node`, `topic`, `partition`, `group` and `client_id` that are given.
+
+        error         answers with this error: its name, or an `ErrorCode`. It needs `api`
+        delay         holds each request for this long
+        throttle      answers with this throttle time, and serves nothing more on the connection meanwhile
+        drop          loses the request or its response. The connection is silent for `delay` or 1 s, and then closes
+        disconnect    closes the connection
+        applied       the request takes effect, and the error, the delay or the disconnect hits only its response
+        times         hits at most this many requests in the whole cluster
+        probability   hits each request with this probability
+        seed          repeats the same draws
+
+        >>> with ottla.Cluster() as cluster:
+        ...     with cluster.inject("Produce", error="NOT_ENOUGH_REPLICAS", times=1) as fault:
+        ...         cluster.topic("orders").send(b"tea").result().offset
+        ...     fault.hits
+        0
+        1
+        """
+        state = self._fault(
+            "inject", api=api, error=error, delay_ms=duration_ms("delay", delay), throttle_ms=duration_ms("throttle", throttle),
+            drop=drop, disconnect=disconnect, applied=applied, node=node, topic=topic, partition=partition, group=group,
+            client_id=client_id, times=times, probability=probability, seed=seed,
+        )
+        return Fault(self, state)
+
+    def record_requests(self, enabled: bool = True) -> None:
+        """Clears the request log, and turns it on or off."""
+        self._fault("record_requests", enabled=enabled)
+
+    def requests(
+        self,
+        api: str | None = None,
+        *,
+        node: Node | int | None = None,
+        topic: Topic | str | None = None,
+        partition: int | None = None,
+        group: Group | str | None = None,
+        client_id: str | None = None,
+        error: str | int | None = None,
+        failed: bool | None = None,
+        last: int | None = None,
+    ) -> RequestLog:
+        """The logged requests that match all the arguments. Each retry is a request of its own.
+
+        error    only those whose response has this error
+        failed   only those that got an error or were lost; if False, only the others
+        last     only this many of the newest
+
+        Raises an Error if the log is off. Warns if the result may lack requests that the full log has dropped.
+
+        >>> with ottla.Cluster() as cluster:
+        ...     cluster.record_requests()
+        ...     _ = cluster.topic("orders").send(b"tea").result()
+        ...     [(one.topics, one.acks) for one in cluster.requests("Produce", failed=False)]
+        [(['orders'], -1)]
+        """
+        found = self._fault(
+            "requests", api=api, node=node, topic=topic, partition=partition, group=group, client_id=client_id, error=error, failed=failed, last=last,
+        )
+        log = RequestLog(map(_logged_request, found["requests"]), found["dropped"])
+        if log.dropped and len(log) != last:
+            warnings.warn(f"the request log is full, and has dropped its {log.dropped} oldest requests", stacklevel=2)
+        return log

@@ -1,0 +1,96 @@
+"""Foreign clients meet each kind of fault on requests, and react as they would with Kafka."""
+
+import contextlib
+import time
+
+import pytest
+from clients import CLIENTS, Driver, Record
+from conftest import there
+from groups_test import Group
+
+ottla = pytest.importorskip("ottla", reason="there is no Python package: the package registry does not answer")
+
+# Each fault, and whether the request takes effect.
+FAILURES = {
+    "error": ({"error": "NOT_LEADER_OR_FOLLOWER"}, False),
+    "applied error": ({"error": "REQUEST_TIMED_OUT", "applied": True}, True),
+    "dropped request": ({"drop": "request", "delay": 0.2}, False),
+    "dropped response": ({"drop": "response", "delay": 0.2}, True),
+    "disconnect": ({"disconnect": True}, False),
+}
+TEA = [Record(b"tea")]
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with ottla.Cluster(settings={"group.initial.rebalance.delay.ms": 0}) as cluster:
+        yield cluster
+
+
+@pytest.fixture(scope="module", params=["confluent-kafka", "java", "franz-go", "aiokafka"])
+def driver(request, cluster):
+    with contextlib.closing(Driver(CLIENTS[request.param], cluster.bootstrap_servers)) as driver:
+        yield there(driver)
+
+
+@pytest.fixture(autouse=True)
+def fresh(cluster, topic):
+    cluster.create_topic(topic, partitions=1)
+    yield
+    cluster.heal()
+
+
+@pytest.mark.parametrize("kind", FAILURES)
+def test_a_producer_retries(cluster, driver, topic, kind):
+    fault, is_applied = FAILURES[kind]
+    with cluster.inject("Produce", topic=topic, times=1, **fault):
+        assert driver.produce(topic, TEA) == [(0, int(is_applied))]
+    assert [bool(one.faults) for one in cluster.requests("Produce", topic=topic)] == [True, False]
+
+
+def test_an_idempotent_producer_writes_once(cluster, driver, topic):
+    with cluster.inject("Produce", drop="response", times=1) as fault:
+        assert driver.produce(topic, TEA, idempotent=True) == [(0, 0)]
+    assert (fault.hits, len(list(cluster.topic(topic).read()))) == (1, 1)
+
+
+def test_a_producer_reports_a_final_error(cluster, driver, topic):
+    with cluster.inject("Produce", error="TOPIC_AUTHORIZATION_FAILED"):
+        [refused] = driver.produce(topic, TEA)
+    assert refused.code == ottla.ErrorCode.TOPIC_AUTHORIZATION_FAILED
+
+
+def test_a_producer_waits_for_a_delay(cluster, driver, topic):
+    with cluster.inject("Produce", delay=1) as fault:
+        began = time.monotonic()
+        assert driver.produce(topic, TEA) == [(0, 0)]
+        assert time.monotonic() - began >= 1
+    assert fault.hits == 1
+
+
+def test_a_retry_waits_for_a_throttle(cluster, driver, topic):
+    with cluster.inject("Produce", throttle=1, error="NOT_ENOUGH_REPLICAS", times=1):
+        assert driver.produce(topic, TEA) == [(0, 0)]
+    first, second = cluster.requests("Produce", topic=topic)
+    assert first.response.throttle_time_ms == 1000
+    assert (second.time - first.time).total_seconds() + second.duration > 0.9
+
+
+def test_a_consumer_survives_a_fault_at_each_step(cluster, driver, topic):
+    cluster.topic(topic).send(b"tea").result()
+    group = Group(driver, topic, "range")
+    faults = [
+        cluster.inject("FindCoordinator", error="COORDINATOR_NOT_AVAILABLE", group=group.name, times=1),
+        cluster.inject("JoinGroup", error="COORDINATOR_LOAD_IN_PROGRESS", group=group.name, times=1),
+        cluster.inject("SyncGroup", error="REBALANCE_IN_PROGRESS", group=group.name, times=1),
+        cluster.inject("OffsetFetch", error="COORDINATOR_LOAD_IN_PROGRESS", group=group.name, times=1),
+        cluster.inject("ListOffsets", error="NOT_LEADER_OR_FOLLOWER", topic=topic, times=1),
+        cluster.inject("Fetch", error="NOT_LEADER_OR_FOLLOWER", topic=topic, times=1),
+        cluster.inject("Fetch", drop="response", delay=0.2, topic=topic, times=1),
+    ]
+    group.join("one")
+    try:
+        group.catch_up(1)
+    finally:
+        group.leave("one")
+    assert [fault.hits for fault in faults] == [1] * len(faults)
