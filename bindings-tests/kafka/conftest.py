@@ -18,7 +18,17 @@ NODES = int(os.environ.get("OTTLA_NODES", "1"))
 # `make test` runs the part "basic": librdkafka and Java in these files. `make test-all` adds the part "rest".
 PART = os.environ.get("OTTLA_PART")
 BASIC_CLIENTS = ("confluent-kafka", "kcat", "java")
-BASIC_FILES = ("produce", "read", "groups", "admin_client", "transaction", "librdkafka", "own_client", "several_nodes")
+BASIC_FILES = (
+    "produce",
+    "read",
+    "groups",
+    "admin_client",
+    "transaction",
+    "librdkafka",
+    "own_client",
+    "several_nodes",
+    "inject",
+)
 SETTINGS = {"group.share.min.record.lock.duration.ms": 1000}
 
 

@@ -81,7 +81,14 @@ def example(fields, ids, which=0):
     def one(field, at):
         if isinstance(field.kind, list):
             return example(field.kind, ids, at)
-        special = {"acks": -1, "resource_type": 2, "producer_id": at, "index": at, "partition": at, "partition_index": at}
+        special = {
+            "acks": -1,
+            "resource_type": 2,
+            "producer_id": at,
+            "index": at,
+            "partition": at,
+            "partition_index": at,
+        }
         by_kind = {"String": "ab"[at], "Uuid": ids["ab"[at]], "Bytes": b"", "Records": batch()}
         return by_kind.get(field.kind, at if field.is_array else special.get(field.name, field.default))
 
@@ -94,7 +101,10 @@ def example(fields, ids, which=0):
 
 def examples(wire, ids):
     """Each API with its versions and a request."""
-    listed = {api["api_key"]: api for api in wire.call("ApiVersions", 3, client_software_name="a", client_software_version="1")["api_keys"]}
+    listed = {
+        api["api_key"]: api
+        for api in wire.call("ApiVersions", 3, client_software_name="a", client_software_version="1")["api_keys"]
+    }
     for api, key in SERVED.items():
         first, last = (listed[key]["min_version"], listed[key]["max_version"]) if key in listed else (0, 0)
         yield api, range(3 if api == "Produce" else first, last + 1), example(protocol.layout(api)[0], ids)
@@ -119,7 +129,20 @@ def test_an_error_has_the_entries_of_a_real_response(cluster, wire, ids):
     """Clients wait for an entry that is missing. The real handlers show which entries there must be."""
 
     def entries(message, path=()):
-        keys = ("name", "topic", "topic_name", "group_id", "key", "resource_name", "user", "transactional_id", "index", "partition", "partition_index", "partition_id")
+        keys = (
+            "name",
+            "topic",
+            "topic_name",
+            "group_id",
+            "key",
+            "resource_name",
+            "user",
+            "transactional_id",
+            "index",
+            "partition",
+            "partition_index",
+            "partition_id",
+        )
         path += tuple(message[key] for key in keys if key in message) or (message.get("topic_id"),)
         yield path, ERRORS[message.get("error_code", message.get("partition_error_code", 0))]
         for value in message.values():
@@ -181,7 +204,10 @@ def test_a_group_fails_alone_and_as_a_whole(cluster, wire):
     with cluster.inject("OffsetFetch", error="NOT_COORDINATOR", group="a"):
         groups = [{"group_id": name, "topics": [{"name": "a", "partition_indexes": [0]}]} for name in "ab"]
         found = wire.call("OffsetFetch", 8, groups=groups)["groups"]
-        assert {one["group_id"]: (one["error_code"], len(one["topics"])) for one in found} == {"a": (16, 0), "b": (0, 1)}
+        assert {one["group_id"]: (one["error_code"], len(one["topics"])) for one in found} == {
+            "a": (16, 0),
+            "b": (0, 1),
+        }
 
 
 def test_metadata_with_an_error_lists_the_brokers_and_creates_nothing(cluster, wire):
@@ -198,7 +224,11 @@ def test_metadata_with_an_error_lists_the_brokers_and_creates_nothing(cluster, w
 def by_partition(response):
     partitions = [one for topic in response["responses"] for one in topic["partitions"]]
     assert response["error_code"] == 0
-    return {one["partition_index"]: one["error_code"] or one["records"][-2:-1] for one in partitions if one["error_code"] or one["records"]}
+    return {
+        one["partition_index"]: one["error_code"] or one["records"][-2:-1]
+        for one in partitions
+        if one["error_code"] or one["records"]
+    }
 
 
 def write_large_records(cluster):
@@ -248,7 +278,10 @@ def test_errors_are_used_oldest_first_and_applied_on_request(cluster, wire):
     cluster.inject("Produce", error="not_enough_replicas", times=2)
     cluster.inject("Produce", error=ottla.ErrorCode.REQUEST_TIMED_OUT, applied=True, times=1)
     assert [produced(wire, produce()) for _ in range(4)] == [-1, -1, -1, 1]
-    assert [one.errors for one in cluster.requests("Produce")] == [["NOT_ENOUGH_REPLICAS"]] * 2 + [["REQUEST_TIMED_OUT"], []]
+    assert [one.errors for one in cluster.requests("Produce")] == [["NOT_ENOUGH_REPLICAS"]] * 2 + [
+        ["REQUEST_TIMED_OUT"],
+        [],
+    ]
     assert slow.hits == 4
 
 

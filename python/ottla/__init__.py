@@ -50,6 +50,7 @@ from ottla.errors import (
 )
 from ottla.faults._base import Fault, UnmatchedFaultWarning
 from ottla.faults._disks import LostRecords
+from ottla.faults._requests import LoggedRequest, RequestLog
 from ottla.simulation import Simulation
 
 __version__ = _version()
@@ -76,6 +77,7 @@ __all__ = [
     "InUseError",
     "Job",
     "LogCallback",
+    "LoggedRequest",
     "LostRecords",
     "Node",
     "NotConnectedError",
@@ -87,6 +89,7 @@ __all__ = [
     "RecordMetadata",
     "Records",
     "RegistryError",
+    "RequestLog",
     "Schema",
     "SchemaReference",
     "SettingError",

@@ -159,9 +159,22 @@ class RequestFaults(FaultApi):
         1
         """
         state = self._fault(
-            "inject", api=api, error=error, delay_ms=duration_ms("delay", delay), throttle_ms=duration_ms("throttle", throttle),
-            drop=drop, disconnect=disconnect, applied=applied, node=node, topic=topic, partition=partition, group=group,
-            client_id=client_id, times=times, probability=probability, seed=seed,
+            "inject",
+            api=api,
+            error=error,
+            delay_ms=duration_ms("delay", delay),
+            throttle_ms=duration_ms("throttle", throttle),
+            drop=drop,
+            disconnect=disconnect,
+            applied=applied,
+            node=node,
+            topic=topic,
+            partition=partition,
+            group=group,
+            client_id=client_id,
+            times=times,
+            probability=probability,
+            seed=seed,
         )
         return Fault(self, state)
 
@@ -197,7 +210,16 @@ class RequestFaults(FaultApi):
         [(['orders'], -1)]
         """
         found = self._fault(
-            "requests", api=api, node=node, topic=topic, partition=partition, group=group, client_id=client_id, error=error, failed=failed, last=last,
+            "requests",
+            api=api,
+            node=node,
+            topic=topic,
+            partition=partition,
+            group=group,
+            client_id=client_id,
+            error=error,
+            failed=failed,
+            last=last,
         )
         log = RequestLog(map(_logged_request, found["requests"]), found["dropped"])
         if log.dropped and len(log) != last:
