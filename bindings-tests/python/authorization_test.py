@@ -14,6 +14,7 @@ import pytest
 SOON = 8  # seconds; less than every time-out of the client
 ANY, TOPIC, GROUP, TRANSACTIONAL_ID = 1, 2, 3, 5
 READ, WRITE, DESCRIBE = 3, 4, 8
+DENY, ALLOW = 2, 3
 
 
 class SecureCluster:
@@ -22,7 +23,7 @@ class SecureCluster:
     def __init__(self, cluster, config, lines):
         self.cluster, self.config, self.lines = cluster, config, lines
 
-    def allow(self, operation, kind, name):
+    def allow(self, operation, kind, name, permission=ALLOW):
         acl = {
             "resourceType": kind,
             "resourceName": name,
@@ -30,7 +31,7 @@ class SecureCluster:
             "principal": "User:billing",
             "host": "*",
             "operation": operation,
-            "permissionType": 3,
+            "permissionType": permission,
         }
         assert self.cluster.request("CreateAcls", {"creations": [acl]})["results"][0]["errorCode"] == 0
 
@@ -273,3 +274,16 @@ def test_a_worker_needs_only_to_read_its_group_and_its_topic(secure, caplog):
         assert "cannot give a new group its settings" in caplog.text
         secure.allow(READ, TOPIC, "orders")
         assert work() == b"tea"
+
+
+def test_a_static_member_that_may_not_describe_its_group_waits_for_its_id(secure):
+    secure.allow(READ, TOPIC, "orders")
+    secure.allow(READ, GROUP, "static")
+    secure.allow(DESCRIBE, GROUP, "static", DENY)
+    with ottla.connect(config=secure.config, group_instance_id="one") as kafka, kafka.consumer("static") as new:
+        with kafka.consumer("static") as old:
+            old.subscribe("orders")
+            assert old.poll(SOON)
+            new.subscribe("orders")
+            assert new.poll(1) == []
+        assert new.poll(SOON)

@@ -90,3 +90,28 @@ def test_a_security_setting_without_its_effect_is_refused(servers):
     for setting in ("ssl.truststore.location", "sasl.jaas.config"):
         with pytest.raises(ottla.SettingError, match=f"{setting} needs security.protocol"):
             ottla.connect(servers, settings={setting: "x"})
+
+
+def test_a_cluster_takes_the_settings_of_its_own_client():
+    with ottla.Cluster(max_request_size=3_000_000, message_max_bytes=3_000_000) as cluster:
+        assert cluster.topic("large").send_many([bytes(2_000_000)]) == 1
+
+
+@pytest.mark.parametrize(
+    "options, error",
+    [({"compression_type": "zstd"}, "MESSAGE_TOO_LARGE"), ({"client": {"compression.type": "zstd"}}, None)],
+)
+def test_a_name_that_nodes_and_clients_have_means_the_nodes(options, error):
+    with ottla.Cluster(message_max_bytes=5_000, **options) as cluster:
+        failure = cluster.topic("zeros").send(bytes(10_000)).exception(SECONDS)
+        assert (failure and failure.name) == error
+
+
+def test_a_cluster_refuses_a_wrong_client_setting_at_once(tmp_path):
+    with pytest.raises(ottla.SettingError, match="linger.ms"):
+        ottla.Cluster(tmp_path, linger_ms="soon")
+    with pytest.raises(TypeError, match="linger.ms is given twice"):
+        ottla.Cluster(linger_ms=1, client={"linger.ms": 2})
+    with pytest.raises(TypeError, match="a Cluster starts its own nodes"):
+        ottla.Cluster(bootstrap_servers="broker:9092")
+    ottla.Cluster(tmp_path).close()  # the first one has freed its directory

@@ -1,9 +1,11 @@
 """Every kind of value and timestamp is stored exactly, or the sender gets an error."""
 
 import asyncio
+import dataclasses
 import datetime
 import fractions
 import struct
+import uuid
 from decimal import Decimal
 
 import ottla
@@ -108,6 +110,32 @@ def test_numbers_of_numpy(kafka, orders):
         floats.send_many(numpy.array([2**53 + 1]))
     with pytest.raises(TypeError, match="JSON has no form"):
         orders.send(numpy.datetime64(1, "ns"))
+
+
+def test_numbers_of_numpy_in_json(orders):
+    numpy = library("numpy")
+    orders.send([numpy.uint64(2**64 - 1), numpy.float32(0.1), numpy.bool_(True), numpy.arange(2)])
+    for inexact in (numpy.timedelta64(1, "ns"), numpy.longdouble(1), numpy.complex64(1), numpy.float32("nan")):
+        with pytest.raises((TypeError, ValueError), match="JSON"):
+            orders.send([inexact])
+    assert [one.value_bytes for one in orders.read()] == [b"[18446744073709551615,0.10000000149011612,true,[0,1]]"]
+
+
+def test_dataclasses_and_uuids_in_json(orders):
+    order, name = dataclasses.make_dataclass("Order", ["id", "part"]), uuid.uuid4()
+    orders.send_many([order(name, None), order(7, [order(8, MONEY)])], key="id")
+    for wrong in (order, order(1, {2: 3})):
+        with pytest.raises(TypeError, match="JSON has no form"):
+            orders.send(wrong)
+    assert [(one.key, one.value_bytes.decode()) for one in orders.read()] == [
+        (str(name), f'{{"id":"{name}","part":null}}'),
+        ("7", f'{{"id":7,"part":[{{"id":8,"part":{MONEY}}}]}}'),
+    ]
+
+
+def test_a_header_that_is_a_str_becomes_utf8(orders):
+    orders.send(1, headers={"city": "Köln", "raw": b"\xff", "none": None})
+    assert [one.headers for one in orders.read()] == [[("city", "Köln".encode()), ("raw", b"\xff"), ("none", None)]]
 
 
 def test_a_time_with_nanoseconds_as_pandas_has_it(orders):

@@ -201,7 +201,8 @@ def test_wrong_arguments_are_named(kafka, jobs, name):
         with pytest.raises((TypeError, ValueError), match=argument):
             jobs.queue(name, **{argument: value})
     with pytest.raises(ottla.Error, match=r"share\.delivery\.count\.limit"):
-        jobs.queue(name, attempts=1000)
+        jobs.queue(name, attempts=1000, dead_letters=f"dlq.{name}")
+    assert f"dlq.{name}" not in kafka.topics()
 
 
 def test_tasks_of_asyncio_finish_jobs(servers, jobs, name):

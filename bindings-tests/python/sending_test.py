@@ -326,3 +326,43 @@ def test_a_flush_sends_the_record_of_a_thread_that_still_waits_for_metadata():
             connection.flush(10)
             sender.join()
         assert [record.value for record in cluster.topic("orders").read()] == [b"tea"]
+
+
+@pytest.mark.parametrize("setting", ["max.message.bytes", "segment.bytes"])
+def test_a_refusal_for_size_names_the_limit_and_its_setting(setting):
+    async def from_loop():
+        async with ottla.aio.connect(cluster.bootstrap_servers, max_request_size=2**22) as kafka:
+            await kafka.topic("small").send_many([value])
+
+    def in_transaction():
+        with cluster.transactional("large") as producer, producer.transaction() as out:
+            out.send(small, value)
+
+    with ottla.Cluster(max_request_size=2**22, message_max_bytes=2**22) as cluster:
+        cluster.create_topic("small", settings={setting: 2**20})
+        small, value = cluster.topic("small"), bytes(2**20)
+        ways = lambda: small.send(value).result(), lambda: small.send_many([value]), lambda: asyncio.run(from_loop())
+        for send in (*ways, in_transaction):
+            with pytest.raises(ottla.Error, match=f"{2**20} bytes that the topic's {setting} allows"):
+                send()
+        with pytest.raises(ottla.Error, match=f"max.request.size allows {2**22}"):
+            small.send(bytes(2**22))
+        with pytest.raises(ottla.Error, match=f"at most {50 * 2**20}, whatever max.request.size is"):
+            small.send(bytes(50 * 2**20))
+
+
+def test_the_first_record_for_a_new_partition_is_stored(servers, kafka, name):
+    async def main():
+        async with ottla.aio.connect(servers) as connection:
+            for count in (2, 3):
+                await connection.topic(name).send(b"old")
+                kafka.topic(name).send(b"old").result()
+                growth = {"name": name, "count": count, "assignments": None}
+                kafka.request("CreatePartitions", {"topics": [growth], "timeoutMs": 30_000})
+                assert kafka.topic(name).send(b"new", partition=count - 1).result().offset == 0
+                assert (await connection.topic(name).send(b"new", partition=count - 1)).offset == 1
+                with pytest.raises(ottla.UnknownTopicError, match=f"has no partition {count}"):
+                    await connection.topic(name).send(b"early", partition=count)
+
+    kafka.create_topic(name, partitions=1)
+    asyncio.run(asyncio.wait_for(main(), SECONDS))

@@ -1,7 +1,8 @@
-"""Topics as tables: ranges of records in duckdb and polars, without pyarrow."""
+"""Topics as tables: ranges of records in duckdb and polars, which need no pyarrow."""
 
 import asyncio
 import datetime
+import sys
 
 import ottla
 import pytest
@@ -213,3 +214,42 @@ def test_a_row_by_itself_looks_as_in_a_table(orders):
     orders.send(frame.row(0, named=True)).result()
     first, second = [record.value for record in orders.read()]
     assert first == second and first["at"] == "2026-03-01T12:30:05.250"
+
+
+def test_a_field_with_integers_gives_the_same_keys_in_rows_and_in_tables(servers, kafka, name):
+    async def from_loop():
+        async with ottla.aio.connect(servers) as connection:
+            await connection.topic(name, value="json").send_many(rows, key="id")
+
+    kafka.create_topic(name, partitions=1)
+    orders, ids = kafka.topic(name, value="json"), [None, 7, *range(-(2**63), -(2**63) + 100)]
+    rows = [{"id": one} for one in ids]
+    orders.send_many(rows, key="id")
+    orders.send_many(polars.DataFrame([{"id": 0}, *rows])[1:], key="id")
+    asyncio.run(from_loop())
+    for wrong in (True, 1.0):
+        with pytest.raises(TypeError, match="key: expects a str"):
+            orders.send_many([{"id": wrong}], key="id")
+    kafka.topic(name, key="int", value="json").send_many([{"id": 7}], key="id")
+    assert [one.key for one in orders.read()] == [one and str(one) for one in ids] * 3 + ["\0" * 7 + "\7"]
+
+
+@pytest.mark.parametrize(
+    "method, libraries", [("to_polars", ["polars"]), ("to_arrow", ["pyarrow"]), ("to_pandas", ["pandas", "pyarrow"])]
+)
+def test_a_range_converts_itself(servers, orders, method, libraries):
+    async def from_loop():
+        async with ottla.aio.connect(servers) as connection:
+            return await getattr(connection.topic(orders.name, value="json").read(last=2), method)()
+
+    library, *_ = map(pytest.importorskip, libraries)
+    orders.send_many([1, 2], key=lambda _: "eu")
+    for table in (getattr(orders.read(), method)(), asyncio.run(from_loop())):
+        assert type(table).__module__.startswith(library.__name__)
+        assert table.shape == (2, 6) and [str(one) for one in table["value"]] == ["1", "2"]
+
+
+def test_a_conversion_names_the_library_that_it_lacks(orders, monkeypatch):
+    monkeypatch.setitem(sys.modules, "pandas", None)
+    with pytest.raises(ImportError, match=r"to_pandas\(\) needs pandas: pip install pandas"):
+        orders.read().to_pandas()

@@ -49,10 +49,10 @@ def things(kafka):
         (
             'plain.send(b"x", headers=["a"])',
             TypeError,
-            'headers: expects a dictionary or pairs of a name and bytes, as in {"source": b"shop"}, not \'a\'',
+            'headers: expects a dictionary or pairs of a name and bytes or a str, as in {"source": "shop"}, not \'a\'',
         ),
         (
-            'plain.send(b"x", headers={"a": "b"})',
+            'plain.send(b"x", headers={"a": 5})',
             TypeError,
             "headers: expects a dictionary or pairs of a name and bytes",
         ),

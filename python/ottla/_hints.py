@@ -19,9 +19,9 @@ _HINTS = {
     "produce": "a topic sends: kafka.topic(name).send(value)",
     "list_topics": "it is called topics()",
     "get": "result() waits for a delivery",
-    "to_polars": "polars.DataFrame(records) takes a range",
-    "to_pandas": "polars.DataFrame(records).to_pandas() takes a range",
-    "to_arrow": "pyarrow.table(records) takes a range",
+    "to_polars": "polars.DataFrame(records) takes any Arrow table",
+    "to_pandas": "pyarrow.table(records).to_pandas() takes any Arrow table",
+    "to_arrow": "pyarrow.table(records) takes any Arrow table",
 }
 
 

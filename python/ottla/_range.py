@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import datetime
+import functools
 import heapq
+import importlib
 import re
 import warnings
-from collections.abc import Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from typing import Any, Generic, TypeVar, Union
 
 from ottla import _native
@@ -57,6 +59,13 @@ def timestamp_of(time: Position, what: str) -> int:
     raise TypeError(f"{what}: expects {number}, a datetime, a timedelta or a text, not {type(time).__name__}")
 
 
+def _library(name: str, method: str) -> Any:
+    try:
+        return importlib.import_module(name)
+    except ModuleNotFoundError as error:
+        raise ModuleNotFoundError(f"{method}() needs {name}: pip install {name}", name=name) from error
+
+
 class Range(Generic[K, V], AttributeHints):
     """The records of a topic between fixed start and end offsets; `Topic.read` creates it.
 
@@ -99,7 +108,30 @@ class Range(Generic[K, V], AttributeHints):
     def __iter__(self) -> Iterator[Record[K, V]]:
         if self._last is None:
             return self._read(self._starts, self._follow)
-        return iter(self._with_schemas(run_blocking(self._newest(self._last))))
+        # A table is read without an event loop, also if the connection has one.
+        poll = functools.partial(BaseConnection._poll_reader, self._connection)
+        return iter(self._with_schemas(run_blocking(self._newest(self._last, poll))))
+
+    def to_arrow(self) -> Any:
+        """Fetches the records as a `pyarrow.Table`."""
+        return _library("pyarrow", "to_arrow").table(self)
+
+    def to_pandas(self) -> Any:
+        """Fetches the records as a `pandas.DataFrame`. It needs pyarrow, too."""
+        _library("pandas", "to_pandas")
+        # By default, integers beside a null would become floats, and lose digits.
+        return _library("pyarrow", "to_pandas").table(self).to_pandas(integer_object_nulls=True)
+
+    def to_polars(self) -> Any:
+        """Fetches the records as a `polars.DataFrame`.
+
+        >>> orders = kafka.topic("orders", value="str")
+        >>> orders.send_many(["tea", "milk"])
+        2
+        >>> orders.read().to_polars().select("offset", "value").rows()
+        [(0, 'tea'), (1, 'milk')]
+        """
+        return _library("polars", "to_polars").DataFrame(self)
 
     def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
         return self._export(self._table_starts())
@@ -152,7 +184,9 @@ class Range(Generic[K, V], AttributeHints):
                 return
             yield from self._with_schemas(records)
 
-    async def _newest(self, count: int) -> list[Record[K, V]]:
+    async def _newest(
+        self, count: int, poll: Callable[..., Awaitable[list[Record[K, V]] | None]]
+    ) -> list[Record[K, V]]:
         """Starts near the end, and earlier if too many offsets there have no record (markers, compaction)."""
         window = count
         while True:
@@ -161,7 +195,7 @@ class Range(Generic[K, V], AttributeHints):
             }
             found: list[Record[K, V]] = []
             reader = self._open_reader(starts, False)
-            while (records := await self._connection._poll_reader(reader, self._topic)) is not None:
+            while (records := await poll(reader, self._topic)) is not None:
                 found = heapq.nlargest(
                     count, [*found, *records], key=lambda one: (one.timestamp_ms, one.partition, one.offset)
                 )

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import dataclasses
 import datetime
 import decimal
 import json
 import operator
 import re
 import struct
+import sys
+import uuid
 from collections.abc import Callable
 from typing import Any, NamedTuple, TypeVar, Union
 
@@ -37,6 +40,18 @@ class _HasDecimal(Exception):
     """The module json cannot write all digits of a Decimal."""
 
 
+def _is_dataclass_object(value: Any) -> bool:
+    return dataclasses.is_dataclass(type(value))
+
+
+def _has_numpy_numbers(value: Any) -> bool:
+    """Whether it is a number or an array that Python's bool, int or float holds exactly."""
+    numpy = sys.modules.get("numpy")
+    if numpy is None or not isinstance(value, (numpy.generic, numpy.ndarray)):
+        return False
+    return bool(value.dtype.kind in "biuf" and value.dtype.itemsize <= 8)
+
+
 def _json_default(value: Any) -> Any:
     """Converts a value that JSON lacks, as `Topic.send_many` converts the columns of a table."""
     if isinstance(value, datetime.datetime):
@@ -51,6 +66,12 @@ def _json_default(value: Any) -> Any:
         return value.isoformat()
     if isinstance(value, decimal.Decimal):
         raise _HasDecimal
+    if isinstance(value, uuid.UUID):
+        return str(value)
+    if _is_dataclass_object(value):
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    if _has_numpy_numbers(value):
+        return value.tolist()
     raise TypeError(f"JSON has no form for {value!r:.50}, which is a {type(value).__name__}")
 
 
@@ -73,7 +94,7 @@ def _exact_text(value: Any) -> str:
         return "{" + ",".join(f"{_json_text(name)}:{_exact_text(part)}" for name, part in value.items()) + "}"
     if isinstance(value, (list, tuple)):
         return "[" + ",".join(map(_exact_text, value)) + "]"
-    return _json_text(value)
+    return _exact_text(_json_default(value)) if _is_dataclass_object(value) else _json_text(value)
 
 
 def _json_bytes(value: Any) -> bytes:

@@ -8,6 +8,9 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Union
 
+from ottla import _native
+from ottla._librdkafka import translate
+
 SettingValue = Union[str, int, float, "os.PathLike[str]", Iterable[Union[str, int, "os.PathLike[str]"]], None]
 """The value of a setting. None means the default."""
 
@@ -66,6 +69,11 @@ def pairs_of(
         yield name, text_of(name, value)
 
 
+def is_only_for_clients(name: str) -> bool:
+    of_clients = _native.setting_exists("producer", name) or _native.setting_exists("consumer", name)
+    return of_clients and not _native.setting_exists("node", name)
+
+
 def read_properties(file: str | os.PathLike[str]) -> dict[str, str]:
     """Reads a Java properties file: name=value on each line. A backslash at its end continues a line."""
 
@@ -98,10 +106,13 @@ def client_settings(
     keywords: Mapping[str, SettingValue],
 ) -> list[tuple[str, str]]:
     """Merges the arguments of `connect`. Later pairs override earlier ones."""
-    from_file = {} if config is None else read_properties(config)
-    text = from_file.get("bootstrap.servers") if servers is None else text_of("bootstrap_servers", servers)
-    if not text:
+    base = {} if config is None else read_properties(config)
+    if isinstance(servers, Mapping):
+        base.update(pairs_of(None, translate(servers), {}))
+    elif servers is not None:
+        base["bootstrap.servers"] = text_of("bootstrap_servers", servers)
+    if not base.get("bootstrap.servers"):
         raise ValueError('bootstrap_servers: expects the address of a broker, as in "broker:9092"')
     if schema_registry is not None:
         keywords = {**keywords, "schema.registry.url": schema_registry}
-    return [*from_file.items(), ("bootstrap.servers", text), *pairs_of(None, settings, keywords)]
+    return [*base.items(), *pairs_of(None, settings, keywords)]

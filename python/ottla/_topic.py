@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import functools
+import operator
 import re
+import uuid
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, Generic, Literal, NamedTuple, Optional, TypeVar, Union
+from typing import TYPE_CHECKING, Any, Generic, Literal, NamedTuple, TypeVar, Union
 
 from ottla import _native
 from ottla._base_connection import BaseConnection, Disconnected, OffsetBounds
@@ -32,8 +34,8 @@ V = TypeVar("V")
 _LIKELY_TIMESTAMPS = range(1_500_000_000_000, 4_000_000_000_000)  # milliseconds of the years 2017 to 2096
 _TABLE_ROWS_AT_ONCE = 65_536  # before it takes the GIL again, and notices Ctrl-C
 
-Headers = Union[Mapping[str, Optional[bytes]], Iterable[tuple[str, Optional[bytes]]]]
-"""The headers of a record: a mapping, or pairs if a name occurs more than once."""
+Headers = Union[Mapping[str, Union[bytes, str, None]], Iterable[tuple[str, Union[bytes, str, None]]]]
+"""The headers of a record: a mapping, or pairs if a name occurs more than once. A str becomes UTF-8."""
 
 
 class PartitionState(NamedTuple):
@@ -102,11 +104,24 @@ def _record_options(
     return pairs, partition, ms
 
 
-def key_function(key: str | Callable[[Any], Any] | None) -> Callable[[Any], Any] | None:
+def _id_as_text(key: Any) -> Any:
+    """Turns an integer or a UUID into text. The serde judges anything else."""
+    if hasattr(key, "__index__") and not isinstance(key, bool):
+        return str(operator.index(key))
+    return str(key) if isinstance(key, uuid.UUID) else key
+
+
+def key_function(key: str | Callable[[Any], Any] | None, serde: Serde) -> Callable[[Any], Any] | None:
     """A name is that of an item, or of an attribute if the value has no items."""
     if not isinstance(key, str):
         return key
-    return lambda value: value[key] if hasattr(value, "__getitem__") else getattr(value, key)
+    takes_text = serde.name == "str"
+
+    def key_of(value: Any) -> Any:
+        field = value[key] if hasattr(value, "__getitem__") else getattr(value, key)
+        return _id_as_text(field) if takes_text and type(field) is not str else field
+
+    return key_of
 
 
 def _is_table(values: Any) -> bool:
@@ -244,7 +259,8 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         A data frame, or any other Arrow table, gives one value for each row: an object with its columns. In JSON,
         timestamps become ISO 8601, and NaN is an error. A typed topic encodes each row by its schema.
 
-        key         a function that returns the key of a value, or the name of the field that holds it
+        key         a function that returns the key of a value, or the name of the field that holds it. If the
+                    topic's keys are str, an integer or a UUID in that field becomes its text
         timestamp   the column of a table that has the records' timestamps; without it, or for a null, they are now.
                     They are rounded down to milliseconds, and a column without a time zone is UTC
 
@@ -264,7 +280,9 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
             raise ValueError(
                 "timestamp: only a table with JSON values has a column for it; send() takes the time of one record"
             )
-        return self._count_of("send_many", producer.send_many(self._encoding, rows_of(values), key_function(key)))
+        return self._count_of(
+            "send_many", producer.send_many(self._encoding, rows_of(values), key_function(key, self._key))
+        )
 
     def send_arrow(self, table: Any) -> int:
         """Sends a record for each row of a data frame or any other Arrow table, and returns their number when all are

@@ -11,7 +11,7 @@ from typing import Any
 from ottla._base_connection import BaseConnection
 from ottla._consumer import Consumption, TopicPartition, TransactionOutcome, checked_offsets
 from ottla._error_codes import ErrorCode
-from ottla._producer import Delivery, Producer
+from ottla._producer import Delivery, Producer, with_reason
 from ottla._registry import Registry
 from ottla._sync import run_blocking
 from ottla._topic import Topic
@@ -230,7 +230,9 @@ class TransactionalProducer:
                 records._send_offsets_to_transaction(self._open_producer()._native)
             code, interruption = await self._end(True, has_offsets=records is not None)
             if code:
-                raise interruption or error_with(code, f"the transaction of {self._id} is not committed")
+                reason = None if self._producer is None else self._producer._native.result_reason()
+                text = with_reason(f"the transaction of {self._id} is not committed", reason)
+                raise interruption or error_with(code, text)
         except BaseException as error:
             await self._abort(records, error)
             raise

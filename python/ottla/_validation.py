@@ -38,14 +38,15 @@ def header_list(headers: Any) -> list[tuple[str, bytes | None]]:
             isinstance(one, tuple)
             and len(one) == 2
             and isinstance(one[0], str)
-            and (one[1] is None or isinstance(one[1], bytes))
+            and (one[1] is None or isinstance(one[1], (bytes, str)))
         ):
             raise TypeError(
-                f'headers: expects a dictionary or pairs of a name and bytes, as in {{"source": b"shop"}}, not {one!r}'
+                "headers: expects a dictionary or pairs of a name and bytes or a str, "
+                f'as in {{"source": "shop"}}, not {one!r}'
             )
         if one[0]:
             check_name("headers", one[0])
-    return found
+    return [(name, value.encode() if isinstance(value, str) else value) for name, value in found]
 
 
 def check_values(values: Any) -> None:

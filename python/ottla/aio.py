@@ -218,7 +218,7 @@ class Range(_Openable[_range.Range[K, V]], Generic[K, V]):
     """Records of a topic. `await` or the first loop fixes their start and end; then each loop reads the same records.
 
     Once it is awaited, it is also a table like `ottla.Range`: polars.DataFrame(await orders.read()). That blocks the
-    event loop.
+    event loop, and `await orders.read().to_polars()` does not.
 
     >>> numbers = kafka.topic("numbers", value="int")
     >>> await numbers.send_many(range(5))
@@ -235,6 +235,22 @@ class Range(_Openable[_range.Range[K, V]], Generic[K, V]):
 
     def __arrow_c_schema__(self) -> Any:
         return self._inner.__arrow_c_schema__()
+
+    async def to_arrow(self) -> Any:
+        """Fetches the records as `ottla.Range.to_arrow` does, on another thread."""
+        return await self._convert(_range.Range.to_arrow)
+
+    async def to_pandas(self) -> Any:
+        """Fetches the records as `ottla.Range.to_pandas` does, on another thread."""
+        return await self._convert(_range.Range.to_pandas)
+
+    async def to_polars(self) -> Any:
+        """Fetches the records as `ottla.Range.to_polars` does, on another thread."""
+        return await self._convert(_range.Range.to_polars)
+
+    async def _convert(self, convert: Callable[[_range.Range[K, V]], Any]) -> Any:
+        inner = (await self)._inner
+        return await inner._connection._call(lambda: convert(inner))
 
 
 class _RangeCursor(Generic[K, V]):
@@ -264,7 +280,7 @@ class _RangeCursor(Generic[K, V]):
             return await inner._connection._poll_reader(self._reader, inner._topic)
         if self._reader is not None:
             return None
-        newest = await inner._newest(inner._last)
+        newest = await inner._newest(inner._last, inner._connection._poll_reader)
         self._reader = newest  # no records follow these
         return newest
 
@@ -457,7 +473,7 @@ class Topic(Generic[K, V]):
         timestamp: str | None = None,
     ) -> int:
         """Sends all values like `ottla.Topic.send_many`, and returns their number when all are stored."""
-        key_of = key_function(key)
+        key_of = key_function(key, self._inner._key)
         check_values(values)
         check_key(key)
         connection, producer = self.connection._inner, self._inner._connection._producer
@@ -508,7 +524,7 @@ class Topic(Generic[K, V]):
             collect_results()
         if first_failure is not None:
             index, error = first_failure
-            text = f"topic {self.name}: record {index} of send_many is not stored: {error.name}"
+            text = f"topic {self.name}: record {index} of send_many is not stored: {error}"
             raise DeliveryError(error.code, text, stored=index)
         return completed
 
@@ -841,7 +857,7 @@ class Connection(_Closeable[LoopConnection]):
 
 
 def connect(
-    bootstrap_servers: str | list[str] | None = None,
+    bootstrap_servers: str | list[str] | Mapping[str, Any] | None = None,
     *,
     config: str | os.PathLike[str] | None = None,
     schema_registry: str | list[str] | None = None,

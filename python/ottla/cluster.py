@@ -19,7 +19,7 @@ from ottla._base_connection import close_connections
 from ottla._console import Console
 from ottla._display import Displayable, Page, count
 from ottla._error_codes import ErrorCode
-from ottla._settings import SettingValue, pairs_of
+from ottla._settings import SettingValue, is_only_for_clients, pairs_of
 from ottla._summaries import cluster_page
 from ottla._sync import run_blocking
 from ottla._validation import milliseconds
@@ -139,6 +139,8 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
                threads: keep it brief, and do not close the cluster in it. The setting ottla.log.level (default: info)
                is the lowest level that is logged
     keywords   more settings, with underscores in place of dots: log_retention_ms=1000
+    client     settings of the cluster's own connection: {"compression.type": "zstd"}. One that only clients have may
+               also be among the others: max_request_size=5_000_000. There, a name that nodes have too means theirs
 
     Raises ottla.Error: a SettingError for a wrong setting, and an InUseError if the path or an address is in use.
 
@@ -162,6 +164,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         log: LogCallback | None = None,
         nodes: int = 1,
         secure: bool = False,
+        client: Mapping[str, SettingValue] | None = None,
         **keywords: SettingValue,
     ) -> None:
         if log is not None and not callable(log):
@@ -171,6 +174,11 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         if nodes > _FEW_NODES:
             _raise_descriptor_limit()
         pairs = list(pairs_of(path, settings, {"ottla_secure": secure or None, **keywords}))
+        of_client = {name: value for name, value in pairs if is_only_for_clients(name)}
+        pairs = [pair for pair in pairs if pair[0] not in of_client]
+        self._client_settings = dict(pairs_of(None, client, of_client))
+        if "bootstrap.servers" in self._client_settings:
+            raise TypeError("bootstrap.servers: a Cluster starts its own nodes; ottla.connect() reaches others")
         self._log_dirs: set[str] = {
             os.path.realpath(one)
             for name, value in pairs
@@ -200,6 +208,12 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         self._connection: Connection | None = None
         self._connections: dict[int, Connection] = {}  # the same, for an atomic setdefault()
         _open.add(self)
+        if self._client_settings:
+            try:
+                self._connect()  # so that a wrong setting raises here
+            except BaseException:
+                self.close()
+                raise
 
     @property
     def bootstrap_servers(self) -> str:
@@ -290,7 +304,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
 
     def _connect(self) -> Connection:
         if self._connection is None or self._closed:
-            made = connect(self.bootstrap_servers, config=self.config)
+            made = connect(self.bootstrap_servers, config=self.config, settings=self._client_settings)
             # Another thread may have connected meanwhile. close() flushes one connection, so all must use that one.
             self._connection = self._connections.setdefault(0, made)
             if self._connection is not made:

@@ -433,7 +433,7 @@ class Connection(ClientApi, BaseConnection, Displayable):
 
 
 def connect(
-    bootstrap_servers: str | list[str] | None = None,
+    bootstrap_servers: str | list[str] | Mapping[str, Any] | None = None,
     *,
     config: str | os.PathLike[str] | None = None,
     schema_registry: str | list[str] | None = None,
@@ -442,6 +442,9 @@ def connect(
     **keywords: SettingValue,
 ) -> Connection:
     """Connects to a cluster.
+
+    In place of the addresses it takes the whole configuration of a confluent-kafka client, as a dictionary with
+    librdkafka's names. What that leaves out has this client's default, also the hash of keys.
 
     config            a client properties file, such as `ottla user add` writes, with the cluster's address and the
                       credentials. The other arguments override it

@@ -1,0 +1,105 @@
+"""`connect` takes the configuration of a confluent-kafka client."""
+
+import asyncio
+import base64
+import hashlib
+
+import ottla
+import pytest
+from conftest import SECONDS
+from ottla._librdkafka import translate
+from ottla._settings import read_properties
+
+
+def test_the_names_of_librdkafka_have_their_effect(servers, name, caplog):
+    configuration = {
+        "metadata.broker.list": servers,
+        "message.max.bytes": 2000,
+        "queue.buffering.max.ms": 0.5,
+        "message.timeout.ms": 0,
+        "partitioner": "murmur2_random",
+        "enable.partition.eof": False,
+        "default.topic.config": {"auto.offset.reset": "error"},
+    }
+
+    async def main():
+        async with ottla.aio.connect(configuration, max_request_size=2500) as kafka:
+            await kafka.topic(name).send(bytes(3000))
+
+    with ottla.connect(configuration) as kafka, kafka.consumer() as consumer:
+        kafka.topic(name).send(b"tea").result(SECONDS)
+        with pytest.raises(ottla.Error, match="max.request.size allows 2000"):
+            kafka.topic(name).send(bytes(3000))
+        consumer.assign([(name, 0)])
+        with pytest.raises(ottla.Error, match="auto.offset.reset"):
+            consumer.poll(SECONDS)
+    assert caplog.text == ""
+    with pytest.raises(ottla.Error, match="max.request.size allows 2500"):
+        asyncio.run(main())
+
+
+@pytest.mark.parametrize(
+    "theirs, ours",
+    [
+        ({"bootstrap.servers": "a, b:1,[::1]"}, {"bootstrap.servers": ["a:9092", "b:1", "[::1]:9092"]}),
+        ({"queue.buffering.max.kbytes": "2"}, {"buffer.memory": 2048}),
+        ({"auto.commit.enable": 0}, {"enable.auto.commit": False}),
+        ({"acks": 1, "request.required.acks": "1", "client.id": None}, {"acks": 1}),
+        ({"socket.timeout.ms": 1, "request.timeout.ms": 2}, {"request.timeout.ms": 2}),
+        ({"session.timeout.ms": 6000}, {"session.timeout.ms": 6000, "group.protocol": "classic"}),
+        ({"ssl.endpoint.identification.algorithm": "none"}, {"ssl.endpoint.identification.algorithm": ""}),
+    ],
+)
+def test_values_are_translated(theirs, ours):
+    assert translate(theirs) == ours
+
+
+def test_the_files_of_a_certificate_are_read(tmp_path):
+    for part in ("certificate", "key"):
+        (tmp_path / part).write_text(part)
+    files = {f"ssl.{part}.location": tmp_path / part for part in ("certificate", "key")}
+    assert translate(files) == {"ssl.keystore.certificate.chain": "certificate", "ssl.keystore.key": "key"}
+
+
+@pytest.mark.parametrize("setting, value", [("group.id", "g"), ("error_cb", print), ("socket.keepalive.enable", True)])
+def test_a_setting_without_effect_is_logged(servers, caplog, setting, value):
+    ottla.connect({"bootstrap.servers": servers, setting: value}).close()
+    assert [f"{setting} has no effect" in one.message for one in caplog.records] == [True]
+
+
+@pytest.mark.parametrize(
+    "setting, value",
+    [
+        ("partitioner", "consistent_random"),
+        ("enable.auto.offset.store", False),
+        ("enable.ssl.certificate.verification", False),
+        ("ssl.crl.location", "revoked.pem"),
+        ("ssl.key.location", "missing.pem"),
+        ("on_delivery", print),
+        ("transactional.id", "billing-1"),
+        ("sasl.username", "alice"),
+        ("metadata.broker.list", "another:9092"),
+        ("linger.ms", "soon"),
+    ],
+)
+def test_what_the_client_cannot_obey_is_refused(servers, setting, value):
+    with pytest.raises(ottla.SettingError, match=setting):
+        ottla.connect({"bootstrap.servers": servers, setting: value})
+
+
+def test_a_user_connects_with_tls_and_a_password():
+    password = 'a "b\\ username=c;'
+    salted = base64.b64encode(hashlib.pbkdf2_hmac("sha256", password.encode(), b"salt", 4096)).decode()
+    credential = {"name": "alice", "mechanism": 1, "iterations": 4096, "salt": "c2FsdA==", "saltedPassword": salted}
+    with ottla.Cluster(secure=True) as cluster:
+        cluster.request("AlterUserScramCredentials", {"upsertions": [credential]})
+        configuration = {
+            "bootstrap.servers": cluster.bootstrap_servers,
+            "security.protocol": "sasl_ssl",
+            "ssl.ca.pem": read_properties(cluster.config)["ssl.truststore.certificates"],
+            "sasl.mechanisms": "SCRAM-SHA-256",
+            "sasl.username": "alice",
+        }
+        ottla.connect({**configuration, "sasl.password": password}).close()
+        with pytest.raises(ottla.Error, match="SASL_AUTHENTICATION_FAILED"):
+            ottla.connect({**configuration, "sasl.password": "a "})
