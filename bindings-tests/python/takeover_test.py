@@ -60,7 +60,8 @@ def test_the_newer_of_two_live_static_members_stays(servers, kafka, name, protoc
                 assert len(consumer.poll(SECONDS)) == 1
             members = kafka.group(name).members()
             with pytest.raises(ottla.FencedError):
-                old.poll(SECONDS)
+                while old.poll(SECONDS):
+                    pass
             kafka.topic(name).send_many([b"milk"])
             assert [record.value for record in new.poll(SECONDS)] == [b"milk"]
             assert kafka.group(name).members() == members

@@ -11,6 +11,7 @@ namespace {
 constexpr int32_t kStaticLeaveGroupEpoch = -2;  // a static member that will rejoin
 constexpr Duration kAssignmentPollInterval = Duration::from_ms(200);
 constexpr Duration kUnreleasedBackoff = Duration::from_ms(500);
+constexpr int kReleaseAttemptsMax = 3;
 
 }  // namespace
 
@@ -111,9 +112,7 @@ void ConsumerGroupProtocol::on_response(ErrorCode error, const wire::ConsumerGro
     case ErrorCode::fenced_member_epoch: return join(membership_.epoch > kJoinGroupEpoch);
     case ErrorCode::unsupported_version: is_unsupported_ = true; return;
     case ErrorCode::unreleased_instance_id: return on_unreleased_instance();
-    case ErrorCode::fenced_instance_id:
-      if (membership_.drop_takeover_id(coordinator_.options)) return join(true);
-      [[fallthrough]];
+    case ErrorCode::fenced_instance_id: return on_instance_taken();
     default:
       if (coordinator_.should_retry(error)) return retry_after(CoordinatorClient::kRetryBackoff);
       membership_.fatal_error = error;
@@ -121,7 +120,8 @@ void ConsumerGroupProtocol::on_response(ErrorCode error, const wire::ConsumerGro
   }
   membership_.epoch = response.member_epoch;
   membership_.is_joined = true;
-  membership_.releases_left = 0;
+  membership_.may_take_over = false;
+  release_attempts_ = 0;
   // A little early, so that the response arrives while the session is known to be valid.
   next_heartbeat_ = membership_.session_valid_until - Duration::from_ms(response.heartbeat_interval_ms) / 4;
   if (response.assignment) {
@@ -178,20 +178,27 @@ void ConsumerGroupProtocol::describe_group(
       });
 }
 
+void ConsumerGroupProtocol::on_instance_taken() {
+  if (membership_.drop_takeover_id(coordinator_.options)) return join(membership_.is_joined);
+  membership_.fatal_error = ErrorCode::fenced_instance_id;
+}
+
 // Another member has the instance id: most likely this worker before its crash. The newer process wins, as in the
 // classic protocol. If it may not describe the group, the other member stays until its session times out.
 void ConsumerGroupProtocol::on_unreleased_instance() {
-  if (membership_.releases_left == 0 || leaving_)
+  if (release_attempts_ == kReleaseAttemptsMax || leaving_)
     return retry_after(membership_.drop_takeover_id(coordinator_.options) ? Duration() : kUnreleasedBackoff);
-  --membership_.releases_left;
+  ++release_attempts_;
   in_flight_ = true;
   describe_group([this](const wire::ConsumerGroupDescribeResponse::Group* group) {
     in_flight_ = false;
     retry_after(CoordinatorClient::kRetryBackoff);
     if (group == nullptr || leaving_) return;
     for (const auto& member : group->members) {
-      if (member.instance_id.or_empty().view() == membership_.instance)
-        return release_instance(std::string(member.member_id.view()));
+      if (member.instance_id.or_empty().view() != membership_.instance) continue;
+      const std::string_view holder = member.member_id.view();
+      return membership_.may_take_over || holder == membership_.id ? release_instance(std::string(holder))
+                                                                   : on_instance_taken();
     }
   });
 }

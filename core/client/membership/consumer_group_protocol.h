@@ -29,6 +29,7 @@ class ConsumerGroupProtocol final : public GroupProtocol {
   void fill_request(wire::ConsumerGroupHeartbeatRequest& request, wire::Arena& arena, bool is_full) const;
   void on_response(ErrorCode error, const wire::ConsumerGroupHeartbeatResponse& response);
   void retry_after(Duration backoff);
+  void on_instance_taken();
   void on_unreleased_instance();
   void release_instance(std::string holder);
   // `done` gets null if the request has failed.
@@ -45,6 +46,7 @@ class ConsumerGroupProtocol final : public GroupProtocol {
   bool leaving_ = false;
   bool has_left_ = false;
   bool is_unsupported_ = false;
+  int release_attempts_ = 0;  // since the last join
   Instant next_heartbeat_;
 };
 

@@ -8,16 +8,10 @@
 #include "core/client/membership/manual_assignment.h"
 
 namespace ottla {
-namespace {
-
-constexpr int kInstanceReleaseAttempts = 3;
-
-}  // namespace
 
 GroupMember::GroupMember(ClientNetwork& network, ClientMetadata& metadata, ClientAdmin& admin, MemberOptions options)
     : options_(std::move(options)), coordinator_(network, metadata, admin, options_), classic_(options_.classic) {
   for (const std::string& topic : options_.topics) metadata.add_topic(topic);
-  membership_.releases_left = kInstanceReleaseAttempts;
   join();
 }
 
@@ -25,7 +19,7 @@ void GroupMember::join() {
   if (protocol_ != nullptr) ended_.push_back(std::move(protocol_));
   membership_ = Membership{.id = options_.id,
                            .instance = options_.instance ? options_.instance : options_.takeover_id,
-                           .releases_left = membership_.releases_left,
+                           .may_take_over = membership_.may_take_over,
                            .times_lost = membership_.times_lost};
   if (options_.manual_assignment) {
     protocol_ = std::make_unique<ManualAssignment>(membership_);

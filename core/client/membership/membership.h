@@ -46,9 +46,9 @@ struct MemberOptions {
 struct Membership {
   std::string id;
   std::optional<std::string> instance{};  // with which it joins: the static id, or the takeover id
-  // How often it may still try to release its instance id from another member. It is 0 from the first join on, so two
-  // live members never take the id from each other in turn.
-  int releases_left = 0;
+  // Whether it may take its instance id from another member. That ends with its first join, so two live members never
+  // take the id from each other in turn.
+  bool may_take_over = true;
   int32_t epoch = -1;      // the member's epoch, or the group's generation
   bool is_joined = false;  // the coordinator has accepted its join
   MemberPartitions assigned{};

@@ -11,12 +11,13 @@
 #include "core/wire/messages/13_leave_group.h"
 #include "core/wire/messages/14_sync_group.h"
 #include "core/wire/messages/68_consumer_group_heartbeat.h"
+#include "core/wire/messages/69_consumer_group_describe.h"
 
 namespace ottla::client_testing {
 
 std::vector<int16_t> FakeGroup::apis() const {
   std::vector<int16_t> apis = {8, 9, 10, 11, 12, 13, 14};
-  if (serves_heartbeats) apis.push_back(68);
+  if (serves_heartbeats) apis.push_back(68), apis.push_back(69);
   return apis;
 }
 
@@ -30,6 +31,7 @@ std::optional<Bytes> FakeGroup::handle(const wire::RequestHeader& header, BytesV
     case 13: return leave(header, body);
     case 14: return sync(header, body);
     case 68: return consumer_heartbeat(header, body, topics);
+    case 69: return describe(header);
     default: break;
   }
   OTTLA_ASSERT(header.api_key == 10, header.api_key);
@@ -138,6 +140,21 @@ Bytes FakeGroup::leave(const wire::RequestHeader& header, BytesView body) {
 
 // --- The consumer protocol (KIP-848). Partitions are assigned round-robin, once nobody else owns them.
 
+// It describes only the holder of `held_instance`.
+Bytes FakeGroup::describe(const wire::RequestHeader& header) const {
+  using Response = wire::ConsumerGroupDescribeResponse;
+  Response response;
+  if (!held_instance) return frame_of(response, header);
+  wire::Arena arena;
+  const auto groups = arena.array<Response::Group>(1);
+  const auto members = arena.array<Response::Member>(1);
+  members[0].member_id = "holder";
+  members[0].instance_id = std::string_view(*held_instance);
+  groups[0].members = members;
+  response.groups = groups;
+  return frame_of(response, header);
+}
+
 Bytes FakeGroup::consumer_heartbeat(const wire::RequestHeader& header, BytesView body,
                                     const std::vector<Topic>& topics) {
   using Response = wire::ConsumerGroupHeartbeatResponse;
@@ -147,6 +164,14 @@ Bytes FakeGroup::consumer_heartbeat(const wire::RequestHeader& header, BytesView
   Response response;
   response.heartbeat_interval_ms = heartbeat_interval_ms;
   response.member_epoch = request.member_epoch;
+  if (request.member_id.view() == "holder") {
+    held_instance.reset();
+    return frame_of(response, header);
+  }
+  if (request.member_epoch == 0 && request.instance_id.or_empty().view() == held_instance) {
+    response.error_code = number(ErrorCode::unreleased_instance_id);
+    return frame_of(response, header);
+  }
   const auto is_it = [&](const Member& one) { return one.id == request.member_id.view(); };
   if (request.member_epoch < 0) {
     std::erase_if(members_, is_it);

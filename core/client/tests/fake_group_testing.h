@@ -31,6 +31,7 @@ class FakeGroup {
   void fence(size_t index);
 
   bool serves_heartbeats = true;
+  std::optional<std::string> held_instance;  // by a member of another client, in the consumer protocol
   int32_t heartbeat_interval_ms = 20;
   std::map<TopicPartition, Offset> committed;
   std::vector<TopicPartition> commits;  // in their order
@@ -58,6 +59,7 @@ class FakeGroup {
   Bytes heartbeat(const wire::RequestHeader& header, BytesView body);
   Bytes leave(const wire::RequestHeader& header, BytesView body);
   Bytes consumer_heartbeat(const wire::RequestHeader& header, BytesView body, const std::vector<Topic>& topics);
+  [[nodiscard]] Bytes describe(const wire::RequestHeader& header) const;
   Bytes commit(const wire::RequestHeader& header, BytesView body);
   Bytes fetch_offsets(const wire::RequestHeader& header, BytesView body);
 

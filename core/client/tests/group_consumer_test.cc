@@ -72,6 +72,23 @@ class Member {
   DecompressionScratch scratch_;
 };
 
+TEST(StaticMember, takes_its_instance_id_from_another_member_only_before_its_first_join) {
+  FakeCluster cluster(1);
+  cluster.broker().create_topic("t", 1);
+  FakeGroup& group = cluster.broker().group.emplace();
+  group.held_instance = "one";
+  Member member(cluster, {.member = {.group = "g", .id = "m", .topics = {"t"}, .instance = "one"}});
+  cluster.run(Duration::from_s(1));
+  ASSERT_EQ(group.member_count(), 1U);
+
+  group.fence(0);
+  group.held_instance = "one";
+  cluster.run(Duration::from_s(1));
+  ASSERT_TRUE(group.held_instance.has_value()) << "it has evicted its successor";
+  member.take();
+  EXPECT_EQ(member.consumer().take_error().code, ErrorCode::fenced_instance_id);
+}
+
 class GroupConsumers : public testing::TestWithParam<ProtocolCase> {
  protected:
   void SetUp() override {
