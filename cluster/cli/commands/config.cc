@@ -42,7 +42,7 @@ void show(const ConfigOptions& options) {
 }
 
 void alter(const ConfigOptions& options, const std::vector<admin::SettingChange>& changes) {
-  const auto changed = ClusterClient(options).call(admin::change_settings, options.owner, changes);
+  const auto changed = ClusterClient(options).call(admin::change_settings, options.owner, changes, false);
   if (options.json) return print_json(changed);
   const bool is_logger = options.owner.kind == "logger";
   const std::string owner = is_logger ? "node " + options.owner.name : options.owner.text();
