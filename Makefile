@@ -85,7 +85,7 @@ test: ## install what is missing, build, and run the tests of every module, bind
 	@.ci/wheel --of build/release --into build/python-env $(PYTHONS) || [ $$? = 3 ]  # 3: the registry does not answer, and the tests report that
 	@.ci/test build/release
 
-test-all: test ## make test, and then all other clients, Kafka's tools, Apache Kafka itself, faults, the console in a browser, the notebooks, the site and 800 more seeds
+test-all: test ## make test, and then all other clients, Kafka's tools, Apache Kafka itself, faults, the console in a browser, the notebooks, the site, the large model checks and 800 more seeds
 	@.ci/setup all-clients & .ci/build test microbench; built=$$?; wait $$! && exit $$built
 	@.ci/setup docs browser
 	@.ci/docs install-for-tests || [ $$? = 3 ]

@@ -294,7 +294,7 @@ def test_a_build_folder_is_configured_for_each_build(build_tree):
 
 
 def test_the_shards_of_a_program_cover_it_once(tmp_path):
-    (tmp_path / "tests.txt").write_text("core_replica_test\nsome_test\n")
+    (tmp_path / "tests.txt").write_text("core_sim_world_test\nsome_test\n")
     jobs = list(runner.programs(tmp_path))
     assert [(job.simulated, job.run.keywords["variables"][1:]) for job in jobs] == [
         (True, ["GTEST_TOTAL_SHARDS=2", "GTEST_SHARD_INDEX=0"]),
