@@ -7,6 +7,7 @@ import pytest
 from clients import CLIENTS, Driver, Record
 from conftest import there
 from groups_test import Group
+from inject_test import eventually
 
 ottla = pytest.importorskip("ottla", reason="there is no Python package: the package registry does not answer")
 
@@ -94,3 +95,15 @@ def test_a_consumer_survives_a_fault_at_each_step(cluster, driver, topic):
     finally:
         group.leave("one")
     assert [fault.hits for fault in faults] == [1] * len(faults)
+
+
+@pytest.mark.parametrize("driver", ["java"], indirect=True)
+def test_a_share_consumer_loses_no_attempt_to_an_error(cluster, driver, topic):
+    cluster.topic(topic).send(b"tea").result()
+    cluster.group(topic).configure({"share.auto.offset.reset": "earliest"})
+    errors = ("NOT_LEADER_OR_FOLLOWER", "SHARE_SESSION_NOT_FOUND", "KAFKA_STORAGE_ERROR")
+    faults = [cluster.inject("ShareFetch", error=error, topic=topic, times=2) for error in errors]
+    driver.call("share_join", group=topic, topic=topic, member="one")
+    [record] = eventually(lambda: driver.call("share_poll", member="one")["records"])
+    driver.call("share_leave", member="one")
+    assert (record["attempt"], [fault.hits for fault in faults]) == (1, [2, 2, 2])

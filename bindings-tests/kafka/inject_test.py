@@ -58,6 +58,10 @@ def errors(response):
     return [ERRORS[code] for code in values(response, "error_code") if code]
 
 
+def await_coordinator(wire):
+    eventually(lambda: not errors(wire.call("FindCoordinator", 0, key="a")))
+
+
 def produce(topic="a", acks=-1):
     data = [{"name": topic, "partition_data": [{"records": batch()}]}]
     return encode("Produce", 9, {"acks": acks, "timeout_ms": 30_000, "topic_data": data})
@@ -116,6 +120,8 @@ def test_every_version_of_every_api_can_fail(cluster, wire, ids, error):
     for api, versions, request in examples(wire, ids):
         with cluster.inject(api, error=error, client_id="test"):
             for version in versions:
+                if api == "ShareAcknowledge":
+                    request["share_session_epoch"] = version  # it continues the session of ShareFetch
                 if set(errors(wire.call(api, version, **request))) != {error}:
                     missed.append((api, version))
         [logged] = cluster.requests(api, client_id="test", last=1)
@@ -150,7 +156,7 @@ def test_an_error_has_the_entries_of_a_real_response(cluster, wire, ids):
                 yield from entries(one, path) if isinstance(one, dict) else ()
 
     compared = set()
-    eventually(lambda: not errors(wire.call("FindCoordinator", 0, key="a")))
+    await_coordinator(wire)
     for api, versions, request in examples(wire, ids):
         for version in versions if api != "DeleteTopics" else ():
             fault = cluster.inject(api, error="POLICY_VIOLATION", client_id="test")
@@ -181,7 +187,7 @@ def test_a_partition_fails_alone(cluster, wire, ids, api):
         request["replica_id"] = -1
     if api == "Produce":
         request["transactional_id"] = None
-    eventually(lambda: not errors(wire.call("FindCoordinator", 0, key="a")))
+    await_coordinator(wire)
     with cluster.inject(api, error="POLICY_VIOLATION", topic="a", partition=1) as fault:
         for version in versions:
             response = wire.call(api, version, **request)
@@ -196,7 +202,7 @@ def test_a_partition_fails_alone(cluster, wire, ids, api):
 
 
 def test_a_group_fails_alone_and_as_a_whole(cluster, wire):
-    eventually(lambda: not errors(wire.call("FindCoordinator", 0, key="a")))
+    await_coordinator(wire)
     with cluster.inject("FindCoordinator", error="POLICY_VIOLATION", group="a"):
         found = wire.call("FindCoordinator", 4, coordinator_keys=["a", "b"])["coordinators"]
         assert {one["key"]: one["node_id"] for one in found} == {"a": -1, "b": 1}
@@ -256,7 +262,10 @@ def test_a_share_fetch_acquires_and_acknowledges_nothing_where_it_fails(cluster,
 
     epochs = iter(range(10**6))
     write_large_records(cluster)
-    cluster.topic("a").queue("g").close()
+    cluster.group("g").configure({"share.auto.offset.reset": "earliest"})
+    await_coordinator(wire)
+    member = {"group_id": "g", "member_id": "m", "subscribed_topic_names": ["a"]}
+    eventually(lambda: values(wire.call("ShareGroupHeartbeat", 1, **member), "partitions") not in ([], [[]]))
     with cluster.inject("ShareFetch", error=NOT_LEADER, partition=0, group="g"):
         assert by_partition(call(partitions=[{"partition_index": 0}, {"partition_index": 1}])) == {0: NOT_LEADER}
         eventually(lambda: by_partition(call(max_records=9)) == {0: NOT_LEADER, 1: b"y"})
@@ -441,8 +450,14 @@ def test_the_log_is_off_until_it_is_asked_for(cluster, wire, ids):
     assert pickle.loads(pickle.dumps(log)) == log
     with pytest.raises(AttributeError, match="no field 'ack', only transactional_id, acks"):
         _ = first.ack
-    pytest.importorskip("pandas", reason="pandas could not be fetched: the package registry does not answer")
-    assert list(log.to_pandas()["api"]) == ["Produce", "CreateTopics"]
+
+
+def test_the_log_becomes_a_data_frame(cluster, wire):
+    pytest.importorskip("pandas", reason="this machine cannot run it without pandas")
+    cluster.record_requests()
+    assert cluster.requests("Produce").to_pandas().empty
+    produced(wire, produce())
+    assert cluster.requests("Produce").to_pandas()[["api", "topics"]].values.tolist() == [["Produce", ["a"]]]
 
 
 def test_the_log_is_bounded(cluster, wire):
