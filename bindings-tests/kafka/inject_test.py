@@ -62,8 +62,8 @@ def await_coordinator(wire):
     eventually(lambda: not errors(wire.call("FindCoordinator", 0, key="a")))
 
 
-def produce(topic="a", acks=-1):
-    data = [{"name": topic, "partition_data": [{"records": batch()}]}]
+def produce(topic="a", acks=-1, records=None):
+    data = [{"name": topic, "partition_data": [{"records": records or batch()}]}]
     return encode("Produce", 9, {"acks": acks, "timeout_ms": 30_000, "topic_data": data})
 
 
@@ -221,6 +221,7 @@ def test_metadata_with_an_error_lists_the_brokers_and_creates_nothing(cluster, w
         assert wire.call("Metadata", 12, topics=[{"name": "new"}])["brokers"]
         assert errors(wire.call("Metadata", 12, topics=None)) == ["LEADER_NOT_AVAILABLE"] * 2
         assert errors(wire.call("Metadata", 13, topics=[])) == []
+        assert values(wire.call("Metadata", 0, topics=[{"name": "a"}]), "name") == ["a"]
     assert cluster.topics() == ["a", "b"]
 
 
@@ -275,8 +276,9 @@ def test_a_share_fetch_acquires_and_acknowledges_nothing_where_it_fails(cluster,
     for api in ("ShareFetch", "ShareAcknowledge"):
         with cluster.inject(api, error=NOT_LEADER):
             assert set(errors(call(api, accept))) == {"NOT_LEADER_OR_FOLLOWER"}
-    assert errors(call("ShareAcknowledge", accept)) == []
-    assert errors(call("ShareAcknowledge", accept)) == ["INVALID_RECORD_STATE"]
+    release = [{"acknowledgement_batches": [{"acknowledge_types": [2]}]}]
+    assert errors(call("ShareAcknowledge", release)) == []
+    assert values(call(max_records=9, min_bytes=1, max_wait_ms=20_000), "delivery_count") == [2]
 
 
 # --- Kinds of faults
@@ -356,6 +358,22 @@ def test_a_delayed_request_outlives_its_client(cluster, wire):
         wire.close()
         assert stored(cluster) == []
     eventually(lambda: stored(cluster) == [0, 0])
+
+
+def test_a_delay_loses_nothing_of_a_producer_with_acks_0(cluster, wire):
+    with cluster.inject("Produce", delay=0.1):
+        wire.socket.sendall(produce(acks=0) * 40)
+        wire.close()
+        eventually(lambda: len(stored(cluster)) == 40)
+
+
+def test_no_batch_of_an_idempotent_producer_overtakes_one_that_failed(cluster, wire):
+    for first in (0, 2):  # the partition knows the producer only the second time
+        frames = b"".join(produce(records=batch(7, 0, sequence=first + at)) for at in (0, 1))
+        with cluster.inject("Produce", error=NOT_LEADER, times=1):
+            wire.socket.sendall(frames * 2)
+            assert [produced(wire) for _ in range(4)] == [-1, -1, first, first + 1]
+    assert len(cluster.requests("Produce", error=NOT_LEADER)) == 4
 
 
 def test_a_throttle_answers_at_once_and_holds_the_next_request(cluster, wire):
@@ -479,7 +497,12 @@ def test_the_last_errors_are_kept_without_the_log(cluster, wire):
         produced(wire, produce(acks=7))
     found = [(one["api"], one["error"], one["count"]) for one in cluster._fault("client_errors", clear=True)["errors"]]
     assert found == [("CreateTopics", "TOPIC_ALREADY_EXISTS", 1), ("Produce", "INVALID_REQUIRED_ACKS", 30)]
-    assert cluster._fault("client_errors") == {"errors": []}
+    await_coordinator(wire)
+    cluster.create_topic("cached", partitions=100)
+    cluster._fault("client_errors", clear=True)
+    wire.call("Heartbeat", 0, group_id="g", member_id="m")
+    wire.call("Metadata", 12, topics=[{"name": "cached"}, {"name": "?"}])
+    assert values(cluster._fault("client_errors"), "error") == ["UNKNOWN_MEMBER_ID", "INVALID_TOPIC_EXCEPTION"]
 
 
 @pytest.mark.parametrize("mechanism", ["PLAIN", "SCRAM-SHA-512"])

@@ -175,10 +175,12 @@ def salted(password, salt, iterations):
 
 
 @functools.cache
-def batch(producer_id=-1, epoch=-1, transactional=False):
+def batch(producer_id=-1, epoch=-1, transactional=False, sequence=0):
     """One empty record without a time."""
     checked = (
-        struct.pack(">hiqqqhii", 16 * transactional, 0, -1, -1, producer_id, epoch, min(producer_id, 0), 1)
+        struct.pack(
+            ">hiqqqhii", 16 * transactional, 0, -1, -1, producer_id, epoch, -1 if producer_id < 0 else sequence, 1
+        )
         + b"\x0c\0\0\0\x01\0\0"
     )
     crc = 0xFFFFFFFF

@@ -86,6 +86,7 @@ struct Draft {
   std::string next_name{};      // of all topics
   std::vector<Bytes> pieces{};  // encoded topics
   size_t topic_count = 0;       // in the pieces
+  bool has_failed_topic = false;
 };
 
 // The codec writes whole messages. These two know what surrounds the topics of a response, to cut and to join them.
@@ -166,6 +167,7 @@ class ResponseBuilder {
     if (topics_.empty()) return;
     draft_.pieces.push_back(encode_topics(topics_, context_.version(), *services_.metrics));
     draft_.topic_count += topics_.size();
+    for (const Response::Topic& topic : topics_) draft_.has_failed_topic |= topic.error_code != 0;
     topics_.clear();
   }
 
@@ -184,7 +186,7 @@ class ResponseBuilder {
     head.resize(topics_end - topic_count_size(0, version));
     append_topic_count(draft_.topic_count, version, head);
     pieces.insert(pieces.begin(), head.freeze());
-    context_.respond_with_body(pieces);
+    context_.respond_with_body(pieces, draft_.has_failed_topic);
   }
 
   void add_brokers() {

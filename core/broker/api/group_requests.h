@@ -47,11 +47,13 @@ class RequestReply final : public GroupReply {
   using GroupReply::prepare;
   void prepare(const wire::Message& message, const void* response) override {
     BytesBuffer body;
-    encodable_ = wire::encode(message, response, context_->version(), body).ok();
+    std::vector<int16_t> errors;
+    encodable_ = wire::encode(message, response, context_->version(), body, nullptr, &errors).ok();
+    has_errors_ = !errors.empty();
     body_ = body.freeze();
   }
   void send() override {
-    if (encodable_) return context_->respond_with_body(body_);
+    if (encodable_) return context_->respond_with_body(body_, has_errors_);
     context_->close_connection("a response that the request's version cannot express");
   }
   void refuse(ErrorCode error) override { refuse_request_(*context_, request_, error); }
@@ -62,6 +64,7 @@ class RequestReply final : public GroupReply {
   const M& request_;  // in the request's arena
   GroupErrorResponder<M> refuse_request_;
   bool encodable_ = true;
+  bool has_errors_ = false;
   Bytes body_;
 };
 

@@ -305,7 +305,7 @@ bool Connection::encode(RequestContext& context, const OutgoingResponse& respons
   for (size_t i = gaps_before; i < gaps.size(); ++i) size += gaps[i].size();
   if (&out == &out_) gap_bytes_ += size - (out.size() - size_before);
   const std::span<const int16_t> errors = all_.encoder_.error_codes();
-  if (!errors.empty() || !response.body.empty()) all_.requests_.on_errors(context, errors, response.body);
+  if (!errors.empty() || response.body_may_have_errors) all_.requests_.on_errors(context, errors, response.body);
   if (all_.metrics_ == nullptr) return true;
   all_.metrics_->responded(context.header().api_key, context.received(), size);
   all_.metrics_->count_errors(context.header().api_key, errors);

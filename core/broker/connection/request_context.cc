@@ -16,10 +16,10 @@ void RequestContext::respond(const wire::Message& message, const void* response,
   start_.owner->respond(*this, {.message = &message, .response = response, .slices = slices});
 }
 
-void RequestContext::respond_with_body(std::span<const Bytes> pieces) {
+void RequestContext::respond_with_body(std::span<const Bytes> pieces, bool may_have_errors) {
   OTTLA_ASSERT(!responded_);
   responded_ = true;
-  start_.owner->respond(*this, {.slices = {}, .body = pieces});
+  start_.owner->respond(*this, {.slices = {}, .body = pieces, .body_may_have_errors = may_have_errors});
 }
 
 void RequestContext::finish_without_response() {

@@ -37,6 +37,7 @@ struct OutgoingResponse {
   std::span<const FileSlice> slices = {};  // the response's records that are in files
   std::span<const Bytes> body = {};        // encoded already, in pieces
   int32_t throttle_time_ms = 0;            // the encoder writes it into either form
+  bool body_may_have_errors = false;
 };
 
 // Sends the requests and gets the responses: a connection, or a test in its place.
@@ -92,9 +93,11 @@ class RequestContext {
     respond(wire::message_of<M>(), &response, slices);
   }
   void respond(const wire::Message& message, const void* response, std::span<const FileSlice> slices);
-  // For a body that is encoded already in this request's version.
-  void respond_with_body(const Bytes& body) { respond_with_body(std::span(&body, 1)); }
-  void respond_with_body(std::span<const Bytes> pieces);
+  // For a body that is encoded already in this request's version. An interceptor may decode it to find its errors.
+  void respond_with_body(const Bytes& body, bool may_have_errors = true) {
+    respond_with_body(std::span(&body, 1), may_have_errors);
+  }
+  void respond_with_body(std::span<const Bytes> pieces, bool may_have_errors = true);
   // Sends nothing. Only Produce with acks=0 may do that.
   void finish_without_response();
   // Closes the connection, as Kafka does where a request cannot be answered. The reason is logged at debug.

@@ -61,6 +61,7 @@ void Exchange::step() {
 void Exchange::handle() {
   const auto loses_request = [](const RulePtr& fault) { return fault->disconnects && !fault->is_applied; };
   if (std::ranges::any_of(faults_, loses_request) || (needs_connection_ && !open())) return close("a fault");
+  note_rejected_batches(request_, services_);
   if (!needs_handler(request_)) return hold_response();
   const Bytes frame = has_errors_ ? remove_failed_targets(request_) : client_.frame();
   RequestContextPtr context = pool_.take(shared_from_this(), frame, services_.now);

@@ -23,6 +23,11 @@ class Exchange final : public RequestOwner, public std::enable_shared_from_this<
   // When step() has to be called. Never, while the handler has the request.
   [[nodiscard]] Instant due() const;
   void step();
+  // A producer with acks=0 may have closed its socket already. The host would lose the requests that have not begun if
+  // it read up to that end, so this keeps it from reading until this request is handled.
+  void pause_unacknowledged_producer() {
+    if (!request_.expects_response()) client_.mute_connection();
+  }
 
   [[nodiscard]] bool holds_request() const { return stage_ == Stage::request_held; }
   // Whether the connection's later requests must wait.

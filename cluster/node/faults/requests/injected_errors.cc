@@ -9,10 +9,15 @@
 #include <utility>
 
 #include "cluster/node/faults/requests/messages.h"
+#include "core/broker/partition_access.h"
+#include "core/broker/produce/append_queue.h"
+#include "core/broker/produce/rejected_batches.h"
 #include "core/broker/services.h"
 #include "core/broker/share/share_manager.h"
 #include "core/wire/frame.h"
+#include "core/wire/messages/00_produce.h"
 #include "core/wire/messages/01_fetch.h"
+#include "core/wire/messages/03_metadata.h"
 #include "core/wire/messages/78_share_fetch.h"
 
 namespace ottla::intercept {
@@ -169,11 +174,24 @@ std::optional<size_t> find_error_depth(const Request& request, const Target& tar
   return found;
 }
 
+void note_rejected_batches(const Request& request, Services& services) {
+  if (request.api_key() != kProduce) return;
+  for (const Target& target : request.targets) {
+    if (!target.is_withheld() || !target.partition || !is_retriable(target.error)) continue;
+    services.append_queue->flush();  // an earlier batch that is appended later would clear the note
+    const TopicImage* topic = services.image->find_topic(target.topic);
+    const Replica* replica = access_leader(services, topic, PartitionIndex(*target.partition)).replica;
+    const auto& partition = *static_cast<const wire::ProduceRequest::Partition*>(target.elements[1]);
+    const auto batch = BatchView::only(partition.records.or_empty().view());
+    if (replica != nullptr && batch.ok()) services.rejected_batches->refused(replica->log(), *batch, target.error);
+  }
+}
+
 bool needs_handler(const Request& request) {
   return !has_only_errors(request) || std::ranges::any_of(request.targets, &Target::is_applied);
 }
 
-// A fetch with an error does not wait. Fetch keeps its partitions, since it only reads and its session must have them.
+// A fetch with an error does not wait. A fetch session must get all its partitions, and reading them does no harm.
 Bytes remove_failed_targets(Request& request) {
   RequestContext& context = *request.context;
   std::set<const void*> removed;
@@ -181,8 +199,9 @@ Bytes remove_failed_targets(Request& request) {
     if (target.is_withheld() && target.error_depth > 0) removed.insert(target.elements[target.error_depth - 1]);
   }
   if (request.api_key() == kFetch) {
-    static_cast<wire::FetchRequest*>(request.message)->max_wait_ms = 0;
-    removed.clear();
+    auto& fetch = *static_cast<wire::FetchRequest*>(request.message);
+    fetch.max_wait_ms = 0;
+    if (fetch.session_epoch >= 0) removed.clear();
   } else if (request.api_key() == kShareFetch) {
     auto& fetch = *static_cast<wire::ShareFetchRequest*>(request.message);
     fetch.max_wait_ms = 0;
@@ -217,6 +236,8 @@ void* add_errors(const Request& request, void* response, std::vector<FileSlice>&
     if (target.has_failed()) failed.push_back(&target);
   }
   if (response == nullptr || has_only_errors(request)) response = make_struct(schema, context.arena());
+  if (request.api_key() == kMetadata && failed.size() == request.targets.size())
+    static_cast<wire::MetadataResponse*>(response)->topics = {};  // in version 0, the emptied list has asked for all
   // An entry gets its error before it moves, so these members show afterwards which records are left.
   std::vector<const void*> records;
   for_each_member(schema, response, context.version(), [&](const wire::Field& field, void* member) {

@@ -12,6 +12,8 @@ namespace ottla::intercept {
 // The Target::error_depth at which clients expect this error. Nothing if the response has no place for it.
 std::optional<size_t> find_error_depth(const Request& request, const Target& target, ErrorCode error);
 
+// Makes the next batches of an idempotent producer wait for those that have failed (rejected_batches.h).
+void note_rejected_batches(const Request& request, Services& services);
 // False if the errors leave nothing to do.
 bool needs_handler(const Request& request);
 // Takes the failed targets out of the message, and returns the frame for the handler. Empty if it cannot be encoded.

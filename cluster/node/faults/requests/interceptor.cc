@@ -19,7 +19,10 @@ namespace {
 // counts from its request's arrival, so the delays of pipelined requests overlap.
 class ExchangeQueue {
  public:
-  void push(std::shared_ptr<Exchange> exchange) { exchanges_.push_back(std::move(exchange)); }
+  void push(std::shared_ptr<Exchange> exchange) {
+    if (exchanges_.size() >= limits::kRequestsInFlightMax / 2) exchange->pause_unacknowledged_producer();
+    exchanges_.push_back(std::move(exchange));
+  }
   [[nodiscard]] bool empty() const { return exchanges_.empty(); }
   [[nodiscard]] bool is_open() const { return exchanges_.front()->open(); }
   [[nodiscard]] bool will_close() const { return std::ranges::any_of(exchanges_, &Exchange::ends_connection); }
