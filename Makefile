@@ -1,7 +1,7 @@
 # Ottla. `make help` lists the targets. CMake presets build everything under build/, and make only starts them.
 .DEFAULT_GOAL := build
 .PHONY: build wheel wheels image deb demo notebooks docs docs-serve docs-update test test-all mutants check-layers asan tsan bench microbench fuzz sim histories sql-cases soak fault-test \
-        sql-fault-test flink-test deploy-test bench-failover bench-quotas bench-console screenshots format lint clean help
+        chaos-test sql-fault-test flink-test deploy-test bench-failover bench-quotas bench-console screenshots format lint clean help
 .NOTPARALLEL:  # targets share build folders and the package manager's lock; each runs in parallel itself
 MAKEFLAGS += --no-print-directory
 
@@ -18,6 +18,7 @@ PROCESSORS ?= x86_64
 SEED ?= 1000000
 ROUNDS ?= 20
 KILLS ?= 100
+RUNS ?= 50
 ONLY ?=
 SAMPLE ?=
 SUITE ?= main
@@ -156,6 +157,13 @@ fault-test: ## write through three nodes while the leader is killed ROUNDS (20) 
 	@.ci/setup build test clients
 	@.ci/build release cluster_cli
 	@OTTLA_KILL_ROUNDS=$(ROUNDS) OTTLA_FAULT_SECONDS=30 OTTLA_DISK_ROUNDS=10 OTTLA_PAUSE_MAX_MS=500 OTTLA_PROGRAM=build/release/bin/ottla python3 -m pytest -q -s -rs bindings-tests/kafka/fault_test.py bindings-tests/kafka/share_fault_test.py
+
+chaos-test: ## run each recipe RUNS (50) times with its bug and with its fix, and applications under chaos with as many seeds
+	@.ci/setup build python
+	@.ci/build release
+	@.ci/wheel --of build/release --into build/python-env $(PYTHONS)
+	@ulimit -n "$$(ulimit -Hn)"; OTTLA_RUNS=$(RUNS) \
+	  build/python-env/bin/python -m pytest -q -rP --show-capture=stdout bindings-tests/python/recipes_test.py
 
 sql-fault-test: ## run continuous queries while workers and leaders are killed KILLS (100) times, and on a million records
 	@.ci/setup build test python

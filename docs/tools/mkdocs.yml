@@ -98,6 +98,7 @@ nav:
   - Guides:
       - guides/testing.md
       - guides/faults.md
+      - guides/recipes.md
       - guides/producing-and-consuming.md
       - guides/consumer-groups.md
       - guides/queues.md
@@ -161,6 +162,7 @@ nav:
       - reference/settings.md
       - reference/admin.md
       - reference/faults.md
+      - reference/fault-tools.md
       - reference/console-api.md
       - reference/errors.md
       - reference/metrics.md

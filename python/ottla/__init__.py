@@ -49,6 +49,7 @@ from ottla.errors import (
     UnknownTopicError,
 )
 from ottla.faults._base import Fault, UnmatchedFaultWarning
+from ottla.faults._chaos import Chaos
 from ottla.faults._disks import LostRecords
 from ottla.faults._requests import LoggedRequest, RequestLog
 from ottla.simulation import Simulation
@@ -58,6 +59,7 @@ __version__ = _version()
 
 __all__ = [
     "Avro",
+    "Chaos",
     "ClosedError",
     "Cluster",
     "Connection",

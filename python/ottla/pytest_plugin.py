@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from ottla.cluster import Cluster
+from ottla.faults._chaos import how_to_repeat
 from ottla.faults._isolation import Checkpoint, Isolation
 
 __all__ = ["ottla_cluster", "ottla_topic"]
@@ -27,6 +28,14 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
     parser.addini("ottla_nodes", "how many nodes the cluster of the fixture ottla_cluster has", default="1")
     parser.addini("ottla_scope", f"the scope of the fixture ottla_cluster: {', '.join(SCOPES)}", default="session")
+    options = parser.getgroup("ottla")
+    options.addoption("--ottla-chaos", action="store_true", help="run the tests of ottla_cluster under random faults")
+    options.addoption(
+        "--ottla-chaos-seed",
+        type=int,
+        metavar="SEED",
+        help="the same with this seed, which repeats the faults, not the client's timing",
+    )
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -34,6 +43,7 @@ def pytest_configure(config: pytest.Config) -> None:
         "markers",
         "ottla_topic(partitions=None, settings=None): options of the topic that the fixture ottla_topic creates",
     )
+    config.addinivalue_line("markers", "ottla_no_chaos: --ottla-chaos leaves this test alone")
 
 
 def _isolate(item: Any, cluster: object = None) -> Isolation | None:
@@ -64,6 +74,13 @@ def pytest_runtest_call(item: pytest.Item) -> None:
     """The test's own faults end before its fixtures do, which may have clients to close."""
     if (isolation := _isolate(item)) and not isolation.cluster.closed:
         item.addfinalizer(Checkpoint(isolation.cluster).heal)
+        _start_chaos(item, isolation.cluster)
+
+
+def _start_chaos(item: Any, cluster: Cluster) -> None:
+    seed = item.config.getoption("ottla_chaos_seed")
+    if (item.config.getoption("ottla_chaos") or seed is not None) and not item.get_closest_marker("ottla_no_chaos"):
+        item._ottla_chaos_seed = cluster.chaos(seed).seed
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -71,6 +88,8 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
     outcome = yield
     if outcome.excinfo is None and outcome.get_result().failed and (isolation := _isolation_of(item)):
         outcome.get_result().sections += isolation.report()
+        if (seed := getattr(item, "_ottla_chaos_seed", None)) is not None:
+            outcome.get_result().sections.append(("Ottla: chaos", how_to_repeat(f"--ottla-chaos-seed={seed}")))
 
 
 def _scope(fixture_name: str, config: pytest.Config) -> Any:

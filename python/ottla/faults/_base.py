@@ -96,9 +96,14 @@ class Fault:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
+        if kind is not None:
+            self._report_failure()
         self.heal()
         if kind is None and self._state["hits"] == 0:
             warnings.warn(f"this fault never matched: {self.description}", UnmatchedFaultWarning, stacklevel=2)
+
+    def _report_failure(self) -> None:
+        """The block has raised an exception."""
 
     def __repr__(self) -> str:
         return f"<ottla.Fault {self.id}: {self.description}>"

@@ -2,8 +2,58 @@
 
 from __future__ import annotations
 
-from ottla.faults._base import FaultApi
+import contextlib
+import sys
+from typing import Any
+
+from ottla.errors import Error
+from ottla.faults._base import Fault, FaultApi
+from ottla.faults._report import fault_table
+
+
+class Chaos(Fault):
+    """Random faults; `Cluster.chaos` starts them. If its block raises, it prints the seed and the faults to stderr.
+
+    seed   the number that decides the faults
+
+    >>> with ottla.Cluster() as cluster, cluster.chaos(seed=7) as chaos:
+    ...     _ = cluster.topic("orders").send(b"tea").result()
+    ...     chaos.seed
+    7
+    """
+
+    def __init__(self, cluster: FaultApi, state: dict[str, Any]) -> None:
+        super().__init__(cluster, state)
+        self.seed: int = state["seed"]
+
+    def _report_failure(self) -> None:
+        print(how_to_repeat(f"chaos(seed={self.seed})"), file=sys.stderr)
+        with contextlib.suppress(Error):  # the block may have closed the cluster
+            print(fault_table(self._cluster._fault("history", after=self.id)).text(), file=sys.stderr)
+
+
+def how_to_repeat(means: str) -> str:
+    return (
+        f"This failed under chaos. Repeat it with {means}\n"
+        "The seed repeats the faults, not the client's timing. So it may take several runs."
+    )
 
 
 class ChaosFaults(FaultApi):
     """The methods of a `Cluster` for random faults."""
+
+    def chaos(self, seed: int | None = None) -> Chaos:
+        """Causes random faults that a correct Kafka client survives, until the block ends.
+
+        Requests fail with retriable errors, acknowledgements are lost, and groups rebalance. With two nodes, leaders
+        move, too. With three, a node pauses or crashes. No record is lost that was acknowledged with acks=all.
+
+        The seed repeats the faults, not the client's timing. It is random by default.
+
+        >>> with ottla.Cluster(nodes=3) as cluster:
+        ...     numbers = cluster.topic("numbers", value="int")
+        ...     with cluster.chaos(seed=7):
+        ...         [numbers.send(number).result().offset for number in range(3)]
+        [0, 1, 2]
+        """
+        return Chaos(self, self._fault("chaos", seed=seed))

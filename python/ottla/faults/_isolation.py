@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-import datetime
 from typing import Any
 
-from ottla._display import Grid, printable
 from ottla.cluster import Cluster
 from ottla.errors import Error
-
-_ROWS_MAX = 60
+from ottla.faults._report import error_table, fault_table
 
 
 class Checkpoint:
@@ -46,16 +43,9 @@ class Isolation(Checkpoint):
         """The sections for the report of a failure, each as a title and a text."""
         if self.cluster.closed:
             return []
-        faults = [(_time(one), one["hits"], printable(one["description"])) for one in self.faults()]
-        errors = [
-            (_time(one), one["node"], printable(one["clientId"]), one["api"], one["error"], one["count"])
-            for one in self.cluster._fault("client_errors")["errors"]
-        ]
         tables = {
-            "Ottla: faults": Grid(("time", "hits", "fault"), faults, rows_max=_ROWS_MAX),
-            "Ottla: last errors given to clients": Grid(
-                ("time", "node", "client", "api", "error", "count"), errors, rows_max=_ROWS_MAX
-            ),
+            "Ottla: faults": fault_table(self.faults()),
+            "Ottla: last errors given to clients": error_table(self.cluster._fault("client_errors")["errors"]),
         }
         return [(title, table.text()) for title, table in tables.items() if table.rows]
 
@@ -66,7 +56,3 @@ def _is_recording(cluster: Cluster) -> bool:
     except Error:
         return False
     return True
-
-
-def _time(entry: dict[str, Any]) -> str:
-    return datetime.datetime.fromtimestamp(entry["timeMs"] / 1000).time().isoformat("milliseconds")

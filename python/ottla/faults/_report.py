@@ -1,0 +1,26 @@
+"""The tables that explain a failure."""
+
+from __future__ import annotations
+
+import datetime
+from typing import Any
+
+from ottla._display import Grid, printable
+
+_ROWS_MAX = 60
+
+
+def fault_table(faults: list[dict[str, Any]]) -> Grid:
+    rows = [(_time(one), one["hits"], printable(one["description"])) for one in faults]
+    return Grid(("time", "hits", "fault"), rows, rows_max=_ROWS_MAX)
+
+
+def error_table(errors: list[dict[str, Any]]) -> Grid:
+    rows = [
+        (_time(one), one["node"], printable(one["clientId"]), one["api"], one["error"], one["count"]) for one in errors
+    ]
+    return Grid(("time", "node", "client", "api", "error", "count"), rows, rows_max=_ROWS_MAX)
+
+
+def _time(entry: dict[str, Any]) -> str:
+    return datetime.datetime.fromtimestamp(entry["timeMs"] / 1000).time().isoformat("milliseconds")
