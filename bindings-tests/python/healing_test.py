@@ -9,6 +9,7 @@ import time
 
 import ottla
 import pytest
+from ottla.faults._isolation import Isolation
 
 ROUNDS = int(os.environ.get("OTTLA_HEAL_ROUNDS", "0"))
 
@@ -25,12 +26,19 @@ def kill(*numbers):
     return lambda cluster: [cluster.nodes[number - 1].kill() for number in numbers]
 
 
+def cut_until_fenced(cluster):
+    cluster.cut(1)
+    while any(1 in one["isr"] for one in cluster.admin("metadata", {"node": 2})["topics"][0]["partitions"]):
+        time.sleep(0.1)
+
+
 BREAKS = {
     "nothing": lambda cluster: None,
     "requests dropped": lambda cluster: cluster.inject(drop="request"),
     "slow disk": lambda cluster: cluster.slow_disk(2, 30),
     "node paused": lambda cluster: cluster.nodes[0].pause(),
     "node cut off": lambda cluster: cluster.cut(1),
+    "node fenced": cut_until_fenced,
     **{f"killed {numbers}": kill(*numbers) for numbers in ([1], [3], [1, 2], [1, 3], [2, 3], [1, 2, 3])},
 }
 
@@ -40,10 +48,11 @@ def test_a_healed_cluster_is_whole(three, name):
     times = []
     for count in range(1, max(ROUNDS, 1) + 1):
         three.topic("orders").send(b"tea").result()
+        isolation = Isolation(three)
         BREAKS[name](three)
         time.sleep(0.1)  # the other nodes react
         began = time.perf_counter()
-        three.heal()
+        isolation.end()
         times.append((time.perf_counter() - began) * 1000)
         three.wait(0)
         assert three.faults() == [] and {node.state for node in three.nodes} == {"running"}

@@ -54,11 +54,26 @@ std::string find_unhealed(const LocalNodes& nodes) {
   return nodes.ready() ? find_under_replicated_partition(nodes) : "not all nodes serve clients";
 }
 
+// A node that starts contacts the others at once. One that was fenced returns only after its heartbeats and back-offs.
+void kill_fenced_nodes(const Context& context, LocalNodes& nodes) {
+  const ImagePtr newest = newest_image(nodes);
+  for (size_t number = 1; number <= nodes.count(); ++number) {
+    const BrokerImage* broker = newest->find_broker(context.id_of(number));
+    if (broker != nullptr && broker->fenced) nodes.kill(number);
+  }
+}
+
 std::string run_heal(Context& context, const Arguments& given) {
+  const bool restarts_fenced = given.flag("restartFenced");
   const std::vector<Fault> ended = undo_all(context, after_of(given));
-  context.on_loop([&](LocalNodes& nodes) { restore_nodes(context, nodes); });
+  const bool can_be_whole = context.on_loop([&](LocalNodes& nodes) {
+    const bool are_unharmed = std::ranges::all_of(context.registry().active(), &Fault::affects_only_clients);
+    if (are_unharmed && restarts_fenced) kill_fenced_nodes(context, nodes);
+    restore_nodes(context, nodes);
+    return are_unharmed;
+  });
   await_ready(context);
-  if (std::ranges::all_of(context.registry().active(), &Fault::affects_only_clients)) context.wait(find_unhealed);
+  if (can_be_whole) context.wait(find_unhealed);
   return to_json(ended);
 }
 
@@ -67,12 +82,14 @@ std::string run_heal(Context& context, const Arguments& given) {
 Subject healing() {
   const Parameter id{"id", Parameter::number, "The id of the fault.", Parameter::required};
   const Parameter after{"after", Parameter::number, "Only the faults with higher ids."};
+  const Parameter restart{"restartFenced", Parameter::flag,
+                          "Restarts the nodes that the controller has fenced, which is faster than their return."};
   return {{
       {"list", "Lists the faults that are active.", run_list, {}, false},
       {"history", "Lists the latest faults, also those that have ended.", run_history, {after}, false},
       {"describe", "Shows one fault with its hits.", run_describe, {id}, false},
       {"remove", "Ends one fault.", run_remove, {id}},
-      {"heal", "Ends all faults, and waits until all nodes run and all replicas are in sync.", run_heal, {after}},
+      {"heal", "Ends all faults, and waits until all nodes run and all replicas are in sync.", run_heal, {after, restart}},
   }};
 }
 

@@ -19,7 +19,7 @@ class Checkpoint:
     def heal(self) -> None:
         """Ends the later faults. The earlier ones belong to fixtures that still live."""
         if not self.cluster.closed and self.cluster._last_fault_id() != self._after:
-            self.cluster._fault("heal", after=self._after)
+            self.cluster._fault("heal", after=self._after, restart_fenced=True)
 
     def faults(self) -> list[dict[str, Any]]:
         """The later faults, and the earlier ones that are active."""
