@@ -97,6 +97,8 @@ def test_the_history_drops_only_faults_that_have_ended():
             cluster.nodes[0].pause()
         assert len(cluster._fault("history")) == 1002 and lasting.active and not ended.active
     assert not lasting.active
+    with pytest.raises(ottla.ClosedError):
+        _ = lasting.hits
 
 
 def test_wrong_calls_are_refused(three):

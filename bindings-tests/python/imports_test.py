@@ -13,6 +13,7 @@ PACKAGE = pathlib.Path(ottla.__file__).parent
 def import_graph(package):
     """The modules that each module imports: also inside functions, for type checkers only, and in stubs."""
     files = {file.stem: file for file in package.iterdir() if file.suffix in (".py", ".pyi")}
+    files |= {f"faults.{file.stem}": file for file in package.glob("faults/_*.py")}
     graph = {}
     for module, file in files.items():
         names = []
@@ -22,8 +23,12 @@ def import_graph(package):
             elif isinstance(node, ast.ImportFrom):
                 parent = ".".join(filter(None, ["ottla" if node.level else None, node.module]))
                 names += [f"{parent}.{alias.name}" for alias in node.names]
-        paths = [[*name.split("."), None] for name in names]
-        graph[module] = {path[1] if path[1] in files else "__init__" for path in paths if path[0] == "ottla"}
+        paths = [[*name.split("."), ""] for name in names]
+        graph[module] = {
+            next((one for one in (".".join(path[1:3]), path[1]) if one in files), "__init__")
+            for path in paths
+            if path[0] == "ottla"
+        }
     return graph
 
 
@@ -53,7 +58,7 @@ def test_a_cycle_is_found_however_it_is_written(tmp_path, text):
 
 
 def test_only_these_modules_are_public():
-    public = {module for module in import_graph(PACKAGE) if not module.startswith("_")}
+    public = {module for module in import_graph(PACKAGE) if not module.startswith(("_", "faults._"))}
     assert public == {"aio", "cluster", "connection", "errors", "plot", "pytest_plugin", "simulation"}
 
 

@@ -25,7 +25,7 @@ from ottla._sync import run_blocking
 from ottla._validation import milliseconds
 from ottla.connection import ClientApi, Connection, connect
 from ottla.errors import Error, InUseError
-from ottla.faults._base import Fault
+from ottla.faults._base import Fault, Node
 from ottla.faults._chaos import ChaosFaults
 from ottla.faults._cluster import ClusterFaults
 from ottla.faults._disks import DiskFaults
@@ -41,61 +41,6 @@ _FEW_NODES = 9  # they need no more file descriptors than a process has by defau
 _ADDRESSES_SHOWN = 3
 
 _open: weakref.WeakSet[Cluster] = weakref.WeakSet()
-
-
-class Node:
-    """One node of a cluster in this process.
-
-    number   its number, counted from 1
-
-    >>> with ottla.Cluster(nodes=3) as cluster:
-    ...     node = cluster.nodes[2]
-    ...     node.kill()
-    ...     print(node.state)
-    ...     node.restart()
-    ...     print(node.state)
-    killed
-    running
-    """
-
-    def __init__(self, cluster: Cluster, number: int) -> None:
-        self._cluster = cluster
-        self.number = number
-
-    def kill(self) -> None:
-        """Ends the node as `kill -9` ends a process."""
-        self._cluster._fault("kill", node=self.number)
-
-    def restart(self) -> None:
-        """Starts the node again after it was killed, with its data and at its port."""
-        self._cluster._fault("restart", node=self.number, timeout=None)
-
-    def pause(self) -> None:
-        """Pauses the node, as SIGSTOP pauses a process: it keeps its connections, and does nothing."""
-        self._cluster._fault("pause", node=self.number)
-
-    def resume(self) -> None:
-        """Resumes a paused node. It does not notice the pause, but the others may have fenced it meanwhile."""
-        self._cluster._fault("resume", node=self.number)
-
-    @property
-    def state(self) -> str:
-        """One of "running", "paused" and "killed"."""
-        return str(self._cluster._fault("nodes", node=self.number)[0]["state"])
-
-    @property
-    def alive(self) -> bool:
-        """Whether it was not killed."""
-        return self.state != "killed"
-
-    def __eq__(self, other: object) -> bool:
-        return isinstance(other, Node) and (self._cluster, self.number) == (other._cluster, other.number)
-
-    def __hash__(self) -> int:
-        return hash((self._cluster, self.number))
-
-    def __repr__(self) -> str:
-        return f"<ottla.Node {self.number}>"
 
 
 class NetworkPartition:

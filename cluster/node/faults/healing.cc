@@ -89,7 +89,10 @@ Subject healing() {
       {"history", "Lists the latest faults, also those that have ended.", run_history, {after}, false},
       {"describe", "Shows one fault with its hits.", run_describe, {id}, false},
       {"remove", "Ends one fault.", run_remove, {id}},
-      {"heal", "Ends all faults, and waits until all nodes run and all replicas are in sync.", run_heal, {after, restart}},
+      {"heal",
+       "Ends all faults, and waits until all nodes run and all replicas are in sync.",
+       run_heal,
+       {after, restart}},
   }};
 }
 

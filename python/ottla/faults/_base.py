@@ -1,4 +1,4 @@
-"""What all faults share: the call into the library's table of operations, and the handle of a lasting fault."""
+"""What all faults share: the call into the library's table of operations, and the handles of faults and nodes."""
 
 from __future__ import annotations
 
@@ -13,6 +13,8 @@ from typing import Any, TypeVar, Union
 
 from ottla import _native
 from ottla._error_codes import ErrorCode
+from ottla._group import Group
+from ottla._topic import Topic
 from ottla.errors import Error
 
 Seconds = Union[float, datetime.timedelta]
@@ -73,13 +75,18 @@ class Fault:
             except Error as error:
                 if error.code not in (ErrorCode.CLOSED, ErrorCode.RESOURCE_NOT_FOUND):
                     raise
-                self._state = {"active": False, "hits": self._state["hits"] or None}
+                self._state = {"active": False, "hits": None, "error": error}
         return self._state
 
     @property
     def hits(self) -> int:
-        """How often it has taken effect. It is 0 for a fault with nothing to count, such as a killed node."""
-        return self._update()["hits"] or 0
+        """How often it has taken effect. It is 0 for a fault with nothing to count, such as a killed node.
+
+        After the cluster has closed, only a fault whose block or `heal` has ended it knows its hits.
+        """
+        if "error" in self._update():
+            raise self._state["error"]
+        return self._state["hits"] or 0
 
     @property
     def active(self) -> bool:
@@ -109,10 +116,66 @@ class Fault:
         return f"<ottla.Fault {self.id}: {self.description}>"
 
 
+class Node:
+    """One node of a cluster in this process.
+
+    number   its number, counted from 1
+
+    >>> with ottla.Cluster(nodes=3) as cluster:
+    ...     node = cluster.nodes[2]
+    ...     node.kill()
+    ...     print(node.state)
+    ...     node.restart()
+    ...     print(node.state)
+    killed
+    running
+    """
+
+    def __init__(self, cluster: FaultApi, number: int) -> None:
+        self._cluster = cluster
+        self.number = number
+
+    def kill(self) -> None:
+        """Ends the node as `kill -9` ends a process."""
+        self._cluster._fault("kill", node=self.number)
+
+    def restart(self) -> None:
+        """Starts the node again after it was killed, with its data and at its port."""
+        self._cluster._fault("restart", node=self.number, timeout=None)
+
+    def pause(self) -> None:
+        """Pauses the node, as SIGSTOP pauses a process: it keeps its connections, and does nothing."""
+        self._cluster._fault("pause", node=self.number)
+
+    def resume(self) -> None:
+        """Resumes a paused node. It does not notice the pause, but the others may have fenced it meanwhile."""
+        self._cluster._fault("resume", node=self.number)
+
+    @property
+    def state(self) -> str:
+        """One of "running", "paused" and "killed"."""
+        return str(self._cluster._fault("nodes", node=self.number)[0]["state"])
+
+    @property
+    def alive(self) -> bool:
+        """Whether it was not killed."""
+        return self.state != "killed"
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Node) and (self._cluster, self.number) == (other._cluster, other.number)
+
+    def __hash__(self) -> int:
+        return hash((self._cluster, self.number))
+
+    def __repr__(self) -> str:
+        return f"<ottla.Node {self.number}>"
+
+
 class FaultApi:
     """The methods of a `Cluster` that list and end faults."""
 
     _native: _native.Cluster
+    _node_count: int
     _known_fault_id = 0
 
     def _fault(self, operation: str, /, *, timeout: Seconds | None = 60, **arguments: Any) -> Any:
@@ -123,10 +186,6 @@ class FaultApi:
         return json.loads(self._native.fault(operation, text, -1 if wait_ms is None else wait_ms))
 
     def _plain_argument(self, value: Any) -> Any:
-        from ottla._group import Group
-        from ottla._topic import Topic
-        from ottla.cluster import Node
-
         if isinstance(value, Node):
             if value._cluster is not self:
                 raise ValueError(f"{value!r} belongs to another cluster")

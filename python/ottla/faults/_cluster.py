@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any
 
-from ottla.faults._base import Fault, FaultApi, Seconds, duration_ms
+from ottla.faults._base import Fault, FaultApi, Node, Seconds, duration_ms
 
 if TYPE_CHECKING:
     from ottla._group import Group
     from ottla._topic import Topic
-    from ottla.cluster import Cluster, Node
 
 
 class ClusterFaults(FaultApi):
@@ -17,8 +16,7 @@ class ClusterFaults(FaultApi):
 
     def _move(self, operation: str, **arguments: Any) -> Node:
         number: int = self._fault(operation, **arguments)["to"]
-        nodes = cast("Cluster", self).nodes
-        return nodes[number - 1 if len(nodes) > 1 else 0]  # the only node of a cluster may have any id
+        return Node(self, number if self._node_count > 1 else 1)  # the only node of a cluster may have any id
 
     def move_leader(self, topic: str | Topic[Any, Any], partition: int = 0, to: Node | int | None = None) -> Node:
         """Makes another in-sync replica the leader and the preferred leader of a partition, and returns its node.

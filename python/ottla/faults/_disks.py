@@ -3,12 +3,8 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
-from ottla.faults._base import Fault, FaultApi, Seconds, duration_ms
-
-if TYPE_CHECKING:
-    from ottla.cluster import Node
+from ottla.faults._base import Fault, FaultApi, Node, Seconds, duration_ms
 
 
 @dataclass(frozen=True)

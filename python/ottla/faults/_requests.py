@@ -13,12 +13,11 @@ from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Literal
 
 from ottla._display import Displayable, Grid, Page, count, printable
-from ottla.faults._base import Fault, FaultApi, Seconds, duration_ms
+from ottla.faults._base import Fault, FaultApi, Node, Seconds, duration_ms
 
 if TYPE_CHECKING:
     from ottla._group import Group
     from ottla._topic import Topic
-    from ottla.cluster import Node
 
 
 @functools.cache
