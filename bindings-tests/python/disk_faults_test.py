@@ -90,29 +90,33 @@ def test_a_slow_disk_delays_writes_commits_and_syncs(one):
 
 
 def test_the_slow_disk_of_a_follower_delays_only_acks_all_until_it_is_healed(three):
-    with three.slow_disk(3, FOR_EVER):
-        waiting = three.topic("t").send(b"all")
+    with ottla.connect(three.bootstrap_servers) as other, three.slow_disk(3, FOR_EVER):
+        waiting = other.topic("t").send(b"all")
         assert write(three, acks=1) is None
         three.create_topic("other")
         assert not waiting.done()
     waiting.result(SECONDS)
+    assert sorted(partition_of(three)["isrNodes"]) == [1, 2, 3]
 
 
-def hold_a_sync(cluster):
-    """Leaves a record in the topic "kept" that is written, and whose sync does not end."""
-    cluster.create_topic("kept", settings=PERSISTED)
-    cluster.topic("kept").send(b"synced").result()
-    before = directory_of(cluster, 1)["topics"]
-    with cluster.inject("Produce", delay=FOR_EVER) as held:
-        waiting = cluster.topic("kept").send(b"written")
-        eventually(lambda: held.hits)
-        slow = cluster.slow_disk(1, FOR_EVER)
-    eventually(lambda: directory_of(cluster, 1)["topics"] != before)
-    return waiting, slow
+@pytest.fixture
+def held_sync(one):
+    """The delivery of a record that is written to the topic "kept", and the fault that holds its sync."""
+    one.create_topic("kept", settings=PERSISTED)
+    one.topic("kept").send(b"synced").result()
+    before = directory_of(one, 1)["topics"]
+    with ottla.connect(one.bootstrap_servers) as other:
+        with one.inject("Produce", delay=FOR_EVER) as held:
+            waiting = other.topic("kept").send(b"written")
+            eventually(lambda: held.hits)
+            slow = one.slow_disk(1, FOR_EVER)
+        with slow:
+            eventually(lambda: directory_of(one, 1)["topics"] != before)
+            yield waiting, slow
 
 
-def test_a_held_sync_ends_with_its_fault(one):
-    waiting, slow = hold_a_sync(one)
+def test_a_held_sync_ends_with_its_fault(one, held_sync):
+    waiting, slow = held_sync
     assert values(one, "kept") == [b"synced"] and not waiting.done()
     slow.heal()
     assert waiting.result(SECONDS).offset == 1
@@ -139,7 +143,7 @@ def test_a_full_disk_refuses_only_records_from_the_call_until_it_is_healed(keeps
 
 
 def test_a_full_leader_hands_over_if_enough_replicas_have_space(three):
-    three.create_topic("strict", min_insync_replicas=3)
+    three.create_topic("strict", settings={"min.insync.replicas": 3})
     with three.full_disk(1):
         assert sorted(partition_of(three)["isrNodes"]) == [2, 3]
         assert write(three) is None
@@ -150,7 +154,7 @@ def test_a_full_leader_hands_over_if_enough_replicas_have_space(three):
 
 
 def test_a_full_disk_heals_while_its_node_is_paused_or_most_are_down(three):
-    three.create_topic("strict", min_insync_replicas=3)
+    three.create_topic("strict", settings={"min.insync.replicas": 3})
     three.full_disk(1)
     three.full_disk(2)
     three.nodes[0].pause()
@@ -164,7 +168,7 @@ def test_a_full_disk_heals_while_its_node_is_paused_or_most_are_down(three):
 
 def test_a_power_cut_loses_what_the_settings_do_not_keep(one):
     one.create_topic("kept", settings=PERSISTED)
-    one.create_topic("flushed", flush_messages=1)
+    one.create_topic("flushed", settings={"flush.messages": 1})
     for topic in ("t", "kept", "flushed"):
         assert write(one, topic) is None
     assert one.power_cut() == [ottla.LostRecords(node=1, topic="t", partition=0, start=0, end=1)]
@@ -172,8 +176,8 @@ def test_a_power_cut_loses_what_the_settings_do_not_keep(one):
     assert one.power_cut() == [] == one.faults()
 
 
-def test_a_persisted_topic_loses_only_what_was_not_acknowledged(one):
-    waiting, slow = hold_a_sync(one)
+def test_a_persisted_topic_loses_only_what_was_not_acknowledged(one, held_sync):
+    waiting, slow = held_sync
     assert one.power_cut() == [ottla.LostRecords(1, "kept", 0, 1, 2)]
     assert values(one, "kept") == [b"synced"] and not waiting.done()
     slow.heal()
@@ -200,7 +204,7 @@ def test_a_node_that_has_lost_power_is_not_elected_before_one_that_was_killed(th
 def test_a_directory_opens_again_with_its_synced_records(tmp_path):
     records = [bytes([number]) * 400_000 for number in range(6)]
     with ottla.Cluster(path=tmp_path, settings=STEADY) as cluster:
-        cluster.create_topic("t", segment_bytes=1 << 20)
+        cluster.create_topic("t", settings={"segment.bytes": 1 << 20})
         cluster.topic("t").send(records[0]).result()
     with ottla.Cluster(path=tmp_path, settings=STEADY) as cluster:
         for record in records[1:]:
@@ -216,7 +220,7 @@ def test_power_cuts_under_load_keep_every_acknowledged_record_of_a_persisted_top
     choices, acknowledged, stop = random.Random(1), [], threading.Event()
     with ottla.Cluster(nodes=3, min_insync_replicas=2, log_flush_offset_checkpoint_interval_ms=200) as cluster:
         cluster.create_topic("kept", partitions=3, settings=PERSISTED)
-        cluster.create_topic("lazy", partitions=3, segment_ms=50, cleanup_policy="compact")
+        cluster.create_topic("lazy", partitions=3, settings={"segment.ms": 50, "cleanup.policy": "compact"})
         quick = {"reconnect.backoff.max.ms": 100, "retry.backoff.max.ms": 100, "log_level": 0}
         producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap_servers, **quick})
 
@@ -242,9 +246,9 @@ def test_power_cuts_under_load_keep_every_acknowledged_record_of_a_persisted_top
 
 
 def test_bad_arguments_change_nothing(one):
-    with pytest.raises(ValueError, match="power_cut: there is no node 2"):
+    with pytest.raises(ottla.Error, match="power_cut: there is no node 2"):
         one.power_cut(1, 2)
-    with pytest.raises(ValueError, match="slow_disk: delayMs: expects a number from 1"):
+    with pytest.raises(ottla.Error, match="slow_disk: delayMs: expects a number from 1"):
         one.slow_disk(1, 0)
     assert one.faults() == []
     with one.full_disk(1), pytest.raises(ottla.Error, match="node 1 has a full disk"):

@@ -299,7 +299,7 @@ def test_a_slow_follower_holds_the_high_watermark_back():
     sim.run(ms=100)
     assert max(waits_ms(writer, 50, 150)) > 35
     assert max(waits_ms(writer, 180, 230)) < 10
-    with pytest.raises(ValueError, match="slow: expects milliseconds from 0 on"):
+    with pytest.raises(ottla.Error, match="slow: expects milliseconds from 0 on"):
         slow.slow(ms=-1)
 
 

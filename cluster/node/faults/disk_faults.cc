@@ -195,8 +195,10 @@ std::string find_unreported_disk(const Context& context, const LocalNodes& nodes
     if (!is_full.has_value() || nodes.node(number) == nullptr || nodes.node(number)->paused()) continue;
     for (const Node* node : nodes.nodes()) {
       const BrokerImage* known = node->broker().image()->find_broker(context.id_of(number));
-      if (!node->paused() && (known == nullptr || known->full.empty() == *is_full))
-        return "not all nodes know the state of the disk of " + node_name(number);
+      if (node->paused() || (known != nullptr && known->full.empty() != *is_full)) continue;
+      // A single node commits its own report in its next turn, for which an idle one has no reason.
+      nodes.node(number)->change([](Broker&) {});
+      return "not all nodes know the state of the disk of " + node_name(number);
     }
   }
   return "";
