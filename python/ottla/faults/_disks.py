@@ -16,6 +16,11 @@ class LostRecords:
     partition   the partition
     start       the offset of the first lost record
     end         the offset after the last one
+
+    >>> with ottla.Cluster() as cluster:
+    ...     _ = cluster.topic("clicks").send_many([b"a", b"b"])
+    ...     {lost.topic: lost.end - lost.start for lost in cluster.power_cut()}
+    {'clicks': 2}
     """
 
     node: int
