@@ -104,7 +104,7 @@ def test_a_group_keeps_its_offsets_when_its_coordinator_moves(three, topic, name
 
 def test_a_transaction_survives_the_move_of_its_coordinator(three, topic, name):
     with three.transactional(name) as producer, producer.transaction() as out:
-        out.topic(name).send(b"second").result()
+        out.send(name, b"second").result()
         before = coordinators(three, name, 1)
         assert {three.move_coordinator(transactional_id=name).number} == coordinators(three, name, 1) != before
     eventually(lambda: values(topic) == [b"first", b"second"])
@@ -143,6 +143,8 @@ def test_an_unclean_election_loses_records_that_a_consumer_has_read(three, topic
             assert three.unclean_election(topic) == 2
         assert three.leader(name).number == 3
         assert "truncation detected" in consumer.poll(SECONDS).error().str()
+    with pytest.raises(ottla.Error, match="OUT_OF_ORDER_SEQUENCE_NUMBER"):
+        topic.send(b"after a gap").result()
     topic.send(b"second").result()
     for node in three.nodes:
         three.move_leader(topic, to=node)
@@ -237,10 +239,10 @@ def test_a_fenced_producer_cannot_commit(one, name):
         theirs.commit_transaction(SECONDS)
     with one.transactional(name) as ours:
         with ours.transaction() as out:
-            out.topic(name).send(b"kept")
+            out.send(name, b"kept")
         one.fence_producer(name)
         with pytest.raises(ottla.FencedError), ours.transaction() as out:
-            out.topic(name).send(b"refused")
+            out.send(name, b"refused")
     assert values(one.topic(name)) == [b"kept"]
 
 
