@@ -14,7 +14,7 @@
 namespace ottla::faults {
 namespace {
 
-// A move waits so long for a replica that is not in the ISR, because its node may just have started.
+// An election waits so long for a replica to load or to join the ISR, because its node may just have started.
 constexpr Duration kIsrWait = Duration::from_s(5);
 
 // Null during an election. A former controller that is cut off has an older epoch.
@@ -121,9 +121,11 @@ bool choose_in_sync(const ReplicaSurvey& survey, LeaderChange& change, Instant g
 }
 
 // Chooses the shortest log. False: a log is still loading.
-bool choose_behind(const ReplicaSurvey& survey, LeaderChange& change) {
-  const BrokerId shortest =
-      std::ranges::min(survey.candidates(change.to), {}, [&](BrokerId id) { return survey.log_end(id); });
+bool choose_behind(const ReplicaSurvey& survey, LeaderChange& change, Instant give_up_at) {
+  std::vector<BrokerId> found = survey.candidates(change.to);
+  if (monotonic_now() >= give_up_at) std::erase_if(found, [&](BrokerId id) { return !survey.log_end(id); });
+  if (found.empty()) return false;
+  const BrokerId shortest = std::ranges::min(found, {}, [&](BrokerId id) { return survey.log_end(id); });
   const std::optional<Offset> end = survey.log_end(shortest);
   if (!end) return false;
   if (const auto leader_end = survey.log_end(change.from)) change.lost = leader_end->value() - end->value();
@@ -150,7 +152,8 @@ void elect_and_wait(const Context& context, LeaderChange& change) {
       return survey.is_known_everywhere() ? "" : "not all nodes know the new leader";
     if (!is_chosen) change.from = partition.leader;
     // A clean choice is checked again, because the replica may leave the ISR before the controller elects it.
-    if (!(change.is_unclean ? is_chosen || choose_behind(survey, change) : choose_in_sync(survey, change, give_up_at)))
+    if (!(change.is_unclean ? is_chosen || choose_behind(survey, change, give_up_at)
+                            : choose_in_sync(survey, change, give_up_at)))
       return "no replica of " + change.name.text() + " is ready to lead";
     is_chosen = true;
     controller->change([&](Broker& broker) {
