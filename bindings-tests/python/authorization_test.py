@@ -14,7 +14,6 @@ import pytest
 SOON = 8  # seconds; less than every time-out of the client
 ANY, TOPIC, GROUP, TRANSACTIONAL_ID = 1, 2, 3, 5
 READ, WRITE, DESCRIBE = 3, 4, 8
-DENY, ALLOW = 2, 3
 
 
 class SecureCluster:
@@ -23,7 +22,7 @@ class SecureCluster:
     def __init__(self, cluster, config, lines):
         self.cluster, self.config, self.lines = cluster, config, lines
 
-    def allow(self, operation, kind, name, permission=ALLOW):
+    def allow(self, operation, kind, name):
         acl = {
             "resourceType": kind,
             "resourceName": name,
@@ -31,7 +30,7 @@ class SecureCluster:
             "principal": "User:billing",
             "host": "*",
             "operation": operation,
-            "permissionType": permission,
+            "permissionType": 3,
         }
         assert self.cluster.request("CreateAcls", {"creations": [acl]})["results"][0]["errorCode"] == 0
 
@@ -279,11 +278,12 @@ def test_a_worker_needs_only_to_read_its_group_and_its_topic(secure, caplog):
 def test_a_static_member_that_may_not_describe_its_group_waits_for_its_id(secure):
     secure.allow(READ, TOPIC, "orders")
     secure.allow(READ, GROUP, "static")
-    secure.allow(DESCRIBE, GROUP, "static", DENY)
+    secure.cluster.topic("salaries").send_many([b"1"])  # a group that reads it is hidden from the user
     with ottla.connect(config=secure.config, group_instance_id="one") as kafka, kafka.consumer("static") as new:
-        with kafka.consumer("static") as old:
-            old.subscribe("orders")
-            assert old.poll(SOON)
-            new.subscribe("orders")
-            assert new.poll(1) == []
+        with ottla.connect(config=secure.cluster.config, group_instance_id="one") as admin:
+            with admin.consumer("static") as old:
+                old.subscribe("salaries")
+                assert old.poll(SOON)
+                new.subscribe("orders")
+                assert new.poll(1) == []
         assert new.poll(SOON)
