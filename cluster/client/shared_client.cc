@@ -135,6 +135,7 @@ void SharedClient::notify_connected(Waiter waiter) {
   const Locked client = lock();
   waiters_.push_back(std::move(waiter));
   notify_waiters_if_connected();
+  client.wake();  // that check may have asked for a connection
 }
 
 void SharedClient::notify_waiters_if_connected() {
