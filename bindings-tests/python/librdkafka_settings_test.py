@@ -54,6 +54,12 @@ def test_values_are_translated(theirs, ours):
     assert translate(theirs) == ours
 
 
+@pytest.mark.parametrize("theirs, missing", [({}, "partitioner"), ({"group.id": "g"}, "auto.offset.reset")])
+def test_a_default_that_differs_is_logged(caplog, theirs, missing):
+    translate(theirs)
+    assert [missing in one.message for one in caplog.records] == [True]
+
+
 def test_the_files_of_a_certificate_are_read(tmp_path):
     for part in ("certificate", "key"):
         (tmp_path / part).write_text(part)
@@ -63,7 +69,8 @@ def test_the_files_of_a_certificate_are_read(tmp_path):
 
 @pytest.mark.parametrize("setting, value", [("group.id", "g"), ("error_cb", print), ("socket.keepalive.enable", True)])
 def test_a_setting_without_effect_is_logged(servers, caplog, setting, value):
-    ottla.connect({"bootstrap.servers": servers, setting: value}).close()
+    defaults = {"partitioner": "murmur2_random", "auto.offset.reset": "end"}
+    ottla.connect({"bootstrap.servers": servers, **defaults, setting: value}).close()
     assert [f"{setting} has no effect" in one.message for one in caplog.records] == [True]
 
 

@@ -98,3 +98,14 @@ def test_the_consumers_of_one_transactional_worker_do_not_replace_each_other(ser
                 with own.topic(name).consume(name):
                     members_when(kafka, name, lambda members: len(members) == 2)
                     assert instances() == before and len(before) == 1
+
+
+def test_a_takeover_outlasts_retriable_errors():
+    with ottla.Cluster(group_instance_id="one") as cluster:
+        cluster.topic("orders").send_many([b"tea"])
+        with cluster.consumer("billing", auto_ack=False) as old, cluster.consumer("billing") as new:
+            old.subscribe("orders")
+            assert old.poll(SECONDS)
+            with cluster.inject("ConsumerGroupDescribe", error="COORDINATOR_LOAD_IN_PROGRESS", times=5) as fault:
+                new.subscribe("orders")
+                assert new.poll(SECONDS) and fault.hits == 5

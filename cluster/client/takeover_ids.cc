@@ -1,5 +1,7 @@
 #include "cluster/client/takeover_ids.h"
 
+#include <algorithm>
+
 #include "core/client/producer/partitioner.h"
 
 namespace ottla {
@@ -9,7 +11,8 @@ constexpr size_t kInstanceIdSizeMax = 249;  // as in Kafka's clients
 
 // A classic group gives a returning static member its old partitions, whatever it subscribes to. So the id depends on
 // the topics.
-std::string takeover_id_of(const std::string& transactional_id, const std::vector<std::string>& topics) {
+std::string takeover_id_of(const std::string& transactional_id, std::vector<std::string> topics) {
+  std::ranges::sort(topics);
   std::string names;
   for (const std::string& topic : topics) names.append(topic).append(",");
   return transactional_id + "-" + std::to_string(static_cast<uint32_t>(murmur2(BytesView::of(names))));

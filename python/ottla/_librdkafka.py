@@ -131,6 +131,15 @@ def _add(settings: dict[str, Any], name: str, value: Any) -> None:
         raise SettingError(ErrorCode.BAD_SETTING, f"{name}: another name has given {kafkas} another value; keep one")
 
 
+def _warn_of_defaults(given: Mapping[str, Any]) -> None:
+    """Two defaults differ in ways that show only in the data. A configuration with a group is a consumer's."""
+    if "group.id" in given:
+        if "auto.offset.reset" not in given:
+            _log.warning("auto.offset.reset is not set: a new group starts at the earliest offset, unlike librdkafka's")
+    elif "partitioner" not in given:
+        _log.warning("keys go to other partitions than by librdkafka's default; set partitioner=murmur2_random in both")
+
+
 def translate(configuration: Mapping[str, Any]) -> dict[str, Any]:
     """Returns the settings by Kafka's names. Logs those without effect, and refuses those that it cannot obey."""
     given = {**(configuration.get("default.topic.config") or {}), **configuration, "default.topic.config": None}
@@ -147,6 +156,7 @@ def translate(configuration: Mapping[str, Any]) -> dict[str, Any]:
             _log.warning("%s has no effect: only librdkafka has it", name)
         else:
             _add(settings, name, value)
+    _warn_of_defaults(given)
     if _OF_CLASSIC_GROUPS & settings.keys():
         settings.setdefault("group.protocol", "classic")
     return settings

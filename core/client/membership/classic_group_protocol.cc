@@ -73,10 +73,11 @@ void ClassicGroupProtocol::on_subscription_changed() {
 void ClassicGroupProtocol::leave() {
   if (step_ == Step::leaving || step_ == Step::left) return;
   ++request_count_;  // a JoinGroup may wait for long; its response does not matter any more
+  // A first JoinGroup with an instance id makes it a member before it knows its member id.
+  const bool may_be_member = !membership_.id.empty() || (in_flight_ && membership_.instance);
   in_flight_ = false;
   // A static member sends no LeaveGroup. It stays in the group until its session times out.
-  const bool is_nameless = membership_.id.empty() && !membership_.instance;
-  step_ = is_nameless || coordinator_.options.instance ? Step::left : Step::leaving;
+  step_ = !may_be_member || coordinator_.options.instance ? Step::left : Step::leaving;
   next_ = coordinator_.now();
 }
 

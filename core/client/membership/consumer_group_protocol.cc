@@ -153,7 +153,7 @@ bool ConsumerGroupProtocol::is_assignment_final(const wire::ConsumerGroupDescrib
 // later: Kafka does that once a second. Then the member sends its next heartbeat early to get it.
 void ConsumerGroupProtocol::check_empty_assignment() {
   if (membership_.has_assignment || std::exchange(describe_in_flight_, true)) return;
-  describe_group([this](const wire::ConsumerGroupDescribeResponse::Group* group) {
+  describe_group([this](ErrorCode, const wire::ConsumerGroupDescribeResponse::Group* group) {
     describe_in_flight_ = false;
     if (!membership_.assigned.empty()) return;
     membership_.has_assignment = group == nullptr || is_assignment_final(*group);
@@ -163,7 +163,7 @@ void ConsumerGroupProtocol::check_empty_assignment() {
 }
 
 void ConsumerGroupProtocol::describe_group(
-    std::function<void(const wire::ConsumerGroupDescribeResponse::Group*)> done) {
+    std::function<void(ErrorCode, const wire::ConsumerGroupDescribeResponse::Group*)> done) {
   using Response = wire::ConsumerGroupDescribeResponse;
   coordinator_.send<wire::ConsumerGroupDescribeRequest, Response>(
       [this](wire::ConsumerGroupDescribeRequest& request, wire::Arena& arena) {
@@ -172,9 +172,9 @@ void ConsumerGroupProtocol::describe_group(
         request.group_ids = groups;
       },
       [done = std::move(done)](ErrorCode error, const Response& response) {
-        const bool is_known =
-            error == ErrorCode::none && response.groups.size() == 1 && response.groups[0].error_code == 0;
-        done(is_known ? &response.groups[0] : nullptr);
+        if (error != ErrorCode::none || response.groups.size() != 1) return done(error, nullptr);
+        error = error_from_wire(response.groups[0].error_code);
+        done(error, error == ErrorCode::none ? &response.groups[0] : nullptr);
       });
 }
 
@@ -190,8 +190,9 @@ void ConsumerGroupProtocol::on_unreleased_instance() {
     return retry_after(membership_.drop_takeover_id(coordinator_.options) ? Duration() : kUnreleasedBackoff);
   ++release_attempts_;
   in_flight_ = true;
-  describe_group([this](const wire::ConsumerGroupDescribeResponse::Group* group) {
+  describe_group([this](ErrorCode error, const wire::ConsumerGroupDescribeResponse::Group* group) {
     in_flight_ = false;
+    if (coordinator_.should_retry(error)) --release_attempts_;
     retry_after(CoordinatorClient::kRetryBackoff);
     if (group == nullptr || leaving_) return;
     for (const auto& member : group->members) {
@@ -214,9 +215,11 @@ void ConsumerGroupProtocol::release_instance(std::string holder) {
         request.member_epoch = kStaticLeaveGroupEpoch;
         request.instance_id = std::string_view(*membership_.instance);
       },
-      [this](ErrorCode, const wire::ConsumerGroupHeartbeatResponse&) {
+      [this](ErrorCode error, const wire::ConsumerGroupHeartbeatResponse& response) {
         in_flight_ = false;
-        retry_after(Duration());  // the join shows whether it has worked
+        if (error == ErrorCode::none) error = error_from_wire(response.error_code);
+        if (coordinator_.should_retry(error)) --release_attempts_;
+        retry_after(error == ErrorCode::none ? Duration() : CoordinatorClient::kRetryBackoff);
       });
 }
 

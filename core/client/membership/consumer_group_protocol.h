@@ -33,7 +33,7 @@ class ConsumerGroupProtocol final : public GroupProtocol {
   void on_unreleased_instance();
   void release_instance(std::string holder);
   // `done` gets null if the request has failed.
-  void describe_group(std::function<void(const wire::ConsumerGroupDescribeResponse::Group*)> done);
+  void describe_group(std::function<void(ErrorCode, const wire::ConsumerGroupDescribeResponse::Group*)> done);
   void check_empty_assignment();
   [[nodiscard]] bool is_assignment_final(const wire::ConsumerGroupDescribeResponse::Group& group) const;
 
@@ -46,7 +46,7 @@ class ConsumerGroupProtocol final : public GroupProtocol {
   bool leaving_ = false;
   bool has_left_ = false;
   bool is_unsupported_ = false;
-  int release_attempts_ = 0;  // since the last join
+  int release_attempts_ = 0;  // since the last join; retriable failures do not count
   Instant next_heartbeat_;
 };
 
