@@ -48,6 +48,13 @@ class LoggedRequest:
     faults      what faults did to it
     request     its fields, with Kafka's names in snake_case; None if it is too large for the log
     response    the same, also if the response was lost; None if there is none
+
+    >>> with ottla.Cluster() as cluster:
+    ...     cluster.record_requests()
+    ...     cluster.create_topic("orders", partitions=3)
+    ...     [created] = cluster.requests("CreateTopics")
+    >>> created.topics, created.validate_only, created.request.topics[0].num_partitions
+    (['orders'], False, 3)
     """
 
     time: datetime.datetime = dataclasses.field(repr=False)
@@ -85,6 +92,13 @@ class RequestLog(Displayable, list[LoggedRequest]):
     """A list of requests in the order of their arrival. `print()` and a notebook show it as a table.
 
     dropped   how many old requests the full log has dropped, whether they match or not
+
+    >>> with ottla.Cluster() as cluster:
+    ...     cluster.record_requests()
+    ...     cluster.create_topic("orders", partitions=3)
+    ...     log = cluster.requests("CreateTopics")
+    >>> len(log), log.dropped
+    (1, 0)
     """
 
     def __init__(self, requests: Iterable[LoggedRequest] = (), dropped: int = 0) -> None:
