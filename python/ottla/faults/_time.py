@@ -23,13 +23,15 @@ class TimeFaults(FaultApi):
         """Ages what the cluster holds, and waits until retention, compaction and expiration have caught up.
 
         The records of all topics age, and so do committed offsets, open transactions and the ids of producers. What is
-        written afterwards is new. No clock and no timestamp changes. The amounts add up; `by` is seconds or a timedelta.
+        written afterwards is new. No clock and no timestamp changes.
+
+        by    seconds or a timedelta. It is added to the other amounts
 
         >>> with ottla.Cluster() as cluster:
-        ...     orders = cluster.create_topic("orders")
-        ...     _ = orders.append("old")
+        ...     orders = cluster.topic("orders")
+        ...     _ = orders.send(b"old").result()
         ...     cluster.advance_time(days=8)
-        ...     _ = orders.append("new")
+        ...     _ = orders.send(b"new").result()
         ...     [record.value for record in orders.read()]
         [b'new']
         """
