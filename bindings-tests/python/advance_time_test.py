@@ -27,7 +27,7 @@ three_nodes = pytest.mark.parametrize("cluster", [3], indirect=True)
 
 def create(cluster, name="t", **options):
     cluster.create_topic(name, **{"replication_factor": len(cluster.nodes), **options})
-    return cluster.topic(name)
+    return cluster.topic(name, key="str", value="str")
 
 
 def write(topic, *values, **options):
@@ -35,8 +35,12 @@ def write(topic, *values, **options):
         topic.send(value, **options).result()
 
 
+def ago(**amount):
+    return datetime.datetime.now(datetime.timezone.utc).replace(microsecond=0) - datetime.timedelta(**amount)
+
+
 def values(topic):
-    return [record.value and record.value.decode() for record in topic.read()]
+    return [record.value for record in topic.read()]
 
 
 def sizes(cluster):
@@ -68,7 +72,7 @@ def test_retention_has_run_on_every_replica_and_later_records_are_new(cluster):
     assert set(sizes(cluster)) == {0}
     write(topic, "new")
     cluster.advance_time(days=6)
-    assert [(record.offset, record.value) for record in topic.read()] == [(1, b"new")]
+    assert [(record.offset, record.value) for record in topic.read()] == [(1, "new")]
     for _ in range(3):
         cluster.advance_time(days=200 * 365)
     assert [record.timestamp for record in kept.read()] == [before.timestamp]
@@ -77,7 +81,7 @@ def test_retention_has_run_on_every_replica_and_later_records_are_new(cluster):
 @pytest.mark.parametrize("policy", ["delete", "compact,delete"])
 def test_ages_add_up_for_records_with_one_timestamp(cluster, policy):
     topic = create(cluster, settings={"cleanup.policy": policy})
-    two_days_ago = datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(days=2)
+    two_days_ago = ago(days=2)
     for value, left in [("a", "a"), ("b", "ab"), ("c", "bc"), ("d", "cd")]:
         write(topic, value, key=value, timestamp=two_days_ago)
         cluster.advance_time(days=2)
@@ -127,9 +131,9 @@ def test_offsets_expire_only_in_empty_groups(cluster, protocol):
 
 def test_a_transaction_times_out_and_holds_nothing_back(cluster):
     topic = create(cluster, settings=COMPACT)
-    with cluster.transactional("x") as producer, pytest.raises(ottla.Error, match="(?i)fenced|epoch"):
+    with cluster.transactional("x") as producer, pytest.raises(ottla.Error, match="the transaction of x is not committed"):
         with producer.transaction() as transaction:
-            transaction.send("t", "aborted", key="a").result()
+            transaction.send(topic, "aborted", key="a").result()
             write(topic, "b1", "b2", key="b")
             cluster.advance_time(seconds=1)
             assert (transaction_state(cluster), values(topic)) == ("Ongoing", [])
@@ -139,7 +143,7 @@ def test_a_transaction_times_out_and_holds_nothing_back(cluster):
     cluster.advance_time(days=8)
     assert transaction_state(cluster) == "TRANSACTIONAL_ID_NOT_FOUND"
     with cluster.transactional("x") as producer, producer.transaction() as transaction:
-        transaction.send("t", "committed", key="a")
+        transaction.send(topic, "committed", key="a")
     eventually(lambda: values(topic) == ["b2", "committed"])
 
 
@@ -151,7 +155,7 @@ def test_a_partition_forgets_an_idle_producer_which_can_still_write(cluster):
 
     topic = create(cluster)
     for value in "ab":
-        write(topic, value, timestamp=datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(hours=1))
+        write(topic, value, timestamp=ago(hours=1))
         cluster.advance_time(hours=13)
         assert producer_count() == 1
     cluster.advance_time(hours=13)
@@ -207,7 +211,7 @@ def test_logs_that_are_not_loaded_age_and_certificates_do_not(tmp_path):
         write(create(cluster, "table", settings=COMPACT), "1", "2", key="a")
     with ottla.Cluster(tmp_path, secure=True) as cluster:
         cluster.advance_time(days=100 * 365)
-        assert (values(cluster.topic("t")), values(cluster.topic("table"))) == ([], ["2"])
+        assert (values(cluster.topic("t")), values(cluster.topic("table"))) == ([], [b"2"])
 
 
 def test_it_returns_while_a_producer_commits_transactions(cluster):
@@ -217,7 +221,7 @@ def test_it_returns_while_a_producer_commits_transactions(cluster):
         with cluster.transactional("x") as producer:
             while not stop.is_set():
                 with producer.transaction() as transaction:
-                    transaction.send("t", str(len(written)), key=str(len(written)))
+                    transaction.send(topic, str(len(written)), key=str(len(written)))
                 written.append(str(len(written)))
 
     thread = threading.Thread(target=produce)
@@ -255,9 +259,9 @@ def test_a_timeout_says_what_it_waits_for_and_the_cluster_catches_up_later(clust
         cluster.slow_follower(follower, 60),
         ottla.connect(cluster.bootstrap_servers, acks=1, enable_idempotence=False) as kafka,
     ):
-        write(kafka.topic("t"), "b")
+        write(kafka.topic("t"), b"b")
         with pytest.raises(ottla.TimedOutError, match=r"time has advanced, but node \d waits for the .* of t-0"):
-            cluster.advance_time(days=8, timeout=0.5)
+            cluster.advance_time(days=8, timeout=1)
     eventually(lambda: topic.partitions()[0].start_offset == 2)
 
 
@@ -266,12 +270,12 @@ def test_wrong_amounts_are_refused(cluster):
     for amount in [{}, {"days": 0}, {"hours": -1}]:
         with pytest.raises(ValueError, match="expects an amount above 0"):
             cluster.advance_time(**amount)
-    for days in [201 * 365, 1e30, float("inf")]:
+    for days in [1e30, float("inf")]:
         with pytest.raises(ValueError, match="200 years"):
             cluster.advance_time(days=days)
     with pytest.raises(TypeError, match="seconds or a timedelta"):
         cluster.advance_time("8d")
-    for by_ms in [0, -1, 1.5, "1", 2**70]:
+    for by_ms in [0, -1, 1.5, "1", 201 * 365 * DAY_MS, 2**70]:
         with pytest.raises(ottla.Error, match="byMs: expects from 1 ms to 200 years"):
             cluster._fault("advance_time", by_ms=by_ms)
     cluster.advance_time(datetime.timedelta(days=1), hours=12)

@@ -40,15 +40,19 @@ void TimeCatchUp::tick() {
 
 Instant TimeCatchUp::next_deadline() const { return round_ == advances_.round() ? next_step_ : services_.now; }
 
+// A step ends early among partitions that only wait, since thousands may be queued for one compactor.
 void TimeCatchUp::visit_partitions() {
   constexpr size_t kVisitsPerStepMax = 256;
-  for (size_t left = std::min(pending_.size(), kVisitsPerStepMax); left > 0; --left) {
+  constexpr size_t kUnchangedMax = 8;
+  size_t unchanged = 0;
+  for (size_t left = std::min(pending_.size(), kVisitsPerStepMax); left > 0 && unchanged < kUnchangedMax; --left) {
     auto next = pending_.upper_bound(last_visited_);
     if (next == pending_.end()) next = pending_.begin();
     last_visited_ = next->first;
     const TopicImage* topic = services_.image->find_topic(last_visited_.first);
     const std::string_view awaited = topic == nullptr ? "" : services_.replicas->catch_up(*topic, last_visited_.second);
-    if (awaited != next->second) progress_at_ = services_.now;
+    unchanged = awaited == next->second ? unchanged + 1 : 0;
+    if (unchanged == 0) progress_at_ = services_.now;
     next->second = awaited;
     if (awaited.empty()) pending_.erase(next);
   }

@@ -158,12 +158,12 @@ std::string_view LogMaintenance::catch_up(Replica& replica, ReplicaContext& cont
   const bool compacts = log.settings().compacts;
   if (is_behind && (compacts || replica.is_leader())) return "the high watermark";
 
+  if (compacts && compactor.compacting()) return "the compactor";
   if (!enforce_retention(replica, context, now, wall)) return "the retention";
   // The check brings the log start and the high watermark to the followers without delay.
   (void)replica.request_leadership_check();
-  if (compacts && !compactor.catch_up(log, replica.high_watermark(), replica.read_from(), wall, now))
-    return "the compaction";
-  return {};
+  const bool is_done = !compacts || compactor.catch_up(log, replica.high_watermark(), replica.read_from(), wall, now);
+  return is_done ? "" : "the compaction";
 }
 
 void LogMaintenance::write_log_starts(ReplicaContext& context, Instant now) {
