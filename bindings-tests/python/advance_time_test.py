@@ -131,7 +131,10 @@ def test_offsets_expire_only_in_empty_groups(cluster, protocol):
 
 def test_a_transaction_times_out_and_holds_nothing_back(cluster):
     topic = create(cluster, settings=COMPACT)
-    with cluster.transactional("x") as producer, pytest.raises(ottla.Error, match="the transaction of x is not committed"):
+    with (
+        cluster.transactional("x") as producer,
+        pytest.raises(ottla.Error, match="the transaction of x is not committed"),
+    ):
         with producer.transaction() as transaction:
             transaction.send(topic, "aborted", key="a").result()
             write(topic, "b1", "b2", key="b")
@@ -161,6 +164,19 @@ def test_a_partition_forgets_an_idle_producer_which_can_still_write(cluster):
     cluster.advance_time(hours=13)
     assert producer_count() == 0
     write(topic, "c")
+    assert values(topic) == ["a", "b", "c"]
+
+
+@three_nodes
+def test_an_expired_producer_can_write_to_a_leader_that_once_refused_it(cluster):
+    topic = create(cluster)
+    write(topic, "a")
+    first = cluster.leader("t")
+    cluster.move_leader("t")
+    write(topic, "b")
+    cluster.advance_time(days=2)
+    cluster.move_leader("t", to=first)
+    topic.send("c").result(SECONDS)
     assert values(topic) == ["a", "b", "c"]
 
 

@@ -48,7 +48,7 @@ Services::Services(BrokerId id, SettingValues& node, LogSink& log_sink, Entropy&
       cold_reads(std::make_unique<ColdReads>()),
       fetch_scratch(std::make_unique<FetchScratch>()),
       producer_ids(std::make_unique<ProducerIdManager>()),
-      rejected_batches(std::make_unique<RejectedBatches>(*sink)),
+      rejected_batches(std::make_unique<RejectedBatches>(*sink, now)),
       topics(std::make_unique<TopicConfigCache>(node, node.profile(), log_sink)),
       password_checks(std::make_unique<PasswordVerifier>(*jobs)),
       http_authenticator(std::make_unique<HttpAuthenticator>(*this)),

@@ -4,6 +4,7 @@
 
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
+#include "core/broker/produce/rejected_batches.h"
 #include "core/broker/services.h"
 #include "core/replica/replica_manager.h"
 
@@ -23,6 +24,7 @@ void TimeCatchUp::enqueue(const TimeAdvances::Partition& partition) { pending_.e
 
 void TimeCatchUp::begin_round() {
   round_ = advances_.round();
+  services_.rejected_batches->on_time_advanced();
   for (const auto& [partition, ages] : advances_.partitions()) enqueue(partition);
   next_step_ = progress_at_ = services_.now;
 }

@@ -11,6 +11,9 @@
 //
 // So they are refused for the same reason, until the refused batch comes again. This is kept in memory only, and
 // bounded: when there are too many producers, the older half is forgotten. Most of those went to a new leader long ago.
+//
+// A partition that does not know the producer waits only for a minute. Another leader may have stored the batch, and the
+// producer may have expired since. That batch never comes again.
 #pragma once
 
 #include <cstddef>
@@ -31,7 +34,8 @@ namespace ottla {
 
 class RejectedBatches {
  public:
-  explicit RejectedBatches(LogSink& sink) : sink_(sink) {}
+  // `now` is the broker's clock, and outlives this object.
+  RejectedBatches(LogSink& sink, const Instant& now) : sink_(sink), now_(now) {}
 
   void refused(const Log& log, const BatchView& batch, ErrorCode why) {
     if (batch.producer_id() == kNoProducer || batch.base_sequence() == kNoSequence) return;
@@ -44,9 +48,9 @@ class RejectedBatches {
       batches_[key] = *older;
       older_.erase(key);
     }
-    const Refused now{.sequence = batch.base_sequence(), .why = why};
+    const Refused now{.sequence = batch.base_sequence(), .why = why, .at = now_};
     const auto [known, is_new] = batches_.try_emplace(key, now);
-    if (!is_new && !is_next(log, batch, *known)) *known = now;
+    if (!is_new && (known->sequence == now.sequence || !is_next(log, batch, *known))) *known = now;
   }
   // Why the batch has to wait for one that was refused. Nothing: it is checked on its own.
   [[nodiscard]] std::optional<ErrorCode> pending_error(const Log& log, const BatchView& batch) const {
@@ -62,12 +66,15 @@ class RejectedBatches {
     if (count() == 0 || batch.producer_id() == kNoProducer) return;
     if (!batches_.erase(key_of(log, batch))) older_.erase(key_of(log, batch));
   }
+  // A test has advanced time, so all refusals so far count as old.
+  void on_time_advanced() { advanced_at_ = now_; }
   [[nodiscard]] size_t count() const { return batches_.size() + older_.size(); }
 
  private:
   struct Refused {
     Sequence sequence = kNoSequence;
     ErrorCode why = ErrorCode::none;
+    Instant at;
   };
   struct Key {
     LogNumber log;
@@ -85,14 +92,16 @@ class RejectedBatches {
     return {.log = log.number(), .producer = batch.producer_id(), .epoch = batch.producer_epoch()};
   }
   // Whether the log still waits for the refused batch. Another leader may have stored it, and the log has it by now.
-  static bool is_next(const Log& log, const BatchView& batch, const Refused& refused) {
+  [[nodiscard]] bool is_next(const Log& log, const BatchView& batch, const Refused& refused) const {
     const auto known = log.producers().find(batch.producer_id());
-    if (!known.has_value() || known->epoch != batch.producer_epoch() || known->last_sequence == kNoSequence)
-      return true;
+    if (!known.has_value()) return refused.at >= advanced_at_ && now_ - refused.at < Duration::from_s(60);
+    if (known->epoch != batch.producer_epoch() || known->last_sequence == kNoSequence) return true;
     return sequence_after(known->last_sequence, 1) == refused.sequence;
   }
 
   LogSink& sink_;
+  const Instant& now_;
+  Instant advanced_at_;
   HashMap<Key, Refused, KeyHash> batches_;
   HashMap<Key, Refused, KeyHash> older_;  // from before batches_ was last full
 };
