@@ -90,6 +90,7 @@ test-all: test ## make test, and then all other clients, Kafka's tools, Apache K
 	@.ci/setup all-clients & .ci/build test microbench; built=$$?; wait $$! && exit $$built
 	@.ci/setup docs browser
 	@.ci/docs install-for-tests || [ $$? = 3 ]
+	@bash -ec 'source .ci/venv.sh; venv build/pandas-env $(lastword $(PYTHONS)) pandas==3.1.2 pyarrow==27.0.0' || [ $$? = 3 ]
 	@.ci/test build/release --rest
 
 mutants: ## check that the tests catch every mutant; ONLY=a,b picks some by name, SAMPLE=5 by the commit's hash

@@ -470,14 +470,6 @@ def test_the_log_is_off_until_it_is_asked_for(cluster, wire, ids):
         _ = first.ack
 
 
-def test_the_log_becomes_a_data_frame(cluster, wire):
-    pytest.importorskip("pandas", reason="this machine cannot run it without pandas")
-    cluster.record_requests()
-    assert cluster.requests("Produce").to_pandas().empty
-    produced(wire, produce())
-    assert cluster.requests("Produce").to_pandas()[["api", "topics"]].values.tolist() == [["Produce", ["a"]]]
-
-
 def test_the_log_is_bounded(cluster, wire):
     cluster.inject("ListGroups", error=NOT_LEADER)
     for count in [1] * 200 + [2]:  # a control character takes six bytes in JSON

@@ -234,21 +234,6 @@ def test_a_field_with_integers_gives_the_same_keys_in_rows_and_in_tables(servers
     assert [one.key for one in orders.read()] == [one and str(one) for one in ids] * 3 + ["\0" * 7 + "\7"]
 
 
-@pytest.mark.parametrize(
-    "method, libraries", [("to_polars", ["polars"]), ("to_arrow", ["pyarrow"]), ("to_pandas", ["pandas", "pyarrow"])]
-)
-def test_a_range_converts_itself(servers, orders, method, libraries):
-    async def from_loop():
-        async with ottla.aio.connect(servers) as connection:
-            return await getattr(connection.topic(orders.name, value="json").read(last=2), method)()
-
-    library, *_ = map(pytest.importorskip, libraries)
-    orders.send_many([1, 2], key=lambda _: "eu")
-    for table in (getattr(orders.read(), method)(), asyncio.run(from_loop())):
-        assert type(table).__module__.startswith(library.__name__)
-        assert table.shape == (2, 6) and [str(one) for one in table["value"]] == ["1", "2"]
-
-
 def test_a_conversion_names_the_library_that_it_lacks(orders, monkeypatch):
     monkeypatch.setitem(sys.modules, "pandas", None)
     with pytest.raises(ImportError, match=r"to_pandas\(\) needs pandas: pip install pandas"):

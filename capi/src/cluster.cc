@@ -25,8 +25,7 @@ struct ottla_cluster : ottla::capi::Handle {
   explicit ottla_cluster(std::unique_ptr<EmbeddedCluster> opened) : cluster(std::move(opened)) {}
 
   const std::unique_ptr<EmbeddedCluster> cluster;
-  std::mutex
-      lifecycle_mutex;  // held during a whole close or the opening of a port, so that other callers wait for its end
+  std::mutex lifecycle_mutex;  // held during a whole close or the opening of a port, so that other callers wait
   std::atomic<bool> closed = false;
 };
 
