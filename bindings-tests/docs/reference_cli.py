@@ -53,7 +53,7 @@ def entries(text, heading):
 def argument(left, description):
     """One line for a left column like `-n,--last UINT:INT in [1 - 9]=4 ... REQUIRED Excludes: --start`."""
     found = re.fullmatch(
-        r"(?P<names>\S+)(?: (?P<value>[A-Z]+(?:[:=](?:VALUE|PORT))?)(?::(?P<check>[^=]*?))?(?:=(?P<default>\S+))?)?"
+        r"(?P<names>\S+)(?: (?P<value>[A-Z-]+(?:[:=](?:VALUE|PORT))?)(?::(?P<check>[^=]*?))?(?:=(?P<default>\S+))?)?"
         r"(?P<repeated> \.\.\.)?(?P<required> REQUIRED)?(?: Needs: (?P<needs>.*?))?(?: Excludes: (?P<excludes>.*))?",
         left,
     )
