@@ -28,7 +28,8 @@ def cluster():
         yield cluster
 
 
-@pytest.fixture(scope="module", params=["confluent-kafka", "java", "franz-go", "aiokafka"])
+# The prefix keeps these tests out of the table of what each client supports, since only four take part.
+@pytest.fixture(scope="module", params=["confluent-kafka", "java", "franz-go", "aiokafka"], ids="with-{}".format)
 def driver(request, cluster):
     with contextlib.closing(Driver(CLIENTS[request.param], cluster.bootstrap_servers)) as driver:
         yield there(driver)
@@ -97,7 +98,7 @@ def test_a_consumer_survives_a_fault_at_each_step(cluster, driver, topic):
     assert [fault.hits for fault in faults] == [1] * len(faults)
 
 
-@pytest.mark.parametrize("driver", ["java"], indirect=True)
+@pytest.mark.parametrize("driver", ["java"], indirect=True, ids=["with-java"])
 def test_a_share_consumer_loses_no_attempt_to_an_error(cluster, driver, topic):
     cluster.topic(topic).send(b"tea").result()
     cluster.group(topic).configure({"share.auto.offset.reset": "earliest"})

@@ -5,7 +5,6 @@ from __future__ import annotations
 import dataclasses
 import datetime
 import functools
-import importlib
 import re
 import warnings
 from collections.abc import Iterable
@@ -13,6 +12,7 @@ from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Literal
 
 from ottla._display import Displayable, Grid, Page, count, printable
+from ottla._range import _library
 from ottla.faults._base import Fault, FaultApi, Node, Seconds, duration_ms
 
 if TYPE_CHECKING:
@@ -108,7 +108,7 @@ class RequestLog(Displayable, list[LoggedRequest]):
     def to_pandas(self) -> Any:
         """A DataFrame with a column for each attribute of `LoggedRequest`. It needs pandas."""
         columns = [field.name for field in dataclasses.fields(LoggedRequest)]
-        return importlib.import_module("pandas").DataFrame(map(vars, self), columns=columns)
+        return _library("pandas", "to_pandas").DataFrame(map(vars, self), columns=columns)
 
     def _page(self) -> Page:
         rows = [
