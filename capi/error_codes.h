@@ -105,7 +105,7 @@ enum ottla_error_codes {
   OTTLA_ERROR_INVALID_PRODUCER_EPOCH = 47,
   /* The transaction is not in a state that allows this step. */
   OTTLA_ERROR_INVALID_TXN_STATE = 48,
-  /* The transactional id has another producer id now. */
+  /* The transactional id has expired, or has another producer id now. */
   OTTLA_ERROR_INVALID_PRODUCER_ID_MAPPING = 49,
   /* The transaction timeout is above transaction.max.timeout.ms. */
   OTTLA_ERROR_INVALID_TRANSACTION_TIMEOUT = 50,

@@ -84,7 +84,6 @@ BEHAVIOURS = {
     "Transactions": ["transaction", "exactly_once"],
     "Administration": ["admin_client"],
     "Authentication": ["sasl"],
-    "Injected faults": ["inject_clients"],
 }
 # The language of each group of drivers, the file that pins its clients, and a pattern for the version of one.
 MANIFESTS = {

@@ -43,6 +43,20 @@ def values(topic):
     return [record.value for record in topic.read()]
 
 
+@one_node
+def test_an_expired_transactional_id_is_fatal_for_its_producer(cluster):
+    topic = create(cluster)
+    with cluster.transactional("billing") as producer:
+        cluster.advance_time(days=8)
+        for _ in range(2):
+            with pytest.raises(ottla.Error) as raised, producer.transaction() as out:
+                out.send(topic, "lost")
+            assert raised.value.fatal and raised.value.code == ottla.ErrorCode.INVALID_PRODUCER_ID_MAPPING
+    with cluster.transactional("billing") as producer, producer.transaction() as out:
+        out.send(topic, "new")
+    assert values(topic) == ["new"]
+
+
 def sizes(cluster):
     """The bytes that each node has of the topic t."""
     request = {"topics": [{"topic": "t", "partitions": [0]}]}

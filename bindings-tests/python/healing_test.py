@@ -127,3 +127,12 @@ def test_an_operation_that_waits_can_be_interrupted_and_holds_up_nothing():
         assert cluster.nodes[0].state == "paused"
         cluster.close()
         assert isinstance(waiting.exception(), ottla.ClosedError)
+
+
+def test_a_cluster_closes_although_a_fault_holds_its_records_back():
+    cluster = ottla.Cluster()
+    cluster.inject("Produce", error="NOT_ENOUGH_REPLICAS")
+    cluster.topic("orders").send(b"tea")
+    with pytest.raises(ottla.TimedOutError, match="not all records"):
+        cluster.close(timeout=0.1)
+    assert cluster.closed

@@ -151,7 +151,7 @@ def test_states_and_links_that_do_not_fit_are_refused(cluster):
     node.pause()
     with pytest.raises(ottla.Error, match="node 1 is paused already"):
         node.pause()
-    with pytest.raises(ottla.Error, match="node 1 runs already"):
+    with pytest.raises(ottla.Error, match="node 1 is paused; resume it"):
         node.restart()
     node.resume()
     with pytest.raises(ottla.Error, match="node 1 has no link to itself; expects two nodes"):

@@ -230,6 +230,18 @@ def test_a_failed_test_prints_its_faults_and_leaves_none(run, fixtures):
     output.no_fnmatch_line("*node 3 is paused*")
 
 
+def test_a_record_that_a_fault_held_back_does_not_reach_the_next_test(run):
+    run("""
+    def test_first(ottla_cluster, ottla_topic):
+        ottla_cluster.inject("Produce", error="NOT_ENOUGH_REPLICAS")
+        with pytest.raises(TimeoutError):
+            ottla_cluster.topic(ottla_topic).send(b"tea").result(0.3)
+
+    def test_second(ottla_cluster):
+        ottla_cluster.flush(timeout=5)
+    """)
+
+
 def test_the_faults_of_a_fixture_last_as_long_as_it_does(run):
     run("""
     @pytest.fixture(scope="module")

@@ -51,7 +51,7 @@ OTTLA_ERROR(45, out_of_order_sequence_number, abortable, "A batch is missing bet
 OTTLA_ERROR(46, duplicate_sequence_number, refused, "The batch was appended before; its offset is no longer known.")
 OTTLA_ERROR(47, invalid_producer_epoch, fatal, "The producer's epoch is older than the newest for its id.")
 OTTLA_ERROR(48, invalid_txn_state, fatal, "The transaction is not in a state that allows this step.")
-OTTLA_ERROR(49, invalid_producer_id_mapping, abortable, "The transactional id has another producer id now.")
+OTTLA_ERROR(49, invalid_producer_id_mapping, fatal, "The transactional id has expired, or has another producer id now.")
 OTTLA_ERROR(50, invalid_transaction_timeout, fatal, "The transaction timeout is above transaction.max.timeout.ms.")
 OTTLA_ERROR(51, concurrent_transactions, retriable, "The previous transaction with this id is still being completed.")
 OTTLA_ERROR(52, transaction_coordinator_fenced, refused, "The markers come from a transaction coordinator that was replaced.")

@@ -113,7 +113,7 @@ class ErrorCode(enum.IntEnum):
     INVALID_PRODUCER_EPOCH = 47
     # The transaction is not in a state that allows this step.
     INVALID_TXN_STATE = 48
-    # The transactional id has another producer id now.
+    # The transactional id has expired, or has another producer id now.
     INVALID_PRODUCER_ID_MAPPING = 49
     # The transaction timeout is above transaction.max.timeout.ms.
     INVALID_TRANSACTION_TIMEOUT = 50

@@ -259,8 +259,10 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
     def _sql_session(self) -> Any:
         return self._connect()._sql_session()
 
-    def close(self) -> None:
+    def close(self, timeout: float | None = None) -> None:
         """Stops the cluster. When this returns, the port is free.
+
+        It first waits for the records of its own client, as `Connection.close` does. It also stops if that fails.
 
         A cluster with a `path` first completes the requests in progress, and syncs its files. Others remove their
         directory. A second close waits for the first one and succeeds. A KeyboardInterrupt ends the wait but not the
@@ -269,10 +271,15 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         if self._pid != os.getpid():
             self._native.close()  # raises an error that names the owner
             return
-        if self._connection is not None:
-            self._connection.close()
-            self._connection = None
-            self._connections.clear()
+        try:
+            if self._connection is not None:
+                self._connection.close(timeout)
+        finally:
+            self._stop()
+
+    def _stop(self) -> None:
+        self._connection = None
+        self._connections.clear()
         self._closed = True
         _open.discard(self)
         try:

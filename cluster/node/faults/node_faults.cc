@@ -145,7 +145,9 @@ Fault kill_node(const Context& context, LocalNodes& nodes, size_t number, std::s
 }
 
 void restart_node(const Context& context, LocalNodes& nodes, size_t number) {
-  if (nodes.node(number) != nullptr) throw Error(ErrorCode::invalid_state, node_name(number) + " runs already");
+  if (const Node* node = nodes.node(number))
+    throw Error(ErrorCode::invalid_state,
+                node_name(number) + (node->paused() ? " is paused; resume it" : " runs already"));
   if (const auto started = nodes.start(number); !started.ok()) throw Error(started.error().code, started.error().text);
   end_fault(context, node_name(number));
 }

@@ -50,13 +50,14 @@ TEST(Errors, have_all_codes_of_kafka_with_their_names_and_classes) {
 TEST(Errors, tell_a_transactional_producer_what_to_do) {
   for (const ErrorCode code :
        {ErrorCode::producer_fenced, ErrorCode::invalid_producer_epoch, ErrorCode::transactional_id_authorization_failed,
-        ErrorCode::cluster_authorization_failed, ErrorCode::invalid_txn_state, ErrorCode::unsupported_version}) {
+        ErrorCode::cluster_authorization_failed, ErrorCode::invalid_txn_state, ErrorCode::unsupported_version,
+        ErrorCode::invalid_producer_id_mapping}) {
     EXPECT_TRUE(is_fatal(code)) << error_name(code);
   }
   for (const ErrorCode code :
-       {ErrorCode::transaction_abortable, ErrorCode::unknown_producer_id, ErrorCode::invalid_producer_id_mapping,
-        ErrorCode::out_of_order_sequence_number, ErrorCode::topic_authorization_failed,
-        ErrorCode::group_authorization_failed, ErrorCode::unknown_member_id, ErrorCode::illegal_generation}) {
+       {ErrorCode::transaction_abortable, ErrorCode::unknown_producer_id, ErrorCode::out_of_order_sequence_number,
+        ErrorCode::topic_authorization_failed, ErrorCode::group_authorization_failed, ErrorCode::unknown_member_id,
+        ErrorCode::illegal_generation}) {
     EXPECT_TRUE(is_abortable(code)) << error_name(code);
     EXPECT_FALSE(is_fatal(code)) << error_name(code);
   }

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import warnings
 from typing import Any
 
 from ottla.cluster import Cluster
 from ottla.errors import Error
 from ottla.faults._report import error_table, fault_table
+
+_FLUSH_SECONDS = 5
 
 
 class Checkpoint:
@@ -20,6 +23,15 @@ class Checkpoint:
         """Ends the later faults. The earlier ones belong to fixtures that still live."""
         if not self.cluster.closed and self.cluster._last_fault_id() != self._after:
             self.cluster._fault("heal", after=self._after, restart_fenced=True)
+        self._flush()
+
+    def _flush(self) -> None:
+        """Tests share the cluster's client. A record that it still retries would hold up the next test's flush."""
+        if self.cluster._connection is not None:
+            try:
+                self.cluster._connection.flush(_FLUSH_SECONDS)
+            except Error as error:
+                warnings.warn(f"the cluster's client has not sent all records of this test: {error}", stacklevel=1)
 
     def faults(self) -> list[dict[str, Any]]:
         """The later faults, and the earlier ones that are active."""
