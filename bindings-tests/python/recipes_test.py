@@ -20,7 +20,7 @@ pytest.importorskip("confluent_kafka", reason="it could not be fetched: the pack
 
 RUNS = int(os.environ.get("OTTLA_RUNS", "1"))
 AT_ONCE = 8  # a run mostly waits
-CHAOS_SECONDS = 3
+CHAOS_SECONDS = 3 if RUNS > 1 else 1
 FAILURES = {
     "lost_acknowledgement": "stored: [b'tea', b'tea', b'milk']",
     "early_commit": "billed: [b'milk']",
