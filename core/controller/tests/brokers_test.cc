@@ -259,12 +259,12 @@ TEST_F(Brokers, a_stopping_broker_hands_over_its_leaderships) {
     EXPECT_EQ(partition("shared", index).leader, BrokerId(2));
     EXPECT_EQ(partition("alone", index).leader, partition("alone", index).replicas()[0]);
   }
-  // A stopping broker gets no new partitions.
-  create("later", 4, 1);
-  for (size_t index = 0; index < 4; ++index) EXPECT_EQ(partition("later", index).leader, BrokerId(2));
   EXPECT_FALSE(heartbeat(1, first, false, true).may_shut_down) << "broker 2 does not know yet what it leads";
   EXPECT_FALSE(cluster.image().find_broker(BrokerId(1))->fenced);
   heartbeat(2, second);
+  // A stopping broker gets no new partitions.
+  create("later", 4, 1);
+  for (size_t index = 0; index < 4; ++index) EXPECT_EQ(partition("later", index).leader, BrokerId(2));
   EXPECT_TRUE(heartbeat(1, first, false, true).may_shut_down);
   EXPECT_TRUE(cluster.image().find_broker(BrokerId(1))->fenced) << "clients need not wait until its session ends";
   for (size_t index = 0; index < 2; ++index) {

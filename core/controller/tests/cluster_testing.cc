@@ -78,10 +78,21 @@ const ControllerResponse* TestCluster::response_to(ControllerRequestId id) const
   return nullptr;
 }
 
+void TestCluster::send_heartbeats() {
+  const ImagePtr known = runtime->image();
+  for (const auto& [id, broker] : known->brokers()) {
+    if (!broker->fenced && !broker->shutting_down)
+      (void)send({BrokerHeartbeat{id, broker->epoch, known->end(), false, false}});
+  }
+  turn();
+  if (turn_work_max != kUnlimited) settle();
+}
+
 ControllerResponse TestCluster::request_and_wait(ControllerRequest request) {
   const ControllerRequestId id = send(std::move(request));
   turn();
   if (turn_work_max != kUnlimited) settle();
+  if (response_to(id) == nullptr) send_heartbeats();
   const ControllerResponse* found = response_to(id);
   EXPECT_NE(found, nullptr);
   const ControllerResponse response = found == nullptr ? ControllerResponse() : *found;

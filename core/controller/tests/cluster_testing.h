@@ -36,6 +36,9 @@ class TestCluster {
   // Lets time pass, in steps as short as a busy node's.
   void pass(Duration time);
 
+  // The live brokers report that they have all metadata. The response to a creation of partitions waits for that.
+  void send_heartbeats();
+
   ControllerResponse request_and_wait(ControllerRequest request);
   [[nodiscard]] ControllerRequestId send(ControllerRequest request) { return runtime->send(std::move(request)); }
   // The response to an earlier request; null when there is none yet.

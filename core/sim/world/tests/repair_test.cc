@@ -203,7 +203,9 @@ TEST_F(Repair, lets_a_truncated_leader_hand_over_to_the_longest_log) {
       ASSERT_TRUE(machine((first + step) % 3).start());
       world_->run(Duration::from_s(5));
     }
-    EXPECT_EQ(logged("recovery truncated a log"), 2U);
+    // A power cut may also tear the last write of the third replica.
+    for (const size_t damaged : {first, (first + 1) % 3})
+      EXPECT_EQ(machine(damaged).log().count_of("recovery truncated a log"), 1U);
     EXPECT_TRUE(keeps_writing());
     EXPECT_TRUE(until([&] { return is_in_sync(); }));
     expect_all_records();
