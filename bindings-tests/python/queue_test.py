@@ -195,14 +195,20 @@ def test_a_consumer_group_is_no_queue(jobs, name):
             next(iter(queue))
 
 
-def test_wrong_arguments_are_named(kafka, jobs, name):
+def test_wrong_arguments_are_named(jobs, name):
     wrong = {"prefetch": 0, "attempts": 1, "backoff": -1, "dead_letters": name, "group_id": "workers"}
     for argument, value in wrong.items():
         with pytest.raises((TypeError, ValueError), match=argument):
             jobs.queue(name, **{argument: value})
     with pytest.raises(ottla.Error, match=r"share\.delivery\.count\.limit"):
-        jobs.queue(name, attempts=1000, dead_letters=f"dlq.{name}")
-    assert f"dlq.{name}" not in kafka.topics()
+        jobs.queue(name, attempts=1000)
+
+
+def test_a_refused_queue_creates_no_dead_letter_topic():
+    with ottla.Cluster() as cluster:  # Apache Kafka 4.3 has no dead letters
+        with pytest.raises(ottla.Error, match=r"share\.delivery\.count\.limit"):
+            cluster.topic("jobs").queue("workers", attempts=1000, dead_letters="dlq.jobs")
+        assert "dlq.jobs" not in cluster.topics()
 
 
 def test_tasks_of_asyncio_finish_jobs(servers, jobs, name):
