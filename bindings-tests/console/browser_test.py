@@ -559,3 +559,4 @@ def test_the_console_works_with_apache_kafka(tmp_path, open_tab):
         }.items():
             tab.go(path).sees(text).audit()
         tab.go("/topics/orders").click("Delete").fill(confirm="orders").submit("ottla topic delete", "is deleted")
+        tab.page.close()  # it would poll the stopped console while Kafka shuts down
