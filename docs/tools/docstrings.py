@@ -125,7 +125,7 @@ def markdown(text, path, public):
 class Docstrings(griffe.Extension):
     def on_package(self, *, pkg, **_):
         classes = [one for one in public_objects(pkg).values() if one.is_class and one.name != "ErrorCode"]
-        for one in sorted(classes, key=lambda one: one.name != "Record"):  # Job inherits the descriptions of Record
+        for one in sorted(classes, key=lambda one: len(one.mro())):  # a class inherits the descriptions of its bases
             own_members(one)
             describe_attributes(one)
         public = public_objects(pkg)
