@@ -25,22 +25,24 @@ QUOTAS = dict(
 )
 
 
-def instructions(frames):
+def instructions(frames, options):
     """From the start of a node to its end."""
     with tempfile.TemporaryDirectory() as folder:
         valgrind = ["valgrind", "-q", "--tool=cachegrind", "--cache-sim=no", f"--cachegrind-out-file={folder}/counts"]
         with contextlib.closing(
-            node.Node(f"{folder}/data", {"ottla.default.durability": "replicated"}, valgrind)
+            node.Node(f"{folder}/data", {"ottla.default.durability": "replicated"}, valgrind, options)
         ) as running:
             with contextlib.closing(Connection(running.address)) as connection:
                 assert all(connection.exchange(frame) for frame in frames)
         return int(re.search(r"^summary: (\d+)", pathlib.Path(folder, "counts").read_text(), re.M)[1])
 
 
-def measure(title, *first):
+def measure(title, *first, options=()):
     first = [*first, *FRAMES.values()]
-    base = instructions(first)
-    counts = {api: round((instructions(first + [frame] * COUNT) - base) / COUNT) for api, frame in FRAMES.items()}
+    base = instructions(first, options)
+    counts = {
+        api: round((instructions(first + [frame] * COUNT, options) - base) / COUNT) for api, frame in FRAMES.items()
+    }
     print(f"\ninstructions for each request, {title}: {counts}")
     return counts
 
@@ -49,7 +51,8 @@ def measure(title, *first):
 def test_a_request_without_quotas_costs_no_more_than_in_another_build(monkeypatch):
     ours = measure("without quotas")
     measure("with quotas that are not reached", encode("AlterClientQuotas", 1, dict(entries=[QUOTAS])))
+    dev = measure("with --dev and no fault", options=["--dev", "1"])
     if AGAINST:
         monkeypatch.setattr(node, "PROGRAM", AGAINST)
         theirs = measure(AGAINST)
-        assert [api for api in FRAMES if ours[api] > 1.02 * theirs[api]] == []
+        assert [api for api in FRAMES if max(ours[api], dev[api]) > 1.01 * theirs[api]] == []

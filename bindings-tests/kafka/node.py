@@ -36,9 +36,9 @@ class Node:
     protocol = "PLAINTEXT"
     credentials = None  # what a driver needs to authenticate (secured.py)
 
-    def __init__(self, data, settings=None, enter=()):
+    def __init__(self, data, settings=None, enter=(), options=()):
         """`enter`: what its command begins with, if it runs on a machine of its own (machines.py)."""
-        self.data, self.settings, self.enter = data, settings or {}, enter
+        self.data, self.settings, self.enter, self.options = data, settings or {}, enter, options
         self.output = []
         self.address = "127.0.0.1:0"
         self.start()
@@ -52,7 +52,7 @@ class Node:
             "group.initial.rebalance.delay.ms": 0,
             **self.settings,
         }
-        command = [*self.enter, PROGRAM, "node"]
+        command = [*self.enter, PROGRAM, "node", *self.options]
         for name, value in settings.items():
             command += ["--set", f"{name}={value}"]
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)

@@ -45,7 +45,7 @@ bool Host::wants_turn() const {
 Instant Host::next_deadline() const {
   if (paused_) return Instant::never();
   Instant deadline = handler_.next_deadline();
-  if (peers_ != nullptr) deadline = std::min(deadline, peers_->next_deadline());
+  if (peers_ != nullptr) deadline = std::min(deadline, peers_->next_delivery());
   if (!closing_.empty()) deadline = std::min(deadline, closing_.front().first);
   for (const auto& listener : listeners_) {
     if (listener->ready()) deadline = std::min(deadline, listener->not_before);

@@ -26,7 +26,7 @@ class PeerTransport {
   // Whether deliver_events() has something to deliver.
   [[nodiscard]] virtual bool has_events() const = 0;
   // When it has something to deliver although nothing more arrives.
-  [[nodiscard]] virtual Instant next_deadline() const { return Instant::never(); }
+  [[nodiscard]] virtual Instant next_delivery() const { return Instant::never(); }
   // Passes the messages and link changes from other nodes to the broker. The host calls it in its turn, after tick().
   virtual void deliver_events() = 0;
   // Sends these, or drops what it cannot send. Leaves the vector empty.

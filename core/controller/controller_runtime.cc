@@ -108,8 +108,10 @@ void ControllerRuntime::tick(Instant now, Timestamp wall) {
 Instant ControllerRuntime::next_deadline() const {
   const bool has_unpublished = !to_publish_.empty() && !publish_budget_.has_left();
   if (!queued_.empty() || fencing_ || reconciliation_ || has_unread_ || has_unpublished) return now_;
-  return std::min({waiting_.next_deadline(), propagating_.next_deadline(), announcing_.next_deadline(),
-                   sessions_.next_deadline(), next_reconcile()});
+  // Every turn asks, and std::min() of a list is a loop.
+  const Instant spreading = std::min(propagating_.next_deadline(), announcing_.next_deadline());
+  const Instant periodic = std::min(sessions_.next_deadline(), next_reconcile());
+  return std::min(waiting_.next_deadline(), std::min(spreading, periodic));
 }
 
 // An operation that has begun comes first, then failovers, then requests, and last the periodic work.

@@ -65,7 +65,7 @@ void LocalLinks::receive(BrokerId from, PeerMessage&& message) {
   events_.push_back({from, std::move(message)});
 }
 
-Instant LocalLinks::next_deadline() const {
+Instant LocalLinks::next_delivery() const {
   return delayed_.empty() ? Instant::never() : delayed_.first_sent() + network_.delay_of(self_.id);
 }
 

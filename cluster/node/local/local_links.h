@@ -60,7 +60,7 @@ class LocalLinks final : public Links {
   // --- PeerTransport
   void take(AcceptedSocket connection) override;
   [[nodiscard]] bool has_events() const override { return !events_.empty(); }
-  [[nodiscard]] Instant next_deadline() const override;
+  [[nodiscard]] Instant next_delivery() const override;
   void deliver_events() override;
   void send(std::vector<PeerEnvelope>& messages) override;
 
