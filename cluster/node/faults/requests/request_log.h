@@ -60,7 +60,7 @@ class RequestLog {
 
   // In the order of arrival.
   [[nodiscard]] const std::deque<LoggedRequest>& entries() const { return entries_; }
-  // Old entries that made room for new ones, since the last clear().
+  // Entries that were evicted since the last clear().
   [[nodiscard]] uint64_t dropped_count() const { return dropped_count_; }
 
  private:
