@@ -615,7 +615,7 @@ int32_t FetchOperation::update_session(std::span<const PartitionResult> parts) {
     item.sent_high_watermark = part.response.high_watermark;
     item.sent_log_start = part.response.log_start_offset;
     item.returned_records = part.size > 0;
-    item.failed = part.response.error_code != 0;
+    item.failed = part.response.error_code != 0 || part.response.diverging_epoch.end_offset >= 0;
     item.more |= begins_session_ && has_paused_;  // nobody has watched its log during the pause
   }
   FetchSession* fetch_session =

@@ -51,7 +51,7 @@ struct FetchPartition {
   bool cold_started = false;      // a cold read was started for this offset
   bool more = false;              // there were records that could not be returned
   bool returned_records = false;  // the response has records of it
-  bool failed = false;            // the response has an error for it
+  bool failed = false;            // the response has an error or a diverging epoch for it
   int64_t sent_high_watermark = -1;
   int64_t sent_log_start = -1;
   FetchTotals totals;

@@ -131,9 +131,15 @@ TEST_F(Fetch, reports_where_the_log_diverges_from_what_the_reader_has) {
   produce("b");
   SinglePartitionFetch one("t", 0, 2);
   one.partitions[0].last_fetched_epoch = epoch;
-  const auto& response = only(fetch(one.request));
-  EXPECT_EQ(response.diverging_epoch.epoch, epoch);
-  EXPECT_EQ(response.diverging_epoch.end_offset, 1);
+  // A session repeats it until the reader moves.
+  for (const int32_t session_epoch : {-1, 0, 1, 2}) {
+    one.request.session_epoch = session_epoch;
+    if (session_epoch > 0) one.request.topics = {};
+    const auto& response = fetch(one.request);
+    one.request.session_id = response.session_id;
+    EXPECT_EQ(only(response).diverging_epoch.epoch, epoch);
+    EXPECT_EQ(only(response).diverging_epoch.end_offset, 1);
+  }
 }
 
 TEST_F(Fetch, checks_records_of_an_earlier_process_in_a_job) {
