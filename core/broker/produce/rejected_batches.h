@@ -71,6 +71,8 @@ class RejectedBatches {
   [[nodiscard]] size_t count() const { return batches_.size() + older_.size(); }
 
  private:
+  static constexpr Duration kUnknownProducerWait = Duration::from_s(60);
+
   struct Refused {
     Sequence sequence = kNoSequence;
     ErrorCode why = ErrorCode::none;
@@ -94,7 +96,7 @@ class RejectedBatches {
   // Whether the log still waits for the refused batch. Another leader may have stored it, and the log has it by now.
   [[nodiscard]] bool is_next(const Log& log, const BatchView& batch, const Refused& refused) const {
     const auto known = log.producers().find(batch.producer_id());
-    if (!known.has_value()) return refused.at >= advanced_at_ && now_ - refused.at < Duration::from_s(60);
+    if (!known.has_value()) return refused.at >= advanced_at_ && now_ - refused.at < kUnknownProducerWait;
     if (known->epoch != batch.producer_epoch() || known->last_sequence == kNoSequence) return true;
     return sequence_after(known->last_sequence, 1) == refused.sequence;
   }

@@ -104,6 +104,18 @@ TEST_F(Isr, batches_behind_a_refused_one_get_its_error_with_five_in_flight) {
   EXPECT_EQ(produce_error(), ErrorCode::out_of_order_sequence_number) << "a real gap is still reported";
 }
 
+// Another leader may have stored the refused batch, and the producer may have expired since.
+TEST_F(Isr, batches_of_an_unknown_producer_wait_only_a_minute_for_a_refused_one) {
+  fall_behind();
+  send(0);
+  ASSERT_EQ(produce_error(), ErrorCode::not_enough_replicas);
+  for (const ErrorCode expected : {ErrorCode::not_enough_replicas, ErrorCode::none}) {
+    for (int second = 0; second < 40; ++second) host.pass(Duration::from_s(1));
+    send(1, 1);
+    EXPECT_EQ(produce_error(), expected);
+  }
+}
+
 // Node 2 may lead by now, and the consumer may have its offset from there.
 TEST_F(Isr, an_offset_is_out_of_range_only_after_the_leadership_is_confirmed) {
   follow(0);
