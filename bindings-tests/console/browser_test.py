@@ -275,6 +275,17 @@ def test_a_schema_is_registered_evolved_compared_and_deleted(nodes, tab):
     )
 
 
+def test_a_decoded_export_keeps_the_message_of_a_protobuf_record(nodes, tab, tmp_path):
+    schema = tmp_path / "events.proto"
+    schema.write_text('syntax = "proto3"; message Opened { int32 id = 1; } message Closed { int32 id = 1; }')
+    nodes.run("schema", "add", "doors-value", str(schema))
+    nodes.run("produce", "doors", "--json", input='{"value": {"id": 7}, "value_message": "Closed"}\n')
+    tab.go("/topics/doors/records").sees('"id": 7')
+    nodes.run("produce", "doors", "--json", input=download(tab, "decoded"))
+    original, copy = nodes.kafka.topic("doors").read()
+    assert copy.value == original.value and original.value[5:7] == b"\2\2"  # the index of the second message
+
+
 def test_an_open_transaction_is_explained_and_aborted(nodes, tab):
     nodes.kafka.create_topic("ledger", 1)
     producer = confluent_kafka.Producer(

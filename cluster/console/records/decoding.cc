@@ -119,6 +119,8 @@ void RecordDecoder::write(const RecordView& record, Part part, bool is_full, Jso
     write_text("schema", side_of(part).text, *bytes, is_full, json);
     const auto frame = read_schema_frame(*bytes, schema_header_of(record, part));
     if (!frame->guid) json.key("schemaId"), json.number(frame->id);
+    if (const auto& message = side_of(part).deserializer.last_message(); !message.empty())
+      json.key("message"), json.string(message);
   } else {
     // A long integer begins with a zero, too. It may also be a short value whose schema is gone, so it keeps the reason.
     why.empty() || integer_of(*bytes) ? write_without_schema(*bytes, is_full, json) : write_hex(*bytes, is_full, json);

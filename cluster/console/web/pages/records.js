@@ -60,7 +60,8 @@ function jsonLine(record, isDecoded) {
     if (cell === null || cell.format === "text" || cell.format === "json")
       return `"${name}":${JSON.stringify(cell?.text ?? null)}`;
     if (cell.format !== "schema" || !isDecoded) return `"${name}_bytes":"${cell.base64}"`;
-    return `"${name}":${cell.text.replace(/[\r\n]/g, " ")},"${name}_schema_id":${cell.schemaId ?? null}`;
+    const message = cell.message ? `,"${name}_message":${JSON.stringify(cell.message)}` : "";
+    return `"${name}":${cell.text.replace(/[\r\n]/g, " ")},"${name}_schema_id":${cell.schemaId ?? null}${message}`;
   };
   const headers = record.headers.map(
     (/** @type {any} */ one) =>
