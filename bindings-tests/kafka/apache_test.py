@@ -47,6 +47,13 @@ NEW = {
 } | {"group.share.min.record.lock.duration.ms": 1000}
 
 
+def folder_of(jars):
+    try:
+        return fetched.get(jars, again=False)
+    except fetched.Missing as missing:
+        pytest.skip(str(missing))
+
+
 def run_tests(address, tests):
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", *tests]
     done = subprocess.run(
@@ -58,11 +65,31 @@ def run_tests(address, tests):
 @pytest.mark.parametrize("jars, settings", [("tools", NEW), ("old_broker", {})], ids=["4.3", "3.9"])
 def test_our_client_works_with_apache_kafka(jars, settings, tmp_path):
     pytest.importorskip("ottla", reason="the Python package is not installed: the package registry does not answer")
-    try:
-        folder = fetched.get(jars, again=False)
-    except fetched.Missing as missing:
-        pytest.skip(str(missing))
+    folder = folder_of(jars)
     with ApacheKafka(folder, tmp_path / "kafka", {**settings, "group.min.session.timeout.ms": 1000}) as address:
         files = [*FILES, "queue_test.py"] if settings is NEW else FILES
         run_tests(address, [TESTS / file for file in files])
         run_tests(address, [TESTS.parent / "sql" / test for test in SQL])
+
+
+def test_our_consumer_detects_that_apache_kafka_has_lost_records(tmp_path):
+    ottla = pytest.importorskip(
+        "ottla", reason="the Python package is not installed: the package registry does not answer"
+    )
+    settings = NEW | {"broker.session.timeout.ms": 3000, "broker.heartbeat.interval.ms": 300}
+    broker = ApacheKafka(folder_of("tools"), tmp_path, settings)
+    segment = tmp_path / "data" / "t-0" / f"{0:020}.log"
+
+    def send_and_consume(topic, values):
+        topic.send_many(values)
+        with topic.consume("g", follow=False) as records:
+            assert [record.value for record in records] == values
+
+    with broker as address, ottla.connect(address) as kafka:
+        kafka.create_topic("t", 1)
+        send_and_consume(kafka.topic("t"), [b"kept"])
+        size = segment.stat().st_size
+        send_and_consume(kafka.topic("t"), [b"lost", b"too"])
+    os.truncate(segment, size)  # as a power cut would
+    with broker as address, ottla.connect(address) as kafka:
+        send_and_consume(kafka.topic("t"), [b"new 1", b"new 2", b"new 3"])

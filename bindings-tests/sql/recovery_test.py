@@ -201,6 +201,26 @@ def test_the_state_topic_of_a_query_without_state_does_not_grow(kafka, monkeypat
     assert kafka.group("_ottla_sql_copied").offsets() == {("numbers", 0): 5}
 
 
+def test_a_truncated_source_pauses_a_query():
+    with ottla.Cluster(nodes=3, broker_session_timeout_ms=20_000, replica_lag_time_max_ms=1000) as kafka:
+        source = numbers(kafka)
+        kafka.move_leader(source, to=1)
+        source.send_many([{"n": 1}])
+        query = kafka.sql("CREATE TABLE total AS SELECT sum(n) AS total FROM numbers")
+        query.wait()
+        # The query meets the new leader only when that log has grown past its position.
+        with kafka.inject("Fetch", error="NOT_LEADER_OR_FOLLOWER", topic="numbers", node=3) as fault:
+            with kafka.slow_follower(3, 600):
+                source.send_many([{"n": 2}])
+                query.wait()
+                kafka.unclean_election(source, to=3)
+            with ottla.connect(kafka.bootstrap_servers) as other:
+                other.topic("numbers", value="json").send_many([{"n": 3}, {"n": 4}])
+            until(lambda: fault.hits, "the query has found the new leader")
+        with pytest.raises(ottla.Error, match="query total is paused: .*truncated to offset 1"):
+            query.wait()
+
+
 @pytest.mark.parametrize("loss", ["unread", "replayed", "created again", "state"])
 def test_lost_records_pause_a_query(kafka, monkeypatch, loss):
     never_snapshot(monkeypatch)

@@ -2,7 +2,6 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -20,18 +19,6 @@ using ottla::capi::consumer_closed_error;
 using ottla::capi::fail;
 using ottla::capi::null_argument_error;
 using ottla::capi::start_consumer_operation;
-
-std::function<void(const ottla::GroupConsumer::PollTimeout&)> ottla::capi::poll_timeout_logger(
-    std::shared_ptr<CallbackSink> log, std::string group) {
-  return [log = std::move(log), group = std::move(group)](const GroupConsumer::PollTimeout& timeout) {
-    constexpr std::string_view kWhat = "did not poll for max.poll.interval.ms, so it leaves the group";
-    if (!timeout.partition) return log->warn(kWhat, {{"group", group}});
-    log->warn(kWhat, {{"group", group},
-                      {"topic", timeout.partition->topic},
-                      {"partition", timeout.partition->partition.value()},
-                      {"offset", timeout.offset.value()}});
-  };
-}
 
 ottla_error* ottla::capi::check_subscription(const ottla_client* client, const char* group, size_t topic_count,
                                              const char* const* topics, const char* function) {
@@ -54,7 +41,7 @@ ottla_error* ottla_consumer_open(ottla_client* client, const char* group, size_t
   // Fetches that wait for records must not block the program's other requests.
   auto dedicated_client = SharedClient::start(client->settings.client());
   if (!dedicated_client.ok()) return fail(dedicated_client.error());
-  options.on_poll_timeout = ottla::capi::poll_timeout_logger(client->log, group);
+  options.log = client->log;
   options.takeover_id = client->takeover_ids.add_consumer(options.group, options.topics);
   *consumer = new ottla_consumer(std::move(dedicated_client).value(), client->settings, std::move(options));
   return nullptr;

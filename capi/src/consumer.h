@@ -49,8 +49,4 @@ ottla_error* start_consumer_operation(ottla_consumer* consumer, ottla_queue* que
 ottla_error* check_subscription(const ottla_client* client, const char* group, size_t topic_count,
                                 const char* const* topics, const char* function);
 
-// Logs a warning when the caller exceeds max.poll.interval.ms.
-std::function<void(const GroupConsumer::PollTimeout&)> poll_timeout_logger(std::shared_ptr<CallbackSink> log,
-                                                                           std::string group);
-
 }  // namespace ottla::capi

@@ -60,7 +60,7 @@ ottla_error* ottla_consumer_create(ottla_client* client, const char* group, bool
   GroupReader::Options options{.group = group == nullptr ? "" : group, .topics = {}};
   options.is_manual = true;
   options.auto_commit = auto_commit;
-  options.on_poll_timeout = ottla::capi::poll_timeout_logger(client->log, options.group);
+  options.log = client->log;
   *consumer = new ottla_consumer(std::move(dedicated_client).value(), client->settings, std::move(options));
   return nullptr;
 }

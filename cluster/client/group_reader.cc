@@ -41,7 +41,7 @@ GroupReader::GroupReader(std::shared_ptr<SharedClient> client, const ClientSetti
       group_(options.group),
       is_unbounded_(options.is_unbounded),
       auto_commit_(consumer_options(options, settings).auto_commit),
-      on_poll_timeout_(std::move(options.on_poll_timeout)),
+      log_(std::move(options.log)),
       poll_records_max_(settings.poll_records_max()),
       takeover_id_(options.takeover_id) {
   SharedClient::Locked locked = client_->lock();
@@ -224,6 +224,11 @@ bool GroupReader::is_assignment_valid() const {
   return consumer_->is_assignment_valid();
 }
 
+OffsetAndEpoch GroupReader::with_epoch(const TopicPartition& partition, Offset next) const {
+  const SharedClient::Locked client = client_->lock();
+  return consumer_->with_epoch(partition, next);
+}
+
 std::function<ConsumerGroupMetadata()> GroupReader::group_metadata() const {
   const SharedClient::Locked locked = client_->lock();
   return [client = client_, get = consumer_->group_metadata()] {
@@ -272,10 +277,31 @@ bool GroupReader::is_readable() {
          (!is_unbounded_ && consumer_->reached_all_end_offsets());
 }
 
+void GroupReader::log_warnings() {
+  if (const auto timeout = consumer_->take_poll_timeout()) {
+    client_->call_later([log = log_, group = group_, timeout] {
+      constexpr std::string_view kWhat = "did not poll for max.poll.interval.ms, so it leaves the group";
+      if (!timeout->partition) return log->warn(kWhat, {{"group", group}});
+      log->warn(kWhat, {{"group", group},
+                        {"topic", timeout->partition->topic},
+                        {"partition", timeout->partition->partition.value()},
+                        {"offset", timeout->offset.value()}});
+    });
+  }
+  for (const auto& truncated : consumer_->take_truncations()) {
+    client_->call_later([log = log_, group = group_, truncated] {
+      const auto& [partition, truncation] = truncated;
+      log->warn("the log was truncated, so the consumer moves back", {{"group", group},
+                                                                      {"topic", partition.topic},
+                                                                      {"partition", partition.partition.value()},
+                                                                      {"from", truncation.from.value()},
+                                                                      {"to", truncation.to.value()}});
+    });
+  }
+}
+
 void GroupReader::on_turn() {
-  const auto poll_timeout = consumer_->take_poll_timeout();
-  if (poll_timeout && on_poll_timeout_)
-    client_->call_later([callback = on_poll_timeout_, poll_timeout] { callback(*poll_timeout); });
+  if (log_ != nullptr) log_warnings();
   if (!waiting_.empty() && (prefetched_ || error_.code != ErrorCode::none || consumer_->is_readable())) {
     consumer_->set_waiting(false);
     for (const auto& [queue, tag] : std::exchange(waiting_, {})) queue->add(tag, ErrorCode::none, {});
@@ -429,7 +455,7 @@ void GroupReader::report_positions() {
 
 void GroupReader::commit(const TopicPartition& partition, Offset next, Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
-  consumer_->commit({{partition, next}}, kCommitTimeout, [waiter = std::move(waiter), group = group_](ErrorCode error) {
+  consumer_->commit(partition, next, kCommitTimeout, [waiter = std::move(waiter), group = group_](ErrorCode error) {
     waiter.first->add(waiter.second, error, error == ErrorCode::none ? std::string() : commit_error_text(group, error));
   });
   client.wake();

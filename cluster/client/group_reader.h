@@ -15,6 +15,7 @@
 #include "cluster/client/record_reader.h"
 #include "cluster/client/shared_client.h"
 #include "cluster/client/takeover_ids.h"
+#include "core/base/log_sink.h"
 #include "core/client/client_settings.h"
 #include "core/client/consumer/group_consumer.h"
 
@@ -26,8 +27,8 @@ class GroupReader final : SharedClient::Observer {
     std::string group;
     std::vector<std::string> topics;
     bool is_unbounded = true;  // false: it stops at the end offsets that its partitions had when they were assigned
-    // Called on the client's thread when max.poll.interval.ms has expired and the member leaves the group.
-    std::function<void(const GroupConsumer::PollTimeout&)> on_poll_timeout{};
+    // Gets a warning, on the client's thread, when max.poll.interval.ms has expired or a log was truncated.
+    std::shared_ptr<LogSink> log{};
     // The caller subscribes or assigns partitions later, and handles rebalances. Without a group it cannot commit.
     bool is_manual = false;
     bool auto_commit = true;  // unless enable.auto.commit is false
@@ -72,6 +73,7 @@ class GroupReader final : SharedClient::Observer {
   [[nodiscard]] const std::string& group() const { return group_; }
   // See GroupConsumer.
   [[nodiscard]] bool is_assignment_valid() const;
+  [[nodiscard]] OffsetAndEpoch with_epoch(const TopicPartition& partition, Offset next) const;
   // Returns a getter for the member's id and epoch. Any thread may call it, also after this reader is destroyed.
   [[nodiscard]] std::function<ConsumerGroupMetadata()> group_metadata() const;
   // Commits the acknowledged offsets.
@@ -103,6 +105,7 @@ class GroupReader final : SharedClient::Observer {
   template <class Act>
   Result<void, ClientError> with_partition(const TopicPartition& partition, Act&& act);
   void report_positions();
+  void log_warnings();
   // Decodes up to max.poll.records records. Returns whether there are more.
   Result<bool, ClientError> decode_records(const GroupConsumer::PollResult& taken, RecordColumns& records);
   void on_turn() override;
@@ -119,7 +122,7 @@ class GroupReader final : SharedClient::Observer {
   const std::string group_;
   const bool is_unbounded_;
   const bool auto_commit_;
-  const std::function<void(const GroupConsumer::PollTimeout&)> on_poll_timeout_;
+  const std::shared_ptr<LogSink> log_;
   DecompressionScratch scratch_;
   size_t poll_records_max_ = 0;
   // The last decoded fetch, so that it is decoded only once when it takes several polls.

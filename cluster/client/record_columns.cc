@@ -13,7 +13,10 @@ std::string text_of(const TopicPartition& partition) {
 
 ClientError error_of(const CompletedFetch& fetched) {
   std::string text = text_of(fetched.partition) + ", offset " + std::to_string(fetched.position.value()) + ": ";
-  if (fetched.error == ErrorCode::offset_out_of_range && fetched.log_start >= Offset(0)) {
+  if (fetched.truncated_to) {
+    text += "the log was truncated to offset " + std::to_string(fetched.truncated_to->offset.value()) +
+            ", and has lost records that were read";
+  } else if (fetched.error == ErrorCode::offset_out_of_range && fetched.log_start >= Offset(0)) {
     text += "there are records from offset " + std::to_string(fetched.log_start.value()) + " to " +
             std::to_string(fetched.high_watermark.value());
   } else if (fetched.error == ErrorCode::offset_out_of_range) {  // brokers usually omit the valid range

@@ -121,8 +121,9 @@ Result<void, ClientError> RecordWriter::add_offset(const GroupReader& reader, co
                     "group " + reader.group() + " has fenced this member, so others get these records; poll again"});
   }
   auto group_metadata = reader.group_metadata();
+  const OffsetAndEpoch position = reader.with_epoch(partition, next);
   const SharedClient::Locked client = client_->lock();
-  OTTLA_TRY_DONE(stage_offset(reader.group(), partition, next));
+  OTTLA_TRY_DONE(stage_offset(reader.group(), partition, position));
   offsets_.group_metadata = std::move(group_metadata);
   return {};
 }
@@ -132,11 +133,11 @@ Result<void, ClientError> RecordWriter::add_offset(const std::string& group, con
   const SharedClient::Locked client = client_->lock();
   if (!producer_->is_in_transaction())
     return Failure(ClientError{ErrorCode::invalid_state, "offsets can be sent only in a transaction; begin one"});
-  return stage_offset(group, partition, next);
+  return stage_offset(group, partition, {next});
 }
 
 Result<void, ClientError> RecordWriter::stage_offset(const std::string& group, const TopicPartition& partition,
-                                                     Offset next) {
+                                                     OffsetAndEpoch next) {
   if (!offsets_.offsets.empty() && offsets_.group != group) {
     return Failure(ClientError{ErrorCode::invalid_state, "this transaction has offsets of group " + offsets_.group +
                                                              " already; expects one group in a transaction"});

@@ -89,7 +89,8 @@ class RecordWriter final : SharedClient::Observer {
   [[nodiscard]] bool can_retry_send() const;
   [[nodiscard]] Producer::Run first_run(std::span<const RecordToAppend> records, bool has_partition,
                                         std::span<const int32_t> partitions) const;
-  Result<void, ClientError> stage_offset(const std::string& group, const TopicPartition& partition, Offset next);
+  Result<void, ClientError> stage_offset(const std::string& group, const TopicPartition& partition,
+                                         OffsetAndEpoch next);
   Result<void, ClientError> send(SharedClient::Locked& client, TopicStates::value_type& topic_state,
                                  const ClientTopic*& known, std::optional<PartitionIndex> partition,
                                  const Producer::Run& run, uint64_t tag, LazyDeadline& deadline);

@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 
+#include "core/client/offset_and_epoch.h"
 #include "core/model/ids.h"
 #include "core/wire/arena.h"
 
@@ -39,14 +40,15 @@ std::span<int32_t> partition_numbers(Iterator first, Iterator end, wire::Arena& 
 
 // The topics of a request that commits offsets. They live as long as the arena.
 template <class Topic, class Partition>
-std::span<Topic> topics_to_commit(const std::map<TopicPartition, Offset>& offsets, wire::Arena& arena) {
+std::span<Topic> topics_to_commit(const std::map<TopicPartition, OffsetAndEpoch>& offsets, wire::Arena& arena) {
   const auto topics = arena.array<Topic>(offsets.size());
   size_t count = 0;
   for_each_topic(offsets, [&](const std::string& name, auto first, auto end) {
     const auto partitions = arena.array<Partition>(static_cast<size_t>(std::distance(first, end)));
     for (Partition& partition : partitions) {
       partition.partition_index = first->first.partition.value();
-      partition.committed_offset = first->second.value();
+      partition.committed_offset = first->second.offset.value();
+      partition.committed_leader_epoch = first->second.epoch.value();
       ++first;
     }
     topics[count].name = arena.copy(name);

@@ -797,7 +797,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
 
 def log_client_warning(level: int, line: str) -> None:
     """Logs a warning of the library. If max.poll.interval.ms was exceeded, only the loop knows the record to name."""
-    consumptions = (reference() for reference in _consumptions.valuerefs())
+    consumptions = (reference() for reference in _consumptions.valuerefs() if "max.poll.interval.ms" in line)
     overdue = [one for one in consumptions if one is not None and one._is_overdue()]
     for one in overdue:
         record, one._warned_for = one._delivered[0], one._delivered_at

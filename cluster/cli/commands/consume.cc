@@ -25,6 +25,7 @@
 #include "cluster/cli/topic_schemas.h"
 #include "cluster/client/group_reader.h"
 #include "cluster/client/record_reader.h"
+#include "cluster/embedded/callback_sink.h"
 #include "core/base/json_writer.h"
 #include "core/base/utf8.h"
 #include "core/os/posix_clock.h"
@@ -276,8 +277,12 @@ void print_last(const std::shared_ptr<SharedClient>& client, const ClientSetting
 void consume_as_group(const std::shared_ptr<SharedClient>& client, const ClientSettings& settings,
                       const ConsumeOptions& options, RecordPrinter& printer) {
   (void)count_partitions(*client, options.topic);  // throws if there is no such topic
+  const auto warn = [](LogLevel, const std::string& line) { (void)std::fprintf(stderr, "ottla: %s\n", line.c_str()); };
   GroupReader reader(client, settings,
-                     {.group = options.group, .topics = {options.topic}, .is_unbounded = options.follow});
+                     {.group = options.group,
+                      .topics = {options.topic},
+                      .is_unbounded = options.follow,
+                      .log = std::make_shared<CallbackSink>(warn, LogLevel::warn)});
   read_all(reader, [&](const RecordColumns& records) {
     printer.print(records);
     reader.store_offset(records.partition, Offset(records.offsets.back() + 1));

@@ -32,14 +32,16 @@ BytesView whole_batches(BytesView bytes) {
   return bytes;
 }
 
-void Fetcher::assign(const TopicPartition& partition, std::optional<Offset> from, std::optional<Offset> end) {
+void Fetcher::assign(const TopicPartition& partition, std::optional<Offset> from, std::optional<Offset> end,
+                     LeaderEpoch epoch) {
   OTTLA_ASSERT(from || options_.reset);
   metadata_.add_topic(partition.topic);
   drop_fetched(partition);
   FetchState& fetch_state = fetch_states_[partition];
   fetch_state = FetchState();
-  fetch_state.position = from;
+  if (from) fetch_state.position = {*from, epoch};
   fetch_state.end = end;
+  fetch_state.needs_validation = epoch != kNoLeaderEpoch;
   fetch_state.generation = next_generation_++;
 }
 
@@ -58,12 +60,18 @@ void Fetcher::drop_fetched(const TopicPartition& partition) {
 
 std::optional<Offset> Fetcher::position(const TopicPartition& partition) const {
   const auto found = fetch_states_.find(partition);
-  return found == fetch_states_.end() ? std::nullopt : found->second.position;
+  if (found == fetch_states_.end() || !found->second.position) return std::nullopt;
+  return found->second.position->offset;
 }
 
 std::optional<Offset> Fetcher::end_offset(const TopicPartition& partition) const {
-  const auto found = end_offsets_.find(partition);
-  return found == end_offsets_.end() ? std::nullopt : std::optional(found->second);
+  const auto found = last_responses_.find(partition);
+  return found == last_responses_.end() ? std::nullopt : std::optional(found->second.end);
+}
+
+bool Fetcher::was_recreated(const TopicPartition& partition, const TopicId& id) const {
+  const auto found = last_responses_.find(partition);
+  return found != last_responses_.end() && !found->second.topic_id.is_zero() && found->second.topic_id != id;
 }
 
 bool Fetcher::is_held(const TopicPartition& partition, Offset position) const {
@@ -99,7 +107,7 @@ void Fetcher::fail_partition(const TopicPartition& partition, FetchState& fetch_
   CompletedFetch& fetched = buffer_.emplace_back();
   fetched.partition = partition;
   fetched.error = error;
-  fetched.position = fetch_state.position.value_or(Offset(0));
+  fetched.position = position(partition).value_or(Offset(0));
 }
 
 void Fetcher::tick() {
@@ -149,7 +157,7 @@ void Fetcher::reset_position(const TopicPartition& partition, FetchState& fetch_
     if (found == fetch_states_.end() || found->second.generation != generation) return;
     found->second.resetting = false;
     if (outcome.error == ErrorCode::none) {
-      found->second.position = outcome.offset;
+      found->second.position = {outcome.offset, outcome.epoch};
     } else {
       found->second.not_before = network_.now() + options_.retry_backoff;
     }
@@ -161,27 +169,32 @@ void Fetcher::fetch(BrokerId broker, Session& session) {
   const auto version = network_.version_for<wire::FetchRequest>(broker, 17);
   if (!version) return;
   constexpr wire::Version kRackIdMinVersion = 11;
+  constexpr wire::Version kLastFetchedEpochMinVersion = 12;
   const bool sessions = options_.sessions && *version >= 7;
   if (!sessions) session.partitions.clear();
   RequestedPositions requested;
   std::map<TopicPartition, SessionPartition> wanted;
-  bool waits = false;    // for records that are still to come
-  bool has_end = false;  // a follower cannot tell whether there is anything left before an end
+  bool waits = false;  // for records that are still to come
+  bool needs_leader = false;
   bool has_new = false;
   for (auto& [partition, fetch_state] : fetch_states_) {
     const ClientPartition* known = metadata_.find(partition);
     if (known == nullptr || source_of(fetch_state, *known) != broker || !fetch_state.position || fetch_state.has_failed)
       continue;
-    if (fetch_state.not_before > network_.now() || (fetch_state.end && *fetch_state.position >= *fetch_state.end))
-      continue;
-    if (buffer_size_ >= options_.buffer_size_max && is_held(partition, *fetch_state.position)) continue;
+    OffsetAndEpoch position = *fetch_state.position;
+    const bool is_at_end = fetch_state.end && position.offset >= *fetch_state.end;
+    if (fetch_state.not_before > network_.now() || (is_at_end && !fetch_state.needs_validation)) continue;
+    if (buffer_size_ >= options_.buffer_size_max && is_held(partition, position.offset)) continue;
     const TopicId id = metadata_.find(partition.topic)->id;
     if (*version >= 13 && id.is_zero()) continue;
     waits |= !fetch_state.end;
     has_new |= !std::exchange(fetch_state.was_requested, true);
-    has_end |= fetch_state.end.has_value();
-    requested[partition] = {*fetch_state.position, fetch_state.generation};
-    wanted[partition] = {*fetch_state.position, known->leader_epoch, id};
+    // A follower cannot tell whether there is anything left before an end.
+    needs_leader |= std::exchange(fetch_state.needs_leader, false) || fetch_state.end.has_value();
+    requested[partition] = {position, fetch_state.generation};
+    // A stale leader would call a later epoch out of range. The epochs of a deleted topic say nothing about a new one.
+    if (position.epoch > known->leader_epoch || was_recreated(partition, id)) position.epoch = kNoLeaderEpoch;
+    wanted[partition] = {position, known->leader_epoch, id};
   }
   if (wanted.empty()) return;
 
@@ -203,8 +216,9 @@ void Fetcher::fetch(BrokerId broker, Session& session) {
     }
     wire::FetchRequest::Partition& part = partitions.emplace_back();
     part.partition = partition.partition.value();
-    part.current_leader_epoch = now.epoch.value();
-    part.fetch_offset = now.position.value();
+    part.current_leader_epoch = now.leader_epoch.value();
+    part.fetch_offset = now.position.offset.value();
+    if (*version >= kLastFetchedEpochMinVersion) part.last_fetched_epoch = now.position.epoch.value();
     part.partition_max_bytes = options_.partition_bytes_max;
     ++topics.back().partitions.count;
   }
@@ -228,7 +242,7 @@ void Fetcher::fetch(BrokerId broker, Session& session) {
   request.session_epoch = sessions ? session.epoch : -1;
   request.topics = topics;
   request.forgotten_topics_data = forgotten;
-  if (*version >= kRackIdMinVersion && !has_end) request.rack_id = std::string_view(options_.rack);
+  if (*version >= kRackIdMinVersion && !needs_leader) request.rack_id = std::string_view(options_.rack);
   session.in_flight = network_.send(
       broker, request, *version,
       [this, broker, requested](const ClientResponse& raw_response) { on_response(broker, raw_response, requested); },
@@ -275,6 +289,10 @@ void Fetcher::on_response(BrokerId broker, const ClientResponse& raw_response, c
       fetched.checks_crcs = options_.checks_crcs;
       fetched.high_watermark = Offset(data.high_watermark);
       fetched.log_start = Offset(data.log_start_offset);
+      if (fetched.error == ErrorCode::none && data.diverging_epoch.end_offset >= 0) {
+        fetched.error = ErrorCode::offset_out_of_range;
+        fetched.truncated_to = {Offset(data.diverging_epoch.end_offset), LeaderEpoch(data.diverging_epoch.epoch)};
+      }
       for (const auto& one : data.aborted_transactions.or_empty()) {
         fetched.aborted.push_back({ProducerId(one.producer_id), Offset(one.first_offset)});
       }
@@ -290,11 +308,12 @@ void Fetcher::on_response(BrokerId broker, const ClientResponse& raw_response, c
           fetch_state != fetch_states_.end() && fetch_state->second.preferred_replica == broker;
       if (is_preferred_replica && fetched.error != ErrorCode::none) {
         fetch_state->second.preferred_replica = kNoBroker;  // the error may come from the follower's lag
+        fetch_state->second.needs_leader = fetched.error == ErrorCode::offset_out_of_range;
         continue;
       }
       const int64_t end = options_.read_committed ? data.last_stable_offset : data.high_watermark;
       if (fetched.error == ErrorCode::none && end >= 0 && requested.contains(partition))
-        end_offsets_[partition] = Offset(end);
+        last_responses_[partition] = {Offset(end), topic.topic_id};
       fetched.is_drained = is_empty && fetched.error == ErrorCode::none && !is_preferred_replica;
       on_partition_data(partition, std::move(fetched), requested);
     }
@@ -310,15 +329,22 @@ void Fetcher::on_partition_data(const TopicPartition& partition, CompletedFetch&
   if (fetch_state.generation != requested_at->second.generation) return;  // the caller has assigned it again meanwhile
   // When the leader changes, both brokers may return the same offset.
   if (fetch_state.position != requested_at->second.position) return;
-  fetched.position = requested_at->second.position;
+  fetched.position = fetch_state.position->offset;
+  if (fetched.truncated_to && fetched.truncated_to->offset >= fetched.position) {
+    // The leader does not know the epoch, which had no records or has lost them to compaction. An unclean leader
+    // whose earlier epoch reaches past the position answers the same, and is not detected.
+    fetch_state.position->epoch = fetched.truncated_to->epoch;
+    return;
+  }
   if (fetched.error == ErrorCode::none) {
-    fetch_state.position = std::max(*fetch_state.position, fetched.next());
-    if (fetched.is_drained && fetch_state.end) fetch_state.position = fetch_state.end;
+    fetch_state.needs_validation = false;
+    fetched.for_each_position([&](OffsetAndEpoch next) { fetch_state.position = next; });
+    if (fetched.is_drained && fetch_state.end) fetch_state.position = OffsetAndEpoch{*fetch_state.end};
   } else {
     ++failures_;
     fetched.records = Bytes();
     if (fetched.error == ErrorCode::offset_out_of_range && options_.reset) {
-      fetch_state.position.reset();
+      fetch_state.position = fetched.truncated_to;
     } else if (is_retriable(fetched.error)) {
       fetch_state.not_before = network_.now() + options_.retry_backoff;
       if (needs_metadata_refresh(fetched.error)) metadata_.refresh();
@@ -333,12 +359,7 @@ void Fetcher::on_partition_data(const TopicPartition& partition, CompletedFetch&
 
 Offset CompletedFetch::next() const {
   Offset next = position;
-  for (BytesView rest = records.view(); !rest.empty();) {
-    const auto batch = BatchView::first_of(rest);
-    if (!batch.ok()) break;  // for_each_record() reports it
-    next = std::max(next, batch->next_offset());
-    rest = rest.from(batch->size());
-  }
+  for_each_position([&](OffsetAndEpoch after) { next = after.offset; });
   return next;
 }
 

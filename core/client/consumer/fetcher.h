@@ -10,6 +10,9 @@
 //
 // The position advances when a response arrives, not when it is taken. It uses fetch sessions if the broker supports
 // them.
+//
+// Each fetch names the leader epoch of the last fetched batch. So the leader reports it if its log was truncated below
+// the position, as after an unclean election. This takes version 12 of Fetch, and no request of its own.
 #pragma once
 
 #include <deque>
@@ -22,6 +25,7 @@
 
 #include "core/client/admin.h"
 #include "core/client/network/metadata.h"
+#include "core/client/offset_and_epoch.h"
 #include "core/record/record_iterator.h"
 
 namespace ottla {
@@ -37,7 +41,8 @@ struct FetcherOptions {
   size_t buffer_size_max = size_t{64} * 1024 * 1024;
   Duration retry_backoff = Duration::from_ms(50);  // after a failure
   std::string rack{};
-  // Where a position that is out of range is reset to. Without this the caller gets offset_out_of_range.
+  // Where a position that is out of range is reset to. Without this the partition stops with offset_out_of_range.
+  // With it, a truncated log is read again from where it diverges.
   std::optional<Timestamp> reset = kOffsetEarliest;
   // The first fetch after assign() does not wait for records, so that end_offset() is known soon.
   bool first_fetch_at_once = false;
@@ -56,6 +61,7 @@ struct CompletedFetch {
   Offset position{0};                 // the fetch offset; the first batch may begin below it
   Offset high_watermark{-1};
   Offset log_start{-1};
+  std::optional<OffsetAndEpoch> truncated_to{};  // with offset_out_of_range: where the log diverges from what was read
   std::vector<FetchedAbortedTransaction> aborted{};  // only with read_committed
   bool is_drained = false;  // there are no batches from `position` on, and no limit has cut the response short
   Bytes records;
@@ -63,6 +69,9 @@ struct CompletedFetch {
 
   // The offset after everything that was fetched, transaction markers and aborted records included.
   [[nodiscard]] Offset next() const;
+  // Calls visit(OffsetAndEpoch) with the position after each batch that ends beyond `position`.
+  template <class Visit>
+  void for_each_position(Visit&& visit) const;
 };
 
 // Leaves out a partial batch at the end: Kafka fills its response up to the size limit. The next fetch begins there.
@@ -90,8 +99,9 @@ class Fetcher {
   Fetcher(const Fetcher&) = delete;
   Fetcher& operator=(const Fetcher&) = delete;
 
-  // Reads from an offset, or from where `reset` says, and up to `end` if there is one.
-  void assign(const TopicPartition& partition, std::optional<Offset> from, std::optional<Offset> end = std::nullopt);
+  // Reads from an offset, or from where `reset` says, and up to `end` if there is one. `epoch` is that of the position.
+  void assign(const TopicPartition& partition, std::optional<Offset> from, std::optional<Offset> end = std::nullopt,
+              LeaderEpoch epoch = kNoLeaderEpoch);
   void remove(const TopicPartition& partition);
   [[nodiscard]] std::optional<Offset> position(const TopicPartition& partition) const;
   // As the last response had it: the last stable offset with read_committed, otherwise the high watermark.
@@ -112,20 +122,22 @@ class Fetcher {
 
  private:
   struct FetchState {
-    std::optional<Offset> position;  // none while it is being reset
+    std::optional<OffsetAndEpoch> position;  // none while it is being reset
     std::optional<Offset> end;
     bool resetting = false;
     bool was_requested = false;
-    bool has_failed = false;  // it has stopped with an error; the caller must assign or remove the partition
+    bool needs_validation = false;  // of the assigned position: it is fetched once, even if it is at the end
+    bool has_failed = false;        // it has stopped with an error; the caller must assign or remove the partition
     uint64_t generation = 0;
     Instant not_before;
     BrokerId preferred_replica = kNoBroker;  // as named by the leader
     Instant preferred_replica_until;
+    bool needs_leader = false;  // a follower has refused the position, so the leader must serve the next fetch itself
   };
   // A partition as the broker's fetch session has it. Incremental requests contain only changes.
   struct SessionPartition {
-    Offset position;
-    LeaderEpoch epoch = kNoLeaderEpoch;
+    OffsetAndEpoch position;
+    LeaderEpoch leader_epoch = kNoLeaderEpoch;
     TopicId topic_id;
     friend bool operator==(const SessionPartition&, const SessionPartition&) = default;
   };
@@ -137,13 +149,18 @@ class Fetcher {
     Instant not_before;
   };
   struct RequestedPosition {
-    Offset position;
+    OffsetAndEpoch position;
     uint64_t generation = 0;
+  };
+  struct LastResponse {
+    Offset end;
+    TopicId topic_id;  // zero below version 13
   };
   using RequestedPositions = std::map<TopicPartition, RequestedPosition>;
 
   [[nodiscard]] BrokerId source_of(const FetchState& fetch_state, const ClientPartition& known) const;
   [[nodiscard]] bool is_held(const TopicPartition& partition, Offset position) const;
+  [[nodiscard]] bool was_recreated(const TopicPartition& partition, const TopicId& id) const;
   void reset_position(const TopicPartition& partition, FetchState& fetch_state);
   void fetch(BrokerId broker, Session& session);
   void on_response(BrokerId broker, const ClientResponse& raw_response, const RequestedPositions& requested);
@@ -157,7 +174,8 @@ class Fetcher {
   ClientAdmin& admin_;
   FetcherOptions options_;
   std::map<TopicPartition, FetchState> fetch_states_;
-  std::map<TopicPartition, Offset> end_offsets_;  // they outlive remove(): a fetch session does not repeat them
+  std::map<TopicPartition, LastResponse>
+      last_responses_;  // they outlive remove(): a fetch session does not repeat them
   std::map<TopicPartition, Offset> held_from_;
   std::map<BrokerId, Session> sessions_;
   std::deque<CompletedFetch> buffer_;
@@ -166,6 +184,19 @@ class Fetcher {
   size_t pending_resets_ = 0;  // ListOffsets requests in flight
   uint64_t failures_ = 0;
 };
+
+template <class Visit>
+void CompletedFetch::for_each_position(Visit&& visit) const {
+  Offset next = position;
+  for (BytesView rest = records.view(); !rest.empty();) {
+    const auto batch = BatchView::first_of(rest);
+    if (!batch.ok()) break;  // for_each_record() reports it
+    rest = rest.from(batch->size());
+    if (batch->next_offset() <= next) continue;
+    next = batch->next_offset();
+    visit(OffsetAndEpoch{next, batch->leader_epoch()});
+  }
+}
 
 template <class Visit>
 Result<void, BatchError> for_each_record(const CompletedFetch& fetched, DecompressionScratch& scratch, Visit&& visit) {

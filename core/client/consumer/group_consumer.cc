@@ -109,9 +109,11 @@ bool GroupConsumer::poll(PollResult& taken) {
     if (at == partitions_.end() || at->second.is_revoking) continue;
     TopicPartitionState& state = at->second;
     if (taken.fetched.error == ErrorCode::offset_out_of_range && (options_.reset.at || options_.reset.back)) {
-      reset(partition, state);  // retention has deleted what the group had not read yet
+      on_out_of_range(taken.fetched, state);
       continue;
     }
+    state.epochs.forget_below(state.unacked.committable());
+    state.epochs.add(taken.fetched);
     taken.end = state.end;
     taken.assignment_id = state.assignment_id;
     polled_ = {partition, state.assignment_id, taken.fetched.next(), taken.fetched.is_drained};
@@ -206,6 +208,15 @@ std::function<ConsumerGroupMetadata()> GroupConsumer::group_metadata() const {
   };
 }
 
+OffsetAndEpoch GroupConsumer::with_epoch(const TopicPartition& partition, Offset next) const {
+  const auto at = partitions_.find(partition);
+  if (at == partitions_.end()) return {next};
+  const TopicPartitionState& state = at->second;
+  // The caller may still commit lost records. With their epoch, the next member finds the truncation too.
+  const bool is_lost = next > state.unacked.next() && next <= state.truncated_from.offset;
+  return is_lost ? OffsetAndEpoch{next, state.truncated_from.epoch} : state.epochs.at(next);
+}
+
 void GroupConsumer::mark_committed(const TopicPartition& partition, Offset next) {
   store_offset(partition, next);
   const auto at = partitions_.find(partition);
@@ -266,7 +277,7 @@ MemberOffsets GroupConsumer::uncommitted() const {
   for (const auto& [partition, state] : partitions_) {
     if (state.step != Step::fetching) continue;
     const Offset done = state.unacked.committable();
-    if (done > state.committed) offsets[partition] = done;
+    if (done > state.committed) offsets[partition] = state.epochs.at(done);
   }
   return offsets;
 }
@@ -292,7 +303,7 @@ void GroupConsumer::commit_next() {
   // sent after a delivery.
   const auto is_start = [&](const auto& one) {
     const TopicPartitionState& state = partitions_.at(one.first);
-    return state.committed < Offset(0) && one.second == state.start;
+    return state.committed < Offset(0) && one.second.offset == state.start;
   };
   if (in_flight_commits_.empty()) {
     std::erase_if(offsets,
@@ -302,13 +313,18 @@ void GroupConsumer::commit_next() {
   member_.offsets().commit(offsets, timeout, [this, offsets](ErrorCode error) { committed(offsets, error); });
 }
 
+// The position may have moved back while the commit was in flight. Then the next commit rewinds the group.
+void GroupConsumer::note_committed(const TopicPartition& partition, Offset next) {
+  const auto at = partitions_.find(partition);
+  if (at == partitions_.end()) return;
+  TopicPartitionState& state = at->second;
+  state.committed = next > state.unacked.committable() ? Offset(-1) : std::max(state.committed, next);
+}
+
 void GroupConsumer::committed(const MemberOffsets& offsets, ErrorCode error) {
   committing_ = committing_start_ = false;
   if (error == ErrorCode::none) {
-    for (const auto& [partition, offset] : offsets) {
-      const auto at = partitions_.find(partition);
-      if (at != partitions_.end()) at->second.committed = std::max(at->second.committed, offset);
-    }
+    for (const auto& [partition, next] : offsets) note_committed(partition, next.offset);
   } else if (in_flight_commits_.empty() && !is_retriable(error) && !is_membership_error(error)) {
     fail(error, "cannot commit its offsets: " + std::string(error_info(error).description));
   }
@@ -413,11 +429,20 @@ void GroupConsumer::fetch_committed_offsets() {
       } else if (committed == offsets.end()) {
         reset(partition, *state);
       } else {
-        state->committed = committed->second;
+        state->committed = committed->second.offset;
         begin(partition, *state, committed->second);
       }
     }
   });
+}
+
+void GroupConsumer::on_out_of_range(const CompletedFetch& fetched, TopicPartitionState& state) {
+  // Without a truncation, retention has deleted what the group had not read yet.
+  if (!fetched.truncated_to) return reset(fetched.partition, state);
+  truncations_[fetched.partition] = {.from = fetched.position, .to = fetched.truncated_to->offset};
+  state.truncated_from = state.epochs.at(fetched.position);
+  state.assignment_id = next_assignment_id_++;
+  read(fetched.partition, state, *fetched.truncated_to);
 }
 
 void GroupConsumer::reset(const TopicPartition& partition, TopicPartitionState& state) {
@@ -439,16 +464,16 @@ void GroupConsumer::reset(const TopicPartition& partition, TopicPartitionState& 
 }
 
 void GroupConsumer::begin_at(const TopicPartition& partition, TopicPartitionState& state, Timestamp at) {
-  list_offset(partition, state, at, [this, partition](TopicPartitionState& found, Offset from) {
-    if (from >= Offset(0)) return begin(partition, found, from);
+  list_offset(partition, state, at, [this, partition](TopicPartitionState& found, OffsetAndEpoch from) {
+    if (from.offset >= Offset(0)) return begin(partition, found, from);
     // Nothing was written since.
     list_offset(partition, found, kOffsetLatest,
-                [this, partition](TopicPartitionState& now, Offset end) { begin(partition, now, end); });
+                [this, partition](TopicPartitionState& now, OffsetAndEpoch end) { begin(partition, now, end); });
   });
 }
 
 void GroupConsumer::list_offset(const TopicPartition& partition, TopicPartitionState& state, Timestamp at,
-                                std::function<void(TopicPartitionState&, Offset)> found) {
+                                std::function<void(TopicPartitionState&, OffsetAndEpoch)> found) {
   state.step = Step::listing_offsets;
   ++pending_list_offsets_;
   const auto on_response = [this, partition, assignment_id = state.assignment_id,
@@ -456,7 +481,7 @@ void GroupConsumer::list_offset(const TopicPartition& partition, TopicPartitionS
     --pending_list_offsets_;
     TopicPartitionState* still = find(partition, assignment_id);
     if (still == nullptr) return;
-    if (outcome.error == ErrorCode::none) return found(*still, outcome.offset);
+    if (outcome.error == ErrorCode::none) return found(*still, {outcome.offset, outcome.epoch});
     still->step = Step::initializing;
     fail(outcome.error,
          "cannot look up an offset of " + partition.text() + ": " + std::string(error_info(outcome.error).description));
@@ -464,29 +489,34 @@ void GroupConsumer::list_offset(const TopicPartition& partition, TopicPartitionS
   admin_.list_offset(partition, at, kLookupTimeout, on_response, true);
 }
 
-void GroupConsumer::begin(const TopicPartition& partition, TopicPartitionState& state, Offset from) {
+void GroupConsumer::begin(const TopicPartition& partition, TopicPartitionState& state, OffsetAndEpoch from) {
   if (options_.is_unbounded || state.end) return read(partition, state, from);
-  list_offset(partition, state, kOffsetLatest, [this, partition, from](TopicPartitionState& found, Offset end) {
-    found.end = end;
-    found.reached_end = from >= end;
+  list_offset(partition, state, kOffsetLatest, [this, partition, from](TopicPartitionState& found, OffsetAndEpoch end) {
+    found.end = end.offset;
+    // There is nothing to read, unless a later leader has truncated the log.
+    const bool may_diverge = from.epoch != kNoLeaderEpoch && from.epoch < end.epoch;
+    found.reached_end = from.offset >= end.offset && !may_diverge;
     read(partition, found, from);
   });
 }
 
-void GroupConsumer::read(const TopicPartition& partition, TopicPartitionState& state, Offset from) {
+void GroupConsumer::read(const TopicPartition& partition, TopicPartitionState& state, OffsetAndEpoch from) {
   state.step = Step::fetching;
-  state.unacked.seek(from);
-  state.start = from;
-  if (from < state.committed) state.committed = Offset(-1);  // after a seek backwards the next commit rewinds the group
+  state.unacked.seek(from.offset);
+  state.epochs.seek(from);
+  state.start = from.offset;
+  if (from.offset < state.committed) state.committed = Offset(-1);  // so the next commit rewinds the group
   if (state.must_commit_start) next_commit_ = network_.now();
   update_fetcher(partition, state);
 }
 
 void GroupConsumer::update_fetcher(const TopicPartition& partition, const TopicPartitionState& state) {
-  if (state.step != Step::fetching || state.is_revoking || state.is_paused || state.must_commit_start) {
+  if (state.step != Step::fetching || state.is_revoking || state.is_paused || state.must_commit_start ||
+      (state.reached_end && state.unacked.next() >= state.end)) {
     return fetcher_.remove(partition);
   }
-  fetcher_.assign(partition, state.unacked.next(), state.end);
+  const OffsetAndEpoch position = state.epochs.at(state.unacked.next());
+  fetcher_.assign(partition, position.offset, state.end, position.epoch);
 }
 
 // --- Rebalance events
@@ -556,8 +586,11 @@ GroupConsumer::TopicPartitionState* GroupConsumer::invalidate_fetches(const Topi
 
 bool GroupConsumer::seek(const TopicPartition& partition, Offset to) {
   TopicPartitionState* state = invalidate_fetches(partition);
-  if (state != nullptr) begin(partition, *state, to);
-  return state != nullptr;
+  if (state == nullptr) return false;
+  // A caller that only returns to an unacknowledged record still depends on the records before it.
+  const bool redelivers = to >= state->unacked.committable() && to < state->unacked.next();
+  begin(partition, *state, redelivers ? state->epochs.at(to) : OffsetAndEpoch{to});
+  return true;
 }
 
 bool GroupConsumer::seek(const TopicPartition& partition, Timestamp to) {
@@ -598,13 +631,13 @@ std::vector<GroupConsumer::Progress> GroupConsumer::progress() const {
 
 // --- Commits of explicit offsets
 
-void GroupConsumer::commit(const MemberOffsets& offsets, Duration timeout, std::function<void(ErrorCode)> done) {
+void GroupConsumer::commit(const TopicPartition& partition, Offset next, Duration timeout,
+                           std::function<void(ErrorCode)> done) {
   last_poll_ = network_.now();
-  member_.offsets().commit(offsets, timeout, [this, offsets, done = std::move(done)](ErrorCode error) {
-    for (const auto& [partition, offset] : offsets) {
-      const auto at = partitions_.find(partition);
-      if (error == ErrorCode::none && at != partitions_.end()) at->second.committed = offset;
-    }
+  const MemberOffsets offsets{{partition, with_epoch(partition, next)}};
+  member_.offsets().commit(offsets, timeout, [this, partition, next, done = std::move(done)](ErrorCode error) {
+    const auto at = partitions_.find(partition);
+    if (error == ErrorCode::none && at != partitions_.end()) at->second.committed = next;
     done(error);
   });
 }

@@ -23,13 +23,15 @@
 #include <vector>
 
 #include "core/client/consumer/fetcher.h"
+#include "core/client/consumer/position_epochs.h"
 #include "core/client/consumer/unacked_records.h"
 #include "core/client/membership/group_member.h"
 #include "core/client/producer/transaction_manager.h"
 
 namespace ottla {
 
-// auto.offset.reset: the position in a partition without a committed offset, or whose offset is out of range.
+// auto.offset.reset: the position in a partition without a committed offset, or whose offset is out of range. If the
+// log was truncated below the position, every reset goes to where the log diverges.
 struct OffsetReset {
   std::optional<Timestamp> at = kOffsetEarliest;  // nothing: no reset, but an error
   std::optional<Duration> back{};                 // by_duration: so long before now; overrides `at`
@@ -94,6 +96,12 @@ class GroupConsumer {
     Offset offset{-1};
   };
   std::optional<PollTimeout> take_poll_timeout() { return std::exchange(poll_timeout_, std::nullopt); }
+  // The log has lost records that the group had read, and the consumer has moved back. Reported once.
+  struct Truncation {
+    Offset from;
+    Offset to;
+  };
+  std::map<TopicPartition, Truncation> take_truncations() { return std::exchange(truncations_, {}); }
 
   // Acknowledge all records below `next`, or a single one. Both reset the poll timer.
   void store_offset(const TopicPartition& partition, Offset next);
@@ -106,6 +114,8 @@ class GroupConsumer {
   // For TxnOffsetCommit: returns a getter for the member's id and epoch. After the member was fenced it returns the old
   // ones, so that the coordinator rejects the commit.
   [[nodiscard]] std::function<ConsumerGroupMetadata()> group_metadata() const;
+  // Adds the leader epoch to an offset that is to be committed, if the consumer has been there lately.
+  [[nodiscard]] OffsetAndEpoch with_epoch(const TopicPartition& partition, Offset next) const;
   // A transaction has committed the offset `next` for the group. This acknowledges everything below it.
   void mark_committed(const TopicPartition& partition, Offset next);
   // Commits the acknowledged offsets. Fails once with unknown_member_id if the member lost a partition before its
@@ -151,8 +161,8 @@ class GroupConsumer {
   };
   // Of each assigned partition, as far as it is known. This sends no request.
   [[nodiscard]] std::vector<Progress> progress() const;
-  // Commits these offsets, whatever was acknowledged.
-  void commit(const MemberOffsets& offsets, Duration timeout, std::function<void(ErrorCode)> done);
+  // Commits this offset, whatever was acknowledged.
+  void commit(const TopicPartition& partition, Offset next, Duration timeout, std::function<void(ErrorCode)> done);
 
   void tick();
   [[nodiscard]] Instant next_deadline() const;
@@ -164,7 +174,9 @@ class GroupConsumer {
     uint64_t assignment_id = 0;  // responses for earlier ones are ignored
     Step step = Step::initializing;
     UnackedRecords unacked{};
-    Offset start{-1};  // the initial position
+    PositionEpochs epochs{};
+    OffsetAndEpoch truncated_from{};  // the position before the last truncation
+    Offset start{-1};                 // the initial position
     Offset committed{-1};
     std::optional<Offset> end{};
     bool reached_end = false;  // up to its end
@@ -190,16 +202,18 @@ class GroupConsumer {
   TopicPartitionState* invalidate_fetches(const TopicPartition& partition);
 
   void fetch_committed_offsets();
+  void on_out_of_range(const CompletedFetch& fetched, TopicPartitionState& state);
   void reset(const TopicPartition& partition, TopicPartitionState& state);
   void list_offset(const TopicPartition& partition, TopicPartitionState& state, Timestamp at,
-                   std::function<void(TopicPartitionState&, Offset)> found);
+                   std::function<void(TopicPartitionState&, OffsetAndEpoch)> found);
   void begin_at(const TopicPartition& partition, TopicPartitionState& state, Timestamp at);
-  void begin(const TopicPartition& partition, TopicPartitionState& state, Offset from);
-  void read(const TopicPartition& partition, TopicPartitionState& state, Offset from);
+  void begin(const TopicPartition& partition, TopicPartitionState& state, OffsetAndEpoch from);
+  void read(const TopicPartition& partition, TopicPartitionState& state, OffsetAndEpoch from);
   void update_fetcher(const TopicPartition& partition, const TopicPartitionState& state);
 
   [[nodiscard]] MemberOffsets uncommitted() const;
   void commit_next();
+  void note_committed(const TopicPartition& partition, Offset next);
   void committed(const MemberOffsets& offsets, ErrorCode error);
   void check_poll_timeout();
   void record_poll_timeout();
@@ -253,6 +267,7 @@ class GroupConsumer {
   bool has_fatal_error_ = false;  // a non-retriable error; requests resume at the poll after take_error()
   std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);  // for group_metadata() getters that outlive it
   std::optional<PollTimeout> poll_timeout_;
+  std::map<TopicPartition, Truncation> truncations_;
 };
 
 }  // namespace ottla

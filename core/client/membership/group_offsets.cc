@@ -108,8 +108,8 @@ void GroupOffsets::fetch(const MemberPartitions& partitions, Duration timeout,
             for (const auto& partition : topic.partitions) {
               if (error == ErrorCode::none) error = error_from_wire(partition.error_code);
               if (partition.committed_offset < 0) continue;
-              found[{std::string(topic.name.view()), PartitionIndex(partition.partition_index)}] =
-                  Offset(partition.committed_offset);
+              found[{std::string(topic.name.view()), PartitionIndex(partition.partition_index)}] = {
+                  Offset(partition.committed_offset), LeaderEpoch(partition.committed_leader_epoch)};
             }
           }
         }

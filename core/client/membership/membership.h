@@ -11,11 +11,12 @@
 #include <vector>
 
 #include "core/client/admin.h"
+#include "core/client/offset_and_epoch.h"
 
 namespace ottla {
 
 using MemberPartitions = std::set<TopicPartition>;
-using MemberOffsets = std::map<TopicPartition, Offset>;
+using MemberOffsets = std::map<TopicPartition, OffsetAndEpoch>;
 
 inline constexpr int32_t kJoinGroupEpoch = 0;
 inline constexpr int32_t kLeaveGroupEpoch = -1;

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "core/client/admin.h"
+#include "core/client/offset_and_epoch.h"
 
 namespace ottla {
 
@@ -33,7 +34,7 @@ struct ConsumerGroupMetadata {
 struct TransactionOffsets {
   std::string group;
   std::function<ConsumerGroupMetadata()> group_metadata{};  // of the consumer, as it is when the request is sent
-  std::map<TopicPartition, Offset> offsets{};
+  std::map<TopicPartition, OffsetAndEpoch> offsets{};
 };
 
 class TransactionManager {

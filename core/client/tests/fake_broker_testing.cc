@@ -128,6 +128,17 @@ Bytes FakeBroker::metadata(const wire::RequestHeader& header, BytesView body) {
   return frame_of(response, header);
 }
 
+OffsetAndEpoch FakePartition::end_of(LeaderEpoch wanted) const {
+  if (wanted == epoch) return {end, epoch};
+  LeaderEpoch found = wanted;
+  for (const Bytes& bytes : batches) {
+    const BatchView batch = BatchView::only(bytes).value();
+    if (batch.leader_epoch() > wanted) return {batch.base_offset(), found};
+    found = batch.leader_epoch();
+  }
+  return {end, found};
+}
+
 ErrorCode FakeBroker::append(FakePartition& partition, BytesView records, Offset& offset) {
   if (records.size() > batch_size_max) return ErrorCode::message_too_large;
   const auto batch = BatchView::only(records);
@@ -148,6 +159,7 @@ ErrorCode FakeBroker::append(FakePartition& partition, BytesView records, Offset
   BytesBuffer stored;
   stored.append(records);
   store_be(stored.data(), partition.end.value());
+  store_be(stored.data() + batch_format::kLeaderEpoch, partition.epoch.value());
   offset = partition.end;
   partition.end = partition.end + view.record_count();
   partition.batches.push_back(stored.freeze());
@@ -203,7 +215,8 @@ Bytes FakeBroker::fetch(const wire::RequestHeader& header, BytesView body) {
   }
   for (const auto& topic : request.topics) {
     for (const auto& partition : topic.partitions)
-      session_.wanted[{topic.topic_id, partition.partition}] = Offset(partition.fetch_offset);
+      session_.wanted[{topic.topic_id, partition.partition}] = {Offset(partition.fetch_offset),
+                                                                LeaderEpoch(partition.last_fetched_epoch)};
   }
   for (const auto& topic : request.forgotten_topics_data) {
     for (const int32_t partition : topic.partitions) session_.wanted.erase({topic.topic_id, partition});
@@ -212,7 +225,8 @@ Bytes FakeBroker::fetch(const wire::RequestHeader& header, BytesView body) {
   const auto topics = arena.array<wire::FetchResponse::Topic>(session_.wanted.size());
   size_t count = 0;
   std::vector<BytesBuffer> bytes(session_.wanted.size());
-  for (const auto& [key, offset] : session_.wanted) {
+  for (const auto& [key, position] : session_.wanted) {
+    const auto [offset, epoch] = position;
     const auto& [id, index] = key;
     const auto result = arena.array<wire::FetchResponse::Partition>(1);
     result[0].partition_index = index;
@@ -222,17 +236,20 @@ Bytes FakeBroker::fetch(const wire::RequestHeader& header, BytesView body) {
       const FakePartition& partition = topic->partitions.at(static_cast<size_t>(index));
       result[0].high_watermark = partition.end.value();
       result[0].log_start_offset = partition.start.value();
-      if (offset > partition.end || offset < partition.start)
+      const OffsetAndEpoch end = partition.end_of(epoch);
+      const bool diverges = epoch != kNoLeaderEpoch && (end.epoch < epoch || end.offset < offset);
+      if (diverges) result[0].diverging_epoch = {.epoch = end.epoch.value(), .end_offset = end.offset.value()};
+      if ((offset > partition.end && !diverges) || offset < partition.start || epoch > partition.epoch)
         result[0].error_code = number(ErrorCode::offset_out_of_range);
       size_t given = 0;
       for (const Bytes& batch : partition.batches) {
-        if (BatchView::only(batch).value().last_offset() < offset || given == 3) continue;
+        if (BatchView::only(batch).value().last_offset() < offset || given == 3 || diverges) continue;
         // Kafka cuts its response at the size limit, in the middle of a batch.
         bytes[count].append(given == 2 ? batch.view().first(batch.size() / 2) : batch.view());
         ++given;
       }
       result[0].records = wire::Records(bytes[count].view());
-      if (given == 0 && result[0].error_code == 0 && session_.epoch > 0) continue;
+      if (given == 0 && !diverges && result[0].error_code == 0 && session_.epoch > 0) continue;
     }
     topics[count].topic_id = id;
     topics[count].partitions = result;
@@ -251,6 +268,7 @@ Bytes FakeBroker::list_offsets(const wire::RequestHeader& header, BytesView body
   wire::ListOffsetsResponse::Partition result;
   result.partition_index = requested.partition_index;
   result.offset = requested.timestamp == -2 ? partition.start.value() : partition.end.value();
+  if (requested.timestamp == -1) result.leader_epoch = partition.epoch.value();
   if (requested.timestamp >= 0) {
     const auto at = std::ranges::find_if(partition.batches, [&](const Bytes& batch) {
       return BatchView::only(batch)->max_timestamp().ms() >= requested.timestamp;

@@ -25,6 +25,9 @@ struct FakePartition {
     Sequence next{0};
   };
   std::map<ProducerId, Producer> producers;
+
+  // The end of the latest epoch up to this one. Past epochs without records are not known.
+  [[nodiscard]] OffsetAndEpoch end_of(LeaderEpoch wanted) const;
 };
 
 class FakeBroker {
@@ -62,7 +65,7 @@ class FakeBroker {
   struct Session {
     int32_t id = 0;
     int32_t epoch = 0;
-    std::map<std::pair<TopicId, int32_t>, Offset> wanted;
+    std::map<std::pair<TopicId, int32_t>, OffsetAndEpoch> wanted;
   };
   Topic* topic_of(const TopicId& id, std::string_view name);
   ErrorCode append(FakePartition& partition, BytesView records, Offset& offset);

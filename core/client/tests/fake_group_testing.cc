@@ -228,6 +228,7 @@ Bytes FakeGroup::commit(const wire::RequestHeader& header, BytesView body) {
       const TopicPartition partition{std::string(request.topics[t].name.view()),
                                      PartitionIndex(requested.partition_index)};
       committed[partition] = Offset(requested.committed_offset);
+      committed_epochs[partition] = LeaderEpoch(requested.committed_leader_epoch);
       commits.push_back(partition);
     }
     topics[t].name = request.topics[t].name;
@@ -251,6 +252,8 @@ Bytes FakeGroup::fetch_offsets(const wire::RequestHeader& header, BytesView body
       const auto found = committed.find({std::string(requested[t].name.view()), PartitionIndex(index)});
       partitions[p].partition_index = index;
       partitions[p].committed_offset = found == committed.end() ? -1 : found->second.value();
+      if (found != committed.end() && committed_epochs.contains(found->first))
+        partitions[p].committed_leader_epoch = committed_epochs.at(found->first).value();
     }
     topics[t].name = requested[t].name;
     topics[t].partitions = partitions;

@@ -34,6 +34,7 @@ class FakeGroup {
   std::optional<std::string> held_instance;  // by a member of another client, in the consumer protocol
   int32_t heartbeat_interval_ms = 20;
   std::map<TopicPartition, Offset> committed;
+  std::map<TopicPartition, LeaderEpoch> committed_epochs;
   std::vector<TopicPartition> commits;  // in their order
   uint64_t joins = 0;                   // successful JoinGroup responses
   uint64_t heartbeats = 0;              // of the consumer protocol

@@ -64,7 +64,7 @@ class ManualConsumer : public testing::Test {
   }
   ErrorCode commit(GroupConsumer& consumer, const TopicPartition& partition, Offset next) {
     std::optional<ErrorCode> result;
-    consumer.commit({{partition, next}}, Duration::from_s(1), [&](ErrorCode error) { result = error; });
+    consumer.commit(partition, next, Duration::from_s(1), [&](ErrorCode error) { result = error; });
     EXPECT_TRUE(cluster_.run_until([&] { return result.has_value(); }));
     return result.value_or(ErrorCode::timed_out);
   }

@@ -175,7 +175,7 @@ void LabWorker::commit(Process& process) {
   if (options_.exactly_once) {
     TransactionOffsets progress{.group = membership().group,
                                 .group_metadata = process.consumer->group_metadata(),
-                                .offsets = {{partition, next}}};
+                                .offsets = {{partition, process.consumer->with_epoch(partition, next)}}};
     return process.producer->end_transaction(true, std::move(progress), world_.world().clock().now() + kCommitTimeout,
                                              done);
   }

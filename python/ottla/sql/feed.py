@@ -28,6 +28,7 @@ _PREFETCH_SECONDS = 2
 RECORD_SIZE_MAX = 16 << 20
 ANY_TIMESTAMP = {"message.timestamp.after.max.ms": str(2**63 - 1)}  # for topics that get the times of others' records
 POLL_SECONDS = 0.2  # the longest wait for records, because idleness depends on the time
+_START_OVER = "To start from what is left, drop the query and create it again"
 _STEP_RECORDS_MAX = 50_000
 _CHECK_SECONDS = 2  # between searches for new partitions, and for topics that were deleted
 _MISSING_SECONDS = 2  # how long a broker's metadata may lack a topic that exists
@@ -238,6 +239,8 @@ class Feed:
             except Error as error:
                 if error.code == ErrorCode.OFFSET_OUT_OF_RANGE:
                     self._check_positions()
+                    if "log was truncated" in error.message:  # a retry would skip what has replaced the lost records
+                        raise Paused(f"{error.message}. {_START_OVER}") from error
                 raise
             for topic, records in batch.topics.items():
                 batches[names[topic]] = self._codecs[names[topic]].prepare(records)
@@ -332,5 +335,5 @@ class Feed:
                     raise Paused(
                         f"the query needs offset {position} of partition {at} of topic {topic}, which has only the "
                         f"offsets from {starts[at]} to {ends[at]}: records were deleted, by retention or otherwise. "
-                        "To start from what is left, drop the query and create it again"
+                        f"{_START_OVER}"
                     )
