@@ -11,6 +11,7 @@ import json
 import re
 import signal
 import subprocess
+import sys
 import threading
 
 import confluent_kafka
@@ -417,7 +418,7 @@ def test_a_simulation_goes_back_in_time_and_takes_other_steps(open_tab):
     tab.sees(f"heal {follower}", "no acknowledged record lost").audit()
     words = tab.page.locator(".command code").inner_text().removeprefix("ottla ")
     printed = subprocess.run(
-        f"{ROOT}/build/python-env/bin/ottla {words}", shell=True, capture_output=True, text=True, check=True
+        f"{sys.executable} -m ottla {words}", shell=True, capture_output=True, text=True, check=True
     )
     tab.sees(printed.stdout.strip().splitlines()[-1])
 
