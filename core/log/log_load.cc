@@ -69,14 +69,21 @@ void Log::schedule_load(PlannedLoad plan) {
 }
 
 // The exact end of a truncation is known only when it is done, because a batch that holds the offset is removed whole.
-// But it is inside the segment that will be the last one, and no recovery point above that segment's base counts
-// meanwhile.
+// So the recovery point falls to a known end of a batch. It should fall no further: after a crash, damage above it
+// passes for a torn tail. Compaction may replace a closed segment meanwhile, so only the base of that is known.
 std::optional<Offset> Log::recovery_point_after(const PlannedLoad& plan) const {
   if (plan.restart_at.has_value()) return Offset(0);
   if (!plan.truncate_to.has_value()) return std::nullopt;
+  const Offset end = *plan.truncate_to;
+  if (active().base() < end) {
+    if (synced_end() <= end) return std::max(synced_end(), active().base());
+    const SegmentIndexes* indexes = active().content().indexes();
+    const IndexEntry kept = indexes == nullptr ? IndexEntry() : indexes->offsets.floor(end - 1);
+    if (kept.position > 0) return kept.offset + 1;
+  }
   Offset base = segments_.front()->base();
   for (const auto& segment : segments_) {
-    if (segment->base() < *plan.truncate_to) base = segment->base();
+    if (segment->base() < end) base = segment->base();
   }
   return base;
 }

@@ -87,7 +87,7 @@ FileOperations changes_after_recovery(const LoadPlan& plan, const PartitionFiles
       ++all.segment_count;
     }
     if (all.size > 0) log.truncations.push_back(all);
-    for (FileOperation& change : start_empty(log_start, rest, files, read)) changes.push_back(std::move(change));
+    for (FileOperation& change : start_empty(log_start, rest, false, files, read)) changes.push_back(std::move(change));
     return changes;
   }
   const Offset newest = plan.exact ? log.log_end : std::min(plan.trusted_end, log.log_end);
@@ -108,14 +108,20 @@ FileOperations changes_after_recovery(const LoadPlan& plan, const PartitionFiles
   return changes;
 }
 
-FileOperations start_empty(Offset start, const std::vector<Offset>& bases, const PartitionFiles& files,
+FileOperations start_empty(Offset start, const std::vector<Offset>& bases, bool is_log_end, const PartitionFiles& files,
                            LoadState& read) {
   FileOperations changes;
-  for (const Offset base : bases) changes.push_back({.kind = Kind::unlink_segment, .at = base});
+  // The last segment shows where the log ends, so it stays until the new one is durable.
+  const bool keeps_last = is_log_end && !bases.empty();
+  if (keeps_last) changes.push_back({.kind = Kind::sync_partition_directory});
+  for (const Offset base : bases) {
+    if (!keeps_last || base != bases.back()) changes.push_back({.kind = Kind::unlink_segment, .at = base});
+  }
   changes.push_back({.kind = Kind::unlink_side_file});
   for (const Offset at : files.snapshots) changes.push_back({.kind = Kind::unlink_snapshot, .at = at});
   changes.push_back({.kind = Kind::begin_file, .at = start});
   changes.push_back({.kind = Kind::sync_partition_directory});
+  if (keeps_last && bases.back() != start) changes.push_back({.kind = Kind::unlink_segment, .at = bases.back()});
   changes.push_back({.kind = Kind::sync_data_directory});
   read.side_file.reset();
   read.unsynced.clear();

@@ -121,7 +121,8 @@ LoadJob::Next LoadJob::start_empty_at(Offset start) {
       return std::none_of(current.begin(), current.end(), [&](const SegmentSummary& one) { return one.base == base; });
     });
   }
-  return begin_changes(start_empty(start, bases, listing_.files, read_));
+  const bool is_log_end = input_.restart_at == input_.trusted_end;
+  return begin_changes(start_empty(start, bases, is_log_end, listing_.files, read_));
 }
 
 // Producer state starts from the first of the plan's snapshots that is whole, or else from the log's first batch.

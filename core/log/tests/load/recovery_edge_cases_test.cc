@@ -81,6 +81,85 @@ TEST(RecoveryEdgeCases, a_truncation_lowers_the_recovery_point_in_all_files) {
   EXPECT_EQ(world.read(world.load()).values, expected);
 }
 
+// The truncation has begun when the power fails. Either a leader has asked for it, or a sync has failed.
+TEST(RecoveryEdgeCases, old_damage_is_no_torn_tail_after_a_truncation) {
+  for (const bool sync_fails : {false, true}) {
+    SCOPED_TRACE(sync_fails);
+    LogSettings settings;
+    settings.persisted = true;
+    LogWorld world(1, settings);
+    fill_and_checkpoint(world, 300);
+    Log& log = world.ready();
+    ASSERT_TRUE(world.disk.flip_bit("t-0/" + log.active().file_name(), 70, 0));
+    world.disk.drop_cache();
+    if (sync_fails) {
+      world.disk.faults().add({.operation = IoOperation::sync, .nth = 1, .path_contains = ".log"});
+      world.append(log, {"unsynced"});
+    } else {
+      ASSERT_TRUE(log.truncate_to(Offset(290)).ok());
+    }
+    world.run_until_idle();
+    world.crash();
+    EXPECT_EQ(text(world.load().state()), "quarantined") << "synced records are dropped as a torn tail";
+  }
+}
+
+// The new end is below the requested offset when a batch holds that offset.
+TEST(RecoveryEdgeCases, a_truncation_in_the_active_segment_survives_a_power_loss_at_each_step) {
+  for (int64_t offset = 1; offset < 18; ++offset) {
+    for (uint64_t changes = 0;; ++changes) {
+      SCOPED_TRACE(std::to_string(offset) + " after " + std::to_string(changes));
+      LogSettings settings;
+      settings.persisted = true;
+      settings.index_interval = 100;
+      LogWorld world(changes + 1, settings);
+      Log& log = world.create();
+      for (int batch = 0; batch < 6; ++batch) world.append(log, {"a", "b", "c"});
+      world.run_until_idle();
+      world.restart();
+      if (offset % 2 == 0) world.read(world.ready());  // the log then continues in a new file
+      Log& loaded = world.ready();
+      world.disk.cut_power_after(changes);
+      ASSERT_TRUE(loaded.truncate_to(Offset(offset)).ok());
+      world.run_until_idle();
+      if (world.disk.has_power()) (void)world.try_append(loaded, {"new"}).ok();
+      world.run_until_idle();
+      const bool is_done = world.disk.has_power();
+      world.crash();
+      ASSERT_EQ(text(world.load().state()), "ready") << world.load().failure_reason();
+      const int64_t kept = offset / 3 * 3;
+      const auto count = std::ssize(world.read(world.ready()).values);
+      EXPECT_TRUE(count == kept + 1 || (!is_done && (count == kept || count == 18))) << count;
+      if (is_done) break;
+    }
+  }
+}
+
+// The leader has deleted all records. The follower may be elected after the crash, and must not use an offset again.
+TEST(RecoveryEdgeCases, a_full_truncation_at_the_log_end_keeps_that_end_in_a_power_loss) {
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
+    for (uint64_t changes = 0;; ++changes) {
+      SCOPED_TRACE(std::to_string(seed) + " after " + std::to_string(changes));
+      LogWorld world(seed, edge_case_settings());
+      const int count = seed <= 4 ? 3 : 14;
+      fill_and_checkpoint(world, count);
+      ASSERT_TRUE(seed % 2 == 0 || world.ready().roll().ok());
+      world.run_until_idle();
+      if (seed % 4 < 2) world.restart();  // the log is dormant then
+      world.disk.cut_power_after(changes);
+      ASSERT_TRUE(world.directory().find({"t", PartitionIndex(0)})->restart_at(Offset(count)).ok());
+      world.run_until_idle();
+      const bool is_done = world.disk.has_power();
+      world.crash();
+      ASSERT_EQ(text(world.load().state()), "ready") << world.load().failure_reason();
+      ASSERT_EQ(world.ready().log_end().value(), count) << "the log end has fallen";
+      if (!is_done) continue;
+      EXPECT_EQ(world.ready().log_start().value(), count);
+      break;
+    }
+  }
+}
+
 // Kafka's compaction can remove every batch of a segment. It was killed before the empty file took the segment's place.
 TEST(RecoveryEdgeCases, an_empty_swap_takes_the_place_of_one_segment) {
   LogWorld world(1, edge_case_settings());

@@ -147,10 +147,6 @@ void ReplicaInvariants::check_electable(const Topic& topic, Partition& partition
 void ReplicaInvariants::check_complete(BrokerId broker, const Replica& replica, const Partition& partition,
                                        std::string_view role) {
   const Log& log = replica.log();
-  // A follower empties its log when the leader has deleted all of it. After a crash in between, it is empty at its old
-  // start. It lacks no record then.
-  const bool is_emptied = log.log_start() == log.log_end() && partition.committed_end() <= partition.deleted_end;
-  if (is_emptied) return;
   if (log.log_end() < partition.committed_end()) {
     return report(broker, partition,
                   std::string(role) + ", but lacks committed records: it ends at " +
