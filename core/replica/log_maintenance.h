@@ -90,6 +90,7 @@ class LogMaintenance {
   Instant next_compaction_ = Instant::never();
   size_t next_candidate_ = 0;  // among the replicas
   Instant log_starts_due_ = Instant::never();
+  Instant log_starts_earliest_;   // limits the rate of checkpoints while many replicas catch up
   std::vector<bool> log_starts_;  // by directory: whether its log starts have to be written
   bool stopping_ = false;
 };

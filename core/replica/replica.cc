@@ -303,7 +303,9 @@ void Replica::on_batches(BrokerId leader, const ReplicationBatches::Partition& d
   follow_high_watermark(data.high_watermark);
   if (log_.log_end() >= data.high_watermark) log_.set_complete();
   const Offset start = std::min(data.log_start, high_watermark_);
-  if (start > log_.log_start() && log_.raise_log_start(start).ok()) context_.log_starts.push_back(number());
+  if (start <= log_.log_start() || !log_.raise_log_start(start).ok()) return;
+  context_.log_starts.push_back(number());
+  context_.has_late_log_start |= !in_isr_;
 }
 
 void Replica::on_response(BrokerId leader, const ReplicationResponse::Partition& response) {

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "core/io/whole_file.h"
+#include "core/log/files/checkpoints.h"
 #include "core/log/salvage.h"
 #include "core/replica/replica.h"
 #include "core/sim/world/invariants/stored_replica.h"
@@ -163,6 +165,31 @@ TEST_F(Repair, heals_two_damaged_replicas_without_a_reader) {
     EXPECT_TRUE(until([&] { return replicas_are_equal(); }));
     for (size_t node = 0; node < 3; ++node) EXPECT_TRUE(until([&] { return count_files(node, "-stray") == 0; }));
   }
+}
+
+TEST_F(Repair, stores_a_missed_deletion_without_delay) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {.settings = {{"ottla.default.durability", "persisted"}}}));
+  SimMachine& late = machine((leader() + 1) % 3);
+  late.kill();
+  ASSERT_TRUE(keeps_writing());
+  std::optional<ErrorCode> result;
+  SimClient& client = world_->add_client();
+  client.client().admin().delete_records(partitions_[0], Offset(10), Duration::from_s(10),
+                                         [&](const OffsetOutcome& outcome) { result = outcome.error; });
+  client.wakeup();
+  ASSERT_TRUE(until([&] { return result.has_value(); }));
+  ASSERT_EQ(result, ErrorCode::none);
+  ASSERT_TRUE(late.start());
+  ASSERT_TRUE(until([&] { return late.ready() && is_in_sync(); }));
+  world_->run(Duration::from_ms(200));
+  late.cut_power();
+  ASSERT_TRUE(late.start());
+  const auto file = read_whole_file(late.disk(), kDirectoryCheckpointFile, 1 << 20);
+  ASSERT_TRUE(file.ok()) << "deleted records are back";
+  const auto stored = decode_directory_checkpoint(file->view()).value().partitions;
+  EXPECT_TRUE(std::ranges::any_of(stored, [&](const PartitionCheckpoint& one) {
+    return one.partition == partitions_[0] && one.log_start == Offset(10);
+  })) << "deleted records are back";
 }
 
 // No checkpoint has these records yet, so the recovery takes the damage for a torn write.
