@@ -236,7 +236,8 @@ LogResult<> Log::raise_log_start(Offset start) {
   if (start <= log_start_) return {};
   OTTLA_TRY_DONE(check_open());
   log_start_ = start;
-  if (epochs_.truncate_start(start)) pending_seal_.epochs_changed(start);
+  // The epochs' file stays right about all remaining records, so the recovery point need not fall.
+  if (epochs_.truncate_start(start)) pending_seal_.epochs_changed(log_end_);
   producers_.truncate_start(start);
   return {};
 }

@@ -70,7 +70,7 @@ void Log::schedule_load(PlannedLoad plan) {
 
 // The exact end of a truncation is known only when it is done, because a batch that holds the offset is removed whole.
 // So the recovery point falls to a known end of a batch. It should fall no further: after a crash, damage above it
-// passes for a torn tail. Compaction may replace a closed segment meanwhile, so only the base of that is known.
+// passes for a torn tail. In a closed segment it falls to the base, where loaded() ends the deletions of originals.
 std::optional<Offset> Log::recovery_point_after(const PlannedLoad& plan) const {
   if (plan.restart_at.has_value()) return Offset(0);
   if (!plan.truncate_to.has_value()) return std::nullopt;
@@ -134,6 +134,7 @@ void Log::maybe_start_load() {
     known.closed.sync_all_failures = sync_.sync_all_failures();
     if (!plan.rewrite) deletions_.take_unsynced(known.unsynced);
     input.trusted_end = plan.truncate_to.value_or(log_end_);
+    input.kept_end = pending_load_.recovery_point_max().value_or(Offset(0));
     input.known = std::move(known);
   }
   auto job = std::make_unique<LoadJob>(std::move(input));

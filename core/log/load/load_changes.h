@@ -57,8 +57,8 @@ FileOperations changes_after_truncation(const LoadPlan& plan, const PartitionFil
                                         Marks& marks, LoadState& read);
 
 // Drops everything: the log restarts empty at `start`. `bases` are the segments in the partition directory, in the
-// order of their deletion. `is_log_end`: the log ends at `start`. Its replica may be in the ISR or the ELR then, so no
-// crash may lower that end.
+// order of their deletion. `is_log_end`: the log ends at `start`. Its replica may be in the ISR or the ELR then, so the
+// files show that end after each step.
 FileOperations start_empty(Offset start, const std::vector<Offset>& bases, bool is_log_end, const PartitionFiles& files,
                            LoadState& read);
 

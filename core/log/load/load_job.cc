@@ -162,6 +162,11 @@ LoadJob::Next LoadJob::replay() {
   if (!input_.known.has_value()) {
     return begin_changes(changes_after_recovery(plan_, listing_.files, input_.log_start, directory_.marks, read_));
   }
+  // Damage has raised the offset of a batch, so that it looks like the first one to remove.
+  if (const SegmentContent& last = read_.log.segments.back().content; last.end() < input_.kept_end) {
+    return Failure(Damage{"batches damaged in " + directory_.path(last.base(), kLogSuffix) + " at " +
+                          std::to_string(last.size())});
+  }
   const Truncation truncation{.served_end = input_.known->served_ends[plan_.segments.size() - 1],
                               .rewrite = input_.rewrite};
   return begin_changes(changes_after_truncation(plan_, listing_.files, truncation, directory_.marks, read_));
@@ -201,7 +206,7 @@ void LoadJob::finish() {
   log.producers.set_map_end(log.log_end);
   restore_windows(log.producers);
   if (!input_.known.has_value() && log.epochs.truncate_start(log.log_start) && !log.epochs_unsaved_from.has_value()) {
-    log.epochs_unsaved_from = log.log_start;
+    log.epochs_unsaved_from = log.log_end;  // as in Log::raise_log_start()
   }
   if (!read_.side_file.has_value() || read_.side_file->windows_offset < Offset(0)) return;
   // The next side file keeps these windows as long as their snapshot stands. Otherwise the snapshot is written again.

@@ -104,6 +104,39 @@ TEST(RecoveryEdgeCases, old_damage_is_no_torn_tail_after_a_truncation) {
   }
 }
 
+// The epochs' file still begins at the old log start, also after a recovery.
+TEST(RecoveryEdgeCases, old_damage_is_no_torn_tail_after_the_log_start_rose) {
+  for (const int crash_count : {0, 1}) {
+    SCOPED_TRACE(crash_count);
+    LogWorld world(1);
+    fill_and_checkpoint(world, 300);
+    ASSERT_TRUE(world.ready().raise_log_start(Offset(1)).ok());
+    const std::string path = "t-0/" + world.ready().active().file_name();
+    for (int crash = 0; crash <= crash_count; ++crash) {
+      ASSERT_EQ(world.ready().epochs().lines().front().start_offset, Offset(1));
+      world.directory().write_checkpoints();
+      world.run_jobs();
+      if (crash == crash_count) {
+        ASSERT_TRUE(world.disk.flip_bit(path, world.ready().active().size() - 1, 0));
+      }
+      world.crash();
+    }
+    EXPECT_EQ(text(world.load().state()), "quarantined") << "synced records are dropped as a torn tail";
+  }
+}
+
+// A batch's checksum leaves its offset out.
+TEST(RecoveryEdgeCases, a_truncation_does_not_end_at_a_damaged_offset) {
+  LogWorld world(1);
+  fill_and_checkpoint(world, 300);
+  Log& log = world.ready();
+  ASSERT_TRUE(world.disk.flip_bit("t-0/" + log.active().file_name(), 5, 0));
+  world.disk.drop_cache();
+  ASSERT_TRUE(log.truncate_to(Offset(290)).ok());
+  world.run_until_idle();
+  EXPECT_EQ(text(log.state()), "quarantined") << "the log ends at " << log.log_end().value();
+}
+
 // The new end is below the requested offset when a batch holds that offset.
 TEST(RecoveryEdgeCases, a_truncation_in_the_active_segment_survives_a_power_loss_at_each_step) {
   for (int64_t offset = 1; offset < 18; ++offset) {
