@@ -81,6 +81,15 @@ LoadJob::Next LoadJob::plan() {
   return input_.known.has_value() ? plan_truncation() : plan_recovery();
 }
 
+// A crash may undo a deletion of records whose epochs are already gone from the epochs' file. A compacted log may have
+// no batches before its first epoch, so it is read again only if no epoch is left.
+bool LoadJob::lacks_first_epochs(const LeaderEpochs& written) const {
+  if (input_.exact.has_value() || written.lines().empty() || listing_.files.segments.empty()) return false;
+  const Offset start = std::max(input_.log_start, listing_.files.segments.front().base);
+  const Offset first = written.lines().front().start_offset;
+  return start < std::min(first, input_.trusted_end) && (!input_.settings->compacts || first >= input_.trusted_end);
+}
+
 LoadJob::Next LoadJob::plan_recovery() {
   for (SegmentFile& segment : listing_.files.segments) {
     OTTLA_TRY(const FileStatus status, directory_.disk.status(directory_.path(segment.base, kLogSuffix)));
@@ -89,6 +98,7 @@ LoadJob::Next LoadJob::plan_recovery() {
   AuxiliaryFiles auxiliary;
   auxiliary.side_file = read_.side_file.has_value() ? &*read_.side_file : nullptr;
   OTTLA_TRY(auxiliary.epochs, read_epochs(directory_, auxiliary.side_file));
+  if (auxiliary.epochs.has_value() && lacks_first_epochs(*auxiliary.epochs)) auxiliary.epochs.reset();
   std::unique_ptr<SegmentIndexes> active_indexes;
   if (input_.exact.has_value() && auxiliary.side_file != nullptr) {
     OTTLA_TRY(active_indexes, read_active_indexes(directory_, *input_.exact, *auxiliary.side_file));

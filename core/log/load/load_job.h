@@ -103,6 +103,7 @@ class LoadJob final : public Job {
   Next begin_replay(std::unique_ptr<SegmentIndexes> active_indexes);
   Next begin_changes(FileOperations changes);
   void finish();
+  [[nodiscard]] bool lacks_first_epochs(const LeaderEpochs& written) const;
   void restore_windows(ProducerState& producers) const;
 
   Input input_;

@@ -125,6 +125,26 @@ TEST(RecoveryEdgeCases, old_damage_is_no_torn_tail_after_the_log_start_rose) {
   }
 }
 
+// The epochs' file has the new log start, and the checkpoint does not. A follower without epochs would drop its log.
+TEST(RecoveryEdgeCases, records_whose_deletion_a_crash_undoes_have_their_epochs) {
+  for (const auto& [start, compacts] : {std::pair(20, false), std::pair(30, false), std::pair(30, true)}) {
+    SCOPED_TRACE(start);
+    LogSettings settings = edge_case_settings();
+    settings.compacts = compacts;
+    LogWorld world(1, settings);
+    fill_and_checkpoint(world, 30);
+    Log& log = world.ready();
+    ASSERT_TRUE(log.roll().ok());
+    world.run_until_idle();
+    ASSERT_TRUE(log.raise_log_start(Offset(start)).ok());
+    log.seal(world.now, false);
+    world.run_jobs();
+    world.kill();
+    ASSERT_EQ(world.ready().log_start(), Offset(0));
+    EXPECT_EQ(world.ready().epochs().at(Offset(0)), world.epoch) << "records have no epoch";
+  }
+}
+
 // A batch's checksum leaves its offset out.
 TEST(RecoveryEdgeCases, a_truncation_does_not_end_at_a_damaged_offset) {
   LogWorld world(1);

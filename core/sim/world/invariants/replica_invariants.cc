@@ -97,7 +97,6 @@ const Replica* ReplicaInvariants::trusted_replica(BrokerId broker, const Topic& 
 
 bool ReplicaInvariants::record_commits(const Replica& replica, Partition& partition) const {
   if (!replica.is_leader() || replica.leader_epoch() < partition.first_epoch) return false;
-  partition.deleted_end = std::max(partition.deleted_end, replica.log_start());
   const Offset from = std::max(partition.committed_end(), replica.log_start());
   if (replica.high_watermark() <= from) return false;
   partition.is_persisted = replica.log().settings().persisted;
@@ -157,8 +156,6 @@ void ReplicaInvariants::check_complete(BrokerId broker, const Replica& replica, 
   for (const EpochRange& range : partition.committed) {
     for (const Offset offset : {range.start, range.end - 1}) {
       if (offset < log.log_start() || log.epochs().at(offset) == range.epoch) continue;
-      // A crash may undo a deletion of records whose epochs are already gone from the epochs' file.
-      if (offset < partition.deleted_end && log.epochs().at(offset) == kNoLeaderEpoch) continue;
       return report(broker, partition,
                     std::string(role) + ", but has diverged: offset " + std::to_string(offset.value()) +
                         " was committed in epoch " + std::to_string(range.epoch.value()) + ", and it has epoch " +

@@ -41,7 +41,6 @@ class ReplicaInvariants {
     std::vector<EpochRange> committed{};       // in order
     LeaderEpoch first_epoch = kNoLeaderEpoch;  // what earlier leaders have committed may be lost
     bool is_persisted = false;
-    Offset deleted_end{0};  // the highest log start of a leader
     bool is_at_risk = false;
     std::optional<AlterPartition::Partition> proposal{};  // that the controller may still accept
     [[nodiscard]] Offset committed_end() const { return committed.empty() ? Offset(0) : committed.back().end; }
