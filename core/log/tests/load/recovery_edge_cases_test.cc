@@ -175,6 +175,7 @@ TEST(RecoveryEdgeCases, a_truncation_in_the_active_segment_survives_a_power_loss
       world.disk.cut_power_after(changes);
       ASSERT_TRUE(loaded.truncate_to(Offset(offset)).ok());
       world.run_until_idle();
+      ASSERT_NE(text(loaded.state()), "quarantined") << loaded.failure_reason();
       if (world.disk.has_power()) (void)world.try_append(loaded, {"new"}).ok();
       world.run_until_idle();
       const bool is_done = world.disk.has_power();
