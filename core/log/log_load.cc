@@ -70,7 +70,8 @@ void Log::schedule_load(PlannedLoad plan) {
 
 // The exact end of a truncation is known only when it is done, because a batch that holds the offset is removed whole.
 // So the recovery point falls to a known end of a batch. It should fall no further: after a crash, damage above it
-// passes for a torn tail. In a closed segment it falls to the base, where loaded() ends the deletions of originals.
+// passes for a torn tail. In a closed segment it falls to the base, because loaded() uses this offset to cancel the
+// pending deletions of the files that compaction has replaced.
 std::optional<Offset> Log::recovery_point_after(const PlannedLoad& plan) const {
   if (plan.restart_at.has_value()) return Offset(0);
   if (!plan.truncate_to.has_value()) return std::nullopt;

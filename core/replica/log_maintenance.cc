@@ -171,7 +171,7 @@ void LogMaintenance::write_log_starts(ReplicaContext& context, Instant now) {
     log_starts_[directory_of(number)] = true;
     if (log_starts_due_ == Instant::never()) log_starts_due_ = now + kLogStartDelay;
   }
-  // That replica may be elected soon. If it crashed before, it would serve the deleted records again.
+  // A follower that catches up may be elected soon. A crash before this checkpoint would undo an old deletion.
   if (std::exchange(context.has_late_log_start, false))
     log_starts_due_ = std::min(log_starts_due_, log_starts_earliest_);
   if (now < log_starts_due_) return;

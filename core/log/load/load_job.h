@@ -65,7 +65,7 @@ class LoadJob final : public Job {
     std::optional<SyncedPosition> synced;  // where the last checkpoint has the trusted end in the active segment
     std::optional<Known> known;            // nothing: recovery
     std::optional<Offset> truncate_to;     // of a known log
-    Offset kept_end{0};                    // that truncation keeps at least the batches below
+    Offset kept_end{0};                    // a truncation that ends below this offset has met damage
     std::optional<Offset> restart_at;      // all segments are deleted, and the log starts empty here
     bool rewrite = false;                  // the log continues in a new file, whatever was served
     bool is_synced = false;                // the directory was synced, and nothing has changed in it since
