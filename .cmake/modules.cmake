@@ -8,10 +8,9 @@
 #   tests/*_fuzz.cc          a libFuzzer program each                                         (with OTTLA_FUZZ)
 #
 # The table in the top CMakeLists.txt calls ottla_module() for each module. CMake writes the modules' dependencies to
-# BUILD/modules.txt for `make check-layers`, and the test programs to BUILD/tests.txt for the test runner.
+# BUILD/modules.txt for .ci/layers.py.
 
 set_property(GLOBAL PROPERTY OTTLA_MODULE_LINES "")
-set_property(GLOBAL PROPERTY OTTLA_TEST_LINES "")
 add_custom_target(microbench)
 
 function(ottla_target_name out folder)
@@ -51,14 +50,16 @@ function(ottla_schemas target folder)
   endif()
 endfunction()
 
-# A GoogleTest program that the test runner runs. Its own code only calls the libraries, so it is not optimised.
+# A GoogleTest program whose tests CTest runs one by one. Its own code only calls the libraries, so it is not optimised.
 function(ottla_test_program name)
   add_executable(${name} ${ARGN})
   target_link_libraries(${name} PRIVATE ottla_test_main ottla_flags)
   target_compile_definitions(${name} PRIVATE OTTLA_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   target_compile_options(${name} PRIVATE ${OTTLA_TEST_OPTIMISATION})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test")
-  set_property(GLOBAL APPEND_STRING PROPERTY OTTLA_TEST_LINES "${name}\n")
+  gtest_discover_tests(${name} TEST_PREFIX "${name}." NO_PRETTY_VALUES WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}"
+                               DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60)
+  set_property(GLOBAL APPEND PROPERTY OTTLA_TEST_PROGRAMS ${name})
 endfunction()
 
 # ottla_module(folder [PROGRAM name] [USES folder...] [LINKS library...] [TEST_USES folder...])
@@ -145,8 +146,11 @@ endfunction()
 
 function(ottla_write_tables)
   get_property(modules GLOBAL PROPERTY OTTLA_MODULE_LINES)
-  get_property(tests GLOBAL PROPERTY OTTLA_TEST_LINES)
   string(REPLACE ";" " " modules "${modules}")
   file(WRITE "${PROJECT_BINARY_DIR}/modules.txt" "${modules}")
-  file(WRITE "${PROJECT_BINARY_DIR}/tests.txt" "${tests}")
+  if(OTTLA_TESTS)
+    get_property(programs GLOBAL PROPERTY OTTLA_TEST_PROGRAMS)
+    configure_file(.cmake/ctest.cmake "${PROJECT_BINARY_DIR}/ctest.cmake" @ONLY)
+    set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES "${PROJECT_BINARY_DIR}/ctest.cmake")
+  endif()
 endfunction()

@@ -5,15 +5,12 @@ import pathlib
 import subprocess
 
 import pytest
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+import suite
 
 
 @pytest.fixture(scope="session")
 def build():
-    """The folder of the build that is tested. .ci/test passes the path of its program."""
-    program = os.environ.get("OTTLA_PROGRAM", str(ROOT / "build/release/bin/ottla"))
-    return pathlib.Path(program).resolve().parents[1]
+    return suite.BUILD
 
 
 @pytest.fixture(scope="session")

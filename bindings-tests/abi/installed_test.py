@@ -36,31 +36,22 @@ def environment(prefix):
     }
 
 
-def clang(name):
-    for candidate in (name, f"{name}-14"):
-        if shutil.which(candidate):
-            return candidate
-    pytest.skip("clang is not installed")
-
-
-@pytest.mark.parametrize("compiler", ["gcc", "clang"])
+@pytest.mark.parametrize("compiler", ["gcc", pytest.param("clang", marks=pytest.mark.slow)])
 @pytest.mark.parametrize("standard", ["c11", "c17"])
 def test_the_header_compiles_as_strict_c(prefix, tmp_path, compiler, standard):
     source = tmp_path / "include.c"
     source.write_text(
         "#include <ottla/ottla.h>\nint version(void);\nint version(void) { return (int)ottla_version_number(); }\n"
     )
-    compiler = clang(compiler) if compiler == "clang" else compiler
     run(compiler, f"-std={standard}", *WARNINGS, "-I", prefix / "include", "-c", source, "-o", tmp_path / "out.o")
 
 
-@pytest.mark.parametrize("compiler", ["g++", "clang++"])
+@pytest.mark.parametrize("compiler", ["g++", pytest.param("clang++", marks=pytest.mark.slow)])
 @pytest.mark.parametrize("standard", ["c++17", "c++20"])
 @pytest.mark.parametrize("header", ["ottla.h", "ottla.hpp"])
 def test_the_headers_compile_as_cxx(prefix, tmp_path, compiler, standard, header):
     source = tmp_path / "include.cpp"
     source.write_text(f"#include <ottla/{header}>\nint version() {{ return ottla_version_number(); }}\n")
-    compiler = clang(compiler) if compiler == "clang++" else compiler
     flags = [flag for flag in WARNINGS if flag != "-Wstrict-prototypes"]
     run(compiler, f"-std={standard}", *flags, "-I", prefix / "include", "-c", source, "-o", tmp_path / "out.o")
 

@@ -76,12 +76,6 @@ TEST(CProcess, a_cluster_writes_nothing_to_standard_output_or_error) {
   EXPECT_EQ(fs::file_size(path), 0U);
 }
 
-// The environment variable OTTLA_CYCLES sets another number.
-size_t cycles() {
-  const char* value = std::getenv("OTTLA_CYCLES");
-  return value == nullptr ? 200 : static_cast<size_t>(std::strtoul(value, nullptr, 10));
-}
-
 // The bytes of the heap that are in use. Deleter memory that the allocator keeps is not a leak of ours.
 size_t heap_in_use() { return ::mallinfo2().uordblks; }
 
@@ -97,7 +91,7 @@ TEST(CProcess, many_clusters_leave_the_process_as_it_was) {
     ASSERT_FALSE(close_cluster(cluster));
   };
   for (int warm = 0; warm < 5; ++warm) cycle();
-  const size_t count = cycles();
+  const size_t count = 200;
   const size_t threads = count_threads();
   const size_t descriptors = count_descriptors();
   [[maybe_unused]] const size_t heap = heap_in_use();

@@ -18,7 +18,9 @@ import confluent_kafka
 import ottla
 import pytest
 from consoles import NARROW, OTTLA, ROOT, WIDE, Api, eventually, fetched, real_nodes, running, tools
-from shop import LATER_ORDER, ORDER, PAGES, shop
+from shop_cluster import LATER_ORDER, ORDER, PAGES, shop
+
+pytestmark = pytest.mark.slow
 
 MARKUP = "<img src=x onerror=alert(1)><script>alert(2)</script>"
 

@@ -14,7 +14,7 @@ def api(cluster):
     return Api(cluster.console().url)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def browser():
     with chromium() as browser:
         yield browser

@@ -8,7 +8,7 @@ import sys
 
 import ottla
 from consoles import NARROW, WIDE, Api, Tab, chromium
-from shop import PAGES, shop
+from shop_cluster import PAGES, shop
 
 LOOKS = {
     f"{scheme}-{name}": (scheme, size)

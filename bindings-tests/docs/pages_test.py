@@ -1,7 +1,4 @@
-"""Every block of every Markdown page runs, and prints what the page shows.
-
-OTTLA_PART=basic leaves out the slow pages, and OTTLA_PART=rest takes only those.
-"""
+"""Every block of every Markdown page runs, and prints what the page shows."""
 
 import os
 import textwrap
@@ -10,11 +7,12 @@ import pytest
 from pages import Page, PageError, all_pages, matches
 from runner import run_page
 
-SLOWNESS = {"basic": [False], "rest": [True], "": [False, True]}[os.environ.get("OTTLA_PART", "")]
-PAGES = [page for page in all_pages() if page.is_slow in SLOWNESS and page.blocks()]
+PAGES = [
+    pytest.param(page, id=page.name, marks=[pytest.mark.slow] * page.is_slow) for page in all_pages() if page.blocks()
+]
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
+@pytest.mark.parametrize("page", PAGES)
 def test_a_page_does_what_it_shows(page, tmp_path):
     run_page(page, tmp_path)
 

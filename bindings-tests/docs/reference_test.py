@@ -5,6 +5,7 @@ The site fills the Python pages from the docstrings; site_test.py checks that th
 """
 
 import importlib
+import suite
 import os
 import pkgutil
 import re
@@ -23,7 +24,7 @@ PUBLIC_MODULES = ("", ".aio", ".cluster", ".connection", ".errors", ".plot", ".p
 def assert_current(name, source, generator, text):
     head = f"<!-- Generated from {source} by bindings-tests/docs/{generator.__name__}.py.\n"
     page = f"{head}To update: make docs-update -->\n\n{text}"
-    if os.environ.get("OTTLA_UPDATE_PAGES"):
+    if suite.options.update:
         (REFERENCE / name).write_text(page)
     assert (REFERENCE / name).read_text() == page, f"{name} is stale: run `make docs-update`"
 

@@ -1,6 +1,7 @@
 """Runs the blocks of a page as a reader would, on machines of their own: network namespaces with a shell each."""
 
 import contextlib
+import suite
 import os
 import pathlib
 import re
@@ -17,7 +18,6 @@ from pages import ROOT, SHELLS, PageError, check_excerpt, matches
 sys.path.insert(0, str(ROOT / "bindings-tests" / "kafka"))
 import fetched  # noqa: E402
 
-PROGRAM = pathlib.Path(os.environ.get("OTTLA_PROGRAM", ROOT / "build/release/bin/ottla")).resolve()
 LONGEST_SECONDS = 180  # a JVM starts slowly on a busy machine
 RETRY_SECONDS = 90
 COMMAND_NOT_FOUND = 127
@@ -78,7 +78,7 @@ _serve()
 
 def make_environment(page, folder):
     """What a reader has installed: the package, the C library, and Kafka's scripts."""
-    scripts = {"cc": os.environ.get("OTTLA_CC", "gcc"), "c++": os.environ.get("OTTLA_CC", "g++")}
+    scripts = {"cc": suite.compiler("gcc"), "c++": suite.compiler("g++")}
     environment = {name: value for name, value in os.environ.items() if not name.startswith(("PYTEST_", "OTTLA_"))}
     if re.search(r"\b(kafka|connect)-[\w-]+\.sh|KAFKA_HOME", "".join(block.text for block in page.blocks())):
         try:
@@ -88,7 +88,7 @@ def make_environment(page, folder):
         scripts |= {name: shlex.join(fetched.java(main)) for name, main in KAFKA_SCRIPTS.items()}
         environment["KAFKA_HOME"] = str(folder)
     if re.search("pkg-config|find_package", page.text):
-        subprocess.run(["cmake", "--install", PROGRAM.parents[1], "--prefix", folder], check=True, capture_output=True)
+        subprocess.run(["cmake", "--install", suite.BUILD, "--prefix", folder], check=True, capture_output=True)
         environment["PKG_CONFIG_PATH"] = f"{folder}/lib/pkgconfig"
         environment["LD_LIBRARY_PATH"] = f"{folder}/lib"
         environment["CMAKE_PREFIX_PATH"] = str(folder)
@@ -96,7 +96,7 @@ def make_environment(page, folder):
     for name, command in scripts.items():
         (folder / "scripts" / name).write_text(f'#!/bin/sh\nexec {command} "$@"\n')
         (folder / "scripts" / name).chmod(0o755)
-    path = [folder / "scripts", pathlib.Path(sys.executable).parent, PROGRAM.parent, os.environ["PATH"]]
+    path = [folder / "scripts", pathlib.Path(sys.executable).parent, suite.PROGRAM.parent, os.environ["PATH"]]
     return environment | {
         "PATH": ":".join(map(str, path)),
         "CHECKOUT": str(ROOT),

@@ -1,6 +1,6 @@
 """The documentation site: its build is strict, its search finds the right page, and its pages fit a phone.
 
-Run it in the environment that `.ci/docs install-for-tests` makes: build/docs-env/bin/python -m pytest.
+Run it in the environment that `make docs` makes: build/docs-env/bin/python -m pytest.
 """
 
 import functools

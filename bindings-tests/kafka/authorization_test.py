@@ -5,6 +5,7 @@ A version that Kafka does not serve is compared with the nearest one that it doe
 """
 
 import contextlib
+import suite
 import os
 import re
 
@@ -145,6 +146,6 @@ def test_the_acl_page_says_what_each_request_needs():
         f"| {case.title.partition(' (')[0]} | {needs(case)} |\n" for case in sorted(shown, key=lambda case: case.title)
     ]
     page = INTRODUCTION + "".join(rows)
-    if os.environ.get("OTTLA_UPDATE_PAGES"):
+    if suite.options.update:
         PAGE.write_text(page)
     assert PAGE.read_text() == page, "acls.md is stale: run `make docs-update`"

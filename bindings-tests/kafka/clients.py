@@ -23,6 +23,7 @@ import time
 
 import fetched
 import languages
+import pytest
 
 SOURCES = {
     "python": "python/*.py",
@@ -63,7 +64,7 @@ class Client:
     def environment(self):
         """The environment of its driver. Go and Rust are only needed to build one."""
         found = languages.environment("node") if self.group == "node" else os.environ
-        return found | {"PYTHONPATH": str(fetched.CLIENTS / "python"), "PYTHONDONTWRITEBYTECODE": "1"}
+        return found | {"PYTHONPATH": str(fetched.CLIENTS / "python")}
 
 
 def find_clients():
@@ -221,16 +222,19 @@ class Driver:
         return [record_of(fields, partition) for fields in response["records"]]
 
 
-@contextlib.contextmanager
-def started(address, credentials=None, names=CLIENTS):
-    """Name -> a driver connected to the node.
+def there(driver):
+    """Starts the driver, or starts it again if it got stuck. Skips the test if its client could not be fetched."""
+    driver.start()
+    if driver.missing:
+        pytest.skip(driver.missing)
+    return driver
 
-    Those in `names` start at once and in parallel, since a JVM is slow to start.
-    """
-    drivers = {name: Driver(client, address, credentials) for name, client in CLIENTS.items()}
+
+@contextlib.contextmanager
+def drivers_of(node):
+    """Name -> a driver for the node, which there() starts."""
+    drivers = {name: Driver(client, node.address, node.credentials) for name, client in CLIENTS.items()}
     try:
-        with concurrent.futures.ThreadPoolExecutor(len(drivers)) as pool:
-            list(pool.map(Driver.start, (drivers[name] for name in names)))
         yield drivers
     finally:
         for driver in drivers.values():

@@ -1,24 +1,22 @@
 """The fixtures of this folder: a node, the clients that speak to it, and the matrix that is printed at the end."""
 
 import contextlib
-import os
+import pathlib
 import sys
 
 import fetched
+import ottla
 import pytest
-from clients import CLIENTS, REFEREE, STAND_IN, Driver, started
+import suite
+from clients import CLIENTS, REFEREE, STAND_IN, Driver, drivers_of, there
 from matrix import Matrix
 from node import Node, Nodes
-from secured import SECURE, SecuredNode
+from secured import SecuredNode
 
 MATRIX = Matrix(CLIENTS)
-# How many nodes the cluster has. The clients' matrix passes with three, too, and so do the tests in which nodes are
-# killed.
-NODES = int(os.environ.get("OTTLA_NODES", "1"))
-# `make test` runs the part "basic": librdkafka and Java in these files. `make test-all` adds the part "rest".
-PART = os.environ.get("OTTLA_PART")
-BASIC_CLIENTS = ("confluent-kafka", "kcat", "java")
-BASIC_FILES = (
+HERE = pathlib.Path(__file__).parent
+# `make test` runs these files with the referee, which is librdkafka. All other tests of this folder are slow.
+QUICK_FILES = (
     "produce",
     "read",
     "groups",
@@ -41,39 +39,27 @@ class Embedded:
         addresses = cluster.bootstrap_servers.split(",")
         self.cluster = cluster
         self.data = cluster.data_directory
-        self.brokers = {Node.id: addresses[0]} if NODES == 1 else dict(enumerate(addresses, 1))
+        self.brokers = {Node.id: addresses[0]} if len(addresses) == 1 else dict(enumerate(addresses, 1))
         self.address = addresses[0]
 
     def folder(self, topic=None, partition=0):
         return (
             self.data
-            if NODES == 1
+            if len(self.brokers) == 1
             else self.data / f"node-{self.cluster.leader(topic, partition).number if topic else 1}"
         )
 
 
-@pytest.fixture(scope="session")
-def ottla_cluster():
-    """Overrides the package's fixture: the tests here expect a certain node id."""
-    import ottla  # installed if the fixture exists
-
-    with ottla.Cluster(nodes=NODES, node_id=Node.id if NODES == 1 else None, settings=SETTINGS) as cluster:
-        yield cluster
-
-
-@pytest.fixture(scope="session")
-def node(request, tmp_path_factory):
-    """What clients speak to: the Python package's cluster, or `ottla node` if the package is not installed or the node
-    is secure.
-    """
-    if request.config.pluginmanager.hasplugin("ottla") and not SECURE:
-        cluster = request.getfixturevalue("ottla_cluster")
-        yield Embedded(cluster)
-    else:
-        with contextlib.closing(
-            (SecuredNode if SECURE else Node)(tmp_path_factory.mktemp("node") / "data", SETTINGS)
-        ) as node:
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    """What clients speak to: the Python package's cluster with --nodes nodes, or `ottla node` with --secure."""
+    if suite.options.secure:
+        with contextlib.closing(SecuredNode(tmp_path_factory.mktemp("node") / "data", SETTINGS)) as node:
             yield node
+    else:
+        nodes = suite.options.nodes
+        with ottla.Cluster(nodes=nodes, node_id=Node.id if nodes == 1 else None, settings=SETTINGS) as cluster:
+            yield Embedded(cluster)
 
 
 @pytest.fixture(scope="session")
@@ -97,18 +83,11 @@ def confluent():
     return module
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def drivers(node):
     """Name -> driver."""
-    with started(node.address, node.credentials, BASIC_CLIENTS if PART == "basic" else CLIENTS) as drivers:
+    with drivers_of(node) as drivers:
         yield drivers
-
-
-def there(driver):
-    driver.start()  # starts it again if it got stuck
-    if driver.missing:
-        pytest.skip(driver.missing)
-    return driver
 
 
 @pytest.fixture
@@ -138,7 +117,8 @@ def standalone_settings():
 @pytest.fixture
 def standalone(tmp_path, standalone_settings):
     """A node for one test, in its own process so that it can be killed. Or three, which are killed in turn."""
-    with contextlib.closing((Node if NODES == 1 else Nodes)(tmp_path / "data", standalone_settings)) as node:
+    kind = Node if suite.options.nodes == 1 else Nodes
+    with contextlib.closing(kind(tmp_path / "data", standalone_settings)) as node:
         yield node
 
 
@@ -155,37 +135,38 @@ def topic(request):
     return "".join(letter if letter.isalnum() else "-" for letter in request.node.name.removeprefix("test_"))
 
 
-def pytest_configure(config):
-    if SECURE and NODES != 1:
-        raise pytest.UsageError("OTTLA_SECURE=1 runs one node; expects no OTTLA_NODES")
-    config.addinivalue_line("markers", "needs(*words): what a client must offer for the test to be run with it")
-    config.addinivalue_line("markers", "each(name, *values): run with each value that the client offers")
-
-
 def pytest_generate_tests(metafunc):
     if "client" in metafunc.fixturenames:
         MATRIX.parametrize(metafunc)
 
 
-def is_selected(item):
-    has_client = "client" in item.fixturenames
-    if SECURE and not has_client and item.path.name != "transaction_test.py":
-        return False  # only drivers know how to authenticate
-    is_basic = item.path.stem.removesuffix("_test") in BASIC_FILES
-    is_basic = is_basic and (not has_client or item.callspec.params["client"] in BASIC_CLIENTS)
-    return {None: True, "basic": is_basic, "rest": not is_basic}[PART]
+def is_quick(item):
+    parameters = item.callspec.params.values() if hasattr(item, "callspec") else ()
+    clients = {value for value in parameters if isinstance(value, str) and value in CLIENTS}
+    return clients <= {REFEREE} and item.path.stem.removesuffix("_test") in QUICK_FILES
 
 
+def can_authenticate(item):
+    """Only drivers know how to."""
+    return "client" in item.fixturenames or item.path.name == "transaction_test.py"
+
+
+@pytest.hookimpl(tryfirst=True)  # before -m looks at the markers
 def pytest_collection_modifyitems(config, items):
-    config.hook.pytest_deselected(items=[item for item in items if not is_selected(item)])
-    items[:] = filter(is_selected, items)
+    for item in items:
+        if item.path.parent == HERE and not is_quick(item):
+            item.add_marker(pytest.mark.slow)
+    if suite.options.secure:
+        suite.deselect(config, items, lambda item: not can_authenticate(item))
 
 
-@pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(item):
-    outcome = yield
-    if "client" in getattr(item, "fixturenames", ()):
-        MATRIX.note(item, outcome.get_result())
+def pytest_itemcollected(item):
+    if "client" in item.fixturenames:
+        MATRIX.label(item)
+
+
+def pytest_runtest_logreport(report):
+    MATRIX.note(report)
 
 
 def pytest_terminal_summary(terminalreporter):

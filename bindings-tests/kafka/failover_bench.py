@@ -9,6 +9,7 @@ and in order.
 """
 
 import contextlib
+import suite
 import os
 import signal
 import statistics
@@ -17,7 +18,7 @@ import pytest
 from node import Nodes
 from writers import Ticker, Topic
 
-ROUNDS = int(os.environ.get("OTTLA_ROUNDS", "20"))
+ROUNDS = suite.count(20, 20)
 
 
 def kill(nodes, topic):

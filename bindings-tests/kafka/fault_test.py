@@ -2,12 +2,13 @@
 stored twice or reordered, and a group's offset never goes back.
 
 Kafka stores records twice here: librdkafka takes the errors that come back for a new start, and repeats what was
-stored. OTTLA_KILL_ROUNDS says how often the leader is killed, and OTTLA_FAULT_SECONDS how long the other faults last.
-OTTLA_DISK_ROUNDS says how often each disk is replaced. OTTLA_PAUSE_MAX_MS limits the pauses in writes meanwhile, on an
-idle machine.
+stored.
+
+`make stress WHAT=faults` runs more rounds and longer faults, and limits the pauses in writes.
 """
 
 import contextlib
+import suite
 import os
 import shutil
 import signal
@@ -18,10 +19,10 @@ from machines import machines
 from node import Nodes
 from writers import FAST_RECONNECT, TIMEOUT_SECONDS, Counter, JavaCounter, Ticker, Topic, Transactor, others
 
-FAULT_SECONDS = float(os.environ.get("OTTLA_FAULT_SECONDS", "3"))  # twice a broker's session timeout
-ROUNDS = int(os.environ.get("OTTLA_KILL_ROUNDS", "1"))
-DISK_ROUNDS = int(os.environ.get("OTTLA_DISK_ROUNDS", "2"))
-PAUSE_MAX_MS = int(os.environ.get("OTTLA_PAUSE_MAX_MS", "10000"))
+FAULT_SECONDS = suite.stress(3, 30)  # twice a broker's session timeout
+ROUNDS = suite.count(1, 20)
+DISK_ROUNDS = suite.stress(2, 10)
+PAUSE_MAX_MS = suite.stress(10_000, 500)
 
 
 @pytest.fixture

@@ -1,10 +1,9 @@
 """Foreign tools and clients that the tests of this folder run: fetched and built once under build/, never shipped.
 
-    python3 bindings-tests/kafka/fetched.py [GROUP]...    fetches and builds what is missing, and says what cannot be
-    had
+    python3 bindings-tests/kafka/fetched.py all|GROUP...    fetches and builds what is missing
 
 Each group below comes from one package registry. When a group cannot be made, its tests are skipped and give the
-reason. With OTTLA_REQUIRE set such a skip is a failure, unless a registry does not answer or this machine cannot run
+reason. In CI such a skip is a failure, unless a registry does not answer or this machine cannot run
 the clients.
 """
 
@@ -54,7 +53,7 @@ def make_python(to):
     requirements = SOURCES / "python" / "requirements.txt"
     run(
         "the Python clients",
-        [sys.executable, "-m", "pip", "install", "-q", "--no-input", "--target", to, "-r", requirements],
+        [sys.executable, "-m", "pip", "install", "-q", "--no-input", "--no-compile", "--target", to, "-r", requirements],
     )
 
 
@@ -225,7 +224,9 @@ def get_each(names):
 
 def main():
     """Fetches from several registries at once. The groups of Java take turns, since they share Maven's repository."""
-    names = sys.argv[1:] or [name for name in GROUPS if name != "flink"]  # Flink is large, and has a target of its own
+    names = sys.argv[1:]
+    if "all" in names:
+        names = [name for name in GROUPS if name != "flink"]  # Flink is large, and has a target of its own
     of_java = [name for name in names if {"mvn", "javac"} & set(GROUPS[name].needs)]
     with concurrent.futures.ThreadPoolExecutor() as pool:
         list(pool.map(get_each, [of_java, *([name] for name in names if name not in of_java)]))

@@ -5,7 +5,7 @@ import time
 
 import pytest
 from clients import CLIENTS, Driver, Record
-from conftest import there
+from clients import there
 from groups_test import Group
 from inject_test import eventually
 

@@ -1,6 +1,7 @@
 """The instructions of a node for one request, counted by Valgrind: `make bench-quotas AGAINST=path/to/ottla`."""
 
 import contextlib
+import suite
 import os
 import pathlib
 import re
@@ -11,8 +12,8 @@ import node
 import pytest
 from protocol import Connection, batch, encode
 
-COUNT = int(os.environ.get("OTTLA_REQUESTS", "10000"))
-AGAINST = os.environ.get("OTTLA_AGAINST")
+COUNT = 10_000
+AGAINST = suite.options.against
 PRODUCE = dict(acks=1, timeout_ms=30_000, topic_data=[dict(name="t", partition_data=[dict(records=batch())])])
 FRAMES = {
     "Metadata": encode("Metadata", 9, dict(topics=[dict(name="t")])),

@@ -71,7 +71,7 @@ def test_kcat_finds_offsets_by_time_and_from_the_end(node):
 # --- confluent-kafka
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def admin(confluent, node):
     return confluent.admin.AdminClient({"bootstrap.servers": node.address})
 

@@ -32,12 +32,19 @@ class Matrix:
         else:
             metafunc.parametrize("client", [name for name, _ in cells], indirect=True)
 
-    def note(self, item, report):
-        """Notes how a phase of a test ended. A failure is not overwritten by later phases."""
+    def label(self, item):
+        """Names the test's cell in its reports, which may come from another process."""
         parameters = item.callspec.params
         each = item.get_closest_marker("each")
-        cells = self.rows.setdefault(self.row(item.originalname, parameters[each.args[0]] if each else None), {})
-        name = parameters["client"]
+        row = self.row(item.originalname, parameters[each.args[0]] if each else None)
+        item.user_properties += [("behaviour", row), ("client", parameters["client"])]
+
+    def note(self, report):
+        """Notes how a phase of a test ended. A failure is not overwritten by later phases."""
+        properties = dict(report.user_properties)
+        if "behaviour" not in properties:
+            return
+        cells, name = self.rows.setdefault(properties["behaviour"], {}), properties["client"]
         if report.when == "call" or report.outcome != "passed":
             if cells.get(name) != "FAIL":
                 cells[name] = WORDS[report.outcome]

@@ -1,10 +1,11 @@
-"""Replicas move under the load of real clients. With OTTLA_ROUNDS it checks the pauses of an idle machine."""
+"""Replicas move under the load of real clients. With --stress it checks the pauses of an idle machine."""
 
 import contextlib
 import pathlib
 import sys
 
-from writers import ROUNDS, Load, Topic, check_pauses
+from pauses import ROUNDS, check_pauses
+from writers import Load, Topic
 
 sys.path.append(str(pathlib.Path(__file__).parents[2] / "cluster/cli/tests"))
 from fleet import Fleet  # noqa: E402

@@ -1,6 +1,7 @@
 """Quotas with Kafka's clients and kafka-configs. `make bench-quotas` measures for a minute, and compares latencies."""
 
 import contextlib
+import suite
 import os
 import statistics
 import subprocess
@@ -12,8 +13,8 @@ from node import Node
 from protocol import Connection, batch
 from tools_test import CONFIGS, TOOLS, run
 
-IS_BENCHMARK = "OTTLA_QUOTA_SECONDS" in os.environ
-SECONDS = int(os.environ.get("OTTLA_QUOTA_SECONDS", "6"))
+IS_BENCHMARK = suite.options.stress
+SECONDS = suite.stress(6, 60)
 START_SECONDS = 100  # a JVM starts slowly on a busy machine
 RATE = 250_000
 BATCH = 16384

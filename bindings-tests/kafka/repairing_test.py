@@ -1,4 +1,4 @@
-"""A cluster repairs itself under the load of real clients. With OTTLA_ROUNDS it checks the pauses, too."""
+"""A cluster repairs itself under the load of real clients. With --stress it checks the pauses, too."""
 
 import contextlib
 import pathlib
@@ -7,7 +7,8 @@ import subprocess
 import sys
 
 import pytest
-from writers import ROUNDS, Load, SyncFloor, Topic, check_pauses
+from pauses import ROUNDS, check_pauses
+from writers import Load, SyncFloor, Topic
 
 sys.path.append(str(pathlib.Path(__file__).parents[2] / "cluster/cli/tests"))
 from fleet import Fleet  # noqa: E402

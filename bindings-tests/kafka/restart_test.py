@@ -1,16 +1,17 @@
 """The node is killed once and stopped once while clients produce. Everything acknowledged must be there afterwards."""
 
 import contextlib
+import suite
 import dataclasses
 import signal
 import threading
 import time
 
 import pytest
-from clients import REFEREE, Record, Refused, started
+from clients import REFEREE, Record, Refused, drivers_of, there
 from matrix import needs
 from node import Node
-from secured import SECURE, SecuredNode
+from secured import SecuredNode
 
 AT_ONCE = 20  # records per command
 SETTLED = 3  # fully acknowledged commands between two restarts
@@ -59,16 +60,17 @@ class Workload:
 @pytest.fixture(scope="module")
 def standalone(tmp_path_factory):
     """A node in its own process, so that it can be killed."""
-    with contextlib.closing((SecuredNode if SECURE else Node)(tmp_path_factory.mktemp("mortal") / "data")) as node:
+    with contextlib.closing((SecuredNode if suite.options.secure else Node)(tmp_path_factory.mktemp("mortal") / "data")) as node:
         yield node
 
 
 @pytest.fixture(scope="module")
 def workloads(standalone):
     """Runs all clients at once, so that they share the restarts, and then reads all topics."""
-    with started(standalone.address, standalone.credentials) as drivers:
-        if drivers[REFEREE].missing:
-            pytest.skip(drivers[REFEREE].missing)
+    with drivers_of(standalone) as drivers:
+        there(drivers[REFEREE])
+        for driver in drivers.values():
+            driver.start()
         workloads = {
             name: Workload(driver, "idempotent" in driver.client.offers)
             for name, driver in drivers.items()

@@ -1,6 +1,6 @@
 """What an orchestrator does to a cluster under load, when it knows the nodes only by their probes.
 
-With OTTLA_ROUNDS it repeats that, and checks the pauses of an idle machine: `make bench-failover`.
+With --stress it repeats that, and checks the pauses of an idle machine: `make bench-failover`.
 """
 
 import contextlib
@@ -10,7 +10,8 @@ import sys
 import time
 
 import pytest
-from writers import ROUNDS, Load, Topic, check_pauses
+from pauses import ROUNDS, check_pauses
+from writers import Load, Topic
 
 sys.path.append(str(pathlib.Path(__file__).parents[2] / "cluster/cli/tests"))
 from fleet import NEXT_RELEASE, Fleet  # noqa: E402

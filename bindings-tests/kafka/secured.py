@@ -12,8 +12,6 @@ import time
 from node import PROGRAM, Node
 
 TIMEOUT_SECONDS = 30
-# With this switch, the clients' matrix runs over SASL_SSL.
-SECURE = os.environ.get("OTTLA_SECURE") == "1"
 
 
 @dataclasses.dataclass(frozen=True)

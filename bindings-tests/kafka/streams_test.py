@@ -1,6 +1,7 @@
 """A Kafka Streams application counts words exactly once, although its instances and the nodes are killed."""
 
 import collections
+import suite
 import contextlib
 import os
 import re
@@ -19,7 +20,7 @@ PARTITIONS = 2
 LINES = 150  # written before each fault
 WORDS = 7
 TOOL = "org.apache.kafka.tools.streams.StreamsGroupCommand"
-KILLS = int(os.environ.get("OTTLA_STREAMS_KILLS", "1"))  # of an instance and of every node, in a streams group
+KILLS = suite.count(1, 10)  # of an instance and of every node, in a streams group
 
 
 @pytest.fixture

@@ -2,7 +2,7 @@
 
 import fetched
 import pytest
-from clients import Client, Driver
+from clients import Client, Driver, there
 
 TRANSACTORS = {
     "confluent-kafka": Client(
@@ -13,8 +13,4 @@ TRANSACTORS = {
 
 
 def transactor(name, address, credentials=None):
-    driver = Driver(TRANSACTORS[name], address, credentials)
-    driver.start()
-    if driver.missing:
-        pytest.skip(driver.missing)
-    return driver
+    return there(Driver(TRANSACTORS[name], address, credentials))

@@ -13,7 +13,6 @@ import pytest
 from programs import Program
 
 TIMEOUT_SECONDS = 120
-ROUNDS = int(os.environ.get("OTTLA_ROUNDS", "1"))
 FAST_RECONNECT = {
     "reconnect.backoff.max.ms": 200,  # clients wait for up to ten seconds otherwise
     "socket.timeout.ms": 2000,  # a machine that is cut off does not say so
@@ -247,12 +246,6 @@ class Load:
         if not failure:
             self.counter.check()
             self.pause_ms = self.ticker.longest_pause_ms()
-
-
-def check_pauses(name, pauses, idle_max_ms):
-    """The limit holds on an idle machine, which OTTLA_ROUNDS promises."""
-    print(f"\n{name}: longest pauses in ms:", *(f"{pause:.0f}" for pause in pauses))
-    assert max(pauses) <= (idle_max_ms if "OTTLA_ROUNDS" in os.environ else 10_000)
 
 
 class Transactor(Writer):

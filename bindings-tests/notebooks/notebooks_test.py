@@ -1,6 +1,6 @@
 """Runs each notebook in a fresh kernel, and compares what it shows with what is stored in it.
 
-    OTTLA_UPDATE_NOTEBOOKS=1 python -m pytest bindings-tests/notebooks   # stores what they show now
+    python -m pytest bindings-tests/notebooks --update   # stores what they show now
 
 Cells that show a real address, or what moves with every change of the code, are tagged `varies`: the exact milliseconds
 of a simulation, and which of its nodes leads. They must show the same kinds of things, but may say something else. A
@@ -8,6 +8,7 @@ cell without the tag should show the same for every seed. What the prose claims 
 """
 
 import ast
+import suite
 import base64
 import io
 import os
@@ -15,6 +16,8 @@ import pathlib
 
 import pytest
 from claims import CLAIMS
+
+pytestmark = pytest.mark.slow
 
 nbformat = pytest.importorskip(
     "nbformat", reason="what notebooks need could not be fetched: the package registry does not answer"
@@ -30,7 +33,7 @@ NOTEBOOKS = sorted(FOLDER.glob("*.ipynb"))
 CELL_SECONDS = 300  # nothing here takes as long, unless it hangs
 SIZE_MAX = 1_500_000  # of all notebooks together, in bytes
 CELL_LINES_MAX, LINE_LENGTH_MAX = 20, 88
-UPDATES = os.environ.get("OTTLA_UPDATE_NOTEBOOKS") == "1"
+UPDATES = suite.options.update
 
 
 def number_of(path):

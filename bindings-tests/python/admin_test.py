@@ -10,7 +10,7 @@ import time
 
 import ottla
 import pytest
-from conftest import GROUP_PROTOCOLS, ROOT
+from helpers import GROUP_PROTOCOLS, ROOT
 
 
 def test_a_topic_describes_its_partitions(kafka, name):

@@ -1,15 +1,16 @@
-"""advance_time() ages what a cluster holds, and nothing else. OTTLA_ADVANCES=2000 enlarges the last two tests."""
+"""advance_time() ages what a cluster holds, and nothing else. --stress enlarges the last two tests."""
 
 import datetime
+import suite
 import os
 import threading
 import time
 
 import ottla
 import pytest
-from conftest import GROUP_PROTOCOLS, SECONDS
+from helpers import GROUP_PROTOCOLS, SECONDS
 
-SIZE = int(os.environ.get("OTTLA_ADVANCES", "20"))
+SIZE = suite.count(20, 2000)
 DAY_MS = 86_400_000
 COMPACT = {"cleanup.policy": "compact"}
 SMALL = {"offsets.topic.num.partitions": 2, "transaction.state.log.num.partitions": 2}

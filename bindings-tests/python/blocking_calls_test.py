@@ -8,7 +8,7 @@ import time
 
 import ottla
 import pytest
-from conftest import is_free, responds
+from helpers import is_free, responds
 
 SLOW = """
 import ottla, socket, sys, threading, time

@@ -5,7 +5,7 @@ import time
 
 import ottla
 import pytest
-from conftest import SECONDS
+from helpers import SECONDS
 
 KILLS_NODE_2 = 5  # a seed that does so in its first round
 

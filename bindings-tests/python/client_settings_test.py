@@ -2,7 +2,7 @@
 
 import ottla
 import pytest
-from conftest import SECONDS
+from helpers import SECONDS
 
 
 @pytest.fixture

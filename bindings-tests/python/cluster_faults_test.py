@@ -6,7 +6,7 @@ import time
 import confluent_kafka
 import ottla
 import pytest
-from conftest import GROUP_PROTOCOLS, SECONDS, eventually
+from helpers import GROUP_PROTOCOLS, SECONDS, eventually
 
 FAST_HEARTBEATS = {"group.consumer.min.heartbeat.interval.ms": 50, "group.consumer.heartbeat.interval.ms": 50}
 

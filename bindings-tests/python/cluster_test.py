@@ -6,7 +6,7 @@ import socket
 
 import ottla
 import pytest
-from conftest import is_free, responds
+from helpers import is_free, responds
 
 
 @pytest.fixture(autouse=True)

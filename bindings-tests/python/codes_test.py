@@ -1,10 +1,11 @@
 """Tests that ottla/_error_codes.py matches the library's table of codes. It is a file so that editors and type checkers
 can read it.
 
-To regenerate it:  OTTLA_UPDATE_PAGES=1 build/python-env/bin/python -m pytest bindings-tests/python/codes_test.py
+To regenerate it:  make docs WHAT=update
 """
 
 import os
+import suite
 import pathlib
 import pickle
 
@@ -43,7 +44,7 @@ def render():
 
 
 def test_the_module_matches_the_table():
-    if os.environ.get("OTTLA_UPDATE_PAGES"):
+    if suite.options.update:
         PAGE.write_text(render(), encoding="utf-8")
     assert PAGE.read_text(encoding="utf-8") == render()
 

@@ -9,7 +9,7 @@ import time
 
 import ottla
 import pytest
-from conftest import GROUP_PROTOCOLS
+from helpers import GROUP_PROTOCOLS
 
 SECONDS = 30
 BEGAN = int(time.time() * 1000) - 60_000  # when the first record was written

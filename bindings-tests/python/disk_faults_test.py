@@ -1,6 +1,7 @@
 """Slow disks, full disks and power cuts, as librdkafka and Ottla's own client see them."""
 
 import contextlib
+import suite
 import os
 import random
 import threading
@@ -9,7 +10,7 @@ import time
 import confluent_kafka
 import ottla
 import pytest
-from conftest import SECONDS, eventually
+from helpers import SECONDS, eventually
 
 PERSISTED = {"ottla.durability": "persisted"}
 FOR_EVER = 3600
@@ -20,7 +21,7 @@ STEADY = {
     "replica.lag.time.max.ms": 20_000,
     "offsets.topic.num.partitions": 1,
 }
-POWER_CUTS = int(os.environ.get("OTTLA_POWER_CUTS", "4"))
+POWER_CUTS = suite.count(4, 100)
 
 
 @pytest.fixture

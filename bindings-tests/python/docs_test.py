@@ -12,7 +12,7 @@ from unittest import mock
 
 import ottla
 import pytest
-from conftest import ROOT
+from helpers import ROOT
 
 PAGE = ROOT / "docs" / "guides" / "from-confluent-kafka.md"
 

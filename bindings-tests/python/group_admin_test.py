@@ -9,7 +9,7 @@ import confluent_kafka
 import ottla
 import pytest
 from confluent_kafka import AcknowledgeType
-from conftest import eventually
+from helpers import eventually
 
 STREAMS_GROUP_DESCRIBE = 89
 

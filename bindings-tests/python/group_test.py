@@ -7,7 +7,7 @@ import time
 
 import ottla
 import pytest
-from conftest import GROUP_PROTOCOLS
+from helpers import GROUP_PROTOCOLS
 
 SECONDS = 30
 

@@ -1,7 +1,8 @@
-"""The registry of faults, and `heal`. With OTTLA_HEAL_ROUNDS=20 and -s, an idle machine also measures its time."""
+"""The registry of faults, and `heal`. With --stress and -s, an idle machine also measures its time."""
 
 import concurrent.futures
 import os
+import suite
 import signal
 import statistics
 import threading
@@ -11,7 +12,7 @@ import ottla
 import pytest
 from ottla.faults._isolation import Isolation
 
-ROUNDS = int(os.environ.get("OTTLA_HEAL_ROUNDS", "0"))
+ROUNDS = suite.count(0, 20)
 
 
 @pytest.fixture

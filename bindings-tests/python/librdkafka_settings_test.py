@@ -6,7 +6,7 @@ import hashlib
 
 import ottla
 import pytest
-from conftest import SECONDS
+from helpers import SECONDS
 from ottla._librdkafka import translate
 from ottla._settings import read_properties
 

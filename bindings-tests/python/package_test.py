@@ -10,7 +10,9 @@ import textwrap
 
 import ottla
 import pytest
-from conftest import ROOT, responds
+from helpers import ROOT, responds
+
+pytestmark = pytest.mark.not_sanitized("it checks the files and the types of the wheel as it is shipped")
 
 PACKAGE = pathlib.Path(ottla.__file__).parent
 INSTALLED_MIB_MAX = 37

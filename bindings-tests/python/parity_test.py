@@ -5,8 +5,10 @@ import re
 import subprocess
 
 import pytest
-from conftest import ROOT
+from helpers import ROOT
 from ottla import _native
+
+pytestmark = pytest.mark.not_sanitized("it checks the symbols of the wheel as it is shipped")
 
 PACKAGE = pathlib.Path(_native.__file__).parent
 

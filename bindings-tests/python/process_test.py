@@ -9,9 +9,9 @@ import weakref
 
 import ottla
 import pytest
-from conftest import is_free, responds
+from helpers import is_free, responds
 
-CYCLES = int(os.environ.get("OTTLA_CYCLES", "1000"))
+CYCLES = 1000
 
 
 @pytest.fixture(autouse=True)
@@ -143,6 +143,7 @@ def resident_kib():
         return int(file.read().split()[1]) * resource.getpagesize() // 1024
 
 
+@pytest.mark.not_sanitized("it measures resident memory, and the sanitizer keeps what was freed")
 def test_many_clusters_leave_the_process_as_it_was(temporary):
     def cycle():
         with ottla.Cluster(log=lambda level, line: None) as cluster:
@@ -162,6 +163,7 @@ def test_many_clusters_leave_the_process_as_it_was(temporary):
     assert resident_kib() - resident < 2 * CYCLES + 2048, "KiB a cycle"
 
 
+@pytest.mark.not_sanitized("it measures resident memory, and the sanitizer keeps what was freed")
 def test_a_thousand_connections_leave_the_process_as_it_was(script):
     servers = script(
         "import ottla\nwith ottla.Cluster() as cluster:\n    print(cluster.bootstrap_servers)\n    input()"

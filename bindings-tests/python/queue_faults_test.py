@@ -1,20 +1,20 @@
 """Work queues with slow jobs, poison jobs and failing nodes, and what else Apache Kafka 4.3 cannot run.
 
-OTTLA_QUEUE_JOBS=1000000 is the full size of the first test. OTTLA_QUEUE_PAUSE_MS=500 bounds the pause of a failover,
-which needs an idle machine.
+With --stress the first test has a million jobs, and a failover may pause for 500 ms, which needs an idle machine.
 """
 
 import dataclasses
+import suite
 import os
 import signal
 import time
 
 import ottla
 import pytest
-from conftest import SECONDS
+from helpers import SECONDS
 
-JOBS = int(os.environ.get("OTTLA_QUEUE_JOBS", "10000"))
-PAUSE_SECONDS = int(os.environ.get("OTTLA_QUEUE_PAUSE_MS", "20000")) / 1000
+JOBS = suite.stress(10_000, 1_000_000)
+PAUSE_SECONDS = suite.stress(20, 0.5)
 
 POISONED_WORKER = """
 import os, signal, ottla

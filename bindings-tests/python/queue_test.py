@@ -10,7 +10,7 @@ import time
 
 import ottla
 import pytest
-from conftest import ROOT, SECONDS
+from helpers import ROOT, SECONDS
 
 
 @pytest.fixture

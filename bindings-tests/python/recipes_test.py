@@ -1,10 +1,11 @@
 """The recipes fail with their bugs and pass with their fixes, and chaos tells the two apart.
 
-OTTLA_RUNS is the number of runs and of seeds; `make chaos-test` sets it.
+`make stress WHAT=chaos` takes 50 runs and as many seeds.
 """
 
 import concurrent.futures
 import contextlib
+import suite
 import itertools
 import os
 import re
@@ -14,11 +15,11 @@ import time
 
 import ottla
 import pytest
-from conftest import ROOT
+from helpers import ROOT
 
 pytest.importorskip("confluent_kafka", reason="it could not be fetched: the package registry does not answer")
 
-RUNS = int(os.environ.get("OTTLA_RUNS", "1"))
+RUNS = suite.count(1, 50)
 AT_ONCE = 8  # a run mostly waits
 CHAOS_SECONDS = 3 if RUNS > 1 else 1
 FAILURES = {

@@ -1,6 +1,7 @@
 """The scenario of scenario.txt gets the same results in C and in Python, and so does a simulation."""
 
 import contextlib
+import suite
 import itertools
 import os
 import pathlib
@@ -8,7 +9,7 @@ import subprocess
 
 import ottla
 import pytest
-from conftest import ROOT
+from helpers import ROOT
 
 HERE = pathlib.Path(__file__).parent
 LINES = [
@@ -83,7 +84,7 @@ class Scenario:
 @pytest.fixture(scope="module")
 def in_c(tmp_path_factory):
     program = tmp_path_factory.mktemp("scenario") / "scenario"
-    build = pathlib.Path(os.environ.get("OTTLA_PROGRAM", ROOT / "build/release/bin/ottla")).resolve().parents[1]
+    build = suite.BUILD
     flags = [
         "-std=c11",
         "-Wall",
@@ -95,7 +96,7 @@ def in_c(tmp_path_factory):
         "-lottla",
         f"-Wl,-rpath,{build}/lib",
     ]
-    subprocess.run([*os.environ.get("OTTLA_CC", "gcc").split(), HERE / "scenario.c", *flags, "-o", program], check=True)
+    subprocess.run([*suite.compiler("gcc").split(), HERE / "scenario.c", *flags, "-o", program], check=True)
 
     def run(*arguments):
         done = subprocess.run([program, *arguments], capture_output=True, encoding="utf-8", timeout=120)

@@ -7,7 +7,7 @@ import threading
 
 import ottla
 import pytest
-from conftest import SECONDS
+from helpers import SECONDS
 
 METHODS = ["fork", "spawn", "forkserver"]
 

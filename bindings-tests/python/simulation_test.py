@@ -8,7 +8,7 @@ import sys
 
 import ottla
 import pytest
-from conftest import ROOT
+from helpers import ROOT
 from ottla import _sim_command
 
 

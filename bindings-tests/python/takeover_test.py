@@ -5,7 +5,7 @@ import time
 
 import ottla
 import pytest
-from conftest import GROUP_PROTOCOLS, SECONDS
+from helpers import GROUP_PROTOCOLS, SECONDS
 
 WORKER = """
 import ottla

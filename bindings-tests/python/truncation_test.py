@@ -7,7 +7,7 @@ import sys
 import confluent_kafka
 import ottla
 import pytest
-from conftest import SECONDS, eventually
+from helpers import SECONDS, eventually
 
 OLD = [b"kept", b"lost", b"too"]
 NEW = [b"new 1", b"new 2", b"new 3"]

@@ -1,4 +1,4 @@
-"""Conversions to pandas and pyarrow. Other tests run without the two, and `.ci/test --rest` adds them to the path."""
+"""Conversions to pandas and pyarrow. Other tests run without the two, and `make test-all` adds them to the path."""
 
 import asyncio
 

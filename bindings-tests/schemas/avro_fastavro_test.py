@@ -1,4 +1,4 @@
-"""Generated Avro records against fastavro. OTTLA_SCHEMA_DEPTH multiplies their number."""
+"""Generated Avro records against fastavro. --count multiplies their number."""
 
 import json
 import math

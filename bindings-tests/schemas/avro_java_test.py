@@ -1,4 +1,4 @@
-"""Generated Avro schemas against Avro's Java library, on which Confluent's registry rests. OTTLA_SCHEMA_DEPTH
+"""Generated Avro schemas against Avro's Java library, on which Confluent's registry rests. --count
 multiplies their number.
 """
 
@@ -16,6 +16,8 @@ from driver import DEPTH, Refused
 
 sys.path.append(str(pathlib.Path(__file__).parents[1] / "kafka"))
 import fetched
+
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="module")

@@ -18,6 +18,8 @@ sys.path.append(str(pathlib.Path(__file__).parents[1] / "kafka"))
 import fetched  # noqa: E402
 import languages  # noqa: E402
 
+pytestmark = pytest.mark.slow
+
 
 def text_of(data):
     return base64.b64encode(data).decode()

@@ -5,9 +5,6 @@ import ottla
 import pytest
 from driver import Driver
 
-# `make test` runs the part "basic", and does not fetch what these files need.
-collect_ignore = ["avro_java_test.py", "clients_test.py"] if os.environ.get("OTTLA_PART") == "basic" else []
-
 
 @pytest.fixture(scope="module")
 def driver():

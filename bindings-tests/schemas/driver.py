@@ -1,13 +1,14 @@
 """The schema formats without a registry, through cluster/schema/tests/schema_driver.cc."""
 
 import base64
+import suite
 import json
 import os
 import pathlib
 import subprocess
 
 # How many times the usual number of cases the tests generate.
-DEPTH = int(os.environ.get("OTTLA_SCHEMA_DEPTH", 1))
+DEPTH = suite.count(1, 10)
 
 
 class Refused(Exception):

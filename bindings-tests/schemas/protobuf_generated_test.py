@@ -1,4 +1,4 @@
-"""Generated Protobuf schemas and records, against protoc and Python's protobuf. OTTLA_SCHEMA_DEPTH makes more."""
+"""Generated Protobuf schemas and records, against protoc and Python's protobuf. --count makes more."""
 
 import base64
 import json

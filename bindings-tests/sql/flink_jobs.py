@@ -27,7 +27,7 @@ sys.path.append(str(ROOT / "bindings-tests" / "kafka"))
 import fetched  # noqa: E402
 from local_flink import LocalFlink  # noqa: E402
 
-SECONDS = int(os.environ.get("OTTLA_FLINK_SECONDS", 180))
+SECONDS = 180
 BEGIN = (int(time.time()) // 3600 - 24) * 3_600_000  # recent, so that retention keeps the records
 END = BEGIN + 3_600_000
 CUSTOMERS = ["ann", "bob", 'c"ü', "dan", "eve", None]

@@ -2,6 +2,7 @@
 
 import http.server
 import json
+import suite
 import os
 import pathlib
 import re
@@ -40,7 +41,7 @@ def script(definition, settings=SETTINGS):
 
 @pytest.mark.parametrize("name", QUERIES)
 def test_a_script_is_the_one_that_ran_on_flink(declared, name, monkeypatch):
-    """After a change, run `make flink-test`, and then this test with OTTLA_UPDATE_GOLDEN=1."""
+    """After a change, run `make flink-test`, and then this test with --update."""
     used = set()
 
     class Watched(dict):
@@ -53,7 +54,7 @@ def test_a_script_is_the_one_that_ran_on_flink(declared, name, monkeypatch):
     text, path = script(define(declared, statement(name))) + "\n", GOLDEN / f"{name}.sql"
     if name not in ("spent", "placed"):  # the other declarations say nothing new
         text = text[text.index("INSERT INTO") :]
-    if os.environ.get("OTTLA_UPDATE_GOLDEN"):
+    if suite.options.update:
         path.write_text(text, encoding="utf-8")
     assert text == path.read_text(encoding="utf-8")
     assert not table or used == set(getattr(flink_expressions, table)), "each listed function needs a case"

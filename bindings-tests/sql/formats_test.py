@@ -1,6 +1,7 @@
 """Records become rows and rows become records, without loss and without raising."""
 
 from __future__ import annotations
+import suite
 
 import json
 import os
@@ -13,7 +14,7 @@ from ottla.errors import SqlError
 from ottla.sql import database, formats
 from ottla.sql.model import KEY_BYTES, PSEUDOCOLUMNS, Column, Relation
 
-ROUNDS = int(os.environ.get("OTTLA_FORMAT_ROUNDS", "6"))
+ROUNDS = suite.count(6, 100)
 STAMPS = ["2026-01-31 12:00:00", "1969-12-31 23:59:59", "infinity", "-infinity"]
 SAMPLES = {
     "BOOLEAN": ["true", "false"],

@@ -1,10 +1,11 @@
 """A continuous query gives what DuckDB answers to the same SELECT over all records that were neither late nor bad.
 
-Each case has a random query, random records, batches, lifts, snapshots and crashes. OTTLA_SQL_CASES says how many cases
-run, and OTTLA_SQL_SEED with which they begin.
+Each case has a random query, random records, batches, lifts, snapshots and crashes. --count says how many cases
+run, and --seed with which they begin.
 """
 
 import collections
+import suite
 import json
 import os
 import random
@@ -15,9 +16,11 @@ from engine import GRACE, START, Batch, Record
 from ottla.sql import database
 from random_queries import Queries
 
+pytestmark = pytest.mark.not_sanitized("it runs DuckDB and none of our C++")
+
 PARTITIONS = 2
-FIRST = int(os.environ.get("OTTLA_SQL_SEED", 0))
-SEEDS = range(FIRST, FIRST + int(os.environ.get("OTTLA_SQL_CASES", 60)))
+FIRST = suite.options.seed
+SEEDS = range(FIRST, FIRST + suite.count(60, 2000))
 
 NEAR = "a.k = b.k AND b.ts BETWEEN a.ts - INTERVAL 5 SECOND AND a.ts + INTERVAL 8 SECOND"
 # Few random queries have these combinations.

@@ -9,6 +9,8 @@ from ottla.sql.model import SECOND, Column
 from ottla.sql.pipeline import Paused
 from ottla.sql.watermarks import Watermarks
 
+pytestmark = pytest.mark.not_sanitized("it runs DuckDB and none of our C++")
+
 TEN = "tumble(a, ts, INTERVAL 10 SECOND)"
 SESSIONS = "session(a, ts, k, INTERVAL 3 SECOND)"
 NEAR = "a.k = b.k AND b.ts BETWEEN a.ts AND a.ts + INTERVAL 5 SECOND"

@@ -7,6 +7,8 @@ from ottla.sql import database
 from ottla.sql.model import Select
 from ottla.sql.plan import batch_query
 
+pytestmark = pytest.mark.not_sanitized("it runs DuckDB and none of our C++")
+
 MINUTE = "tumble(a, ts, INTERVAL 1 MINUTE)"
 NEAR = "b.ts BETWEEN a.ts AND a.ts + INTERVAL 1 HOUR"
 

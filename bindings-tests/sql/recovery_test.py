@@ -1,6 +1,7 @@
 """A task fails at each point of a step and of a snapshot, or finds that its topics have changed."""
 
 import contextlib
+import suite
 import os
 import threading
 import time
@@ -312,8 +313,7 @@ def test_a_query_without_a_worker_says_so(kafka):
 
 
 def test_each_bad_record_gives_one_dead_letter(kafka):
-    """OTTLA_SQL_RECORDS says among how many records they are."""
-    count = int(os.environ.get("OTTLA_SQL_RECORDS", "10000"))
+    count = suite.stress(10_000, 1_000_000)
     kinds = [b"not JSON", b'{"n": "text"}', b"\xff\xfe", b"[1]"]
     bad = {at: kinds[at // (count // 100) % len(kinds)] for at in range(7, count, count // 100)}
     bad[7] = b'{"n": -3000000000}'  # the expression raises
@@ -328,7 +328,6 @@ def test_each_bad_record_gives_one_dead_letter(kafka):
 
 
 def test_a_silent_partition_delays_a_window_only_briefly(kafka):
-    """OTTLA_SQL_IDLE_SECONDS is the limit, for an idle machine."""
     source = numbers(kafka, 2)
     query = kafka.sql(
         "CREATE STREAM counts AS SELECT count(*) AS count FROM tumble(numbers, rowtime, INTERVAL 1 SECOND) "
@@ -341,7 +340,7 @@ def test_a_silent_partition_delays_a_window_only_briefly(kafka):
     query.wait()
     assert stream(kafka, "counts") == [{"count": 1}]
     print(f"the window is delayed by {time.time() - started:.2f} s")
-    assert time.time() - started < float(os.environ.get("OTTLA_SQL_IDLE_SECONDS", "20"))
+    assert time.time() - started < suite.stress(20, 2)
     assert "waits for" in query.status().waits_for
 
 

@@ -1,10 +1,10 @@
 """Workers as processes, which are killed, paused and ended while records flow.
 
-OTTLA_SQL_KILLS says how many workers and leaders are killed. OTTLA_SQL_TAKE_OVER_SECONDS limits a take-over, on an idle
-machine.
+`make stress WHAT=sql-faults` kills more workers and leaders, and limits a take-over as an idle machine allows.
 """
 
 import contextlib
+import suite
 import os
 import pathlib
 import random
@@ -26,8 +26,8 @@ from node import PROGRAM, Nodes
 
 SESSION_SECONDS = 6
 ANY_STATE = "starting", "recovering", "running"
-KILLS = int(os.environ.get("OTTLA_SQL_KILLS", "3"))
-TAKE_OVER_SECONDS = float(os.environ.get("OTTLA_SQL_TAKE_OVER_SECONDS", "30"))
+KILLS = suite.count(3, 100)
+TAKE_OVER_SECONDS = suite.stress(30, 10)
 
 WORKER = """
 import logging, sys, ottla

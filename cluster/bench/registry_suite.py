@@ -17,7 +17,7 @@ import ottla
 import peers
 import registry_report
 from peers import PATIENCE_SECONDS, BenchError
-from raw_client import varint
+from bulk_client import varint
 from targets import attempt, compare
 
 REPORT = registry_report

@@ -14,7 +14,7 @@ import urllib.request
 import measure
 import peers
 from peers import PATIENCE_SECONDS, BenchError, reserved_port, wait_for
-from raw_client import Client
+from bulk_client import Client
 
 DESCRIPTORS_MAX = 4096
 

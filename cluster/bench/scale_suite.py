@@ -17,7 +17,7 @@ import time
 import main_suite
 import measure
 import peers
-import raw_client
+import bulk_client
 import scale_report
 from peers import PATIENCE_SECONDS, BenchError, wait_for
 from scale_peers import EmbeddedNodes, Machine, Nodes
@@ -130,7 +130,7 @@ class Filled:
     def fill(self):
         self.client.write([key for name in PROBES for key in self.client.create(name, 3, durability=name)])
         self.nodes.longest_turn_ms()
-        began, counts = time.monotonic(), map(len, raw_client.chunks(range(self.size), TOPIC_SIZE_MAX))
+        began, counts = time.monotonic(), map(len, bulk_client.chunks(range(self.size), TOPIC_SIZE_MAX))
         self.keys = [key for i, count in enumerate(counts) for key in self.client.create(f"many{i}", count)]
         self.write()
         self.creation = {"create_s": time.monotonic() - began, "turn_ms": self.nodes.longest_turn_ms()}
@@ -169,7 +169,7 @@ class Filled:
     @contextlib.contextmanager
     def probed(self, note):
         """Notes the longest waits of the probes, and the longest turn, during the block."""
-        command = [*peers.ENDS_WITH_US, sys.executable, raw_client.__file__, str(self.nodes.ports[1]), *PROBES]
+        command = [*peers.ENDS_WITH_US, sys.executable, bulk_client.__file__, str(self.nodes.ports[1]), *PROBES]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as probe:
             try:
                 probe.stdout.readline()
@@ -253,7 +253,7 @@ def idle(note, filled):
         quiet_percent=statistics.median(map(percent, readings, readings[1:])),
         resident_mb=max(measure.resident_mb([pid]) for pid in nodes.pids),
         descriptors=nodes.most_descriptors(),
-        metadata_ms=median_ms(lambda: filled.client.ask(raw_client.metadata_request())),
+        metadata_ms=median_ms(lambda: filled.client.ask(bulk_client.metadata_request())),
         metrics_ms=median_ms(lambda: nodes.metrics(1)),
     )
 
@@ -327,7 +327,7 @@ def zstd(note, bench, count):
     with Nodes(bench.folder, 3) as nodes, watched(note, nodes):
         keys = nodes.client.create("wide", count, replicas=[1, 2, 3])
         nodes.client.write(keys)
-        records = raw_client.batch([os.urandom(50).hex().encode() for _ in range(5)] * 110, zstd=True)
+        records = bulk_client.batch([os.urandom(50).hex().encode() for _ in range(5)] * 110, zstd=True)
         nodes.longest_turn_ms()
         seconds = [nodes.client.write(keys, records, count) for _ in range(3)]
         note(turn_ms=nodes.longest_turn_ms(), write_all_s=max(seconds), lost=nodes.client.count_lost())
@@ -339,16 +339,16 @@ def producers(note, bench, count):
         keys, ids = nodes.client.create("one", 1, durability="replicated", replicas=[1, 2, 3]), set()
         nodes.client.write(keys)
         nodes.longest_turn_ms()
-        with raw_client.Connection(nodes.ports[1]) as leader:
+        with bulk_client.Connection(nodes.ports[1]) as leader:
 
             def has_all_ids():
-                requests = [raw_client.request(22, 0, struct.pack(">hi", -1, 60_000))] * (count - len(ids))
+                requests = [bulk_client.request(22, 0, struct.pack(">hi", -1, 60_000))] * (count - len(ids))
                 results = (response.take("4xhq") for response in leader.ask_all(requests, 64))
                 ids.update(id for error, id in results if error == 0)
                 return len(ids) == count
 
             wait_for("getting the producer ids", has_all_ids)
-            requests = (raw_client.produce_request(keys, raw_client.batch([b""], producer_id=id)) for id in sorted(ids))
+            requests = (bulk_client.produce_request(keys, bulk_client.batch([b""], producer_id=id)) for id in sorted(ids))
             for response in leader.ask_all(requests, 64):
                 nodes.client.refusals.update(error for _, error, _ in response.produced() if error != 0)
         note(turn_ms=nodes.longest_turn_ms())

@@ -36,6 +36,7 @@ def test_two_builds_are_compared(tmp_path):
     assert found["failover"] == found["tls-1"] == found["start-3"] == ["Ottla", "other build"]
 
 
+@pytest.mark.slow
 def test_every_scenario_of_the_committed_report_runs_with_kafka(tmp_path):
     try:
         peers.fetched.get("tools", again=False)

@@ -14,6 +14,8 @@ import measure
 import peers
 import pytest
 
+pytestmark = pytest.mark.not_sanitized("it counts allocations and system calls, and the sanitizer has its own")
+
 REQUESTS = 1000
 BACKGROUND = 0.25  # for each request and node: indexes that grow
 # For each second and link between nodes. The quorum's heartbeats and the timers of replication go by the clock, so a

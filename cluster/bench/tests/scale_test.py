@@ -8,7 +8,7 @@ import sys
 
 import peers
 import pytest
-import raw_client
+import bulk_client
 import scale_report
 import scale_suite
 from scale_peers import Nodes
@@ -43,6 +43,7 @@ def test_both_loops_of_a_process_get_load(tmp_path):
     assert 50 <= scenarios_in(tmp_path)["two-loops-16k"]["figures"]["loop_percent"] < 100
 
 
+@pytest.mark.slow
 def test_the_simulation_gives_the_figures_of_its_targets(tmp_path):
     if not scale_suite.SIMULATION.exists():
         pytest.skip("the micro-benchmarks are not built")
@@ -74,7 +75,7 @@ def test_the_client_counts_a_batch_that_is_not_at_its_offset(tmp_path):
         keys = nodes.client.create("some", 3, 1)
         nodes.client.write(keys)
         assert nodes.client.count_lost() == 0
-        nodes.client.acknowledged[keys[1]].append((0, raw_client.batch([b"another"])))
+        nodes.client.acknowledged[keys[1]].append((0, bulk_client.batch([b"another"])))
         assert nodes.client.count_lost() == 1
 
 
@@ -123,7 +124,7 @@ def test_the_committed_report_is_that_of_its_figures():
 
 def test_a_node_that_is_short_of_descriptors_refuses_nothing(tmp_path, monkeypatch):
     monkeypatch.setattr("scale_peers.DESCRIPTORS_MAX", 256)
-    records = raw_client.batch([bytes(5000)])  # so large that a fetch sends it from its file
+    records = bulk_client.batch([bytes(5000)])  # so large that a fetch sends it from its file
     with Nodes(tmp_path, 1) as nodes:
         keys = nodes.client.create("many", 600, 1)
         nodes.client.write(keys, records)
@@ -135,11 +136,11 @@ def test_a_node_that_is_short_of_descriptors_refuses_nothing(tmp_path, monkeypat
         assert (nodes.client.refusals, nodes.new_warnings()) == ({}, [])
 
         # Clients that exceed their share wait, and take nothing from the files.
-        with raw_client.Connection(nodes.ports[1]) as first, contextlib.ExitStack() as others:
-            assert first.ask(raw_client.metadata_request([]))
+        with bulk_client.Connection(nodes.ports[1]) as first, contextlib.ExitStack() as others:
+            assert first.ask(bulk_client.metadata_request([]))
             for _ in range(300):
                 others.enter_context(socket.create_connection(("127.0.0.1", nodes.ports[1])))
             peers.wait_for("the warning", lambda: any("takes no more clients" in one for one in nodes.new_warnings()))
-            produced = first.ask(raw_client.produce_request(keys, records)).produced()
+            produced = first.ask(bulk_client.produce_request(keys, records)).produced()
             assert {error for _, error, _ in produced} == {0}
         assert nodes.client.count_lost() == 0

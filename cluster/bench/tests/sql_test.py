@@ -1,6 +1,7 @@
 """The suite `sql` runs at tiny sizes. No test here judges a speed."""
 
 import json
+import pytest
 import re
 import subprocess
 import sys
@@ -13,6 +14,7 @@ COMMITTED = peers.ROOT / "docs/internals/sql-benchmark"
 ONLY = "^(?!flink|rate|latency)|rate-(interval|asof|hopping)|latency-(aggregate|stream)"
 
 
+@pytest.mark.slow
 def test_the_targets_of_sql_get_their_figures(tmp_path):
     command = [sys.executable, peers.ROOT / "cluster/bench/bench.py", "--suite=sql", "--brief", "--out", tmp_path]
     command += ["--only", ONLY, "--sizes", "events=5000 keys=1000 windowed=10000 records=150"]

@@ -132,6 +132,7 @@ def test_a_second_signal_ends_it_at_once(node):
 # ---- Hostile clients (cluster/node/tests/many_clients_test.cc checks how much they slow others)
 
 
+@pytest.mark.not_sanitized("it measures resident memory, and the sanitizer keeps what was freed")
 def test_slow_senders_cost_little_memory(node):
     it = node()
     with it.client() as client:
@@ -153,6 +154,7 @@ def test_slow_senders_cost_little_memory(node):
         assert slow.read_response()
 
 
+@pytest.mark.not_sanitized("it measures resident memory, and the sanitizer keeps what was freed")
 def test_stops_reading_from_a_client_that_does_not_read(node):
     it = node("ottla.default.durability=replicated")
     with it.client() as client:

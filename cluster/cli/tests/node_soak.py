@@ -5,6 +5,7 @@ stopped, killed and started again. Its memory and descriptors must not grow, and
 """
 
 import os
+import suite
 import random
 import signal
 import socket
@@ -14,7 +15,7 @@ import time
 
 from raw_client import Closed, batch
 
-SECONDS = float(os.environ.get("OTTLA_SOAK_SECONDS", "180"))
+SECONDS = suite.count(180, 180)
 UPTIME = 30  # seconds from a start of the node to its end
 CLIENTS = 4
 TOPICS_MAX = 8  # per client

@@ -256,6 +256,7 @@ def test_a_recording_of_all_connections_shows_no_secret(cluster):
         assert not any(secret.encode() in stream for stream in streams), secret
 
 
+@pytest.mark.not_sanitized("libfaketime and the sanitizer deadlock at the start")
 def test_everything_connects_two_years_later(cluster):
     [library] = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
     later = ["env", f"LD_PRELOAD={library}", "FAKETIME=+2y", "FAKETIME_DONT_FAKE_MONOTONIC=1"]

@@ -1,6 +1,7 @@
 """Rolling upgrades: the feature ottla.version, with a build of the program that supports a higher level."""
 
 import json
+import suite
 import os
 import pathlib
 import signal
@@ -83,7 +84,7 @@ def test_a_node_starts_on_the_data_directory_of_every_level(fleet):
     nodes = fleet(count=1, voter_count=1).start()
     node = nodes[1]
     highest = int(node.metrics()["ottla_version_supported"])
-    if os.environ.get("OTTLA_UPDATE_LEVELS"):
+    if suite.options.update:
         nodes.run("topic", "create", "orders", "--set", "retention.ms=-1")
         nodes.run("produce", "orders", input="tea\nmilk\n")
         nodes.run("group", "reset", "billing", "orders", "--to", "1")

@@ -6,6 +6,7 @@
 #include <cstdlib>
 
 #include "core/log/tests/log_testing.h"
+#include "core/base/tests/environment_testing.h"
 
 namespace ottla::log_testing {
 namespace {
@@ -207,9 +208,7 @@ class CrashRun {
 
 TEST(LogCrash, durable_records_survive_and_no_others_appear) {
   uint64_t marks[kMarkCount] = {};
-  const char* const given = std::getenv("OTTLA_CRASH_SEEDS");
-  const uint64_t seed_count = given == nullptr ? 1500 : std::strtoull(given, nullptr, 10);
-  for (uint64_t seed = 1; seed <= seed_count; ++seed) {
+  for (uint64_t seed = 1; seed <= seed_count(1500); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     CrashRun scenario(seed);
     scenario.run(80);

@@ -6,13 +6,14 @@
 #include <sstream>
 
 #include "core/model/tests/pages_testing.h"
+#include "core/base/tests/environment_testing.h"
 
 namespace ottla {
 namespace {
 
 void expect_current(const std::string& name, const std::string& rendered) {
   const std::string path = std::string(OTTLA_SOURCE_DIR) + "/docs/reference/" + name;
-  if (std::getenv("OTTLA_UPDATE_PAGES") != nullptr) {
+  if (updates_files()) {
     std::ofstream(path, std::ios::binary) << rendered;
   }
   std::ostringstream committed;

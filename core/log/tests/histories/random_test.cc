@@ -9,18 +9,13 @@
 #include "core/base/tests/sanitizer_testing.h"
 #include "core/log/tests/histories/history_testing.h"
 #include "core/log/tests/rare_marks_testing.h"
+#include "core/base/tests/environment_testing.h"
 
 namespace ottla::log_testing {
 namespace {
 
 constexpr uint64_t kHistories = OTTLA_SANITIZED ? 500 : 10'000;
 constexpr size_t kOperationsPerHistory = 200;
-
-// For long runs (make histories): other seeds, and more of them.
-uint64_t number_from(const char* variable, uint64_t otherwise) {
-  const char* const given = std::getenv(variable);
-  return given == nullptr ? otherwise : std::strtoull(given, nullptr, 10);
-}
 
 uint64_t running_seed = 0;
 
@@ -32,8 +27,8 @@ void print_seed(const CrashReport& report) {
 
 TEST(LogHistory, random_histories_violate_no_invariant) {
   const CrashHook hook_before = set_crash_hook(print_seed);
-  const uint64_t histories = number_from("OTTLA_HISTORIES", kHistories);
-  const uint64_t first = number_from("OTTLA_SEED", 1);
+  const uint64_t histories = seed_count(kHistories);
+  const uint64_t first = first_seed();
   Marks marks;
   Outcome sum;
   uint64_t with_crash = 0;

@@ -9,6 +9,7 @@
 #include <sstream>
 
 #include "core/sim/world/scenario/world_scenario.h"
+#include "core/base/tests/environment_testing.h"
 
 namespace ottla::sim {
 namespace {
@@ -39,7 +40,7 @@ TEST_P(ScenarioFile, gives_the_responses_of_the_file_for_every_seed) {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     const ScenarioResult result = run(text.str(), seed);
     ASSERT_EQ(result.error, "") << result.transcript;
-    if (std::getenv("OTTLA_RECORD_SCENARIOS") != nullptr) {
+    if (updates_files()) {
       std::ofstream(GetParam()) << result.transcript;
       GTEST_SKIP() << "written anew";
     }

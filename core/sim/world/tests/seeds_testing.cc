@@ -1,9 +1,9 @@
 #include "core/sim/world/tests/seeds_testing.h"
 
 #include <cstdio>
-#include <cstdlib>
 
 #include "core/base/assert.h"
+#include "core/base/tests/environment_testing.h"
 
 namespace ottla::sim {
 namespace {
@@ -45,11 +45,6 @@ const RunProfile& profile_of(uint64_t seed) {
     place -= profile.share;
   }
   OTTLA_UNREACHABLE("the shares are less than a hundred");
-}
-
-uint64_t from_environment(const char* name, uint64_t otherwise) {
-  const char* text = std::getenv(name);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
 }
 
 TraceSink trace_from_environment() {

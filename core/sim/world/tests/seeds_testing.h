@@ -28,7 +28,6 @@ std::span<const RunProfile> run_profiles();
 // The seed also selects the profile, so it alone identifies a run.
 const RunProfile& profile_of(uint64_t seed);
 
-uint64_t from_environment(const char* name, uint64_t otherwise);
 // Prints every event if OTTLA_TRACE is 1; null otherwise.
 TraceSink trace_from_environment();
 

@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "core/sim/world/tests/seeds_testing.h"
+#include "core/base/tests/environment_testing.h"
 
 namespace ottla::sim {
 namespace {
@@ -55,8 +56,8 @@ RunOutcome run_share_seed(uint64_t seed) {
 }
 
 TEST(ShareSimulation, violates_no_invariant_in_any_seed) {
-  const uint64_t first = from_environment("OTTLA_FIRST_SEED", 1);
-  const uint64_t count = from_environment("OTTLA_SEEDS", kShareSeeds);
+  const uint64_t first = first_seed();
+  const uint64_t count = seed_count(kShareSeeds);
   RunOutcome all;
   for (uint64_t seed = first; seed < first + count; ++seed) {
     const RunOutcome one = run_share_seed(seed);

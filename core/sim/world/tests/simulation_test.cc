@@ -6,6 +6,7 @@
 
 #include "core/sim/world/tests/seeds_testing.h"
 #include "core/sim/world/workloads/aimed_faults.h"
+#include "core/base/tests/environment_testing.h"
 
 namespace ottla::sim {
 namespace {
@@ -58,8 +59,8 @@ constexpr const char* kRequiredEvents[] = {
 // `make sim` sets other seeds by OTTLA_SEEDS and OTTLA_FIRST_SEED. OTTLA_TRACE=1 prints all that happens.
 // OTTLA_DISKS=1 takes only the seeds in which disks are replaced in turn.
 TEST(Simulation, violates_no_invariant_in_any_seed) {
-  const uint64_t first = from_environment("OTTLA_FIRST_SEED", 1);
-  const uint64_t count = from_environment("OTTLA_SEEDS", kDefaultSeeds);
+  const uint64_t first = first_seed();
+  const uint64_t count = seed_count(kDefaultSeeds);
   const TraceSink trace = trace_from_environment();
   RunOutcome all;
   const bool only_disks = from_environment("OTTLA_DISKS", 0) != 0;
@@ -86,13 +87,13 @@ TEST(Simulation, violates_no_invariant_in_any_seed) {
   }
 }
 
-// This workload has seeds of its own, and OTTLA_SCHEMA_SEEDS sets how many.
+// This workload has seeds of its own.
 TEST(Simulation, violates_no_invariant_of_the_schema_registry) {
   constexpr RunProfile kSchemaProfiles[] = {
       {"schemas", 3, 3, 0}, {"schemas", 1, 1, 0}, {"schemas", 5, 3, 0}, {"schemas", 3, 1, 0}};
-  const uint64_t first = from_environment("OTTLA_FIRST_SEED", 1);
+  const uint64_t first = first_seed();
   RunOutcome all;
-  for (uint64_t seed = first; seed < first + from_environment("OTTLA_SCHEMA_SEEDS", 24); ++seed) {
+  for (uint64_t seed = first; seed < first + seed_count(24); ++seed) {
     const RunProfile& profile = kSchemaProfiles[seed % std::size(kSchemaProfiles)];
     const RunOptions options{.machine_count = profile.machine_count, .replication_factor = profile.replication_factor};
     const RunOutcome one = profile.run(seed, options);

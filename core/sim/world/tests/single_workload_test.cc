@@ -2,7 +2,7 @@
 // them (see .ci/mutants):
 //
 //   OTTLA_WORKLOAD            records, groups, transactions, cluster, schemas or queues
-//   OTTLA_WORKLOAD_SEEDS      how many seeds, from 1 on
+//   OTTLA_SEEDS               how many seeds, from 1 on
 //   OTTLA_NODES               0 is the workload's default
 //   OTTLA_REPLICATION_FACTOR
 //   OTTLA_SETTING             one broker setting, as name=value
@@ -12,6 +12,7 @@
 #include <string>
 
 #include "core/sim/world/workloads/workloads.h"
+#include "core/base/tests/environment_testing.h"
 
 namespace ottla::sim {
 namespace {
@@ -30,10 +31,10 @@ TEST(SingleWorkload, violates_no_invariant) {
   if (const size_t equals = setting.find('='); equals != std::string::npos) {
     options.settings[setting.substr(0, equals)] = setting.substr(equals + 1);
   }
-  const uint64_t seed_count = std::stoull(variable("OTTLA_WORKLOAD_SEEDS", "20"));
-  for (uint64_t seed = 1; seed <= seed_count; ++seed) {
+  const uint64_t count = seed_count(20);
+  for (uint64_t seed = 1; seed <= count; ++seed) {
     const std::string violation = run_seed(seed, options).violation;
-    ASSERT_TRUE(violation.empty()) << "seed " << seed << " of " << seed_count << ": " << violation;
+    ASSERT_TRUE(violation.empty()) << "seed " << seed << " of " << count << ": " << violation;
   }
 }
 

@@ -1,6 +1,6 @@
 """A client that sends prebuilt batches to many partitions in each request, so that the nodes are what is measured.
 
-As a program it is the probe: `raw_client.py PORT TOPIC...` writes to each partition of the topics until its standard
+As a program it is the probe: `bulk_client.py PORT TOPIC...` writes to each partition of the topics until its standard
 input ends, and prints the longest wait of each topic.
 """
 

@@ -2,10 +2,13 @@
 
 import concurrent.futures
 import json
+import pytest
 import signal
 import subprocess
 
 from node_program import OTTLA, Node, eventually, ottla, output_of
+
+pytestmark = pytest.mark.slow
 
 
 def test_thirty_processes_survive_the_loss_of_a_tenth(node, tmp_path):
