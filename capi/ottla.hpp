@@ -477,9 +477,10 @@ class Batches {
   [[nodiscard]] std::vector<Partition> partitions() const {
     std::vector<Partition> all(ottla_batches_partition_count(handle_.get()));
     for (size_t at = 0; at < all.size(); ++at) {
-      Partition& one = all[at];
-      throw_if(ottla_batches_partition(handle_.get(), at, &one.topic, &one.partition, &one.record_count,
-                                       &one.start_offset, &one.next_offset, &one.end_offset));
+      Partition& partition = all[at];
+      throw_if(ottla_batches_partition(handle_.get(), at, &partition.topic, &partition.partition,
+                                       &partition.record_count, &partition.start_offset, &partition.next_offset,
+                                       &partition.end_offset));
     }
     return all;
   }

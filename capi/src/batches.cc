@@ -195,13 +195,13 @@ ottla_error* ottla_batches_partition(const ottla_batches* batches, size_t index,
                                      int64_t* end_offset) noexcept {
   const bool exists = index < ottla_batches_partition_count(batches);
   const GroupReader::PolledPartition none{.partition = {"", ottla::PartitionIndex(0)}};
-  const GroupReader::PolledPartition& one = exists ? batches->partitions[index] : none;
-  if (topic != nullptr) *topic = exists ? one.partition.topic.c_str() : nullptr;
-  if (partition != nullptr) *partition = one.partition.partition.value();
-  if (record_count != nullptr) *record_count = one.record_count;
-  if (start_offset != nullptr) *start_offset = exists ? one.start.value() : 0;
-  if (next_offset != nullptr) *next_offset = exists ? one.next.value() : 0;
-  if (end_offset != nullptr) *end_offset = exists ? one.end.value() : 0;
+  const GroupReader::PolledPartition& polled = exists ? batches->partitions[index] : none;
+  if (topic != nullptr) *topic = exists ? polled.partition.topic.c_str() : nullptr;
+  if (partition != nullptr) *partition = polled.partition.partition.value();
+  if (record_count != nullptr) *record_count = polled.record_count;
+  if (start_offset != nullptr) *start_offset = exists ? polled.start.value() : 0;
+  if (next_offset != nullptr) *next_offset = exists ? polled.next.value() : 0;
+  if (end_offset != nullptr) *end_offset = exists ? polled.end.value() : 0;
   if (ottla_error* error = check(batches, __func__)) return error;
   if (exists) return nullptr;
   return fail(ErrorCode::invalid_argument, std::string(__func__) + ": the index is " + std::to_string(index) +
@@ -239,8 +239,8 @@ ottla_error* ottla_batches_decode(const ottla_batches* batches, const char* topi
   }
   schemas->columns.push_back(make_schema("problem", ottla::capi::kArrowText, {}, true));
   auto made = std::make_unique<ottla_batches>();
-  for (const auto& one : batches->partitions) {
-    if (one.partition.topic == topic) made->partitions.push_back(one);
+  for (const auto& polled : batches->partitions) {
+    if (polled.partition.topic == topic) made->partitions.push_back(polled);
   }
   PolledTable& table = made->tables[topic];
   table.decoded = schemas;

@@ -72,8 +72,8 @@ ottla_error* run_fault(ottla_cluster* handle, const char* function, const char* 
 
 std::string node_arguments(int32_t number) { return R"({"node":)" + std::to_string(number) + "}"; }
 
-std::string link_arguments(int32_t one, int32_t other) {
-  return R"({"node":)" + std::to_string(one) + R"(,"others":[)" + std::to_string(other) + "]}";
+std::string link_arguments(int32_t node, int32_t other) {
+  return R"({"node":)" + std::to_string(node) + R"(,"others":[)" + std::to_string(other) + "]}";
 }
 
 }  // namespace

@@ -240,8 +240,8 @@ Result<JsonCell, ClientError> JsonCell::make(const ArrowSchema& schema, const st
   cell.name_ += ':';
   const bool is_dictionary = schema.dictionary != nullptr;
   const std::span<const Kind> rows = is_dictionary ? std::span<const Kind>(Printers::kIndexes) : Printers::kFormats;
-  const auto row = std::ranges::find_if(rows, [&](const Kind& one) {
-    return one.format.ends_with(':') ? cell.format_.starts_with(one.format) : cell.format_ == one.format;
+  const auto row = std::ranges::find_if(rows, [&](const Kind& kind) {
+    return kind.format.ends_with(':') ? cell.format_.starts_with(kind.format) : cell.format_ == kind.format;
   });
   if (row == rows.end()) {
     const bool is_binary = cell.format_ == "z" || cell.format_ == "Z" || cell.format_ == "vz";

@@ -26,8 +26,8 @@ ottla_error* ottla_options_set(ottla_options* options, const char* name, const c
 
 bool ottla_setting_exists(const char* scope, const char* name) noexcept {
   if (scope == nullptr || name == nullptr) return false;
-  return std::ranges::any_of(ottla::kSettingScopes, [&](ottla::SettingScope one) {
-    return ottla::scope_name(one) == scope && ottla::find_setting(one, name) != nullptr;
+  return std::ranges::any_of(ottla::kSettingScopes, [&](ottla::SettingScope candidate) {
+    return ottla::scope_name(candidate) == scope && ottla::find_setting(candidate, name) != nullptr;
   });
 }
 

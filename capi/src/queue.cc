@@ -55,7 +55,7 @@ const int64_t* ottla_events_offsets(const ottla_events* events) noexcept {
 const char* ottla_events_text(const ottla_events* events, size_t index) noexcept {
   if (events == nullptr) return "";
   const auto& texts = events->events.texts;
-  const auto at = std::ranges::lower_bound(texts, index, {}, [](const auto& one) { return one.first; });
+  const auto at = std::ranges::lower_bound(texts, index, {}, [](const auto& text) { return text.first; });
   return at == texts.end() || at->first != index ? "" : at->second.c_str();
 }
 void ottla_events_destroy(ottla_events* events) noexcept { ottla::capi::destroy(events, __func__); }

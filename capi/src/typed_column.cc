@@ -68,7 +68,7 @@ struct TypedColumn::Node {
   Unscaled decimal_end = 0;
 
   [[nodiscard]] Node& only_child() const {
-    return **std::ranges::find_if(children, [](auto& one) { return !!one; });
+    return **std::ranges::find_if(children, [](auto& child) { return !!child; });
   }
   [[nodiscard]] size_t length() const {
     return layout == Layout::optional ? only_child().length() : cells.is_set.size();
@@ -274,7 +274,8 @@ class TypedColumn::Planner {
     return parent.kind != DataType::Kind::choice || child.type->kind != DataType::Kind::null;
   }
   static size_t member_count(const DataType& type) {
-    return static_cast<size_t>(std::ranges::count_if(type.children, [&](auto& one) { return is_member(type, one); }));
+    return static_cast<size_t>(
+        std::ranges::count_if(type.children, [&](auto& child) { return is_member(type, child); }));
   }
 
   [[nodiscard]] bool can_expand(const DataType& type) const {

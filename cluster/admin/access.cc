@@ -345,12 +345,12 @@ Future<bool> change_credential(Admin admin, std::string user, ScramMechanism mec
           add_only(request.deletions, arena) = {std::string_view(user), static_cast<int8_t>(mechanism)};
           return;
         }
-        Request::Upsertion& one = add_only(request.upsertions, arena);
-        one.name = std::string_view(user);
-        one.mechanism = static_cast<int8_t>(mechanism);
-        one.iterations = password->iterations;
-        one.salt = BytesView::of(password->salt);
-        one.salted_password = BytesView::of(password->digest);
+        Request::Upsertion& upsertion = add_only(request.upsertions, arena);
+        upsertion.name = std::string_view(user);
+        upsertion.mechanism = static_cast<int8_t>(mechanism);
+        upsertion.iterations = password->iterations;
+        upsertion.salt = BytesView::of(password->salt);
+        upsertion.salted_password = BytesView::of(password->digest);
       },
       [about = "user " + user](const wire::AlterUserScramCredentialsResponse& response) {
         const auto& result = only_result(response.results, about);

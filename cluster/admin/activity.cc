@@ -32,9 +32,9 @@ Future<NodeActivity> fetch_node_activity(Admin admin, int32_t node) {
   const auto read = [node](const wire::DescribeClusterResponse& response) {
     check_code(response.error_code, "", response.error_message);
     NodeActivity found{node, {response.ottla_samples.begin(), response.ottla_samples.end()}};
-    for (const auto& one : response.ottla_events) {
-      found.events.push_back({one.timestamp, std::string(one.kind.view()), one.node_id, one.partition_count,
-                              std::string(one.topic.view()), one.partition});
+    for (const auto& event : response.ottla_events) {
+      found.events.push_back({event.timestamp, std::string(event.kind.view()), event.node_id, event.partition_count,
+                              std::string(event.topic.view()), event.partition});
     }
     return found;
   };
@@ -46,24 +46,25 @@ Future<NodeActivity> fetch_node_activity(Admin admin, int32_t node) {
 }
 
 // All nodes see the same events, but one that was fenced has learned of them late, and a young one has missed some.
-auto rank_as_witness(const NodeActivity& one) {
+auto rank_as_witness(const NodeActivity& activity) {
   constexpr int64_t kMinuteMs = 60'000;
-  const bool was_fenced = std::ranges::any_of(
-      one.events, [&](const ClusterEvent& event) { return event.node == one.node && event.kind == "nodeDown"; });
-  return std::tuple(one.events.empty(), one.events.empty() ? 0 : one.events.front().at_ms / kMinuteMs, was_fenced,
-                    -std::ssize(one.events));
+  const bool was_fenced = std::ranges::any_of(activity.events, [&](const ClusterEvent& event) {
+    return event.node == activity.node && event.kind == "nodeDown";
+  });
+  return std::tuple(activity.events.empty(), activity.events.empty() ? 0 : activity.events.front().at_ms / kMinuteMs,
+                    was_fenced, -std::ssize(activity.events));
 }
 
 ClusterActivity merge_activity(std::vector<NodeActivity> nodes) {
   ClusterActivity all;
-  for (const NodeActivity& one : nodes) {
-    if (one.samples.size() < 2) continue;
-    all.nodes[one.node] = rates_between(one.samples.front(), one.samples.back());
-    for (size_t at = 0; at + 1 < one.samples.size(); ++at) {
-      const ActivitySample& sample = one.samples[at];
-      if (one.samples.back().timestamp - sample.timestamp < kRateSpanMinMs) break;
-      all.nodes[one.node] = rates_between(sample, one.samples.back());
-      const Throughput rates = rates_between(sample, one.samples[at + 1]);
+  for (const NodeActivity& activity : nodes) {
+    if (activity.samples.size() < 2) continue;
+    all.nodes[activity.node] = rates_between(activity.samples.front(), activity.samples.back());
+    for (size_t at = 0; at + 1 < activity.samples.size(); ++at) {
+      const ActivitySample& sample = activity.samples[at];
+      if (activity.samples.back().timestamp - sample.timestamp < kRateSpanMinMs) break;
+      all.nodes[activity.node] = rates_between(sample, activity.samples.back());
+      const Throughput rates = rates_between(sample, activity.samples[at + 1]);
       Throughput& sum = all.history[sample.timestamp - sample.timestamp % kHistoryIntervalMs];
       sum = {sum.bytes_in + rates.bytes_in, sum.bytes_out + rates.bytes_out, sum.records_in + rates.records_in};
     }
@@ -84,8 +85,8 @@ Future<ClusterActivity> fetch_activity(Admin admin) {
   const auto read_brokers = [](const wire::DescribeClusterResponse& response) {
     check_code(response.error_code, "", response.error_message);
     std::map<int32_t, ClientEndpoint> brokers;
-    for (const auto& one : response.brokers)
-      brokers[one.broker_id] = {std::string(one.host.view()), static_cast<uint16_t>(one.port)};
+    for (const auto& broker : response.brokers)
+      brokers[broker.broker_id] = {std::string(broker.host.view()), static_cast<uint16_t>(broker.port)};
     return brokers;
   };
   return admin.send<wire::DescribeClusterRequest, wire::DescribeClusterResponse>({}, nullptr, read_brokers)

@@ -94,7 +94,7 @@ void Scheduler::tick() {
 
 Instant Scheduler::next_deadline() const {
   Instant next = is_woken_ ? now() : Instant::never();
-  for (const Wait& one : waits_) next = std::min(next, one.deadline);
+  for (const Wait& wait : waits_) next = std::min(next, wait.deadline);
   return next;
 }
 

@@ -127,9 +127,9 @@ struct Admin {
 // For requests: an array with one element in the arena, and views of texts.
 template <class T>
 T& add_only(wire::Array<T>& array, wire::Arena& arena) {
-  const auto one = arena.array<T>(1);
-  array = one;
-  return one[0];
+  const auto elements = arena.array<T>(1);
+  array = elements;
+  return elements[0];
 }
 wire::Array<wire::String> views_of(const std::vector<std::string>& texts, wire::Arena& arena);
 

@@ -53,44 +53,44 @@ class Arguments {
   [[nodiscard]] std::vector<Arguments> objects(const char* name, std::string_view names) const {
     std::vector<Arguments> all;
     if (find(name) == nullptr) return all;
-    for (const JsonValue& one : list(name)) all.emplace_back(one, names);
+    for (const JsonValue& element : list(name)) all.emplace_back(element, names);
     return all;
   }
   [[nodiscard]] std::vector<std::string> texts(const char* name) const {
     std::vector<std::string> all;
     if (find(name) == nullptr) return all;
-    for (const JsonValue& one : list(name)) all.push_back(text_of(name, one));
+    for (const JsonValue& element : list(name)) all.push_back(text_of(name, element));
     return all;
   }
   [[nodiscard]] std::vector<SettingChange> settings(const char* name) const {
     std::vector<SettingChange> all;
     if (find(name) == nullptr) return all;
-    for (const auto& one : members(name)) {
-      all.emplace_back(one.name, one.value.is_null() ? std::nullopt : std::optional(text_of(name, one.value)));
+    for (const auto& member : members(name)) {
+      all.emplace_back(member.name, member.value.is_null() ? std::nullopt : std::optional(text_of(name, member.value)));
     }
     return all;
   }
   // An object of numbers and nulls.
   [[nodiscard]] std::map<std::string, std::optional<double>> reals(const char* name) const {
     std::map<std::string, std::optional<double>> all;
-    for (const auto& one : members(name)) {
-      if (!one.value.is_null() && !one.value.real())
-        refuse(name, "numbers or null as its values, not " + one.value.dump());
-      all[one.name] = one.value.real();
+    for (const auto& member : members(name)) {
+      if (!member.value.is_null() && !member.value.real())
+        refuse(name, "numbers or null as its values, not " + member.value.dump());
+      all[member.name] = member.value.real();
     }
     return all;
   }
   [[nodiscard]] std::set<int32_t> ids(const char* name) const {
     std::set<int32_t> all;
-    for (const JsonValue& one : list(name)) all.insert(number_of<int32_t>(name, one));
+    for (const JsonValue& element : list(name)) all.insert(number_of<int32_t>(name, element));
     return all;
   }
   [[nodiscard]] std::map<int32_t, std::vector<int32_t>> assignment(const char* name) const {
     std::map<int32_t, std::vector<int32_t>> all;
-    for (const auto& one : members(name)) {
-      if (!one.value.is_array()) refuse(name, "arrays of nodes as its values");
-      std::vector<int32_t>& replicas = all[index_of(name, one.name)];
-      for (const JsonValue& id : one.value.elements()) replicas.push_back(number_of<int32_t>(name, id));
+    for (const auto& member : members(name)) {
+      if (!member.value.is_array()) refuse(name, "arrays of nodes as its values");
+      std::vector<int32_t>& replicas = all[index_of(name, member.name)];
+      for (const JsonValue& id : member.value.elements()) replicas.push_back(number_of<int32_t>(name, id));
     }
     return all;
   }
@@ -98,18 +98,19 @@ class Arguments {
     constexpr size_t kCountMax = 16;  // each takes a request to every leader
     if (list(name).size() > kCountMax) refuse(name, "at most " + std::to_string(kCountMax));
     std::vector<Timestamp> all;
-    for (const JsonValue& one : list(name)) {
-      const bool is_end = one.text() == "earliest" || one.text() == "latest";
-      if (!is_end && one.integer().value_or(-1) < 0) refuse(name, R"("earliest", "latest", or ms since 1970)");
-      all.push_back(!is_end                  ? Timestamp::from_ms(*one.integer())
-                    : one.text() == "latest" ? kOffsetLatest
-                                             : kOffsetEarliest);
+    for (const JsonValue& element : list(name)) {
+      const bool is_end = element.text() == "earliest" || element.text() == "latest";
+      if (!is_end && element.integer().value_or(-1) < 0) refuse(name, R"("earliest", "latest", or ms since 1970)");
+      all.push_back(!is_end                      ? Timestamp::from_ms(*element.integer())
+                    : element.text() == "latest" ? kOffsetLatest
+                                                 : kOffsetEarliest);
     }
     return all;
   }
   [[nodiscard]] std::map<int32_t, Offset> offsets(const char* name) const {
     std::map<int32_t, Offset> all;
-    for (const auto& one : members(name)) all[index_of(name, one.name)] = Offset(number_of<int64_t>(name, one.value));
+    for (const auto& member : members(name))
+      all[index_of(name, member.name)] = Offset(number_of<int64_t>(name, member.value));
     return all;
   }
   // Null if the member is missing.

@@ -32,8 +32,9 @@ QuorumMember read_member(const wire::DescribeQuorumResponse& response,
                       .caught_up_ms = state.last_caught_up_timestamp};
   for (const auto& node : response.nodes) {
     if (node.node_id != member.id) continue;
-    for (const auto& one : node.listeners) {
-      member.listeners.emplace_back(one.name.view(), ClientEndpoint{std::string(one.host.view()), one.port});
+    for (const auto& listener : node.listeners) {
+      member.listeners.emplace_back(listener.name.view(),
+                                    ClientEndpoint{std::string(listener.host.view()), listener.port});
     }
   }
   return member;
@@ -208,11 +209,12 @@ Future<ClusterDescription> describe_brokers(Admin admin) {
         check_code(response.error_code, "", response.error_message);
         ClusterDescription cluster;
         cluster.id = response.cluster_id.view();
-        for (const auto& one : response.brokers) {
-          cluster.brokers[one.broker_id] = {.endpoint = {std::string(one.host.view()), static_cast<uint16_t>(one.port)},
-                                            .is_up = !one.is_fenced,
-                                            .machine = std::string(one.ottla_machine.view()),
-                                            .rack = std::string(one.rack.or_empty().view())};
+        for (const auto& broker : response.brokers) {
+          cluster.brokers[broker.broker_id] = {
+              .endpoint = {std::string(broker.host.view()), static_cast<uint16_t>(broker.port)},
+              .is_up = !broker.is_fenced,
+              .machine = std::string(broker.ottla_machine.view()),
+              .rack = std::string(broker.rack.or_empty().view())};
         }
         return cluster;
       });
@@ -378,18 +380,18 @@ Future<std::vector<LogDirectory>> describe_log_directories(Admin admin, int32_t 
       {.to = BrokerId(node)}, build, [node](const wire::DescribeLogDirsResponse& response) {
         check_code(response.error_code, "node " + std::to_string(node));
         std::vector<LogDirectory> directories;
-        for (const auto& one : response.results) {
-          directories.push_back({node, std::string(one.log_dir.view()), error_from_wire(one.error_code),
-                                 one.total_bytes, one.usable_bytes});
-          directories.back().is_cordoned = one.is_cordoned;
-          directories.back().is_full = one.ottla_is_full;
+        for (const auto& result : response.results) {
+          directories.push_back({node, std::string(result.log_dir.view()), error_from_wire(result.error_code),
+                                 result.total_bytes, result.usable_bytes});
+          directories.back().is_cordoned = result.is_cordoned;
+          directories.back().is_full = result.ottla_is_full;
           directories.back().broker_epoch = response.ottla_broker_epoch;
-          directories.back().scrub_left_count = static_cast<size_t>(one.ottla_scrub_left);
-          for (const auto& found : one.ottla_damage) {
+          directories.back().scrub_left_count = static_cast<size_t>(result.ottla_scrub_left);
+          for (const auto& found : result.ottla_damage) {
             directories.back().damage.push_back({node, std::string(found.partition.view()),
                                                  std::string(found.state.view()), std::string(found.reason.view())});
           }
-          for (const auto& topic : one.topics) {
+          for (const auto& topic : result.topics) {
             for (const auto& replica : topic.partitions) {
               const TopicPartition name{std::string(topic.name.view()), PartitionIndex(replica.partition_index)};
               directories.back().replica_sizes[name] = replica.partition_size;

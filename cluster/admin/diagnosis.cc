@@ -71,9 +71,9 @@ void find_down(const ClusterDescription& cluster, const ByNodes& offline, std::v
     if (!broker.is_up && !(cluster.quorum.has_value() && has_new_disk(*cluster.quorum, id))) down.insert(id);
   }
   if (down.empty()) return;
-  const bool one = down.size() == 1;
-  std::string what = capital(nodes_text(down)) + (one ? " is" : " are") +
-                     " down: the controller gets no heartbeats from " + (one ? "it." : "them.");
+  const bool is_single = down.size() == 1;
+  std::string what = capital(nodes_text(down)) + (is_single ? " is" : " are") +
+                     " down: the controller gets no heartbeats from " + (is_single ? "it." : "them.");
   for (const auto& [nodes, partitions] : offline) {
     what += " " + partitions_text(partitions) + (partitions.size() == 1 ? " is" : " are") + " offline, because only " +
             nodes_text(nodes) + (nodes.size() == 1 ? " has" : " have") + " the records.";
@@ -85,7 +85,8 @@ void find_down(const ClusterDescription& cluster, const ByNodes& offline, std::v
                                      std::to_string(first) + "` unregisters it.";
   found.push_back(
       {what, "Start " + nodes_text(down) + " again. " +
-                 (one ? "If it runs, its log shows the cause. " : "If they run, their logs show the cause. ") + gone});
+                 (is_single ? "If it runs, its log shows the cause. " : "If they run, their logs show the cause. ") +
+                 gone});
 }
 
 // A node that has lost its directory has lost its id, too. If it joins again, it gets a new one.
@@ -107,9 +108,9 @@ void diagnose_changed_node_ids(const ClusterDescription& cluster, std::vector<Di
 
 void diagnose_lost_disks(const ByNodes& offline, std::vector<Diagnosis>& found) {
   for (const auto& [nodes, partitions] : offline) {
-    const bool one = partitions.size() == 1;
+    const bool is_single = partitions.size() == 1;
     found.push_back(
-        {partitions_text(partitions) + (one ? " is" : " are") + " offline: " + nodes_text(nodes) +
+        {partitions_text(partitions) + (is_single ? " is" : " are") + " offline: " + nodes_text(nodes) +
              (nodes.size() == 1 ? " runs" : " run") + " without the disk that has the records.",
          "Start " + nodes_text(nodes) + " with the old directories in log.dirs. If they are lost, " +
              (nodes.size() == 1
@@ -182,13 +183,13 @@ void find_unresponsive_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& 
     }
   }
   if (unreachable.empty()) return;
-  const bool one = unreachable.size() == 1;
+  const bool is_single = unreachable.size() == 1;
   const size_t spare = (voter_count - 1) / 2 - std::min(unreachable.size(), (voter_count - 1) / 2);
-  found.push_back({capital(nodes_text(unreachable)) + (one ? " is a voter, and does" : " are voters, and do") +
+  found.push_back({capital(nodes_text(unreachable)) + (is_single ? " is a voter, and does" : " are voters, and do") +
                        " not fetch from the leader. " +
                        (spare == 0 ? "If one more voter stops, " + std::string(kMetadataUnavailable) + "."
                                    : "Another voter may stop without harm."),
-                   "Start " + nodes_text(unreachable) + " again. If " + (one ? "it is" : "one is") +
+                   "Start " + nodes_text(unreachable) + " again. If " + (is_single ? "it is" : "one is") +
                        " permanently gone, remove it from the voters: `ottla quorum remove " +
                        std::to_string(*unreachable.begin()) + "`."});
 }

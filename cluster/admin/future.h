@@ -93,9 +93,9 @@ class [[nodiscard]] Future {
 template <class T>
 Future<std::vector<T>> when_all(const std::vector<Future<T>>& futures) {
   Future<std::vector<T>> all = std::vector<T>();
-  for (const Future<T>& one : futures) {
-    all = all.then([one](std::vector<T> values) {
-      return one.then([values = std::move(values)](T value) mutable {
+  for (const Future<T>& future : futures) {
+    all = all.then([future](std::vector<T> values) {
+      return future.then([values = std::move(values)](T value) mutable {
         values.push_back(std::move(value));
         return std::move(values);
       });

@@ -287,8 +287,8 @@ Future<GroupPartitions> choose_partitions(Admin admin, const ResetGoal& goal, Gr
   return fetch_metadata(admin, {goal.topic}).then([goal, known = std::move(known)](const Metadata& metadata) mutable {
     if (goal.partition) check_partition(metadata, goal.topic, *goal.partition);
     GroupPartitions chosen;
-    for (const PartitionInfo& one : metadata.partitions) {
-      if (goal.partition.value_or(one.index) == one.index) chosen[one.id()] = known[one.id()];
+    for (const PartitionInfo& partition : metadata.partitions) {
+      if (goal.partition.value_or(partition.index) == partition.index) chosen[partition.id()] = known[partition.id()];
     }
     return chosen;
   });
@@ -297,7 +297,7 @@ Future<GroupPartitions> choose_partitions(Admin admin, const ResetGoal& goal, Gr
 // `offsets` are the partition's first one, its end, and for a time the offset of that.
 Offset resolve_offset(const OffsetSpec& to, const TopicPartition& name,
                       std::span<const std::optional<Offset>> offsets) {
-  if (offsets.empty() || !std::ranges::all_of(offsets, [](const auto& one) { return one.has_value(); }))
+  if (offsets.empty() || !std::ranges::all_of(offsets, [](const auto& offset) { return offset.has_value(); }))
     throw Error(ErrorCode::leader_not_available, "partition " + name.text() + " has no leader");
   const Offset start = *offsets[0];
   const Offset end = *offsets[1];
@@ -454,7 +454,7 @@ Future<std::vector<PartitionReset>> reset_offsets(Admin admin, ResetGoal goal) {
         .then([admin, goal, store](std::vector<PartitionReset> resets) -> Future<std::vector<PartitionReset>> {
           if (goal.is_dry_run) return resets;
           std::map<TopicPartition, Offset> offsets;
-          for (const PartitionReset& one : resets) offsets[one.partition] = one.offset;
+          for (const PartitionReset& reset : resets) offsets[reset.partition] = reset.offset;
           return store(admin, goal.group, std::move(offsets)).then([resets](Done) { return resets; });
         });
   });

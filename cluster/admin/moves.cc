@@ -31,7 +31,9 @@ std::vector<int32_t> ids_without(std::span<const int32_t> ids, std::span<const i
 
 template <class Partitions>
 auto* find_partition(Partitions& partitions, const TopicPartition& wanted) {
-  const auto key = [](const PartitionInfo& one) { return std::pair<std::string_view, int32_t>(one.topic, one.index); };
+  const auto key = [](const PartitionInfo& partition) {
+    return std::pair<std::string_view, int32_t>(partition.topic, partition.index);
+  };
   const std::pair<std::string_view, int32_t> value(wanted.topic, wanted.partition.value());
   const auto at = std::ranges::lower_bound(partitions, value, {}, key);
   return at != partitions.end() && key(*at) == value ? &*at : nullptr;
@@ -55,7 +57,7 @@ wire::Array<Topic> by_topic(const Moves& moves, wire::Arena& arena, Add add) {
   size_t count = 0;
   for (auto first = moves.begin(); first != moves.end();) {
     const auto end = std::find_if(
-        first, moves.end(), [&](const ReplicaMove& one) { return one.partition.topic != first->partition.topic; });
+        first, moves.end(), [&](const ReplicaMove& move) { return move.partition.topic != first->partition.topic; });
     add(topics[count++], std::span(first, end));
     first = end;
   }
@@ -69,13 +71,13 @@ Future<Done> alter_reassignments(Admin admin, const Moves& all, bool cancels, bo
     check_code(response.error_code, "", response.error_message);
     std::optional<Error> refusal;
     for (const auto& topic : response.responses) {
-      for (const auto& one : topic.partitions) {
-        const ErrorCode code = error_from_wire(one.error_code);
+      for (const auto& result : topic.partitions) {
+        const ErrorCode code = error_from_wire(result.error_code);
         *started += code == ErrorCode::none ? 1 : 0;
         if (refusal || code == ErrorCode::none || code == ErrorCode::unknown_topic_or_partition) continue;
         if (cancels && code == ErrorCode::no_reassignment_in_progress) continue;
-        const TopicPartition partition{std::string(topic.name.view()), PartitionIndex(one.partition_index)};
-        refusal = response_error(code, "partition " + partition.text(), one.error_message);
+        const TopicPartition partition{std::string(topic.name.view()), PartitionIndex(result.partition_index)};
+        refusal = response_error(code, "partition " + partition.text(), result.error_message);
       }
     }
     if (!refusal) return Done();
@@ -116,9 +118,9 @@ Future<Done> elect_preferred_leaders(Admin admin, const Moves& all, bool must_su
     const auto read = [must_succeed](const wire::ElectLeadersResponse& response) {
       check_code(response.error_code, "");
       for (const auto& topic : response.replica_election_results) {
-        for (const auto& one : topic.partition_result) {
-          if (!must_succeed || error_from_wire(one.error_code) == ErrorCode::election_not_needed) continue;
-          check_code(one.error_code, "topic " + std::string(topic.topic.view()), one.error_message);
+        for (const auto& result : topic.partition_result) {
+          if (!must_succeed || error_from_wire(result.error_code) == ErrorCode::election_not_needed) continue;
+          check_code(result.error_code, "topic " + std::string(topic.topic.view()), result.error_message);
         }
       }
       return Done();
@@ -169,8 +171,8 @@ Future<Done> add_node_state(Admin admin, const std::shared_ptr<ClusterState>& st
   return fetch_log_directories(admin, node).then([=](std::vector<LogDirectory> directories) -> Future<Done> {
     for (LogDirectory& directory : directories) {
       state->replica_sizes[node].merge(directory.replica_sizes);
-      for (const ReplicaDamage& one : directory.damage) {
-        if (one.state == "damaged") state->damaged.emplace(node, one.partition);
+      for (const ReplicaDamage& damage : directory.damage) {
+        if (damage.state == "damaged") state->damaged.emplace(node, damage.partition);
       }
       if (directory.usable_size < 0 && directory.error == ErrorCode::none) continue;  // an old broker does not tell
       state->free_sizes[node] +=
@@ -274,13 +276,13 @@ std::vector<balance::Move> run_planner(const ClusterState& state, const MoveGoal
     if (brokers.back().takes_replicas) targets.insert(id);
   }
   std::vector<balance::Partition> partitions;
-  for (const PartitionInfo& one : state.cluster.partitions) {
-    const bool is_moving = std::ranges::binary_search(state.running, one.id(), {}, &ReplicaMove::partition);
-    partitions.push_back({.replicas = one.replicas,
-                          .factor = one.topic == goal.topic ? static_cast<size_t>(goal.factor) : 0,
-                          .size = state.size_of(one),
-                          .lagging = ids_without(one.replicas, one.isr),
-                          .is_pinned = is_moving || one.leader < 0 || state.has_damaged_leader(one)});
+  for (const PartitionInfo& partition : state.cluster.partitions) {
+    const bool is_moving = std::ranges::binary_search(state.running, partition.id(), {}, &ReplicaMove::partition);
+    partitions.push_back({.replicas = partition.replicas,
+                          .factor = partition.topic == goal.topic ? static_cast<size_t>(goal.factor) : 0,
+                          .size = state.size_of(partition),
+                          .lagging = ids_without(partition.replicas, partition.isr),
+                          .is_pinned = is_moving || partition.leader < 0 || state.has_damaged_leader(partition)});
   }
   auto moves = balance::plan(brokers, partitions, goal.balances);
   if (moves.ok()) return std::move(*moves);
@@ -426,10 +428,10 @@ Future<Moves> fetch_moves(Admin admin) {
         const auto ids = [](const wire::Array<int32_t>& list) { return std::vector(list.begin(), list.end()); };
         Moves moves;
         for (const auto& topic : response.topics) {
-          for (const auto& one : topic.partitions) {
-            moves.push_back({{std::string(topic.name.view()), PartitionIndex(one.partition_index)},
-                             ids_without(ids(one.replicas), ids(one.adding_replicas)),
-                             ids_without(ids(one.replicas), ids(one.removing_replicas))});
+          for (const auto& partition : topic.partitions) {
+            moves.push_back({{std::string(topic.name.view()), PartitionIndex(partition.partition_index)},
+                             ids_without(ids(partition.replicas), ids(partition.adding_replicas)),
+                             ids_without(ids(partition.replicas), ids(partition.removing_replicas))});
           }
         }
         std::ranges::sort(moves, {}, &ReplicaMove::partition);
@@ -453,8 +455,9 @@ Future<ClusterDescription> mark_moves(Admin admin, ClusterDescription cluster) {
 
 Future<MovePlan> plan_moves(Admin admin, MoveGoal goal) {
   return fetch_state(admin, true).then([admin, goal = std::move(goal)](ClusterState state) {
-    const auto with_min_isr = fetch_min_isr(admin, std::exchange(state.cluster, {}),
-                                            [&](const PartitionInfo& one) { return one.topic == goal.topic; });
+    const auto with_min_isr =
+        fetch_min_isr(admin, std::exchange(state.cluster, {}),
+                      [&](const PartitionInfo& partition) { return partition.topic == goal.topic; });
     return with_min_isr.then([goal, state = std::move(state)](ClusterDescription cluster) mutable {
       state.cluster = std::move(cluster);
       return make_plan(state, goal);
@@ -530,15 +533,15 @@ Future<std::vector<Election>> elect_leaders(Admin admin, std::string topic, std:
     if (partition) check_partition(metadata, topic, *partition);
     std::vector<Election> elections;
     Moves needed;
-    for (const PartitionInfo& one : metadata.partitions) {
-      if (partition.value_or(one.index) != one.index) continue;
-      const int32_t preferred = one.replicas.front();
-      if (!one.is_in_isr(preferred)) {
-        throw Error(ErrorCode::preferred_leader_not_available, "partition " + one.name() + ": its preferred leader, " +
+    for (const PartitionInfo& info : metadata.partitions) {
+      if (partition.value_or(info.index) != info.index) continue;
+      const int32_t preferred = info.replicas.front();
+      if (!info.is_in_isr(preferred)) {
+        throw Error(ErrorCode::preferred_leader_not_available, "partition " + info.name() + ": its preferred leader, " +
                                                                    nodes_text({preferred}) + ", is not in the ISR");
       }
-      elections.push_back({one.id(), preferred, one.leader != preferred});
-      if (one.leader != preferred) needed.push_back({one.id(), one.replicas, one.replicas});
+      elections.push_back({info.id(), preferred, info.leader != preferred});
+      if (info.leader != preferred) needed.push_back({info.id(), info.replicas, info.replicas});
     }
     return elect_preferred_leaders(admin, needed, true).then([elections](Done) { return elections; });
   });

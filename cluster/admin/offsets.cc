@@ -50,7 +50,9 @@ struct OffsetRequest {
   }
 
   [[nodiscard]] Done read(const wire::ListOffsetsResponse& response) const {
-    const auto key_of = [](const PartitionInfo* one) { return std::pair(std::string_view(one->topic), one->index); };
+    const auto key_of = [](const PartitionInfo* partition) {
+      return std::pair(std::string_view(partition->topic), partition->index);
+    };
     size_t count = 0;
     for (const auto& topic : response.topics) {
       for (const auto& result : topic.partitions) {
@@ -83,7 +85,8 @@ Future<Done> list_offsets(Admin admin, const Route& route, OffsetRequest wanted)
 Future<FoundOffsets> ask_leaders(Admin admin, const OffsetQuery& query, Metadata metadata) {
   if (query.partition) {
     for (const TopicInfo& topic : metadata.topics) check_partition(metadata, topic.name, *query.partition);
-    std::erase_if(metadata.partitions, [&](const PartitionInfo& one) { return one.index != *query.partition; });
+    std::erase_if(metadata.partitions,
+                  [&](const PartitionInfo& partition) { return partition.index != *query.partition; });
   }
   const auto found = std::make_shared<FoundOffsets>(FoundOffsets{std::move(metadata)});
   std::map<int32_t, std::vector<PartitionInfo*>> by_leader;

@@ -248,7 +248,7 @@ Result<Future<std::string>, std::string> start_operation(Admin admin, std::strin
   const Operation* operation = std::ranges::find(kOperations, name, &Operation::name);
   if (operation == std::end(kOperations)) {
     std::string names;
-    for (const Operation& one : kOperations) names.append(names.empty() ? "" : ", ").append(one.name);
+    for (const Operation& known : kOperations) names.append(names.empty() ? "" : ", ").append(known.name);
     return Failure("there is no operation " + std::string(name) + ", only " + names);
   }
   const auto object = parse_json(arguments);

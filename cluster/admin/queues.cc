@@ -23,8 +23,9 @@ const SettingInfo* find_shown(const ShownSettings& shown, const std::string& nam
 std::vector<SettingChange> missing_settings(const ShownSettings& shown, const WantedSettings& wanted) {
   std::vector<SettingChange> changes;
   for (const auto& [name, value] : wanted) {
-    const SettingInfo* one = find_shown(shown, name);
-    if (one == nullptr || one->value != value || one->source != one->owner.kind) changes.emplace_back(name, value);
+    const SettingInfo* setting = find_shown(shown, name);
+    if (setting == nullptr || setting->value != value || setting->source != setting->owner.kind)
+      changes.emplace_back(name, value);
   }
   return changes;
 }
@@ -119,8 +120,8 @@ Future<std::string> apply_queue_defaults(Admin admin, const SettingsOwner& owner
     WantedSettings wanted;
     for (const auto& [name, value] : defaults) {
       // It also waits for the settings that the group has, because another worker may just have made them.
-      if (const SettingInfo* one = find_shown(shown, name))
-        wanted[name] = one->source == owner.kind ? one->value.value_or(value) : value;
+      if (const SettingInfo* setting = find_shown(shown, name))
+        wanted[name] = setting->source == owner.kind ? setting->value.value_or(value) : value;
     }
     return apply_everywhere(admin, owner, shown, wanted).then([](Done) { return std::string(); });
   };
@@ -138,9 +139,9 @@ Future<std::string> warn_of_other_defaults(Admin admin, const SettingsOwner& own
   const auto compare = [=](const ShownSettings& shown) {
     std::string used;
     for (const auto& [name, value] : defaults) {
-      const SettingInfo* one = find_shown(shown, name);
-      if (one == nullptr || one->source == owner.kind || one->value == value) continue;
-      used.append(used.empty() ? "" : " and ").append(name).append("=").append(one->value.value_or(""));
+      const SettingInfo* setting = find_shown(shown, name);
+      if (setting == nullptr || setting->source == owner.kind || setting->value == value) continue;
+      used.append(used.empty() ? "" : " and ").append(name).append("=").append(setting->value.value_or(""));
     }
     return used.empty() ? used
                         : "it has " + used + " by default, unlike this client; choose with `ottla config set " +

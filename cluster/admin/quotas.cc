@@ -28,7 +28,7 @@ std::vector<QuotaInfo> read_quotas(const wire::DescribeClientQuotasResponse& res
       std::optional<std::string>& name = quotas.owner[std::string(part.entity_type.view())];
       if (part.entity_name) name = part.entity_name->view();
     }
-    for (const auto& one : entry.values) quotas.values[std::string(one.key.view())] = one.value;
+    for (const auto& quota : entry.values) quotas.values[std::string(quota.key.view())] = quota.value;
   }
   std::ranges::sort(all, {}, &QuotaInfo::owner);
   return all;

@@ -27,8 +27,9 @@ Future<ScrubReport> ask_nodes(Admin admin, ScrubReport report, const PartitionsB
         report.left_count += directory.scrub_left_count;
         report.replica_count += directory.replica_sizes.size();
         for (const auto& [partition, size] : directory.replica_sizes) report.size += size;
-        std::ranges::copy_if(directory.damage, std::back_inserter(report.damage), [&](const ReplicaDamage& one) {
-          return report.topics.empty() || report.topics.contains(one.partition.substr(0, one.partition.rfind('-')));
+        std::ranges::copy_if(directory.damage, std::back_inserter(report.damage), [&](const ReplicaDamage& damage) {
+          return report.topics.empty() ||
+                 report.topics.contains(damage.partition.substr(0, damage.partition.rfind('-')));
         });
       }
     }

@@ -33,7 +33,7 @@ inline void write(Done, JsonWriter& json) { json.begin_object(), json.end_object
 template <class T>
 void write(const std::vector<T>& list, JsonWriter& json) {
   json.begin_array();
-  for (const T& one : list) write(one, json);
+  for (const T& element : list) write(element, json);
   json.end_array();
 }
 

@@ -31,14 +31,15 @@ Metadata read_metadata(const wire::MetadataResponse& response) {
   for (const auto& [name, topic] : by_name) {
     metadata.topics.push_back(
         {std::string(name), topic->topic_id, topic->is_internal, error_from_wire(topic->error_code)});
-    for (const auto& one : topic->partitions) {
-      metadata.partitions.push_back({.topic = std::string(name),
-                                     .index = one.partition_index,
-                                     .leader = one.leader_id,
-                                     .leader_epoch = one.leader_epoch,
-                                     .replicas = {one.replica_nodes.begin(), one.replica_nodes.end()},
-                                     .isr = {one.isr_nodes.begin(), one.isr_nodes.end()},
-                                     .offline_replicas = {one.offline_replicas.begin(), one.offline_replicas.end()}});
+    for (const auto& partition : topic->partitions) {
+      metadata.partitions.push_back(
+          {.topic = std::string(name),
+           .index = partition.partition_index,
+           .leader = partition.leader_id,
+           .leader_epoch = partition.leader_epoch,
+           .replicas = {partition.replica_nodes.begin(), partition.replica_nodes.end()},
+           .isr = {partition.isr_nodes.begin(), partition.isr_nodes.end()},
+           .offline_replicas = {partition.offline_replicas.begin(), partition.offline_replicas.end()}});
     }
     const auto added = std::span(metadata.partitions).last(topic->partitions.size());
     if (!std::ranges::is_sorted(added, {}, &PartitionInfo::index)) std::ranges::sort(added, {}, &PartitionInfo::index);

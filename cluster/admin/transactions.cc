@@ -119,15 +119,17 @@ Future<OpenProducers> keep_unknown(Admin admin, OpenProducers open, const Transa
   for (const TransactionDescription& transaction : list.transactions) {
     for (const TopicPartition& partition : transaction.partitions) known.emplace(transaction.producer, partition);
   }
-  std::erase_if(open, [&](const OpenProducer& one) { return known.contains({one.producer, one.partition}); });
+  std::erase_if(open, [&](const OpenProducer& producer) {
+    return known.contains({producer.producer, producer.partition});
+  });
   if (open.empty()) return open;
   std::vector<TopicPartition> suspects;
-  for (const OpenProducer& one : open) suspects.push_back(one.partition);
+  for (const OpenProducer& producer : open) suspects.push_back(producer.partition);
   return fetch_open_producers(admin, std::move(suspects)).then([open](const OpenProducers& later) mutable {
     std::set<std::tuple<TopicPartition, int64_t, Offset>> still;
-    for (const OpenProducer& one : later) still.emplace(one.partition, one.producer, one.first);
-    std::erase_if(open, [&](const OpenProducer& one) {
-      return !still.contains({one.partition, one.producer, one.first});
+    for (const OpenProducer& producer : later) still.emplace(producer.partition, producer.producer, producer.first);
+    std::erase_if(open, [&](const OpenProducer& producer) {
+      return !still.contains({producer.partition, producer.producer, producer.first});
     });
     return std::move(open);
   });
@@ -231,8 +233,8 @@ Future<OpenProducers> find_hanging(Admin admin) {
 Future<Done> abort_hanging_in(Admin admin, std::string partition) {
   return find_hanging(admin).then([admin, partition](const OpenProducers& hanging) {
     std::vector<Future<Done>> aborts;
-    for (const OpenProducer& one : hanging) {
-      if (one.partition.text() == partition) aborts.push_back(abort_hanging(admin, one));
+    for (const OpenProducer& producer : hanging) {
+      if (producer.partition.text() == partition) aborts.push_back(abort_hanging(admin, producer));
     }
     if (!aborts.empty()) return when_all(aborts).then([](const std::vector<Done>&) { return Done(); });
     throw Error(ErrorCode::invalid_txn_state,

@@ -20,11 +20,11 @@ Future<UpgradeStatus> ask_for_features(Admin admin, ClientTarget to) {
         check_code(response.error_code, "");
         UpgradeStatus status;
         auto& supported = status.nodes.emplace_back().supported.emplace();
-        for (const auto& one : response.supported_features) {
-          supported[std::string(one.name.view())] = {one.min_version, one.max_version};
+        for (const auto& feature : response.supported_features) {
+          supported[std::string(feature.name.view())] = {feature.min_version, feature.max_version};
         }
-        for (const auto& one : response.finalized_features) {
-          status.finalized[std::string(one.name.view())] = one.max_version_level;
+        for (const auto& feature : response.finalized_features) {
+          status.finalized[std::string(feature.name.view())] = feature.max_version_level;
         }
         status.has_feature = supported.contains(kVersionFeature);
         return status;

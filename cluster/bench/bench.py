@@ -135,7 +135,7 @@ class Bench:
             "notes": self.notes,
             "summary": self.suite.SUMMARY,
             "warm_ups": self.warm_ups,
-            "scenarios": list({one["name"]: one for one in self.earlier + self.scenarios}.values()),
+            "scenarios": list({scenario["name"]: scenario for scenario in self.earlier + self.scenarios}.values()),
         }
         text = json.dumps(
             json.loads(json.dumps(results), parse_float=lambda word: float(f"{float(word):.5g}")), indent=1

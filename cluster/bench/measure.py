@@ -122,7 +122,9 @@ def start_load(topic, mode, **options):
     """bench_load, when it is ready."""
     command = [BENCH_PROGRAMS / "bench_load", mode, "--topic", topic.name, "--ports", ",".join(map(str, topic.ports))]
     for name, value in options.items():
-        command += [f"--{name.replace('_', '-')}={one}" for one in (value if isinstance(value, list) else [value])]
+        command += [
+            f"--{name.replace('_', '-')}={argument}" for argument in (value if isinstance(value, list) else [value])
+        ]
     load = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     if load.stdout.readline() != "ready\n":
         raise BenchError(f"bench_load {mode}: {load.communicate()[1]}")

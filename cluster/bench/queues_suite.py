@@ -24,8 +24,8 @@ WORKERS = 3  # of each partition; their batches fit into the default of share.pa
 def run(bench):
     with contextlib.ExitStack() as stack:
         brokers = functools.cache(lambda: [stack.enter_context(peer.cluster(1)) for peer in bench.brokers])
-        for one in (one_at_a_time, batches, first_job):  # small requests warm a JVM up soonest
-            attempt(bench, one, None, bench, brokers)
+        for scenario in (one_at_a_time, batches, first_job):  # small requests warm a JVM up soonest
+            attempt(bench, scenario, None, bench, brokers)
     for count in bench.sizes["acknowledged"]:
         attempt(bench, load, count, bench, count)
 

@@ -64,7 +64,7 @@ CRC_TABLE = [functools.reduce(lambda n, _: n >> 1 ^ 0x82F63B78 * (n & 1), range(
 
 
 def batch(values, zstd=False, producer_id=-1):
-    records = [b"\0\0" + varint(i) + varint(-1) + varint(len(one)) + one + b"\0" for i, one in enumerate(values)]
+    records = [b"\0\0" + varint(i) + varint(-1) + varint(len(value)) + value + b"\0" for i, value in enumerate(values)]
     body = b"".join(varint(len(record)) + record for record in records)
     if zstd:
         room, size = ctypes.create_string_buffer(len(body) + 1000), ctypes.c_size_t
@@ -159,8 +159,8 @@ class Connection(contextlib.AbstractContextManager):
 
     def ask_all(self, requests, in_flight=IN_FLIGHT):
         waiting = 0
-        for one in requests:
-            self.socket.sendall(one)
+        for frame in requests:
+            self.socket.sendall(frame)
             if (waiting := waiting + 1) == in_flight:
                 waiting -= 1
                 yield self.response()
@@ -255,10 +255,12 @@ class Client:
                     left = led.pop(None, [])
                     visits |= {pool.submit(visit, port, keys) for port, keys in led.items()}
                 done, visits = concurrent.futures.wait(visits, 0.02)
-                for errors in (one.result() for one in done):
+                for errors in (future.result() for future in done):
                     left += errors
                     seen.update(errors.values())
-                    self.refusals.update(one for one in errors.values() if one != AGAIN and one not in FAILOVER_ERRORS)
+                    self.refusals.update(
+                        code for code in errors.values() if code != AGAIN and code not in FAILOVER_ERRORS
+                    )
                 if left:
                     time.sleep(0.02)
 

@@ -38,8 +38,8 @@ TARGETS = [
     Target("The schemas load, ms", ["load"], ["load_ms"], 200, 10_000),
     Target("Time for an Avro record into DuckDB, ns (3 million a second)", ["columns"], ["record_ns"], 333, 1_000_000),
     *(
-        Target("CPU of a produce that checks ids, times that of one that does not", [one], ["ratio"], 1.05)
-        for one in IDS
+        Target("CPU of a produce that checks ids, times that of one that does not", [series], ["ratio"], 1.05)
+        for series in IDS
     ),
     Target("A node starts later than without a registry, ms", ["unused"], ["later_ms"], 2),
     Target("It takes more memory, MB", ["unused"], ["more_mb"], 4),

@@ -35,13 +35,13 @@ FIELDS = [
 
 
 def run(bench):
-    for one, key in ((first_registration, "nodes"), (load, "schemas"), (columns, "records")):
+    for scenario, key in ((first_registration, "nodes"), (load, "schemas"), (columns, "records")):
         for size in bench.sizes[key]:
-            attempt(bench, one, size, bench, size)
+            attempt(bench, scenario, size, bench, size)
     attempt(bench, reads, None, bench)
-    for one in (ids, payloads, validation_off) if bench.against else (ids, payloads):
+    for scenario in (ids, payloads, validation_off) if bench.against else (ids, payloads):
         for size in registry_report.RECORD_SIZES:
-            attempt(bench, one, None, bench, size, name=f"{one.__name__.replace('_', '-')}-{size}")
+            attempt(bench, scenario, None, bench, size, name=f"{scenario.__name__.replace('_', '-')}-{size}")
     if bench.against:
         attempt(bench, unused, None, bench)
 
@@ -117,8 +117,8 @@ def reads(note, bench):
             return measure.finish_load(process) | usage.figures()
 
         samples = measure.alternate([node], window, bench.effort)[node.name]
-    note(reads_per_second=statistics.median(one["requests"] / one["seconds"] for one in samples))
-    note(read_us=statistics.median(one["cpu_seconds"] / one["requests"] * 1e6 for one in samples))
+    note(reads_per_second=statistics.median(sample["requests"] / sample["seconds"] for sample in samples))
+    note(read_us=statistics.median(sample["cpu_seconds"] / sample["requests"] * 1e6 for sample in samples))
 
 
 def load(note, bench, count):
@@ -214,5 +214,5 @@ def unused(note, bench):
                 node.kill(1)
                 times[node].append(node.start(1) * 1e3)
                 sizes[node].append(measure.resident_mb(node.pids))
-    (own_ms, other_ms), (own_mb, other_mb) = (map(statistics.median, one.values()) for one in (times, sizes))
+    (own_ms, other_ms), (own_mb, other_mb) = (map(statistics.median, by_node.values()) for by_node in (times, sizes))
     note(start_ms=own_ms, later_ms=own_ms - other_ms, resident_mb=own_mb, more_mb=own_mb - other_mb)

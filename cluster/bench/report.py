@@ -84,7 +84,8 @@ def figures(scenario, key):
 
 def progress(scenario):
     lines = (
-        f"{key}: " + ", ".join(f"{one.peer} {one}" for one in figures(scenario, key)) for key in scenario["metrics"]
+        f"{key}: " + ", ".join(f"{figure.peer} {figure}" for figure in figures(scenario, key))
+        for key in scenario["metrics"]
     )
     return "\n    ".join([f"{scenario['name']}: {scenario['title']}", *lines])
 

@@ -86,7 +86,7 @@ class Nodes(peers.Cluster):
         except urllib.error.HTTPError:
             return None
         found = [re.search(r"^ottla_turn_longest_seconds (\S+)", page, re.M) for page in pages]
-        return max(float(one[1]) for one in found) * 1e3 if all(found) else None
+        return max(float(match[1]) for match in found) * 1e3 if all(found) else None
 
     def checkpoint_time(self, id):
         """When the node last wrote its checkpoint, by time.time()."""

@@ -188,7 +188,7 @@ def draw_lines(results, panels, path):
 
 
 def draw_ratios(results, path):
-    scenarios = [one for one in of_series(results, *CPU) if "ratio" in one["figures"]]
+    scenarios = [scenario for scenario in of_series(results, *CPU) if "ratio" in scenario["figures"]]
     with report.chart(path, 8.4, 0.9 + 0.32 * len(scenarios)) as chart:
         axes = chart.add_subplot()
         title = "Broker CPU, times the floor's; the red marks are the targets" if scenarios else "not measured"

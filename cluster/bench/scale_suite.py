@@ -61,11 +61,11 @@ def run(bench):
     sizes = bench.sizes
     for size in sizes["partitions"]:
         with contextlib.closing(Filled(bench.folder, size, sizes["checkpoint_ms"][0] / 1e3)) as filled:
-            for one in FILLED:
-                attempt(bench, one, size, filled, within=filled.use)
-    for one, key in ((zstd, "batches"), (producers, "producers"), (embedded, "nodes"), (processes, "processes")):
+            for scenario in FILLED:
+                attempt(bench, scenario, size, filled, within=filled.use)
+    for scenario, key in ((zstd, "batches"), (producers, "producers"), (embedded, "nodes"), (processes, "processes")):
         for size in sizes[key]:
-            attempt(bench, one, size, bench, size)
+            attempt(bench, scenario, size, bench, size)
     for name, *shape in LOADS:
         attempt(bench, cpu, None, bench, *shape, name=f"cpu-{name}")
     for name, batch_size in (("256k", 256 << 10), ("16k", 16 << 10)):
@@ -143,7 +143,10 @@ class Filled:
         wait_for(what, lambda: all(map(condition, self.client.metadata()[1].values())), 0.2)
 
     def await_preferred_leaders(self):
-        self.await_all("the return of the leaders", lambda one: one.leader == one.replicas[0] and one.isr_count == 3)
+        self.await_all(
+            "the return of the leaders",
+            lambda partition: partition.leader == partition.replicas[0] and partition.isr_count == 3,
+        )
 
     def await_checkpoint(self, id, after):
         wait_for("a checkpoint", lambda: self.nodes.pids and self.nodes.checkpoint_time(id) > after, 0.05)
@@ -179,9 +182,9 @@ class Filled:
             finally:
                 probe.kill()
         for topic in PROBES:
-            note(**{f"wait_{topic}_ms": max(one["longest_ms"] for one in results if one["topic"] == topic)})
-        for one in results:
-            self.client.refusals.update({int(code): count for code, count in one["refusals"].items()})
+            note(**{f"wait_{topic}_ms": max(result["longest_ms"] for result in results if result["topic"] == topic)})
+        for result in results:
+            self.client.refusals.update({int(code): count for code, count in result["refusals"].items()})
         note(turn_ms=self.nodes.longest_turn_ms())
 
     def fail_over(self, note, victim):
@@ -193,11 +196,11 @@ class Filled:
 
     def bring_back(self, note, id):
         self.client.ports.sort(key=lambda port: port == self.nodes.ports[id])  # its metadata are old at first
-        self.await_all("a node's leaving the ISRs", lambda one: one.isr_count < 3)
+        self.await_all("a node's leaving the ISRs", lambda partition: partition.isr_count < 3)
         self.nodes.longest_turn_ms()
         began = time.monotonic()
         self.nodes.spawn(id)
-        self.await_all("a node's return to the ISRs", lambda one: one.isr_count == 3)
+        self.await_all("a node's return to the ISRs", lambda partition: partition.isr_count == 3)
         note(in_sync_s=time.monotonic() - began)
         self.await_preferred_leaders()
         self.write()
@@ -374,7 +377,7 @@ def lose_a_tenth(note, bench, nodes):
         killed, pauses = set(), []
         for id in [controller, *sorted(set(ports) - set(voters))]:
             if len(killed) < math.ceil(nodes.size / 10):
-                if all(set(one.replicas) - killed - {id} for one in partitions.values()):
+                if all(set(partition.replicas) - killed - {id} for partition in partitions.values()):
                     began = time.monotonic()
                     nodes.kill_node(id)
                     client.write(keys)

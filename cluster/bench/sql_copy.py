@@ -9,7 +9,7 @@ import ottla
 
 servers, source, target = sys.argv[1:]
 with ottla.connect(servers) as kafka, kafka.consumer() as consumer, kafka.transactional(target) as producer:
-    partitions = [(source, one.partition) for one in kafka.topic(source).partitions()]
+    partitions = [(source, info.partition) for info in kafka.topic(source).partitions()]
     consumer.assign(partitions)
     for partition in partitions:
         consumer.seek(partition, "earliest")

@@ -110,9 +110,9 @@ def run(bench):
         attempt(bench, latency, None, bench, query, name=f"latency-{name}")
     attempt(bench, latency, None, bench, LATENCY_QUERIES["filter"], "persisted", name="latency-persisted")
     attempt(bench, idle, None, bench)
-    for one, key in ((random_keys, "keys"), (windows, "windowed"), (bad_records, "records")):
+    for scenario, key in ((random_keys, "keys"), (windows, "windowed"), (bad_records, "records")):
         for size in bench.sizes[key]:
-            attempt(bench, one, size, bench, size)
+            attempt(bench, scenario, size, bench, size)
     attempt(bench, silent_partition, None, bench)
     attempt(bench, first_result, None, bench)
 
@@ -251,7 +251,11 @@ def duckdb_alone(events, query):
                 "records", events.db.sql(f"SELECT {nexmark.json_of(name)} AS value FROM {name}").__arrow_c_stream__()
             )
             db.execute(f"CREATE TABLE raw_{name} AS FROM records")
-            used = {one: type for one, type in nexmark.COLUMNS[name].items() if re.search(rf"\b{one}\b", query.select)}
+            used = {
+                column: type
+                for column, type in nexmark.COLUMNS[name].items()
+                if re.search(rf"\b{column}\b", query.select)
+            }
             db.execute(f"CREATE VIEW {name} AS SELECT unnest(from_json(value, '{json.dumps(used)}')) FROM raw_{name}")
         db.execute("SET threads = 1")
         began = time.process_time()
@@ -291,7 +295,10 @@ def on_flink(note, backlog, query):
         usage, warm, progress, changed = measure.Usage([cluster.process.pid]), 0, (0, []), time.monotonic()
         while progress[0] < count or time.monotonic() - changed < FLINK_QUIET_SECONDS:
             time.sleep(0.05)
-            now = node.committed(job.topic), [one.end_offset for one in node.kafka.topic(job.topic).partitions()]
+            now = (
+                node.committed(job.topic),
+                [partition.end_offset for partition in node.kafka.topic(job.topic).partitions()],
+            )
             if now != progress:
                 progress, changed = now, time.monotonic()
                 figures, seconds = usage.figures(), changed - usage.began
@@ -336,7 +343,7 @@ def paced(count, rate, send):
 def arrivals(kafka, is_done):
     """Each committed value of the topic `result`, with the time at which a consumer has it."""
     with kafka.consumer(value="json") as consumer:
-        partitions = [("result", one.partition) for one in kafka.topic("result").partitions()]
+        partitions = [("result", info.partition) for info in kafka.topic("result").partitions()]
         consumer.assign(partitions)
         for partition in partitions:
             consumer.seek(partition, "earliest")
@@ -372,7 +379,10 @@ def latency(note, bench, query, durability="replicated"):
                 numbers = [row["price"]]
                 if query and query.kind == "TABLE":
                     waiting = pending[row["auction"]]
-                    numbers = [waiting.popleft() for _ in range(sum(one <= row["price"] for one in waiting))]
+                    numbers = [
+                        waiting.popleft()
+                        for _ in range(sum(pending_number <= row["price"] for pending_number in waiting))
+                    ]
                 delays.update({number: now - sent[number] for number in numbers})
         cores = (measure.cpu_seconds(process.pid) - used) / (time.perf_counter() - began)
     note(**percentiles([delays[number] for number in range(count // 6, count)]), cpu_percent=100 * cores)

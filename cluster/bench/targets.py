@@ -50,7 +50,7 @@ def attempt(bench, function, size, *arguments, name=None, within=contextlib.null
 
 
 def note_ratios(note, own, other):
-    ratios = [one / two for one, two in zip(own, other)]
+    ratios = [own_figure / other_figure for own_figure, other_figure in zip(own, other)]
     note(ratio=statistics.median(ratios), ratio_low=min(ratios), ratio_high=max(ratios))
 
 
@@ -78,7 +78,9 @@ class Target:
         """The figure, the name of its scenario, and the verdict."""
         runs = [found for series in self.series if (found := of_series(results, series))]
         figures = [(self.figure(found), found[-1]) for found in runs]
-        value, worst = max((one for one in figures if one[0] is not None), key=lambda one: one[0], default=(None, None))
+        value, worst = max(
+            (pair for pair in figures if pair[0] is not None), key=lambda pair: pair[0], default=(None, None)
+        )
         if failed := [scenario for _, scenario in figures if "failure" in scenario]:
             return "", failed[0]["name"], "**failed**"
         if value is None:
@@ -88,7 +90,11 @@ class Target:
         elif len(runs) < len(self.series) or any(value is None for value, _ in figures):
             verdict = "met in the part that was measured"
         else:
-            verdict = "met" if all((one["size"] or 0) >= self.size for _, one in figures) else "met at a smaller size"
+            verdict = (
+                "met"
+                if all((scenario["size"] or 0) >= self.size for _, scenario in figures)
+                else "met at a smaller size"
+            )
         own = worst["figures"]
         spread = f" ({show(own['ratio_low'])}–{show(own['ratio_high'])})" if self.keys == ["ratio"] else ""
         return show(value) + spread, worst["name"], verdict
@@ -126,22 +132,22 @@ def targets_table(results, targets):
 def series_parts(scenarios, labels, names_commits):
     keys = list(dict.fromkeys(key for scenario in scenarios for key in scenario["figures"]))
     rows = [
-        [labels[key], *(show(one["figures"][key]) if key in one["figures"] else "" for one in scenarios)]
+        [labels[key], *(show(scenario["figures"][key]) if key in scenario["figures"] else "" for scenario in scenarios)]
         for key in keys
     ]
-    if any("checkpoint_seconds" in one for one in scenarios):
-        rows.append(["checkpoint interval, s", *(show(one.get("checkpoint_seconds")) for one in scenarios)])
+    if any("checkpoint_seconds" in scenario for scenario in scenarios):
+        rows.append(["checkpoint interval, s", *(show(scenario.get("checkpoint_seconds")) for scenario in scenarios)])
     if names_commits:
-        rows.append(["commit", *(one["commit"] for one in scenarios)])
+        rows.append(["commit", *(scenario["commit"] for scenario in scenarios)])
     yield scenarios[-1]["description"]
     if rows:
-        yield table(["", *(f"`{one['name']}`" for one in scenarios)], rows)
-    for one in scenarios:
-        if one.get("seen"):
-            yield f"Seen in `{one['name']}`: {', '.join(one['seen'])}."
-        if "failure" in one:
-            yield f"**`{one['name']}` has failed:**"
-            yield f"```text\n{one['failure'].strip()}\n```"
+        yield table(["", *(f"`{scenario['name']}`" for scenario in scenarios)], rows)
+    for scenario in scenarios:
+        if scenario.get("seen"):
+            yield f"Seen in `{scenario['name']}`: {', '.join(scenario['seen'])}."
+        if "failure" in scenario:
+            yield f"**`{scenario['name']}` has failed:**"
+            yield f"```text\n{scenario['failure'].strip()}\n```"
 
 
 def render(results, folder, labels, targets, sections, name=None, overview=()):
@@ -152,7 +158,7 @@ def render(results, folder, labels, targets, sections, name=None, overview=()):
     suite, scenarios = results["suite"], results["scenarios"]
     names_commits = len({scenario["commit"] for scenario in scenarios}) > 1
     dates = " and ".join(sorted({scenario["date"] for scenario in scenarios}))
-    minutes, method = sum(one["seconds"] for one in scenarios) / 60, os.path.relpath(report.METHOD, folder)
+    minutes, method = sum(scenario["seconds"] for scenario in scenarios) / 60, os.path.relpath(report.METHOD, folder)
     warnings = {}
     for scenario in scenarios:
         for note in scenario["notes"]:

@@ -34,10 +34,10 @@ ClientSettings read_client_settings(const RecordClientOptions& options) {
   const ClientConfig config = find_client_config(options.bootstrap, options.config);
   ClientSettings settings = config.settings();
   check(settings.set("bootstrap.servers", config.bootstrap));
-  for (const std::string& one : options.settings) {
-    const size_t equals = one.find('=');
-    if (equals == one.npos) throw CommandError("--set: expects name=value, not \"" + one + "\"");
-    check(settings.set(one.substr(0, equals), one.substr(equals + 1)));
+  for (const std::string& setting : options.settings) {
+    const size_t equals = setting.find('=');
+    if (equals == setting.npos) throw CommandError("--set: expects name=value, not \"" + setting + "\"");
+    check(settings.set(setting.substr(0, equals), setting.substr(equals + 1)));
   }
   if (!options.registry.empty()) check(settings.set("schema.registry.url", options.registry));
   check(settings.check());

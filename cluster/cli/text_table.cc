@@ -104,8 +104,8 @@ std::string wrapped(std::string_view first, std::string_view text) {
 void print_wrapped(std::string_view text) { std::fputs(wrapped("", text).c_str(), stdout); }
 
 void print_diagnoses(const std::vector<admin::Diagnosis>& diagnoses) {
-  for (const admin::Diagnosis& one : diagnoses) {
-    std::printf("\n%s%s", wrapped("! ", one.what).c_str(), wrapped("  ", one.remedy).c_str());
+  for (const admin::Diagnosis& diagnosis : diagnoses) {
+    std::printf("\n%s%s", wrapped("! ", diagnosis.what).c_str(), wrapped("  ", diagnosis.remedy).c_str());
   }
 }
 

@@ -78,8 +78,8 @@ std::optional<int32_t> TopicSubject::find_id(const FramedPayload& framed) const 
   if (!framed.guid) return has_id(framed.id) ? std::optional(framed.id) : std::nullopt;
   const std::string guid = registry::guid_text(*framed.guid);
   const JsonValue ids = get_if_allowed("/schemas/guids/" + guid + "/ids").value_or(JsonValue());
-  for (const JsonValue& one : ids.elements()) {
-    const int32_t id = integer_member(one, "id").value_or(-1);
+  for (const JsonValue& entry : ids.elements()) {
+    const int32_t id = integer_member(entry, "id").value_or(-1);
     if (!has_id(id)) continue;
     // The id may be that of another context.
     const auto schema = get("/schemas/ids/" + std::to_string(id) + "?subject=" + percent_encode(name_));
@@ -121,7 +121,7 @@ TopicDecoder::Cell TopicDecoder::decode(const RecordColumns& records, size_t ind
   if (!decoded.ok()) return {.bytes = bytes, .error = decoded.error().text};
   // JSON has line breaks only as white space.
   std::ranges::replace_if(
-      json_, [](char one) { return one == '\n' || one == '\r' || one == '\t'; }, ' ');
+      json_, [](char character) { return character == '\n' || character == '\r' || character == '\t'; }, ' ');
   return {json_, id, deserializer_.last_message()};
 }
 

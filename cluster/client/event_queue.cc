@@ -35,12 +35,12 @@ void EventQueue::add(const std::vector<Delivery>& deliveries) {
   events_.codes.resize(at + deliveries.size());
   events_.partitions.resize(at + deliveries.size());
   events_.offsets.resize(at + deliveries.size());
-  for (const Delivery& one : deliveries) {
-    events_.tags[at] = one.token;
-    events_.codes[at] = static_cast<int32_t>(one.error);
-    events_.partitions[at] = one.partition.value();
-    events_.offsets[at] = one.offset.value();
-    if (one.reason != nullptr && !one.reason->empty()) events_.texts.emplace_back(at, *one.reason);
+  for (const Delivery& delivery : deliveries) {
+    events_.tags[at] = delivery.token;
+    events_.codes[at] = static_cast<int32_t>(delivery.error);
+    events_.partitions[at] = delivery.partition.value();
+    events_.offsets[at] = delivery.offset.value();
+    if (delivery.reason != nullptr && !delivery.reason->empty()) events_.texts.emplace_back(at, *delivery.reason);
     ++at;
   }
   notify(was_empty);

@@ -143,7 +143,7 @@ Result<GroupReader::Polled, ClientError> GroupReader::poll_many(size_t count_max
     partitions.try_emplace(partition, PolledPartition{partition, 0, at, at}).first->second.end =
         end.value_or(Offset(-1));
   }
-  for (auto& [partition, one] : partitions) polled.partitions.push_back(std::move(one));
+  for (auto& [partition, polled_partition] : partitions) polled.partitions.push_back(std::move(polled_partition));
   polled.is_at_end = is_at_end(ends);
   return polled;
 }
@@ -179,9 +179,9 @@ bool GroupReader::is_at_end(const Ends& ends) const {
   if (!is_unbounded_ && consumer_->reached_all_end_offsets()) return true;
   if (ends.empty()) return false;
   const auto all = consumer_->progress();
-  return !all.empty() && std::ranges::all_of(all, [&](const GroupConsumer::Progress& one) {
-    const auto end = ends.find(one.partition);
-    return end != ends.end() && one.position.value_or(Offset(0)) >= end->second;
+  return !all.empty() && std::ranges::all_of(all, [&](const GroupConsumer::Progress& progress) {
+    const auto end = ends.find(progress.partition);
+    return end != ends.end() && progress.position.value_or(Offset(0)) >= end->second;
   });
 }
 
@@ -209,9 +209,9 @@ void GroupReader::store_offset(const TopicPartition& partition, Offset next) {
   consumer_->store_offset(partition, next);
 }
 
-void GroupReader::ack(const TopicPartition& partition, Offset one) {
+void GroupReader::ack(const TopicPartition& partition, Offset offset) {
   const SharedClient::Locked client = client_->lock();
-  consumer_->ack(partition, one);
+  consumer_->ack(partition, offset);
 }
 
 void GroupReader::mark_committed(const TopicPartition& partition, Offset next) {
@@ -436,8 +436,8 @@ void GroupReader::find_position(const TopicPartition& partition, Waiter waiter) 
 }
 
 void GroupReader::report_positions() {
-  std::erase_if(position_waiters_, [this](const auto& one) {
-    const auto& [partition, waiter] = one;
+  std::erase_if(position_waiters_, [this](const auto& entry) {
+    const auto& [partition, waiter] = entry;
     const auto& [queue, tag] = waiter;
     if (!consumer_->owns(partition)) {
       const ClientError error = not_assigned(partition);

@@ -67,7 +67,7 @@ class GroupReader final : SharedClient::Observer {
   // Acknowledges all records of the partition below `next`.
   void store_offset(const TopicPartition& partition, Offset next);
   // Acknowledges this record only.
-  void ack(const TopicPartition& partition, Offset one);
+  void ack(const TopicPartition& partition, Offset offset);
   // A transaction has committed this offset.
   void mark_committed(const TopicPartition& partition, Offset next);
   [[nodiscard]] const std::string& group() const { return group_; }

@@ -171,8 +171,8 @@ void JobReader::find_ends() {
   run_step(admin::fetch_offsets(cluster, {options_.topics, {kOffsetEarliest, kOffsetLatest}}),
            [this](const admin::Metadata& found) {
              ends_.emplace();
-             for (const admin::PartitionInfo& one : found.partitions) {
-               if (one.offsets[0] < one.offsets[1]) ends_->emplace(one.id(), *one.offsets[1]);
+             for (const admin::PartitionInfo& partition : found.partitions) {
+               if (partition.offsets[0] < partition.offsets[1]) ends_->emplace(partition.id(), *partition.offsets[1]);
              }
            });
 }
@@ -189,9 +189,9 @@ void JobReader::check_ends() {
   };
   run_step(scheduler_->wait(scheduler_->now() + kEndCheckInterval, nullptr).then(fetch),
            [this](const admin::ShareOffsets& progress) {
-             for (const auto& [partition, one] : progress) {
-               if (one.dead_letter_problem.empty() || std::exchange(has_warned_of_dead_letters_, true)) continue;
-               warn("this worker cannot end until the dead letters are written, but " + one.dead_letter_problem);
+             for (const auto& [partition, offsets] : progress) {
+               if (offsets.dead_letter_problem.empty() || std::exchange(has_warned_of_dead_letters_, true)) continue;
+               warn("this worker cannot end until the dead letters are written, but " + offsets.dead_letter_problem);
              }
              std::erase_if(*ends_, [&](const auto& end) {
                const auto at = progress.find(end.first);

@@ -64,8 +64,8 @@ void RecordWriter::on_turn() {
   producer_->take_deliveries(deliveries_);
   queue_->add(deliveries_);
   if (options_.transactions && !failed_) {
-    const auto failed = std::ranges::find_if(deliveries_, [](const Delivery& one) {
-      return one.error != ErrorCode::none && one.error != ErrorCode::transaction_abortable;
+    const auto failed = std::ranges::find_if(deliveries_, [](const Delivery& delivery) {
+      return delivery.error != ErrorCode::none && delivery.error != ErrorCode::transaction_abortable;
     });
     if (failed != deliveries_.end()) failed_ = *failed;
   }

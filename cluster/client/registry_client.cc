@@ -63,10 +63,10 @@ Result<std::vector<SchemaDefinition::Reference>, std::string> SchemaDefinition::
   const std::string expected = "references: expects an array of objects with name, subject and version";
   if (!array.is_array() && !array.is_null()) return Failure(expected);
   std::vector<Reference> found;
-  for (const JsonValue& one : array.elements()) {
-    const auto name = text_member(one, "name");
-    const auto subject = text_member(one, "subject");
-    const auto version = integer_member(one, "version");
+  for (const JsonValue& element : array.elements()) {
+    const auto name = text_member(element, "name");
+    const auto subject = text_member(element, "subject");
+    const auto version = integer_member(element, "version");
     if (!name || !subject || !version) return Failure(expected);
     found.push_back({std::string(*name), std::string(*subject), *version});
   }
@@ -92,10 +92,10 @@ JsonValue SchemaDefinition::to_json() const {
   object.add("schema", JsonValue::of_string(text));
   JsonValue array = JsonValue::array();
   for (const Reference& reference : references) {
-    JsonValue& one = array.elements().emplace_back(JsonValue::object());
-    one.add("name", JsonValue::of_string(reference.name));
-    one.add("subject", JsonValue::of_string(reference.subject));
-    one.add("version", JsonValue::of_integer(reference.version));
+    JsonValue& element = array.elements().emplace_back(JsonValue::object());
+    element.add("name", JsonValue::of_string(reference.name));
+    element.add("subject", JsonValue::of_string(reference.subject));
+    element.add("version", JsonValue::of_integer(reference.version));
   }
   object.add("references", std::move(array));
   return object;
@@ -108,8 +108,8 @@ Result<std::shared_ptr<RegistryClient>, ClientError> RegistryClient::open(const 
   auto options = settings.registry();
   if (!options.ok()) return Failure(ClientError{options.error().code, options.error().text});
   std::vector<HttpUrl> urls;
-  for (SettingList list(options->urls); const auto one = list.next();) {
-    auto parsed = HttpUrl::parse(*one);
+  for (SettingList list(options->urls); const auto url = list.next();) {
+    auto parsed = HttpUrl::parse(*url);
     if (!parsed.ok()) return Failure(ClientError{ErrorCode::bad_setting, "schema.registry.url: " + parsed.error()});
     urls.push_back(std::move(*parsed));
   }

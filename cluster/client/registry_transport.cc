@@ -156,8 +156,8 @@ Result<RegistryTransport::Servers, ClientError> RegistryTransport::find_servers(
     }
   }
   auto servers = std::make_shared<std::vector<Server>>();
-  for (const HttpUrl& one : urls_.empty() && named ? std::vector{*named} : urls_) {
-    OTTLA_TRY(Server server, make_server(one, named && named->text() == one.text()));
+  for (const HttpUrl& url : urls_.empty() && named ? std::vector{*named} : urls_) {
+    OTTLA_TRY(Server server, make_server(url, named && named->text() == url.text()));
     servers->push_back(std::move(server));
   }
   const std::lock_guard lock(mutex_);
@@ -168,7 +168,7 @@ Result<RegistryTransport::Servers, ClientError> RegistryTransport::find_servers(
 
 Result<std::string, ClientError> RegistryTransport::url(Instant deadline) {
   std::string text;
-  for (const HttpUrl& one : urls_) text += (text.empty() ? "" : ",") + one.text();
+  for (const HttpUrl& url : urls_) text += (text.empty() ? "" : ",") + url.text();
   if (!text.empty()) return text;
   OTTLA_TRY(const Servers servers, find_servers(deadline));
   return servers->empty() ? "" : servers->front().http->url().text();

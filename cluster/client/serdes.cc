@@ -48,17 +48,18 @@ std::string describe_type(const DataType& type) {
   JsonWriter out(text);
   out.begin_array();
   for (size_t at = 0; at < types.size(); ++at) {
-    const DataType& one = *types[at];
+    const DataType& current = *types[at];
     out.begin_object();
-    out.key("kind"), out.string(kDataKindNames[static_cast<size_t>(one.kind)]);
-    if (!one.name.empty()) out.key("name"), out.string(one.name);
-    if (one.kind == decimal) out.key("precision"), out.number(one.precision);
-    if (one.kind == decimal || one.kind == time || one.kind == timestamp) out.key("scale"), out.number(one.scale);
-    if (one.kind == timestamp) out.key("local"), out.boolean(one.is_local);
-    if (one.kind == choice) out.key("ambiguous"), out.boolean(is_ambiguous(one));
-    if (one.kind == list || one.kind == map || one.kind == record || one.kind == choice) {
+    out.key("kind"), out.string(kDataKindNames[static_cast<size_t>(current.kind)]);
+    if (!current.name.empty()) out.key("name"), out.string(current.name);
+    if (current.kind == decimal) out.key("precision"), out.number(current.precision);
+    if (current.kind == decimal || current.kind == time || current.kind == timestamp)
+      out.key("scale"), out.number(current.scale);
+    if (current.kind == timestamp) out.key("local"), out.boolean(current.is_local);
+    if (current.kind == choice) out.key("ambiguous"), out.boolean(is_ambiguous(current));
+    if (current.kind == list || current.kind == map || current.kind == record || current.kind == choice) {
       out.key("children"), out.begin_array();
-      for (const DataType::Child& child : one.children) {
+      for (const DataType::Child& child : current.children) {
         const auto [place, is_new] = indexes.emplace(child.type, types.size());
         if (is_new) types.push_back(child.type);
         out.begin_object();

@@ -128,7 +128,7 @@ Result<void, ClientError> SharedClient::connect(Instant deadline) {
 
 bool SharedClient::is_connected() {
   return std::ranges::any_of(client_->metadata().brokers(),
-                             [this](const auto& one) { return client_->network().is_reachable(one.first); });
+                             [this](const auto& broker) { return client_->network().is_reachable(broker.first); });
 }
 
 void SharedClient::notify_connected(Waiter waiter) {
@@ -156,7 +156,7 @@ std::string SharedClient::connect_error_text() {
     return "cannot authenticate with the broker: " + authentication_error;
   std::string text;
   const auto& brokers = client_->metadata().brokers();
-  const auto has_failed = [this](const ClientEndpoint& one) { return host_->connect_errors().contains(one); };
+  const auto has_failed = [this](const ClientEndpoint& endpoint) { return host_->connect_errors().contains(endpoint); };
   if (brokers.empty() || std::ranges::all_of(bootstrap_, has_failed)) {
     text = "cannot reach the cluster";
     int32_t place = -1;  // as ClientNetwork numbers the addresses

@@ -22,7 +22,7 @@ std::string takeover_id_of(const std::string& transactional_id, std::vector<std:
 
 TakeoverIds::Held TakeoverIds::add_producer(std::string transactional_id) {
   const std::lock_guard lock(mutex_);
-  std::erase_if(producers_, [](const auto& one) { return one.expired(); });
+  std::erase_if(producers_, [](const auto& producer) { return producer.expired(); });
   Held id = std::make_shared<const std::string>(std::move(transactional_id));
   producers_.emplace_back(id);
   return id;
@@ -30,7 +30,7 @@ TakeoverIds::Held TakeoverIds::add_producer(std::string transactional_id) {
 
 TakeoverIds::Held TakeoverIds::add_consumer(const std::string& group, const std::vector<std::string>& topics) {
   const std::lock_guard lock(mutex_);
-  std::erase_if(consumers_, [](const auto& one) { return one.second.expired(); });
+  std::erase_if(consumers_, [](const auto& entry) { return entry.second.expired(); });
   for (auto newest = producers_.rbegin(); newest != producers_.rend(); ++newest) {
     const Held producer = newest->lock();
     if (producer == nullptr) continue;

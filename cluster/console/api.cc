@@ -49,14 +49,14 @@ int32_t status_of(ErrorCode code) {
 
 ApiOperation find_operation(std::string_view name) {
   std::string names;
-  for (const ApiOperation& one : kApiOperations) {
-    if (one.name == name) return one;
+  for (const ApiOperation& operation : kApiOperations) {
+    if (operation.name == name) return operation;
   }
-  for (const admin::Operation& one : admin::all_operations()) {
-    if (one.name == name) return {one.name, one.arguments, nullptr, one.changes};
+  for (const admin::Operation& operation : admin::all_operations()) {
+    if (operation.name == name) return {operation.name, operation.arguments, nullptr, operation.changes};
   }
-  for (const ApiOperation& one : kApiOperations) names.append(names.empty() ? "" : ", ").append(one.name);
-  for (const admin::Operation& one : admin::all_operations()) names.append(", ").append(one.name);
+  for (const ApiOperation& operation : kApiOperations) names.append(names.empty() ? "" : ", ").append(operation.name);
+  for (const admin::Operation& operation : admin::all_operations()) names.append(", ").append(operation.name);
   throw admin::Error(ErrorCode::resource_not_found, "there is no operation " + std::string(name) + ", only " + names);
 }
 

@@ -23,10 +23,10 @@ std::map<std::string, std::string> read_catalog(Call& call) {
     return values;
   }
   size_t size = 0;
-  const auto keep = [&](const ScannedRecord& one) {
-    const std::string key(one.record.key().value_or(BytesView()).text());
+  const auto keep = [&](const ScannedRecord& scanned) {
+    const std::string key(scanned.record.key().value_or(BytesView()).text());
     if (const auto old = values.extract(key); !old.empty()) size -= key.size() + old.mapped().size();
-    if (one.record.has_value()) size += key.size() + (values[key] = one.record.value()->text()).size();
+    if (scanned.record.has_value()) size += key.size() + (values[key] = scanned.record.value()->text()).size();
     if (size > 4 * limits::kConsoleRecordsSizeMax)
       throw admin::Error(ErrorCode::invalid_state, std::string("topic ") + kCatalogTopic + " is too large to be shown");
   };

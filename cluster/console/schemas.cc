@@ -38,8 +38,8 @@ std::string view_subjects(Call& call, const admin::Arguments& given) {
   std::vector<std::string> names;
   if (value_of(call.registry()->may_have_schemas(call.deadline()))) {
     const JsonValue listed = call_registry(call, "GET", "/subjects");
-    for (const JsonValue& one : listed.elements()) {
-      if (passes_filter(one.text(), filter)) names.push_back(one.text());
+    for (const JsonValue& subject : listed.elements()) {
+      if (passes_filter(subject.text(), filter)) names.push_back(subject.text());
     }
   }
   std::ranges::sort(names);
@@ -49,8 +49,8 @@ std::string view_subjects(Call& call, const admin::Arguments& given) {
   JsonValue& subjects = result.add("subjects", JsonValue::array());
   for (size_t i = page.first; i < page.end; ++i) {
     JsonValue latest = get_if_there(call, subject_path(names[i]) + "/versions/latest");
-    std::erase_if(latest.members(), [](const auto& one) {
-      return one.name != "version" && one.name != "id" && one.name != "schemaType";
+    std::erase_if(latest.members(), [](const auto& member) {
+      return member.name != "version" && member.name != "id" && member.name != "schemaType";
     });
     if (!latest.is_object()) latest = JsonValue::object();
     latest.add("subject", JsonValue::of_string(names[i]));
@@ -66,8 +66,8 @@ std::string view_subject(Call& call, const admin::Arguments& given) {
   const auto wanted = given.number<int32_t>("version");
   JsonValue shown = call_registry(call, "GET", path + "/" + (wanted ? std::to_string(*wanted) : "latest"));
   int64_t previous = 0;  // there is none
-  for (const JsonValue& one : versions.elements()) {
-    if (one.integer() < integer_member(shown, "version")) previous = one.integer().value_or(0);
+  for (const JsonValue& version : versions.elements()) {
+    if (version.integer() < integer_member(shown, "version")) previous = version.integer().value_or(0);
   }
   const size_t against = given.count("against", static_cast<size_t>(previous), 0, INT32_MAX);
   const JsonValue config = get_if_there(call, "/config/" + percent_encode(subject) + "?defaultToGlobal=true");

@@ -26,8 +26,9 @@ Future<std::set<int32_t>> find_responsive(Admin admin, const Metadata& metadata,
     }
   }
   auto brokers = metadata.brokers;
-  std::erase_if(brokers, [&](const auto& one) {
-    return !needed.contains(one.first) || admin.scheduler->client().network().is_unresponsive(BrokerId(one.first));
+  std::erase_if(brokers, [&](const auto& broker) {
+    return !needed.contains(broker.first) ||
+           admin.scheduler->client().network().is_unresponsive(BrokerId(broker.first));
   });
   return admin.within(wait).find_reachable(std::move(brokers));
 }
@@ -99,12 +100,12 @@ void add_record_counts(Call& call, const Metadata& metadata, std::span<TopicRow>
   });
   for (TopicRow& row : rows) {
     const auto partitions = partitions_of(found, row.name);
-    const auto is_known = [](const PartitionInfo& one) { return one.offsets[0] && one.offsets[1]; };
+    const auto is_known = [](const PartitionInfo& partition) { return partition.offsets[0] && partition.offsets[1]; };
     if (partitions.empty() || !std::ranges::all_of(partitions, is_known)) continue;
     row.records = row.end_sum = 0;
-    for (const PartitionInfo& one : partitions) {
-      *row.records += *one.offsets[1] - *one.offsets[0];
-      *row.end_sum += one.offsets[1]->value();
+    for (const PartitionInfo& partition : partitions) {
+      *row.records += *partition.offsets[1] - *partition.offsets[0];
+      *row.end_sum += partition.offsets[1]->value();
     }
   }
 }
@@ -133,7 +134,7 @@ Future<std::vector<PartitionInfo>> fetch_positions(Admin admin, Metadata metadat
             .then([admin, nodes, all = stable](const Metadata& high) mutable {
               for (size_t i = 0; i < all.partitions.size(); ++i)
                 all.partitions[i].offsets.push_back(high.partitions[i].offsets[0]);
-              std::erase_if(all.brokers, [&](const auto& one) { return !nodes.contains(one.first); });
+              std::erase_if(all.brokers, [&](const auto& broker) { return !nodes.contains(broker.first); });
               return admin::fetch_log_ends(admin, std::move(all.brokers), std::move(all.partitions));
             });
       });
@@ -153,9 +154,9 @@ std::map<TopicPartition, int64_t> find_lag_times(Call& call, std::vector<admin::
     if (next < *row.partition.end) ranges[*row.name] = {next, next + 1};
   }
   std::map<TopicPartition, int64_t> ages;
-  const auto note = [&ages, now = wall_now()](const ScannedRecord& one) {
-    if (one.record.timestamp().ms() >= 0)
-      ages.try_emplace(one.partition, std::max<int64_t>(now.ms() - one.record.timestamp().ms(), 0));
+  const auto note = [&ages, now = wall_now()](const ScannedRecord& scanned) {
+    if (scanned.record.timestamp().ms() >= 0)
+      ages.try_emplace(scanned.partition, std::max<int64_t>(now.ms() - scanned.record.timestamp().ms(), 0));
   };
   (void)scan(call, std::move(ranges), {.deadline = deadline, .passes_ends = true, .ignores_errors = true}, note);
   return ages;

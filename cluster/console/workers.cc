@@ -17,14 +17,14 @@ Workers::~Workers() {
     is_stopping_ = true;
   }
   posted_.notify_all();
-  for (Thread& one : threads_) one.thread.join();
+  for (Thread& worker : threads_) worker.thread.join();
 }
 
 void Workers::post(const void* owner, std::function<void()> job) {
   const std::lock_guard lock(mutex_);
-  threads_.remove_if([](Thread& one) {
-    if (one.has_ended) one.thread.join();
-    return one.has_ended;
+  threads_.remove_if([](Thread& worker) {
+    if (worker.has_ended) worker.thread.join();
+    return worker.has_ended;
   });
   if (idle_count_ <= jobs_.size() && threads_.size() < threads_max_) {
     Thread& added = threads_.emplace_back();

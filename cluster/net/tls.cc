@@ -71,9 +71,9 @@ std::optional<std::string> find_cipher_suite(const SSL_CTX* context, std::string
   const OpenSsl& ssl = OpenSsl::get();
   const auto* offered = reinterpret_cast<OPENSSL_STACK*>(ssl.SSL_CTX_get_ciphers(context));
   for (int i = 0; i < ssl.OPENSSL_sk_num(offered); ++i) {
-    const auto* one = static_cast<const SSL_CIPHER*>(ssl.OPENSSL_sk_value(offered, i));
-    const char* name = ssl.SSL_CIPHER_standard_name(one);
-    if (name != nullptr && name == iana_name) return ssl.SSL_CIPHER_get_name(one);
+    const auto* cipher = static_cast<const SSL_CIPHER*>(ssl.OPENSSL_sk_value(offered, i));
+    const char* name = ssl.SSL_CIPHER_standard_name(cipher);
+    if (name != nullptr && name == iana_name) return ssl.SSL_CIPHER_get_name(cipher);
   }
   return std::nullopt;
 }
@@ -116,8 +116,9 @@ int check_pinned(X509_STORE_CTX* chain, void* fingerprint) {
   const SslPtr<OPENSSL_STACK> trusted(ssl.OPENSSL_sk_new_null(), ssl.OPENSSL_sk_free);
   OTTLA_ASSERT(trusted != nullptr);
   for (int i = 0; i < ssl.OPENSSL_sk_num(sent); ++i) {
-    const auto* one = static_cast<X509*>(ssl.OPENSSL_sk_value(sent, i));
-    if (fingerprint_of(one) == *static_cast<const std::string*>(fingerprint)) ssl.OPENSSL_sk_push(trusted.get(), one);
+    const auto* certificate = static_cast<X509*>(ssl.OPENSSL_sk_value(sent, i));
+    if (fingerprint_of(certificate) == *static_cast<const std::string*>(fingerprint))
+      ssl.OPENSSL_sk_push(trusted.get(), certificate);
   }
   ssl.X509_STORE_CTX_set0_trusted_stack(chain, reinterpret_cast<STACK_OF(X509)*>(trusted.get()));
   return ssl.X509_verify_cert(chain) == 1 ? 1 : 0;
@@ -192,8 +193,8 @@ Result<std::shared_ptr<TlsServer>, std::string> TlsServer::make(const Options& o
   if (problem.empty() && options.trusted) {
     problem = trust(context, *options.trusted);
     // A client with several certificates chooses by these names.
-    for (const MemoryBio reader(*options.trusted); const auto one = reader.next_certificate();)
-      ssl.SSL_CTX_add_client_CA(context, one.get());
+    for (const MemoryBio reader(*options.trusted); const auto authority = reader.next_certificate();)
+      ssl.SSL_CTX_add_client_CA(context, authority.get());
     ssl.ERR_clear_error();
     ssl.SSL_CTX_set_verify(
         context, SSL_VERIFY_PEER | (options.require_client_certificate ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nullptr);

@@ -42,10 +42,11 @@ std::optional<console::Options> console_options_for(const std::vector<Node*>& no
 
   std::string servers;
   std::string advertised;
-  for (const Node* one : nodes) {
+  for (const Node* member : nodes) {
     // A certificate is for the advertised name.
-    servers += (servers.empty() ? "" : ",") + (first->tls != nullptr ? one->bootstrap() : one->local_address());
-    if (one == nodes.front() || nodes.size() <= 3) advertised += (advertised.empty() ? "" : ",") + one->bootstrap();
+    servers += (servers.empty() ? "" : ",") + (first->tls != nullptr ? member->bootstrap() : member->local_address());
+    if (member == nodes.front() || nodes.size() <= 3)
+      advertised += (advertised.empty() ? "" : ",") + member->bootstrap();
   }
   ConsoleClientSettings client{{"bootstrap.servers", servers},
                                {"client.id", std::string(console::kClientId)},

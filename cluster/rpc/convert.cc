@@ -30,8 +30,8 @@ void write(const EndOffsetsRequest& value, peer::Message::Builder to) {
   }
 }
 std::optional<EndOffsetsRequest> read_end_offsets(capnp::List<peer::PartitionId>::Reader from) {
-  return EndOffsetsRequest{read_list(from, limits::kEndOffsetsPartitionsMax, [](peer::PartitionId::Reader one) {
-    return EndOffsetsRequest::Partition{read_uuid(one.getTopic()), PartitionIndex(one.getPartition())};
+  return EndOffsetsRequest{read_list(from, limits::kEndOffsetsPartitionsMax, [](peer::PartitionId::Reader partition) {
+    return EndOffsetsRequest::Partition{read_uuid(partition.getTopic()), PartitionIndex(partition.getPartition())};
   })};
 }
 

@@ -94,8 +94,9 @@ void write(const ProducerIdBlock& value, peer::ControllerResponse::Builder respo
 }
 
 DiskUsage read_usage(peer::DiskUsage::Reader from) {
-  const auto read_size = [](peer::PartitionSize::Reader one) {
-    return DiskUsage::Partition{read_uuid(one.getTopic()), PartitionIndex(one.getPartition()), one.getSize()};
+  const auto read_size = [](peer::PartitionSize::Reader partition) {
+    return DiskUsage::Partition{read_uuid(partition.getTopic()), PartitionIndex(partition.getPartition()),
+                                partition.getSize()};
   };
   return {.free_size = from.getFreeSize(),
           .usual_size = from.getUsualSize(),
@@ -201,7 +202,7 @@ std::optional<ControllerResponse> read_response(peer::ControllerResponse::Reader
       return response;
     }
     case peer::ControllerResponse::ALTER_PARTITION: {
-      const auto read_error = [](peer::AlterIsrResult::Reader one) { return error_from_wire(one.getError()); };
+      const auto read_error = [](peer::AlterIsrResult::Reader result) { return error_from_wire(result.getError()); };
       response.what = AlterPartitionResult{
           .errors = read_list(from.getAlterPartition().getPartitions(), limits::kReplicasPerBrokerMax, read_error)};
       return response;

@@ -163,7 +163,7 @@ auto read_list(const List& from, size_t count_max, Read read_one) {
   std::vector<decltype(read_one(from[0]))> values;
   if (from.size() > count_max) reject_long_list();
   values.reserve(from.size());
-  for (const auto& one : from) values.push_back(read_one(one));
+  for (const auto& element : from) values.push_back(read_one(element));
   return values;
 }
 inline BrokerId read_id(int32_t id) { return BrokerId(id); }

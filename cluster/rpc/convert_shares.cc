@@ -23,13 +23,13 @@ void write(const ShareStateRequest& value, peer::Message::Builder to) {
   }
 }
 std::optional<ShareStateRequest> read_share_request(capnp::List<peer::ShareOperation>::Reader from) {
-  return ShareStateRequest{read_list(from, limits::kPeerPartitionsMax, [](peer::ShareOperation::Reader one) {
-    return ShareStateRequest::Operation{
-        .key = {read_text(one.getGroup()), read_uuid(one.getTopic()), PartitionIndex(one.getPartition())},
-        .leader_epoch = LeaderEpoch(one.getLeaderEpoch()),
-        .token = ShareToken(one.getToken()),
-        .sequence = one.getSequence(),
-        .snapshot = read_snapshot_data(one.getSnapshot())};
+  return ShareStateRequest{read_list(from, limits::kPeerPartitionsMax, [](peer::ShareOperation::Reader operation) {
+    return ShareStateRequest::Operation{.key = {read_text(operation.getGroup()), read_uuid(operation.getTopic()),
+                                                PartitionIndex(operation.getPartition())},
+                                        .leader_epoch = LeaderEpoch(operation.getLeaderEpoch()),
+                                        .token = ShareToken(operation.getToken()),
+                                        .sequence = operation.getSequence(),
+                                        .snapshot = read_snapshot_data(operation.getSnapshot())};
   })};
 }
 
@@ -55,9 +55,9 @@ void write(const ShareResponse& value, peer::Message::Builder to) {
   }
 }
 std::optional<ShareResponse> read_share_response(capnp::List<peer::ShareOutcome>::Reader from) {
-  return ShareResponse{read_list(from, limits::kPeerPartitionsMax, [](peer::ShareOutcome::Reader one) {
-    return ShareResponse::Outcome{error_from_wire(one.getError()), ShareToken(one.getToken()),
-                                  read_snapshot_data(one.getSnapshot())};
+  return ShareResponse{read_list(from, limits::kPeerPartitionsMax, [](peer::ShareOutcome::Reader outcome) {
+    return ShareResponse::Outcome{error_from_wire(outcome.getError()), ShareToken(outcome.getToken()),
+                                  read_snapshot_data(outcome.getSnapshot())};
   })};
 }
 

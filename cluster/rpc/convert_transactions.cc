@@ -53,7 +53,7 @@ void write(const TransactionCheckResult& value, peer::TransactionCheckResult::Bu
   to.setCoordinatorEpoch(coordinator_epoch.value());
 }
 std::optional<TransactionCheckResult> read_check_result(peer::TransactionCheckResult::Reader from) {
-  const auto read_error = [](peer::PartitionResult::Reader one) { return error_from_wire(one.getError()); };
+  const auto read_error = [](peer::PartitionResult::Reader result) { return error_from_wire(result.getError()); };
   return TransactionCheckResult{.errors = read_list(from.getPartitions(), limits::kPeerPartitionsMax, read_error),
                                 .coordinator_epoch = LeaderEpoch(from.getCoordinatorEpoch())};
 }

@@ -74,7 +74,9 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
     std::vector<OutOfOrder> early;                // messages without a number that came before the link was open
     size_t out_of_order_size = 0;                 // of both
 
-    [[nodiscard]] bool has(const PeerConnection& one) const { return &one == control || &one == data; }
+    [[nodiscard]] bool has(const PeerConnection& connection) const {
+      return &connection == control || &connection == data;
+    }
   };
   struct Peer {
     BrokerId id = kNoBroker;

@@ -162,20 +162,20 @@ void PeerStream::write_one_way(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word
                                std::span<const Bytes> batches) {
   static constexpr uint8_t kZeros[sizeof(capnp::word)] = {};
   size_t size = capnp::computeSerializedSizeInWords(segments) * sizeof(capnp::word);
-  for (const Bytes& one : batches) size += one.size();
+  for (const Bytes& batch : batches) size += batch.size();
   const BytesView padding(kZeros, (sizeof(kZeros) - size % sizeof(kZeros)) % sizeof(kZeros));
   has_urgent_ = true;
   written_.reserve(kWriteBufferMin);
   append_number(written_, kOneWayMarker);
   append_number(written_, (size + padding.size()) / sizeof(capnp::word));
   write_segments(segments);
-  for (const Bytes& one : batches) {
-    if (one.size() <= kCopiedSizeMax) {
-      written_.append(one);
+  for (const Bytes& batch : batches) {
+    if (batch.size() <= kCopiedSizeMax) {
+      written_.append(batch);
       continue;
     }
     push_output(written_.freeze());
-    push_output(one);
+    push_output(batch);
   }
   written_.empty() ? push_output(Bytes::of_static(padding)) : written_.append(padding);
 }

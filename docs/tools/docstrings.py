@@ -24,20 +24,23 @@ log = logging.getLogger("mkdocs.docstrings")
 def public_objects(package):
     """Path -> object, for each name in the `__all__` of a public module, and for the members of classes."""
     found = {}
-    for module in [package, *(one for one in package.modules.values() if not one.name.startswith("_"))]:
+    for module in [
+        package,
+        *(submodule for submodule in package.modules.values() if not submodule.name.startswith("_")),
+    ]:
         for name in module.exports or ():
             target = final(module[name])
             if not any(target is other for other in found.values()):
                 found[f"{module.path}.{name}"] = target
     found |= {f"{package.path}.sql.{name}": final(package[f"sql.{name}"]) for name in SQL_CLASSES}
-    for path, one in list(found.items()):
-        if one.is_class and one.name != "ErrorCode":
-            found |= {f"{path}.{name}": final(member) for name, member in one.members.items() if name[0] != "_"}
+    for path, definition in list(found.items()):
+        if definition.is_class and definition.name != "ErrorCode":
+            found |= {f"{path}.{name}": final(member) for name, member in definition.members.items() if name[0] != "_"}
     return found
 
 
-def final(one):
-    return one.final_target if one.is_alias else one
+def final(member):
+    return member.final_target if member.is_alias else member
 
 
 def copied(member, docstring):
@@ -87,7 +90,7 @@ def describe_attributes(owner):
         return ""
 
     owner.docstring.value = ROW.sub(move, owner.docstring.value)
-    for member in (one for one in owner.members.values() if one.is_attribute):
+    for member in (attribute for attribute in owner.members.values() if attribute.is_attribute):
         if not member.annotation and str(member.value) in owner.parameters:  # self.name = name
             member.annotation = owner.parameters[str(member.value)].annotation
         member.value = None
@@ -124,15 +127,15 @@ def markdown(text, path, public):
 
 class Docstrings(griffe.Extension):
     def on_package(self, *, pkg, **_):
-        classes = [one for one in public_objects(pkg).values() if one.is_class and one.name != "ErrorCode"]
-        for one in sorted(classes, key=lambda one: len(one.mro())):  # a class inherits the descriptions of its bases
-            own_members(one)
-            describe_attributes(one)
+        classes = [cls for cls in public_objects(pkg).values() if cls.is_class and cls.name != "ErrorCode"]
+        for cls in sorted(classes, key=lambda cls: len(cls.mro())):  # a class inherits the descriptions of its bases
+            own_members(cls)
+            describe_attributes(cls)
         public = public_objects(pkg)
         modules = {module.path: module for module in pkg.modules.values() if module.name[0] != "_"}
-        for path, one in (public | modules).items():
-            if one.docstring:
-                one.docstring.value = markdown(one.docstring.value, path, public)
+        for path, documented in (public | modules).items():
+            if documented.docstring:
+                documented.docstring.value = markdown(documented.docstring.value, path, public)
             else:
                 log.warning(f"{path} has no docstring")
 

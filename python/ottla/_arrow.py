@@ -64,7 +64,7 @@ class Records(AttributeHints):
             raise TypeError(f'topic: expects a typed topic, such as kafka.topic(name, value="registry"), not {topic!r}')
         if serdes.name != self.topic:
             raise ValueError(f"topic: these are records of topic {self.topic}, not of {serdes.name}")
-        keys, values = (one.batch_decoder() if one else None for one in (serdes._typed_key, serdes._typed_value))
+        keys, values = (typed.batch_decoder() if typed else None for typed in (serdes._typed_key, serdes._typed_value))
         wait_ms = serdes._typed[0]._registry().wait_ms
         return Records(self._batches.decode(self.topic, keys, values, wait_ms), self.topic, self._count)
 

@@ -156,27 +156,33 @@ def _record_binding(cls: Any, fields: list[_Field], absent_if_null: list[str]) -
 
 def _symbol_finder(members: dict[str, Any]) -> Callable[[Any], str | None]:
     """A table has the names of the members, and a model with use_enum_values their values. What is both is refused."""
-    by_member = {one: name for name, one in members.items() if isinstance(one, enum.Enum)}
+    by_member = {member: name for name, member in members.items() if isinstance(member, enum.Enum)}
     plain: dict[Any, str | None] = {name: name for name in members}
-    for one, name in by_member.items():
-        if isinstance(one.value, (str, int)):
-            plain[one.value] = name if plain.get(one.value, name) == name else None
+    for member, name in by_member.items():
+        if isinstance(member.value, (str, int)):
+            plain[member.value] = name if plain.get(member.value, name) == name else None
     return lambda value: by_member[value] if isinstance(value, enum.Enum) and value in by_member else plain.get(value)
 
 
 def _attributes_in(metadata: Iterable[Any]) -> dict[str, Any]:
     """Those of `ottla.Avro`, and what Pydantic's Field says about a decimal."""
     found: dict[str, Any] = {}
-    for one in metadata:
-        if type(one).__module__ == "pydantic.types" and type(one).__name__ in ("EncodedBytes", "EncodedStr", "Json"):
-            raise TypeError(f"Pydantic's {type(one).__name__} would decode a value again when it is read; leave it out")
-        if isinstance(one, Avro):
-            found.update(one._attributes)
-        elif isinstance(getattr(one, "metadata", None), list):
-            found.update(_attributes_in(one.metadata))
+    for annotation in metadata:
+        if type(annotation).__module__ == "pydantic.types" and type(annotation).__name__ in (
+            "EncodedBytes",
+            "EncodedStr",
+            "Json",
+        ):
+            raise TypeError(
+                f"Pydantic's {type(annotation).__name__} would decode a value again when it is read; leave it out"
+            )
+        if isinstance(annotation, Avro):
+            found.update(annotation._attributes)
+        elif isinstance(getattr(annotation, "metadata", None), list):
+            found.update(_attributes_in(annotation.metadata))
         for theirs, ours in (("max_digits", "precision"), ("decimal_places", "scale")):
-            if getattr(one, theirs, None) is not None:
-                found[ours] = getattr(one, theirs)
+            if getattr(annotation, theirs, None) is not None:
+                found[ours] = getattr(annotation, theirs)
     return found
 
 
@@ -236,8 +242,8 @@ class _Deriver:
         if origin in _UNIONS or (origin is typing.Literal and None in arguments):
             if origin is typing.Literal:
                 literal: Any = typing.Literal
-                arguments = (None, literal[tuple(one for one in arguments if one is not None)])
-            return _union(self._type(one, where, namespace, attributes) for one in arguments)
+                arguments = (None, literal[tuple(argument for argument in arguments if argument is not None)])
+            return _union(self._type(argument, where, namespace, attributes) for argument in arguments)
         if isinstance(hint, type) and hint in _SCALARS:
             return _scalar(hint, {} if hint is type(None) else attributes, where)
         if attributes:
@@ -251,9 +257,11 @@ class _Deriver:
             return {"type": "map", "values": self._type(arguments[1], where, namespace)}
         if origin is typing.Literal:
             name = where.replace(".", "_")
-            return self._enum(hint, {"name": name, "namespace": namespace}, {one: one for one in arguments}, where)
+            return self._enum(
+                hint, {"name": name, "namespace": namespace}, {symbol: symbol for symbol in arguments}, where
+            )
         if origin is None and isinstance(hint, type) and issubclass(hint, enum.Enum):
-            return self._enum(hint, _names_of(hint, namespace), {one.name: one for one in hint}, where)
+            return self._enum(hint, _names_of(hint, namespace), {member.name: member for member in hint}, where)
         if is_record_class(hint):
             return self._record(hint, namespace)
         raise TypeError(f"{where}: Avro has no form for {hint!r}; expects {_FORMS}")
@@ -298,9 +306,9 @@ class _Deriver:
     def _fields_of(self, cls: Any) -> list[_Field]:
         if _is_model(cls):
             return list(_model_fields(cls))
-        known = {**vars(cls), **{one.__name__: one for one in self._named if isinstance(one, type)}}
+        known = {**vars(cls), **{named.__name__: named for named in self._named if isinstance(named, type)}}
         try:
-            local = {name: one for name, one in known.items() if isinstance(one, type)}
+            local = {name: named for name, named in known.items() if isinstance(named, type)}
             hints = typing.get_type_hints(cls, localns=local, include_extras=True)
         except NameError as error:
             raise TypeError(f"{cls.__name__}: {error}; define that type at the top level of its module") from None
@@ -310,7 +318,7 @@ class _Deriver:
         """The first branch that has this value, and the value as a default of Avro. A ValueError if there is none."""
         branches = list(enumerate(avro if isinstance(avro, list) else [avro]))
         if type(value) is int:
-            branches.sort(key=lambda one: one[1]["type"] in ("float", "double"))
+            branches.sort(key=lambda pair: pair[1]["type"] in ("float", "double"))
         for index, branch in branches:
             try:
                 return index, self._default(branch, value)
@@ -323,13 +331,15 @@ class _Deriver:
         if "logicalType" in avro:
             return _logical_default(avro, value)
         if kind == "array" and isinstance(value, (list, tuple)):
-            return [self._first_fit(avro["items"], one)[1] for one in value]
+            return [self._first_fit(avro["items"], element)[1] for element in value]
         if kind == "map" and isinstance(value, Mapping) and all(isinstance(key, str) for key in value):
-            return {key: self._first_fit(avro["values"], one)[1] for key, one in value.items()}
+            return {key: self._first_fit(avro["values"], element)[1] for key, element in value.items()}
         if kind in ("record", "enum") and isinstance(value, (binding := self.bindings[_full_name(avro)]).cls):
             if (parts := binding.parts(value)) is None or kind == "enum":
                 return self._default({"type": "string"}, parts)
-            return {one["name"]: self._first_fit(one["type"], parts.get(one["name"]))[1] for one in avro["fields"]}
+            return {
+                field["name"]: self._first_fit(field["type"], parts.get(field["name"]))[1] for field in avro["fields"]
+            }
         if kind == "bytes" and isinstance(value, bytes):
             return value.decode("latin-1")
         if kind in ("float", "double") and type(value) in (int, float):
@@ -357,8 +367,10 @@ def _scalar(hint: type, attributes: dict[str, Any], where: str) -> dict[str, Any
 
 def _union(parts: Iterable[Any]) -> list[Any]:
     """Null comes first."""
-    flat = [branch for one in parts for branch in (one if isinstance(one, list) else [one])]
-    return [one for one in flat if one["type"] == "null"][:1] + [one for one in flat if one["type"] != "null"]
+    flat = [branch for part in parts for branch in (part if isinstance(part, list) else [part])]
+    return [branch for branch in flat if branch["type"] == "null"][:1] + [
+        branch for branch in flat if branch["type"] != "null"
+    ]
 
 
 def _logical_default(avro: dict[str, Any], value: Any) -> Any:

@@ -225,15 +225,15 @@ class BaseConnection:
     async def _offsets_at(self, topic: str, timestamp: int | str, **arguments: Any) -> dict[int, int]:
         """By partition; -1 where all records are older."""
         found = await self._list_offsets(topic, timestamp, **arguments)
-        return {one["partition"]: one["offsets"][0] for one in found["partitions"]}
+        return {listed["partition"]: listed["offsets"][0] for listed in found["partitions"]}
 
     async def _offset_bounds(self, topic: str, only: int | None = None) -> OffsetBounds:
         check_name("topic", topic)
         bounds = OffsetBounds({}, {}, {})
-        for one in (await self._list_offsets(topic, "earliest", "latest", partition=only))["partitions"]:
-            index = one["partition"]
-            bounds.leaders[index] = one["leader"]
-            bounds.starts[index], bounds.ends[index] = one["offsets"]
+        for listed in (await self._list_offsets(topic, "earliest", "latest", partition=only))["partitions"]:
+            index = listed["partition"]
+            bounds.leaders[index] = listed["leader"]
+            bounds.starts[index], bounds.ends[index] = listed["offsets"]
         return bounds
 
 

@@ -60,7 +60,7 @@ def _flush_at_sigterm(flush: Flush) -> None:
 def _running() -> list[threading.Thread]:
     """The other threads for which the process waits before it ends."""
     own = (threading.main_thread(), threading.current_thread())
-    return [one for one in threading.enumerate() if one.is_alive() and not one.daemon and one not in own]
+    return [thread for thread in threading.enumerate() if thread.is_alive() and not thread.daemon and thread not in own]
 
 
 def _flush_after_threads(flush: Flush) -> None:

@@ -298,7 +298,9 @@ class Consumer(BaseConsumer, Generic[K, V]):
         limits = [] if ends is None else checked_offsets("ends", ends)
         deadline = time.monotonic() + milliseconds(timeout) / 1000
         self._ack_delivered()
-        for partition, first in {(one.topic, one.partition): one.offset for one in reversed(self._buffered)}.items():
+        for partition, first in {
+            (record.topic, record.partition): record.offset for record in reversed(self._buffered)
+        }.items():
             self.seek(partition, first)  # poll() has fetched them, and has not returned them
         while True:
             polled: list[_native.Batches] = []
@@ -443,7 +445,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
         """Calls all listeners, even if one raises."""
         failure: Exception | None = None
         for kind in (_LOST, _REVOKED, _ASSIGNED):
-            partitions = {partition for one, partition in changes if one == kind}
+            partitions = {partition for change, partition in changes if change == kind}
             if kind == _ASSIGNED:
                 self._assigned |= partitions
             else:
@@ -798,17 +800,17 @@ class Consumption(BaseConsumer, Generic[K, V]):
 def log_client_warning(level: int, line: str) -> None:
     """Logs a warning of the library. If max.poll.interval.ms was exceeded, only the loop knows the record to name."""
     consumptions = (reference() for reference in _consumptions.valuerefs() if "max.poll.interval.ms" in line)
-    overdue = [one for one in consumptions if one is not None and one._is_overdue()]
-    for one in overdue:
-        record, one._warned_for = one._delivered[0], one._delivered_at
+    overdue = [consumption for consumption in consumptions if consumption is not None and consumption._is_overdue()]
+    for consumption in overdue:
+        record, consumption._warned_for = consumption._delivered[0], consumption._delivered_at
         _log.warning(
             "this member leaves group %s, because it has been processing topic %s, partition %d, offset %d for longer "
             "than max.poll.interval.ms (%g s); it rejoins afterwards",
-            one._group,
+            consumption._group,
             record.topic,
             record.partition,
             record.offset,
-            one._max_poll_interval_s,
+            consumption._max_poll_interval_s,
         )
     if not overdue:
         _log.log(level, "%s", line)

@@ -26,9 +26,9 @@ class Definition(NamedTuple):
 
 
 def _file_schema(file: Any, message: str | None = None) -> tuple[Schema, Imports]:
-    needed = [one for one in file.dependencies if not one.name.startswith(_BUILT_IN)]
+    needed = [dependency for dependency in file.dependencies if not dependency.name.startswith(_BUILT_IN)]
     schema = Schema(base64.b64encode(file.serialized_pb).decode(), "PROTOBUF", message=message)
-    return schema, Imports(tuple((one.name, *_file_schema(one)) for one in needed))
+    return schema, Imports(tuple((dependency.name, *_file_schema(dependency)) for dependency in needed))
 
 
 def _zigzag(number: int) -> bytes:

@@ -150,4 +150,6 @@ def printable(text: str, size_max: int | None = None) -> str:
         text = text[: size_max - 3] + "..."
     if text.isprintable():
         return text
-    return "".join(one if one.isprintable() else one.encode("unicode_escape").decode() for one in text)
+    return "".join(
+        character if character.isprintable() else character.encode("unicode_escape").decode() for character in text
+    )

@@ -188,11 +188,11 @@ class LoopConnection(Connection):
         on_sent: Callable[[Delivery | None, Error | None], None],
     ) -> None:
         """Like `send`, but first runs functions that wait for the schema registry. Records share a running one."""
-        self._preparations = {one: future for one, future in self._preparations.items() if not future.done()}
-        for one in preparations:
-            if one not in self._preparations:
-                self._preparations[one] = _in_thread(one)
-        futures = [self._preparations[one] for one in preparations]
+        self._preparations = {prepare: future for prepare, future in self._preparations.items() if not future.done()}
+        for prepare in preparations:
+            if prepare not in self._preparations:
+                self._preparations[prepare] = _in_thread(prepare)
+        futures = [self._preparations[prepare] for prepare in preparations]
         self._backlog.append(_PendingSend(producer, send, on_sent, self.loop.time() + self._max_block_s, futures))
         _with_backlog.add(self)
         if len(self._backlog) == 1:
@@ -222,13 +222,13 @@ class LoopConnection(Connection):
     def _drain_backlog(self) -> None:
         while self._backlog:
             producer, send, on_sent, deadline, preparations = self._backlog[0]
-            if running := [one for one in preparations if not one.done()]:
+            if running := [preparation for preparation in preparations if not preparation.done()]:
                 self._drain_after(running[0])
                 break
             delivery, failure, is_prepared = None, None, False
             try:
-                for one in preparations:
-                    one.result()
+                for preparation in preparations:
+                    preparation.result()
                 is_prepared = True
                 delivery = send()
             except Error as error:
@@ -344,8 +344,8 @@ class LoopConnection(Connection):
         deadline = time.monotonic() + self._max_block_s
         while self._backlog:
             try:
-                for one in self._backlog[0].preparations:
-                    one.result()
+                for preparation in self._backlog[0].preparations:
+                    preparation.result()
                 self._backlog[0].send()
             except Exception as error:
                 if isinstance(error, TimedOutError) and time.monotonic() < deadline:

@@ -106,7 +106,7 @@ class Group(Displayable):
                 member["memberId"],
                 member["clientId"],
                 member["clientHost"],
-                [(one["topic"], one["partition"]) for one in member["partitions"]],
+                [(assigned["topic"], assigned["partition"]) for assigned in member["partitions"]],
             )
             for member in await self._connection._admin("group_members", group=self.name)
         )
@@ -177,7 +177,7 @@ class Group(Displayable):
         resets = await self._connection._admin(
             "reset_offsets", group=self.name, topic=topic, partition=partition, to=_offset_spec(to), share=bool(share)
         )
-        return {(one["topic"], one["partition"]): one["offset"] for one in resets}
+        return {(change["topic"], change["partition"]): change["offset"] for change in resets}
 
     @blocking
     async def delete(self, *, missing_ok: bool = False) -> None:
@@ -188,7 +188,7 @@ class Group(Displayable):
     async def settings(self) -> dict[str, str | None]:
         """All settings of the group, also those that have their defaults."""
         found = await self._connection._admin("describe_settings", kind="group", name=self.name)
-        return {one["name"]: one["value"] for one in found}
+        return {setting["name"]: setting["value"] for setting in found}
 
     @blocking
     async def configure(self, settings: Mapping[str, SettingValue]) -> None:
@@ -206,10 +206,10 @@ class Group(Displayable):
     async def _positions(self) -> dict[tuple[str, int], Any]:
         """Each has an offset, and for a share group a lag."""
         offsets = await self._connection._admin("group_offsets", group=self.name)
-        return {(one["topic"], one["partition"]): one for one in offsets}
+        return {(position["topic"], position["partition"]): position for position in offsets}
 
     async def _committed(self) -> dict[tuple[str, int], int]:
-        return {partition: one["offset"] for partition, one in (await self._positions()).items()}
+        return {partition: position["offset"] for partition, position in (await self._positions()).items()}
 
     async def _lag(self, positions: Mapping[tuple[str, int], Any], topic: str | None) -> int:
         lag = 0

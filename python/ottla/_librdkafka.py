@@ -88,7 +88,10 @@ def _addresses(servers: Any) -> Any:
     """librdkafka's default port is 9092."""
     if not isinstance(servers, str):
         return servers
-    return [one if ":" in one.rpartition("]")[2] else f"{one}:9092" for one in servers.replace(",", " ").split()]
+    return [
+        address if ":" in address.rpartition("]")[2] else f"{address}:9092"
+        for address in servers.replace(",", " ").split()
+    ]
 
 
 _boolean = _words({**dict.fromkeys(_TRUE, True), **dict.fromkeys(_FALSE, False)})

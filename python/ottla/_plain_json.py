@@ -85,9 +85,9 @@ class _Type:
 
     def read(self, plain: Any) -> Any:
         if isinstance(plain, dict):
-            return {name: self.read(one) for name, one in plain.items()}
+            return {name: self.read(member) for name, member in plain.items()}
         if isinstance(plain, list):
-            return [self.read(one) for one in plain]
+            return [self.read(element) for element in plain]
         return float(plain) if isinstance(plain, decimal.Decimal) else plain
 
 
@@ -284,8 +284,8 @@ class _List(_Type):
             raise _expects("a list", value)
         write, plain = self.in_order[0].write, []
         try:
-            for one in value:
-                plain.append(write(one))
+            for element in value:
+                plain.append(write(element))
         except _Misfit as misfit:
             raise misfit.inside(f"[{len(plain)}]") from None
         return plain
@@ -303,10 +303,10 @@ class _Map(_Type):
             raise _expects("a dict", value)
         keys, values = self.in_order
         plain = {}
-        for key, one in value.items():
+        for key, member in value.items():
             try:
                 name = keys.write(key)
-                plain[name if isinstance(name, str) else json.dumps(name)] = values.write(one)
+                plain[name if isinstance(name, str) else json.dumps(name)] = values.write(member)
             except _Misfit as misfit:
                 raise misfit.inside(f"[{key!r:.50}]") from None
         return plain
@@ -314,7 +314,7 @@ class _Map(_Type):
     def read(self, plain: Any) -> Any:
         keys, values = self.in_order
         read_key = keys.read if str in keys.in_json else json.loads
-        return {read_key(key): values.read(one) for key, one in plain.items()}
+        return {read_key(key): values.read(member) for key, member in plain.items()}
 
 
 class _Record(_Type):
@@ -336,10 +336,10 @@ class _Record(_Type):
             raise _expects("a dict" if self.owns[0] in (Mapping, dict) else f"a {self.owns[0].__name__}", value)
         plain = {}
         try:
-            for name, one in value.items():
+            for name, member in value.items():
                 if (child := self.children.get(name)) is None:
                     raise _Misfit(ValueError, f"the schema has no such field, only {', '.join(self.children):.200}")
-                plain[name] = child.write(one)
+                plain[name] = child.write(member)
         except _Misfit as misfit:
             raise misfit.inside(f".{name}") from None
         return plain
@@ -363,10 +363,12 @@ class _Record(_Type):
 class _Choice(_Type):
     def link(self, children: dict[str, _Type], in_order: list[_Type]) -> None:
         super().link(children, in_order)
-        self._branches = {name: one for name, one in children.items() if not isinstance(one, _Null)}
-        self._is_optional = len(self._branches) < len(children) or any(type(one) is _Type for one in in_order)
+        self._branches = {name: branch for name, branch in children.items() if not isinstance(branch, _Null)}
+        self._is_optional = len(self._branches) < len(children) or any(type(branch) is _Type for branch in in_order)
         # Dicts do not show their branch, so they keep its name. The classes of a typed topic say what they expect.
-        dicts = [name for name, one in self._branches.items() if isinstance(one, _Map) or one.owns == (Mapping,)]
+        dicts = [
+            name for name, branch in self._branches.items() if isinstance(branch, _Map) or branch.owns == (Mapping,)
+        ]
         self._named = dicts if len(dicts) > 1 else []
 
     def write(self, value: Any) -> Any:
@@ -375,14 +377,14 @@ class _Choice(_Type):
         name, plain = self._choose(value)
         if len(self._branches) == 1:
             return plain
-        if self.described.get("ambiguous") or not any(_takes_key(one, name) for one in self.in_order):
+        if self.described.get("ambiguous") or not any(_takes_key(branch, name) for branch in self.in_order):
             return {name: plain}
         # The encoder would take the name for a key. Without it, it uses the first branch that fits, and text fits a
         # decimal.
         if isinstance(self._branches[name], _Decimal):
             return decimal.Decimal(plain)
         earlier = self.in_order[: self.in_order.index(self._branches[name])]
-        if isinstance(plain, str) and _is_numeral(plain) and any(isinstance(one, _Decimal) for one in earlier):
+        if isinstance(plain, str) and _is_numeral(plain) and any(isinstance(branch, _Decimal) for branch in earlier):
             raise _Misfit(ValueError, f"{value!r:.50} would become a Decimal; put the Decimal last in the union")
         return plain
 
@@ -412,7 +414,7 @@ class _Choice(_Type):
         if len(self._branches) == 1:
             [branch] = self._branches.values()
             return branch.read(plain)
-        return next(one for one in self.in_order if type(plain) in one.in_json).read(plain)
+        return next(candidate for candidate in self.in_order if type(plain) in candidate.in_json).read(plain)
 
 
 def _takes_key(branch: _Type, name: str) -> bool:
@@ -453,12 +455,14 @@ class Converter:
 
     def __init__(self, description: bytes, bindings: Mapping[str, Binding] = {}) -> None:
         described = json.loads(description)
-        types = [_TYPES[one["kind"]](one, bindings.get(one.get("name"))) for one in described]
-        for one in types:
-            children = [(child.get("name", ""), types[child["type"]]) for child in one.described.get("children", ())]
-            one.link(dict(children), [child for _, child in children])
+        types = [_TYPES[entry["kind"]](entry, bindings.get(entry.get("name"))) for entry in described]
+        for value_type in types:
+            children = [
+                (child.get("name", ""), types[child["type"]]) for child in value_type.described.get("children", ())
+            ]
+            value_type.link(dict(children), [child for _, child in children])
         self._top = types[0]
-        has_decimals = any(isinstance(one, _Decimal) for one in types)
+        has_decimals = any(isinstance(value_type, _Decimal) for value_type in types)
         self._parse = json.JSONDecoder(parse_float=decimal.Decimal if has_decimals else None).decode
 
     def to_json(self, value: Any) -> bytes:

@@ -143,7 +143,9 @@ class Range(Generic[K, V], AttributeHints):
         topic = self._topic
         are_text = (serde.name in ("str", "json") for serde in (topic._key, topic._value))
         if not self._decoders:
-            self._decoders = [one.table_decoder() if one else None for one in (topic._typed_key, topic._typed_value)]
+            self._decoders = [
+                typed.table_decoder() if typed else None for typed in (topic._typed_key, topic._typed_value)
+            ]
         reader = self._open_reader(starts, False)
         return reader.export(*are_text, *self._decoders, self._bad_as_null, self._connection._registry_wait_ms)
 
@@ -159,7 +161,9 @@ class Range(Generic[K, V], AttributeHints):
             return self._starts
         newest = list(self)
         starts = {
-            partition: min((one.offset for one in newest if one.partition == partition), default=self._ends[partition])
+            partition: min(
+                (record.offset for record in newest if record.partition == partition), default=self._ends[partition]
+            )
             for partition in self._starts
         }
         if sum(1 for _ in self._read(starts)) != len(newest):
@@ -197,7 +201,7 @@ class Range(Generic[K, V], AttributeHints):
             reader = self._open_reader(starts, False)
             while (records := await poll(reader, self._topic)) is not None:
                 found = heapq.nlargest(
-                    count, [*found, *records], key=lambda one: (one.timestamp_ms, one.partition, one.offset)
+                    count, [*found, *records], key=lambda record: (record.timestamp_ms, record.partition, record.offset)
                 )
             if len(found) == count or starts == self._starts:
                 return found[::-1]

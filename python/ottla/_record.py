@@ -45,7 +45,7 @@ class TopicSerdes:
         self.name = name
         self._key, self._typed_key = _serdes_of(name, "key", key, connection)
         self._value, self._typed_value = _serdes_of(name, "value", value, connection)
-        self._typed = [one for one in (self._typed_key, self._typed_value) if one is not None]
+        self._typed = [typed for typed in (self._typed_key, self._typed_value) if typed is not None]
         self._specs = (key, value)
 
     def _schema_loaders(self, records: Collection[Record[Any, Any]]) -> list[Callable[[], None]]:

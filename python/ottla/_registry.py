@@ -31,12 +31,15 @@ def subject_path(subject: str) -> str:
 
 
 def _body(schema: Schema, more: list[SchemaReference]) -> dict[str, Any]:
-    references = [one._asdict() for one in (*schema.references, *more)]
+    references = [reference._asdict() for reference in (*schema.references, *more)]
     return {"schema": schema.text, "schemaType": schema.type, "references": references}
 
 
 def _schema_in(response: dict[str, Any]) -> Schema:
-    references = [(one["name"], one["subject"], one["version"]) for one in response.get("references") or ()]
+    references = [
+        (reference["name"], reference["subject"], reference["version"])
+        for reference in response.get("references") or ()
+    ]
     schema = Schema(response["schema"], response.get("schemaType") or "AVRO", references=references)
     schema.id, schema.version = response["id"], response["version"]
     return schema
@@ -98,7 +101,7 @@ class Registry:
 
     def _registered_body(self, schema: Schema, imports: Imports) -> dict[str, Any]:
         found = [(path, self._look_up(path, self._registered_body(*file))) for path, *file in imports.files]
-        return _body(schema, [_reference(*one) for one in found])
+        return _body(schema, [_reference(*reference) for reference in found])
 
 
 def _reference(path: str, registered: Schema) -> SchemaReference:

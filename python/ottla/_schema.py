@@ -69,7 +69,7 @@ class Schema:
         self.type = _type_of(self.text) if type is None else type
         if self.type not in SCHEMA_TYPES:
             raise ValueError(f"type: expects {', '.join(SCHEMA_TYPES)} or None, not {type!r}")
-        self.references = tuple(SchemaReference(*one) for one in references)
+        self.references = tuple(SchemaReference(*reference) for reference in references)
         self.message = message
         self.id: int | None = None
         self.version: int | None = None

@@ -66,9 +66,9 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument("--replication-factor", type=int, help="the replication factor of that run")
     parser.add_argument("--all", action="store_true", help="print every message, too")
     options = parser.parse_args(arguments)
-    for one in options.set:
-        if "=" not in one:
-            parser.error(f"--set: expects NAME=VALUE, not {one}")
+    for setting in options.set:
+        if "=" not in setting:
+            parser.error(f"--set: expects NAME=VALUE, not {setting}")
     for number in (signal.SIGPIPE, signal.SIGINT):  # `| head` and Ctrl-C end it at once, and there is nothing to save
         signal.signal(number, signal.SIG_DFL)
     try:
@@ -77,7 +77,7 @@ def main(arguments: Sequence[str]) -> int:
             nodes=options.nodes,
             workload=options.workload,
             replication_factor=options.replication_factor,
-            settings=dict(one.split("=", 1) for one in options.set),
+            settings=dict(setting.split("=", 1) for setting in options.set),
         )
         if options.workload is not None:
             _print_events(sim.events(all=options.all), 0)
@@ -85,9 +85,9 @@ def main(arguments: Sequence[str]) -> int:
             return 0 if sim.explain().startswith("Every") else 1
         printed = 0
         for line in options.lines or EXAMPLE:
-            for one in sys.stdin if line == "-" else [line]:
-                if one.strip() and not one.startswith("#"):
-                    printed = _execute(sim, one.strip(), printed, options.all)
+            for step in sys.stdin if line == "-" else [line]:
+                if step.strip() and not step.startswith("#"):
+                    printed = _execute(sim, step.strip(), printed, options.all)
     except (Error, ValueError) as error:
         print(f"ottla: {error}", file=sys.stderr)
         return 1

@@ -49,7 +49,9 @@ def register_magic() -> None:
         target, _, name = (part.strip() for part in line.rpartition("="))
         if target and not target.isidentifier():
             raise ValueError(f"%%ottla_sql expects [result =] [connection], and the SQL on the next line, not {line!r}")
-        found = {key: one for key, one in variables.items() if key[0] != "_" and hasattr(type(one), "_sql_session")}
+        found = {
+            key: value for key, value in variables.items() if key[0] != "_" and hasattr(type(value), "_sql_session")
+        }
         name = name or (next(iter(found)) if len(found) == 1 else "kafka")
         if name not in found:
             known = f"there is {', '.join(found)}" if found else "first say kafka = ottla.connect(...)"

@@ -55,15 +55,15 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     options = parser.parse_args(arguments)
     if options.flink_gateway is not None and options.flink is None:
         parser.error("--flink-gateway needs --flink NAME")
-    for one in options.set:
-        if "=" not in one:
-            parser.error(f"--set: expects NAME=VALUE, not {one}")
+    for setting in options.set:
+        if "=" not in setting:
+            parser.error(f"--set: expects NAME=VALUE, not {setting}")
     return options
 
 
 def _connect(options: argparse.Namespace) -> Connection:
     """The same rules as those of the program's other commands."""
-    settings = dict(one.split("=", 1) for one in options.set)
+    settings = dict(setting.split("=", 1) for setting in options.set)
     servers, config = settings.pop("bootstrap.servers", options.bootstrap_server), options.command_config
     if servers is None and not (config and "bootstrap.servers" in read_properties(config)):
         servers = os.environ.get("OTTLA_BOOTSTRAP") or None

@@ -17,7 +17,9 @@ async def cluster_page(connection: BaseConnection, title: str, states: Mapping[i
     running = [node for node, state in (states or {}).items() if state == "running"]
     asked = {"node": running[0], "leaders": running} if running else {}
     metadata = await connection._admin("metadata", TIMEOUT_SECONDS, node=asked.get("node"))
-    bounds = await _bounds(connection, [one["topic"] for one in metadata["topics"] if not one["internal"]], **asked)
+    bounds = await _bounds(
+        connection, [topic["topic"] for topic in metadata["topics"] if not topic["internal"]], **asked
+    )
     killed = {node for node, state in (states or {}).items() if state == "killed"}  # the metadata lag behind
     partitions = [
         partition for topic in metadata["topics"] if not topic["internal"] for partition in topic["partitions"]
@@ -125,7 +127,9 @@ async def _bounds(connection: BaseConnection, topics: list[str], **asked: Any) -
     )
     return {
         topic["topic"]: {
-            one["partition"]: tuple(one["offsets"]) for one in topic["partitions"] if None not in one["offsets"]
+            partition["partition"]: tuple(partition["offsets"])
+            for partition in topic["partitions"]
+            if None not in partition["offsets"]
         }
         for topic in found["topics"]
     }

@@ -448,13 +448,13 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         found = await self._connection._list_offsets(self.name, "earliest", "latest", required="online")
         return [
             PartitionState(
-                one["partition"],
-                None if one["leader"] < 0 else one["leader"],
-                one["replicas"],
-                one["isr"],
-                *one["offsets"],
+                partition["partition"],
+                None if partition["leader"] < 0 else partition["leader"],
+                partition["replicas"],
+                partition["isr"],
+                *partition["offsets"],
             )
-            for one in found["partitions"]
+            for partition in found["partitions"]
         ]
 
     async def _offsets(

@@ -176,7 +176,9 @@ class TypedSerde:
     def loader(self, payloads: Iterable[_Payload]) -> Callable[[], None] | None:
         """A function that fetches the schemas which these payloads name; None if they are all there."""
         samples = {_prefix(*payload): payload for payload in payloads}
-        missing = [one for prefix, one in samples.items() if prefix not in self._loaded and prefix[:1] in b"\0\1"]
+        missing = [
+            payload for prefix, payload in samples.items() if prefix not in self._loaded and prefix[:1] in b"\0\1"
+        ]
         return functools.partial(self._load, missing) if missing or (samples and self._decoder is None) else None
 
     def _load(self, payloads: list[_Payload]) -> None:

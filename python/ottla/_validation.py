@@ -33,19 +33,19 @@ def header_list(headers: Any) -> list[tuple[str, bytes | None]]:
         if hasattr(headers, "__iter__")
         else [headers]
     )
-    for one in found:
+    for header in found:
         if not (
-            isinstance(one, tuple)
-            and len(one) == 2
-            and isinstance(one[0], str)
-            and (one[1] is None or isinstance(one[1], (bytes, str)))
+            isinstance(header, tuple)
+            and len(header) == 2
+            and isinstance(header[0], str)
+            and (header[1] is None or isinstance(header[1], (bytes, str)))
         ):
             raise TypeError(
                 "headers: expects a dictionary or pairs of a name and bytes or a str, "
-                f'as in {{"source": "shop"}}, not {one!r}'
+                f'as in {{"source": "shop"}}, not {header!r}'
             )
-        if one[0]:
-            check_name("headers", one[0])
+        if header[0]:
+            check_name("headers", header[0])
     return [(name, value.encode() if isinstance(value, str) else value) for name, value in found]
 
 

@@ -458,7 +458,7 @@ class Topic(Generic[K, V]):
         producer = self._inner._connection._cached_producer or self._inner._connection._producer
         if self._inner._typed and (unprepared := self._inner._unprepared(value, key)):
             send = self._inner._prepare_later(value, key, headers, partition, timestamp)
-            connection.send_after([one.prepare_writes for one in unprepared], producer, send, delivery._on_sent)
+            connection.send_after([typed.prepare_writes for typed in unprepared], producer, send, delivery._on_sent)
         else:
             connection.send(
                 producer, self._inner._prepare(value, key, headers, partition, timestamp), delivery._on_sent

@@ -125,10 +125,10 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         if "bootstrap.servers" in self._client_settings:
             raise TypeError("bootstrap.servers: a Cluster starts its own nodes; ottla.connect() reaches others")
         self._log_dirs: set[str] = {
-            os.path.realpath(one)
+            os.path.realpath(directory)
             for name, value in pairs
             if name in ("log.dirs", "log.dir")
-            for one in value.split(",")
+            for directory in value.split(",")
         }
         self._log = log
         self._pid = os.getpid()
@@ -225,11 +225,11 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         ...     isolation = cluster.cut(1)
         ...     isolation.heal()
         """
-        first, *rest = (one.number if isinstance(one, Node) else one for one in (node, *others))
+        first, *rest = (given.number if isinstance(given, Node) else given for given in (node, *others))
         for number in (first, *rest):
             if not isinstance(number, int):
                 raise TypeError(f"cut: expects nodes or their numbers, not {number!r}")
-        rest = rest or [one.number for one in self.nodes if one.number != first]
+        rest = rest or [peer.number for peer in self.nodes if peer.number != first]
         return NetworkPartition(self, [Fault(self, link) for link in self._fault("cut", node=first, others=rest)])
 
     def wait(self, timeout: float = 30) -> None:

@@ -213,7 +213,7 @@ class ClientApi(AttributeHints):
         """
         found = await self._connect()._admin("list_groups", _LIST_SECONDS, requestTimeoutMs=_LIST_SECONDS * 2000 // 3)
         if not found["complete"]:
-            missing = "; ".join(f"broker {one['node']} {one['reason']}" for one in found["missing"])
+            missing = "; ".join(f"broker {broker['node']} {broker['reason']}" for broker in found["missing"])
             text = f"the list of groups may be incomplete: {missing or 'some have no coordinator'}"
             warnings.warn(text, RuntimeWarning, stacklevel=1)
         return [group["group"] for group in found["groups"]]

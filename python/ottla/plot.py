@@ -43,7 +43,7 @@ def offsets(topic: Topic[Any, Any], groups: Iterable[str] = ()) -> Any:
     names = [groups] if isinstance(groups, str) else list(groups)
     committed = {name: topic.connection.group(name).offsets() for name in names}
     partitions = topic.partitions()
-    bounds = {one.partition: (one.start_offset or 0, one.end_offset or 0) for one in partitions}
+    bounds = {partition.partition: (partition.start_offset or 0, partition.end_offset or 0) for partition in partitions}
     low, high = min(start for start, _ in bounds.values()), max(end for _, end in bounds.values())
     [axes] = panels(min(12, 1.2 + 0.6 * len(partitions)))
     for row, (start, end) in bounds.items():
@@ -61,7 +61,13 @@ def offsets(topic: Topic[Any, Any], groups: Iterable[str] = ()) -> Any:
             linewidth=3 * (len(names) - place),  # groups at the same offset do not hide each other
             label=name,
         )
-    label_rows(axes, [f"{topic.name}-{one.partition}{' (no leader)' * (one.leader is None)}" for one in partitions])
+    label_rows(
+        axes,
+        [
+            f"{topic.name}-{partition.partition}{' (no leader)' * (partition.leader is None)}"
+            for partition in partitions
+        ],
+    )
     axes.set_xlabel("offset")
     axes.xaxis.get_major_locator().set_params(integer=True, nbins=13 if high < 1000 else 6)
     axes.use_sticky_edges = False

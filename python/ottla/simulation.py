@@ -33,7 +33,7 @@ def _text(what: str, value: object, unwanted: str = " ") -> str:
 
 
 def _subject(command: str, about: object, group: str | None, transaction: str | None) -> list[object]:
-    if sum(one is not None for one in (about, group, transaction)) != 1:
+    if sum(argument is not None for argument in (about, group, transaction)) != 1:
         raise TypeError(
             f"{command}: expects one of a topic{' or a client' if command == 'explain' else ''}, group=... "
             "and transaction=..."
@@ -355,7 +355,7 @@ class Simulation:
         )
 
     def _for_links(self, command: str, node: int, others: tuple[int, ...], *words: object) -> list[str]:
-        peers = others or [one.number for one in self.nodes if one.number != node]
+        peers = others or [peer.number for peer in self.nodes if peer.number != node]
         if not peers and command == "latency":
             raise ValueError("latency: a single node has no links; slow() delays what it does for its clients")
         return [_line(command, node, peer, *words) for peer in peers]

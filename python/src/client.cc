@@ -95,9 +95,9 @@ struct PolledBatches {
   // Tuples of the topic, the partition, the number of records, and the start, next and end offsets.
   [[nodiscard]] py::list partitions() const {
     py::list all;
-    for (const Batches::Partition& one : batches->partitions()) {
-      all.append(py::make_tuple(one.topic, one.partition, one.record_count, one.start_offset, one.next_offset,
-                                one.end_offset));
+    for (const Batches::Partition& partition : batches->partitions()) {
+      all.append(py::make_tuple(partition.topic, partition.partition, partition.record_count, partition.start_offset,
+                                partition.next_offset, partition.end_offset));
     }
     return all;
   }
@@ -166,8 +166,9 @@ class GroupConsumer {
     poll_interruptibly(wait_ms, [&](int64_t slice_ms) {
       polled.batches = std::make_shared<const Batches>(consumer_->poll_batches(max_records, slice_ms, limits));
       const auto partitions = polled.batches->partitions();
-      const bool has_moved = std::any_of(partitions.begin(), partitions.end(),
-                                         [](const auto& one) { return one.next_offset > one.start_offset; });
+      const bool has_moved = std::any_of(partitions.begin(), partitions.end(), [](const auto& partition) {
+        return partition.next_offset > partition.start_offset;
+      });
       if (!has_moved) changes = consumer_->poll_rebalance();
       polled.is_waiting = !has_moved && !consumer_->at_end();
       return !polled.is_waiting || changes.size() > 0;

@@ -154,8 +154,8 @@ class PythonProducer {
       const uint64_t last = close_generation();
       return wait_until(wait_ms, [&] { return is_complete(last); });
     }
-    const auto* one = reinterpret_cast<DeliveryObject*>(delivery.ptr());
-    return wait_until(wait_ms, [&] { return one->code != kInFlight; });
+    const auto* object = reinterpret_cast<DeliveryObject*>(delivery.ptr());
+    return wait_until(wait_ms, [&] { return object->code != kInFlight; });
   }
   // The same for callers that do not wait.
   uint64_t close_generation() { return in_flight_.close(); }
@@ -274,8 +274,8 @@ class PythonProducer {
         continue;
       }
       const std::string_view text = events.code(i) == 0 ? "" : events.text(i);
-      if (py::object one = complete(events.tag(i), events.code(i), text, events.partition(i), events.offset(i))) {
-        to_notify.push_back(std::move(one));
+      if (py::object delivery = complete(events.tag(i), events.code(i), text, events.partition(i), events.offset(i))) {
+        to_notify.push_back(std::move(delivery));
       }
     }
     {

@@ -86,41 +86,42 @@ ArrowSchema schema_from(const py::list& columns) {
   auto table = std::make_unique<ArrowBuffers>();
   table->format = "+s";
   for (const py::handle column : columns) {
-    auto one = std::make_unique<ArrowBuffers>();
-    one->name = py::cast<std::string>(column.attr("__getitem__")(0));
-    one->format = py::cast<std::string>(column.attr("__getitem__")(1));
-    table->schemas.push_back(finish_schema(std::move(one)));
+    auto buffers = std::make_unique<ArrowBuffers>();
+    buffers->name = py::cast<std::string>(column.attr("__getitem__")(0));
+    buffers->format = py::cast<std::string>(column.attr("__getitem__")(1));
+    table->schemas.push_back(finish_schema(std::move(buffers)));
   }
   return finish_schema(std::move(table));
 }
 
 ArrowArray column_from(char format, const py::list& values) {
-  auto one = std::make_unique<ArrowBuffers>();
+  auto buffers = std::make_unique<ArrowBuffers>();
   const size_t count = values.size();
-  one->validity.resize((count + 7) / 8);
-  if (format == 'U') one->numbers.push_back(0);
-  if (format == 'b') one->bytes.resize((count + 7) / 8);
+  buffers->validity.resize((count + 7) / 8);
+  if (format == 'U') buffers->numbers.push_back(0);
+  if (format == 'b') buffers->bytes.resize((count + 7) / 8);
   for (size_t row = 0; row < count; ++row) {
     const py::handle value = values[row];
     const bool is_set = !value.is_none();
     const auto mask = static_cast<uint8_t>(1U << row % 8);
-    if (is_set) one->validity[row / 8] |= mask;
+    if (is_set) buffers->validity[row / 8] |= mask;
     switch (format) {
-      case 'l': one->numbers.push_back(is_set ? py::cast<int64_t>(value) : 0); break;
-      case 'g': one->reals.push_back(is_set ? py::cast<double>(value) : 0); break;
+      case 'l': buffers->numbers.push_back(is_set ? py::cast<int64_t>(value) : 0); break;
+      case 'g': buffers->reals.push_back(is_set ? py::cast<double>(value) : 0); break;
       case 'b':
-        if (is_set && py::cast<bool>(value)) one->bytes[row / 8] = static_cast<char>(one->bytes[row / 8] | mask);
+        if (is_set && py::cast<bool>(value))
+          buffers->bytes[row / 8] = static_cast<char>(buffers->bytes[row / 8] | mask);
         break;
       default:
-        if (is_set) one->bytes += py::cast<std::string>(value);
-        one->numbers.push_back(static_cast<int64_t>(one->bytes.size()));
+        if (is_set) buffers->bytes += py::cast<std::string>(value);
+        buffers->numbers.push_back(static_cast<int64_t>(buffers->bytes.size()));
     }
   }
-  one->buffers = {one->validity.data()};
-  if (format == 'l' || format == 'U') one->buffers.push_back(one->numbers.data());
-  if (format == 'g') one->buffers.push_back(one->reals.data());
-  if (format == 'b' || format == 'U') one->buffers.push_back(one->bytes.data());
-  return finish_array(std::move(one), static_cast<int64_t>(count));
+  buffers->buffers = {buffers->validity.data()};
+  if (format == 'l' || format == 'U') buffers->buffers.push_back(buffers->numbers.data());
+  if (format == 'g') buffers->buffers.push_back(buffers->reals.data());
+  if (format == 'b' || format == 'U') buffers->buffers.push_back(buffers->bytes.data());
+  return finish_array(std::move(buffers), static_cast<int64_t>(count));
 }
 
 struct Stream {
@@ -138,10 +139,10 @@ int get_schema(ArrowArrayStream* stream, ArrowSchema* out) {
   auto table = std::make_unique<ArrowBuffers>();
   table->format = own.format;
   for (int64_t i = 0; i < own.n_children; ++i) {
-    auto one = std::make_unique<ArrowBuffers>();
-    one->name = own.children[i]->name;
-    one->format = own.children[i]->format;
-    table->schemas.push_back(finish_schema(std::move(one)));
+    auto buffers = std::make_unique<ArrowBuffers>();
+    buffers->name = own.children[i]->name;
+    buffers->format = own.children[i]->format;
+    table->schemas.push_back(finish_schema(std::move(buffers)));
   }
   *out = finish_schema(std::move(table));
   return 0;

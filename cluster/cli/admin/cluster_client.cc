@@ -49,8 +49,8 @@ std::string environment_variable(const char* name) {
 std::vector<ClientEndpoint> read_addresses(const std::string& text, const char* option) {
   std::vector<ClientEndpoint> addresses;
   SettingList list(text);
-  while (const auto one = list.next()) {
-    const auto endpoint = read_endpoint(*one);
+  while (const auto address = list.next()) {
+    const auto endpoint = read_endpoint(*address);
     if (!endpoint || endpoint->host.empty() || endpoint->port == 0) {
       addresses.clear();
       break;
@@ -92,7 +92,8 @@ ClientConfig read_client_config(const std::string& file) {
     throw CommandError(file + ": line " + std::to_string(properties.error().line) + ": " + properties.error().text);
   }
   ClientConfig config{{}, file, std::move(*properties)};
-  std::erase_if(config.properties, [](const Property& one) { return declares_built_in_provider(one.name, one.value); });
+  std::erase_if(config.properties,
+                [](const Property& property) { return declares_built_in_provider(property.name, property.value); });
   for (Property& property : config.properties) {
     auto resolved = resolve_references(property.value);
     if (!resolved.ok()) throw CommandError(file + ": line " + std::to_string(property.line) + ": " + resolved.error());

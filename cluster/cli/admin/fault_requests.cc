@@ -14,8 +14,8 @@ constexpr Duration kFaultRequestTimeout = Duration::from_s(60);  // the console 
 constexpr std::string_view kLinkParameter = "link=";
 
 std::string find_dev_console(const std::string& bootstrap) {
-  for (const ClientEndpoint& one : read_addresses(bootstrap)) {
-    const auto url = find_published_console(address_text(one.host, one.port));
+  for (const ClientEndpoint& endpoint : read_addresses(bootstrap)) {
+    const auto url = find_published_console(address_text(endpoint.host, endpoint.port));
     if (url == "") throw CommandError("faults need the console, and the cluster at " + bootstrap + " has none");
     if (url) return *url;
   }

@@ -77,9 +77,10 @@ std::vector<int32_t> fetch_versions(RegistryClient& registry, const std::string&
   const auto found =
       find_in_registry(registry, subject_path(subject) + (with_deleted ? "/versions?deleted=true" : "/versions"));
   if (!found) return versions;
-  for (const JsonValue& one : found->elements()) {
-    const int64_t version = one.integer().value_or(0);
-    if (version < 1 || version > INT32_MAX) throw CommandError("subject " + subject + " has the version " + one.dump());
+  for (const JsonValue& element : found->elements()) {
+    const int64_t version = element.integer().value_or(0);
+    if (version < 1 || version > INT32_MAX)
+      throw CommandError("subject " + subject + " has the version " + element.dump());
     versions.push_back(static_cast<int32_t>(version));
   }
   std::ranges::sort(versions);

@@ -106,7 +106,7 @@ std::string fault_cell(std::string_view name, const JsonValue* value) {
   if (value->is_number() && name == "timeMs") return time_of_day_text(value->integer().value_or(0));
   if (value->is_number() && name.ends_with("Ms")) return value->text() + " ms";
   std::string text = value->text();
-  for (const JsonValue& one : value->elements()) text += (text.empty() ? "" : ", ") + fault_cell(name, &one);
+  for (const JsonValue& element : value->elements()) text += (text.empty() ? "" : ", ") + fault_cell(name, &element);
   std::ranges::replace_if(
       text, [](unsigned char letter) { return std::iscntrl(letter) != 0; }, '?');
   return text;
@@ -151,10 +151,10 @@ bool print_fault_result(const faults::Operation& operation, const JsonValue& res
   }
   if (are_faults || result.is_array()) return print_fault_table(rows), true;
   bool has_printed = false;
-  for (const JsonValue::Member& one : result.members()) {
-    const std::string cell = fault_cell(one.name, &one.value);
-    if (!cell.empty()) std::printf("%s: %s\n", dashed_name(one.name).c_str(), cell.c_str());
-    has_printed |= !cell.empty() || print_fault_result(operation, one.value);
+  for (const JsonValue::Member& member : result.members()) {
+    const std::string cell = fault_cell(member.name, &member.value);
+    if (!cell.empty()) std::printf("%s: %s\n", dashed_name(member.name).c_str(), cell.c_str());
+    has_printed |= !cell.empty() || print_fault_result(operation, member.value);
   }
   return has_printed;
 }
@@ -166,7 +166,7 @@ void run_fault_command(const FaultCommandOptions& options, const faults::Operati
     return;
   }
   if (!result.is_array()) std::puts(result.dump().c_str());
-  for (const JsonValue& one : result.elements()) std::puts(one.dump().c_str());
+  for (const JsonValue& element : result.elements()) std::puts(element.dump().c_str());
 }
 
 }  // namespace

@@ -138,13 +138,14 @@ void reset(const GroupOptions& options) {
                              admin::parse_offset_spec("--to", options.to), options.dry_run, options.share});
   if (options.json) return print_json(resets);
   const std::string before = options.dry_run ? "CURRENT" : "PREVIOUS";
-  const bool has_lags = std::ranges::any_of(resets, [](const auto& one) { return one.previous_lag.has_value(); });
+  const bool has_lags = std::ranges::any_of(resets, [](const auto& change) { return change.previous_lag.has_value(); });
   std::vector<std::string> header{"PARTITION", before + "-OFFSET", "NEW-OFFSET"};
   if (has_lags) header.insert(header.end(), {before + "-LAG", "NEW-LAG"});
   TextTable table(std::move(header));
-  for (const admin::PartitionReset& one : resets) {
-    std::vector<std::string> cells{one.partition.text(), offset_text(one.previous), offset_text(one.offset)};
-    if (has_lags) cells.insert(cells.end(), {records_text(one.previous_lag), records_text(one.end - one.offset)});
+  for (const admin::PartitionReset& change : resets) {
+    std::vector<std::string> cells{change.partition.text(), offset_text(change.previous), offset_text(change.offset)};
+    if (has_lags)
+      cells.insert(cells.end(), {records_text(change.previous_lag), records_text(change.end - change.offset)});
     table.add(std::move(cells));
   }
   std::printf("%s", table.text().c_str());

@@ -63,20 +63,20 @@ std::vector<std::string> parts_of(std::string_view json) {
   int depth = 0;
   bool in_string = false;
   for (size_t at = 0; at < json.size(); ++at) {
-    const char one = json[at];
-    if (in_string || one == '"') {
-      part += one;
-      if (one == '\\') part += json[++at];
-      if (one == '"') in_string = !in_string;
+    const char character = json[at];
+    if (in_string || character == '"') {
+      part += character;
+      if (character == '\\') part += json[++at];
+      if (character == '"') in_string = !in_string;
       continue;
     }
-    if (one == '}' || one == ']') --depth;
-    if (depth == 0 || (depth == 1 && (one == ',' || one == ':'))) {
+    if (character == '}' || character == ']') --depth;
+    if (depth == 0 || (depth == 1 && (character == ',' || character == ':'))) {
       if (!part.empty()) parts.push_back(std::exchange(part, {}));
-    } else if (one > ' ') {
-      part += one;
+    } else if (character > ' ') {
+      part += character;
     }
-    if (one == '{' || one == '[') ++depth;
+    if (character == '{' || character == '[') ++depth;
   }
   return parts;
 }

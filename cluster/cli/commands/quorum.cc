@@ -145,7 +145,7 @@ void print_recovery_plan(const RecoveryPlan& plan, const std::string& node) {
 
 // A recovery would shut them out, even if they are a majority that serves clients.
 void refuse_if_voters_run(const RecoveryPlan& plan) {
-  const auto is_open = [](const ListenerImage& one) { return accepts_connections(one.host, one.port); };
+  const auto is_open = [](const ListenerImage& listener) { return accepts_connections(listener.host, listener.port); };
   std::set<int32_t> running;
   for (const auto& [voter, listeners] : plan.other_voters) {
     if (std::ranges::any_of(listeners, is_open)) running.insert(voter.value());

@@ -28,9 +28,9 @@ void list_quotas(const QuotaCommandOptions& options) {
     return print_message(options, options.owner.empty() ? "There are no quotas."
                                                         : "No quota names " + admin::owner_text(options.owner) + ".");
   TextTable table({"FOR", "QUOTA", "VALUE"});
-  for (const admin::QuotaInfo& one : all) {
-    for (const auto& [key, value] : one.values)
-      table.add({admin::owner_text(one.owner), key, admin::quota_text(*value)});
+  for (const admin::QuotaInfo& quotas : all) {
+    for (const auto& [key, value] : quotas.values)
+      table.add({admin::owner_text(quotas.owner), key, admin::quota_text(*value)});
   }
   std::printf("%s", table.text().c_str());
 }

@@ -109,8 +109,8 @@ SchemaDefinition read_schema_file(RegistryClient& registry, const SchemaOptions&
   auto text = read_user_file(file, limits::kHttpBodySizeMax);
   if (!text.ok()) throw CommandError(text.error());
   SchemaDefinition definition{.type = type_of_file(registry, options, file, *text), .text = *text};
-  for (const std::string& one : options.references) {
-    definition.references.push_back(read_reference(registry, options, one));
+  for (const std::string& reference : options.references) {
+    definition.references.push_back(read_reference(registry, options, reference));
   }
   return definition;
 }
@@ -170,8 +170,9 @@ void show_schema(RegistryClient& registry, const SchemaOptions& options) {
   for (const std::string& line : schema_lines(definition)) std::puts(line.c_str());
   // The output stays a schema that can be put into a file.
   (void)std::fflush(stdout);
-  for (const SchemaDefinition::Reference& one : definition.references) {
-    (void)std::fprintf(stderr, "It refers to %s=%s@%d.\n", one.name.c_str(), one.subject.c_str(), one.version);
+  for (const SchemaDefinition::Reference& reference : definition.references) {
+    (void)std::fprintf(stderr, "It refers to %s=%s@%d.\n", reference.name.c_str(), reference.subject.c_str(),
+                       reference.version);
   }
 }
 
@@ -205,7 +206,7 @@ void check_schema(RegistryClient& registry, const SchemaOptions& options) {
   const bool is_compatible = answer != nullptr && answer->is_true();
   std::vector<std::string> messages;
   if (const JsonValue* given = verdict.find("messages")) {
-    for (const JsonValue& one : given->elements()) messages.push_back(one.text());
+    for (const JsonValue& message : given->elements()) messages.push_back(message.text());
   }
   if (options.json) {
     print_object({{"subject", JsonValue::of_string(options.subject)},
@@ -243,8 +244,8 @@ DiffSide read_side(RegistryClient& registry, const SchemaOptions& options, const
 std::vector<std::string> lines_to_compare(const ClientSchema& schema) {
   std::vector<std::string> lines =
       schema_lines({.type = schema.definition.type, .text = schema.codec->canonical_text()});
-  for (const SchemaDefinition::Reference& one : schema.definition.references) {
-    lines.push_back("refers to " + one.name + "=" + one.subject + "@" + std::to_string(one.version));
+  for (const SchemaDefinition::Reference& reference : schema.definition.references) {
+    lines.push_back("refers to " + reference.name + "=" + reference.subject + "@" + std::to_string(reference.version));
   }
   return lines;
 }

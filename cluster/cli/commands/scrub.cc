@@ -32,8 +32,8 @@ void print_scrub(const admin::ScrubReport& report, bool has_scrubbed) {
   if (!report.down.empty()) std::printf("Down, and not checked: %s.\n", admin::nodes_text(report.down).c_str());
   if (report.damage.empty()) return void(std::puts("No node has found damage since its start."));
   TextTable table({"PARTITION", "NODE", "STATE", "REASON"});
-  for (const admin::ReplicaDamage& one : report.damage)
-    table.add({one.partition, std::to_string(one.node), one.state, one.reason});
+  for (const admin::ReplicaDamage& damage : report.damage)
+    table.add({damage.partition, std::to_string(damage.node), damage.state, damage.reason});
   std::printf("%s", table.text().c_str());
 }
 

@@ -43,7 +43,8 @@ void print_topic_diagnoses(ClusterDescription& info) {
 
 // What a reader would see in the whole table.
 void print_summary(const ClusterDescription& info) {
-  const auto offline = std::ranges::count_if(info.partitions, [](const PartitionInfo& one) { return one.leader < 0; });
+  const auto offline =
+      std::ranges::count_if(info.partitions, [](const PartitionInfo& partition) { return partition.leader < 0; });
   const auto under_replicated = std::ranges::count_if(info.partitions, &PartitionInfo::is_under_replicated);
   std::printf("%s, %s: %td offline, %td under-replicated.\n\n", count_text(info.topic_count, "topic").c_str(),
               count_text(info.partitions.size(), "partition").c_str(), offline, under_replicated);

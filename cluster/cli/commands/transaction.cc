@@ -46,12 +46,12 @@ void print_transactions(const TransactionOptions& options, const std::vector<Tra
     std::printf("%s", table.text().c_str());
   }
   std::vector<admin::Diagnosis> diagnoses;
-  for (const OpenProducer& one : hanging) {
-    const std::string partition = one.partition.text();
+  for (const OpenProducer& producer : hanging) {
+    const std::string partition = producer.partition.text();
     diagnoses.push_back({"Partition " + partition +
                              " has a transaction that no coordinator knows. Consumers with "
                              "read_committed stop at offset " +
-                             std::to_string(one.first.value()) + ".",
+                             std::to_string(producer.first.value()) + ".",
                          "`ottla transaction abort --partition " + partition + "` aborts it."});
   }
   print_diagnoses(diagnoses);
@@ -78,8 +78,8 @@ void describe_transaction(const TransactionOptions& options) {
   std::printf("It has been open for %s, and is aborted after %lld s.\n\n", age_text(info.began_ms).c_str(),
               static_cast<long long>(info.timeout_ms / 1000));
   std::map<TopicPartition, Offset> firsts;
-  for (const OpenProducer& one : client.call(admin::fetch_open_producers, info.partitions)) {
-    if (one.producer == info.producer) firsts[one.partition] = one.first;
+  for (const OpenProducer& producer : client.call(admin::fetch_open_producers, info.partitions)) {
+    if (producer.producer == info.producer) firsts[producer.partition] = producer.first;
   }
   TextTable table({"PARTITION", "START-OFFSET"});
   for (const TopicPartition& partition : info.partitions) {

@@ -87,8 +87,8 @@ std::vector<std::string> environment_of(const RecordColumns& jobs, size_t index,
                                "OTTLA_JOB_ATTEMPT=" + std::to_string(jobs.attempts[index])};
   if (key && key->size() <= kJobKeySizeMax && key->find('\0') == key->npos)
     all.push_back(std::string("OTTLA_JOB_KEY=").append(*key));
-  for (char** one = environ; *one != nullptr; ++one) {
-    if (!std::string_view(*one).starts_with("OTTLA_JOB_")) all.emplace_back(*one);
+  for (char** variable = environ; *variable != nullptr; ++variable) {
+    if (!std::string_view(*variable).starts_with("OTTLA_JOB_")) all.emplace_back(*variable);
   }
   return all;
 }

@@ -94,8 +94,8 @@ bool RecordFilter::Comparison::holds_for(std::string_view json) const {
   // Parsing takes far longer than looking for the text. But an escape may hide it, and a number has other spellings.
   if (relation == "=" && !contains(json, operand) && !contains(json, "\\")) {
     const bool may_be_number = !operand.empty() && (std::isdigit(static_cast<uint8_t>(operand.back())) != 0);
-    const auto spells_fraction = [](char one, char next) {
-      return std::isdigit(static_cast<uint8_t>(one)) != 0 && (next == 'e' || next == 'E');
+    const auto spells_fraction = [](char character, char next) {
+      return std::isdigit(static_cast<uint8_t>(character)) != 0 && (next == 'e' || next == 'E');
     };
     const bool is_plain_integer =
         JsonValue::of_digits(operand).integer() && std::to_string(*JsonValue::of_digits(operand).integer()) == operand;

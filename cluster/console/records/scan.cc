@@ -100,8 +100,9 @@ Bounds fetch_bounds(Call& call, const BoundsQuery& query) {
   admin::Metadata metadata = fetch_topic(call, query.topic);
   admin::check_partition(metadata, query.topic, static_cast<int32_t>(query.first));
   Bounds bounds{.partition_count = metadata.partitions.size(), .topic_id = metadata.topics.front().id};
-  std::erase_if(metadata.partitions, [&](const admin::PartitionInfo& one) {
-    return static_cast<size_t>(one.index) < query.first || static_cast<size_t>(one.index) >= query.first + query.count;
+  std::erase_if(metadata.partitions, [&](const admin::PartitionInfo& partition) {
+    return static_cast<size_t>(partition.index) < query.first ||
+           static_cast<size_t>(partition.index) >= query.first + query.count;
   });
   admin::OffsetQuery wanted{{}, {query.since.value_or(kOffsetEarliest), kOffsetLatest}};
   metadata = call.read([&](admin::Admin admin) { return admin::add_offsets(admin, metadata, wanted); });
@@ -118,20 +119,20 @@ Bounds fetch_bounds(Call& call, const BoundsQuery& query) {
 
 std::vector<TopicPartition> scan(Call& call, Ranges ranges, const ScanOptions& options,
                                  const std::function<void(const ScannedRecord&)>& visit) {
-  std::erase_if(ranges, [](const auto& one) { return one.second.size() == 0; });
+  std::erase_if(ranges, [](const auto& range) { return range.second.size() == 0; });
   std::vector<TopicPartition> unfinished;
   if (ranges.empty()) return unfinished;
   OwnFetcher fetcher(call, ranges, options.is_bulk);
   DecompressionScratch scratch;
   size_t size = 0;  // of the records since the last look at the clock
-  const std::function<void(const ScannedRecord&)> visit_in_time = [&](const ScannedRecord& one) {
+  const std::function<void(const ScannedRecord&)> visit_in_time = [&](const ScannedRecord& scanned) {
     constexpr size_t kSizeBetweenChecks = 4096;
-    if ((size += one.record.size()) > kSizeBetweenChecks) {
+    if ((size += scanned.record.size()) > kSizeBetweenChecks) {
       size = 0;
       call.check_open();
       if (monotonic_now() >= options.deadline) throw PastDeadline();
     }
-    visit(one);
+    visit(scanned);
   };
   for (CompletedFetch fetched; !ranges.empty() && fetcher.take(fetched, options.deadline);) {
     const auto range = ranges.find(fetched.partition);

@@ -83,7 +83,7 @@ class Search {
   Windows scan_windows();
   Chosen choose(Windows& windows);
   void decode(const Chosen& chosen);
-  std::string write_record(const ScannedRecord& one);
+  std::string write_record(const ScannedRecord& scanned);
   [[nodiscard]] bool is_full() const { return records_.size() >= limit_ || size_ >= limits::kConsoleRecordsSizeMax; }
   [[nodiscard]] ScanOptions scan_options(Instant deadline) const {
     return {.deadline = deadline, .is_bulk = !filter_.is_empty(), .shows_aborted = shows_aborted_};
@@ -139,13 +139,13 @@ void Search::choose_ranges(const admin::Arguments& given) {
   };
   bounds_ = fetch_bounds(call_, query);
   const bool has_new =
-      std::ranges::any_of(bounds_.ranges, [&](const auto& one) { return is_new(one.first.partition.value()); });
+      std::ranges::any_of(bounds_.ranges, [&](const auto& range) { return is_new(range.first.partition.value()); });
   if (time != nullptr && time->ms() >= 0 && has_new) {
     query.since = *time;
     const Ranges since = fetch_bounds(call_, query).ranges;
-    std::erase_if(bounds_.ranges, [&](const auto& one) {
-      const bool is_gone = is_new(one.first.partition.value()) && !since.contains(one.first);
-      if (is_gone) bounds_.unavailable.push_back(one.first.partition.value());
+    std::erase_if(bounds_.ranges, [&](const auto& range) {
+      const bool is_gone = is_new(range.first.partition.value()) && !since.contains(range.first);
+      if (is_gone) bounds_.unavailable.push_back(range.first.partition.value());
       return is_gone;
     });
     for (auto& [partition, range] : bounds_.ranges) {
@@ -179,10 +179,10 @@ Search::Windows Search::scan_windows() {
     windows[partition] = {range};
   }
   const size_t wanted = limit_ - records_.size();
-  const auto note = [&](const ScannedRecord& one) {
-    if (!filter_.matches(one.record, decoder_)) return;
-    Window& window = windows.at(one.partition);
-    window.matches.push_back({one.record.offset(), one.record.timestamp(), one.record.size()});
+  const auto note = [&](const ScannedRecord& scanned) {
+    if (!filter_.matches(scanned.record, decoder_)) return;
+    Window& window = windows.at(scanned.partition);
+    window.matches.push_back({scanned.record.offset(), scanned.record.timestamp(), scanned.record.size()});
     if (window.matches.size() <= wanted) return;
     window.has_more = true;
     is_backward_ ? window.matches.pop_front() : window.matches.pop_back();
@@ -230,7 +230,7 @@ Search::Chosen Search::choose(Windows& windows) {
     chosen.emplace_back(best->first, taken.offset);
     size_ += is_whole_ ? taken.size : std::min(taken.size, 32 * limits::kConsolePreviewSizeMax);
   }
-  std::erase_if(left_, [](const auto& one) { return one.second.size() == 0; });
+  std::erase_if(left_, [](const auto& range) { return range.second.size() == 0; });
   return chosen;
 }
 
@@ -241,9 +241,10 @@ void Search::decode(const Chosen& chosen) {
   for (const auto& [partition, offset] : chosen) texts[partition][offset];
   for (const auto& [partition, offsets] : texts)
     ranges[partition] = {offsets.begin()->first, offsets.rbegin()->first + 1};
-  const auto keep = [&](const ScannedRecord& one) {
-    auto& wanted = texts.at(one.partition);
-    if (const auto text = wanted.find(one.record.offset()); text != wanted.end()) text->second = write_record(one);
+  const auto keep = [&](const ScannedRecord& scanned) {
+    auto& wanted = texts.at(scanned.partition);
+    if (const auto text = wanted.find(scanned.record.offset()); text != wanted.end())
+      text->second = write_record(scanned);
   };
   const auto late = scan(call_, std::move(ranges), scan_options(monotonic_now() + kRoundTimeMax * 2), keep);
   if (!late.empty())
@@ -253,12 +254,12 @@ void Search::decode(const Chosen& chosen) {
   }
 }
 
-std::string Search::write_record(const ScannedRecord& one) {
+std::string Search::write_record(const ScannedRecord& scanned) {
   constexpr size_t kPreviewHeadersMax = 20;
-  const RecordView& record = one.record;
+  const RecordView& record = scanned.record;
   const auto too_large = [&] {
     return admin::Error(ErrorCode::record_list_too_large,
-                        "partition " + one.partition.text() + ": the records at offset " +
+                        "partition " + scanned.partition.text() + ": the records at offset " +
                             std::to_string(record.offset().value()) +
                             " are too large for the console; `ottla consume` prints them");
   };
@@ -266,12 +267,13 @@ std::string Search::write_record(const ScannedRecord& one) {
   std::string text;
   JsonWriter json(text);
   json.begin_object();
-  json.key("partition"), json.number(one.partition.partition.value());
+  json.key("partition"), json.number(scanned.partition.partition.value());
   json.key("offset"), json.number(record.offset().value());
   json.key("timestamp"), json.number(record.timestamp().ms());
-  if (one.batch.attributes().transactional()) json.key("producerId"), json.number(one.batch.producer_id().value());
-  if (one.kind == ScannedRecord::Kind::aborted) json.key("aborted"), json.boolean(true);
-  if (one.kind == ScannedRecord::Kind::marker) {
+  if (scanned.batch.attributes().transactional())
+    json.key("producerId"), json.number(scanned.batch.producer_id().value());
+  if (scanned.kind == ScannedRecord::Kind::aborted) json.key("aborted"), json.boolean(true);
+  if (scanned.kind == ScannedRecord::Kind::marker) {
     const auto type = read_control_key(record.key().value_or(BytesView()));
     const ControlRecordType known = type.ok() ? *type : ControlRecordType::unknown;
     json.key("marker"), json.string(known == ControlRecordType::commit  ? "commit"

@@ -130,7 +130,7 @@ function navigate() {
   if (!session.info.cluster && path.length === 0) return location.replace(link(["simulation"]));
   page?.end();
   page = new Page(path, draw);
-  const section = sections().find((one) => one.path === (path[0] ?? ""));
+  const section = sections().find((candidate) => candidate.path === (path[0] ?? ""));
   const mount = path.length > 1 ? section?.one : section?.list;
   view = mount?.(page) ?? (() => [heading("No such page"), empty("This console has no page at this address.")]);
   scrollTo(0, 0);
@@ -157,7 +157,7 @@ function showLogin(needs, token, problem) {
       showLogin(needs, token, error.message);
     }
   };
-  const hasForm = (!needs.includes("link") || token) && needs.some((one) => one !== "link");
+  const hasForm = (!needs.includes("link") || token) && needs.some((need) => need !== "link");
   const isOnly = !(needs.includes("password") && needs.includes("token"));
   render(
     root,

@@ -15,7 +15,7 @@ function roundUp(value, base) {
  * @param {{text: (value: number) => string, base?: number}} scale
  */
 export function chart(label, series, { text, base = 1000 }) {
-  const all = series.flatMap((one) => one.points);
+  const all = series.flatMap((line) => line.points);
   if (series[0].points.length < 2) return h("div.empty.plot", "Collecting the first samples…");
   const [first, last] = [Math.min(...all.map(([at]) => at)), Math.max(...all.map(([at]) => at))];
   const top = roundUp(Math.max(2, ...all.map(([, value]) => value)), base);

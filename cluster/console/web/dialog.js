@@ -45,7 +45,7 @@ export function control({ name, label, value, kind, choices, hint, placeholder, 
     "aria-describedby": hint && `${id}-hint`,
   };
   const options = choices
-    ?.map((one) => (typeof one === "string" ? [one, one] : one))
+    ?.map((choice) => (typeof choice === "string" ? [choice, choice] : choice))
     .map(([value, text]) => h("option", { value }, text));
   const input = options
     ? h("select", { id, name, value: value ?? options[0].attributes.value }, options)

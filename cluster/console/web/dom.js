@@ -10,7 +10,8 @@ const SVG = "http://www.w3.org/2000/svg";
 const HIDDEN = /[\0-\x08\x0b-\x1f\x7f-\x9f\xad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g;
 
 /** @param {string} text */
-export const visible = (text) => text.replace(HIDDEN, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`);
+export const visible = (text) =>
+  text.replace(HIDDEN, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
 /**
  * h("td.number", {title: "Lag"}, 12). The attributes may be left out. A child that is null or false keeps its place, so
@@ -30,7 +31,7 @@ export function h(selector, ...rest) {
 
 /** @param {any[]} children @returns {Child[]} */
 const normalize = (children) =>
-  children.flat(Infinity).map((one) => (one == null || one === false ? null : one.tag ? one : String(one)));
+  children.flat(Infinity).map((child) => (child == null || child === false ? null : child.tag ? child : String(child)));
 
 /** @type {WeakMap<Node, Child>} */
 const shown = new WeakMap();

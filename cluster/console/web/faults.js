@@ -31,7 +31,7 @@ export function faultBar(nodes, inject, denied = "") {
       const isAlive = state === "running" || state === "paused";
       // A node that only lacks its link to an isolated one is not cut off itself.
       const isCut = cutFrom.some(
-        (other) => (nodes.find((one) => one.id === other)?.cutFrom.length ?? 0) <= cutFrom.length,
+        (other) => (nodes.find((peer) => peer.id === other)?.cutFrom.length ?? 0) <= cutFrom.length,
       );
       return h(
         "div",

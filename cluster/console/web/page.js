@@ -72,7 +72,7 @@ export class Page {
     const query = new URLSearchParams(this.query);
     for (const [name, value] of Object.entries(changes)) {
       query.delete(name);
-      for (const one of [value].flat()) if (one != null && one !== false) query.append(name, one);
+      for (const element of [value].flat()) if (element != null && element !== false) query.append(name, element);
     }
     return link(this.path, query);
   }

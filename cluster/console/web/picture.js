@@ -39,10 +39,10 @@ const scale = (start, end) => (/** @type {bigint} */ offset) => {
 
 /** @param {Partition} partition */
 export function replicaPicture({ name, summary, replicas, start, highWatermark, lastStable, groups, why, actions }) {
-  const ends = [...replicas.map((one) => one.end), highWatermark].filter((one) => one !== null);
-  const end = ends.reduce((most, one) => (one > most ? one : most), start ?? 0n);
+  const ends = [...replicas.map((replica) => replica.end), highWatermark].filter((offset) => offset !== null);
+  const end = ends.reduce((most, offset) => (offset > most ? offset : most), start ?? 0n);
   const place = scale(start ?? 0n, end);
-  const leaderEnd = replicas.find((one) => one.state === "leader")?.end ?? null;
+  const leaderEnd = replicas.find((replica) => replica.state === "leader")?.end ?? null;
   const isHeld = lastStable !== null && highWatermark !== null && lastStable < highWatermark;
   const mark = (/** @type {string} */ kind, /** @type {bigint} */ offset) =>
     h(`line.${kind}`, { x1: `${place(offset)}%`, x2: `${place(offset)}%`, y1: 0, y2: "100%" });
@@ -55,25 +55,26 @@ export function replicaPicture({ name, summary, replicas, start, highWatermark, 
       highWatermark !== null && mark("high", highWatermark),
     );
 
-  const replicaRows = replicas.map((one) => {
-    const isAway = STYLES[one.state] === "down";
-    const lag = one.end !== null && leaderEnd !== null && leaderEnd > one.end ? leaderEnd - one.end : 0n;
+  const replicaRows = replicas.map((replica) => {
+    const isAway = STYLES[replica.state] === "down";
+    const lag = replica.end !== null && leaderEnd !== null && leaderEnd > replica.end ? leaderEnd - replica.end : 0n;
     const bar = { y: 6, height: 14, rx: 3 };
     // What lies above the high watermark is not committed yet.
-    const committed = one.end !== null && highWatermark !== null && highWatermark < one.end ? highWatermark : one.end;
+    const committed =
+      replica.end !== null && highWatermark !== null && highWatermark < replica.end ? highWatermark : replica.end;
     return h(
-      `div.row.${STYLES[one.state]}`,
-      { key: one.node },
-      h("div.who", h("b", `Node ${one.node}`), h("span.state", one.state)),
+      `div.row.${STYLES[replica.state]}`,
+      { key: replica.node },
+      h("div.who", h("b", `Node ${replica.node}`), h("span.state", replica.state)),
       track(
         h("rect.rail", { ...bar, width: "100%" }),
-        h("rect.uncommitted", { ...bar, width: `${one.end === null ? 0 : place(one.end)}%` }),
+        h("rect.uncommitted", { ...bar, width: `${replica.end === null ? 0 : place(replica.end)}%` }),
         h("rect.log", { ...bar, width: `${committed === null ? 0 : place(committed)}%` }),
       ),
       h(
         "div.offset",
-        format.number(one.end),
-        h("small", one.end === null ? "" : isAway ? "last seen" : lag > 0n ? `${format.number(lag)} behind` : ""),
+        format.number(replica.end),
+        h("small", replica.end === null ? "" : isAway ? "last seen" : lag > 0n ? `${format.number(lag)} behind` : ""),
       ),
     );
   });

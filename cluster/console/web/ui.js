@@ -17,7 +17,7 @@ export const notice = (tone, title, ...rest) =>
   h(
     `div.notice.${tone}`,
     h("strong", title),
-    rest.map((one) => one && h("p", one)),
+    rest.map((paragraph) => paragraph && h("p", paragraph)),
   );
 
 /** @param {string} title @param {{above?: any, beside?: any, actions?: any}} [parts] */
@@ -46,7 +46,7 @@ export const empty = (title, ...rest) =>
   h(
     "div.empty",
     h("strong", title),
-    rest.map((one) => (one?.tag ? one : one && h("p", one))),
+    rest.map((paragraph) => (paragraph?.tag ? paragraph : paragraph && h("p", paragraph))),
   );
 
 /** Shows content(value), or why there is no value. @param {Watch} watch @param {(value: any) => any} content */

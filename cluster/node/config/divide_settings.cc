@@ -53,9 +53,9 @@ Result<void, SettingError> check_configured_voters(const SettingValues& all, siz
 Result<void, SettingError> check_ports_differ(const std::vector<SettingValues>& nodes) {
   std::set<std::pair<std::string_view, uint16_t>> taken;
   for (const SettingValues& node : nodes) {
-    for (const ParsedListener& one : listeners_of(node, settings::kListeners)) {
-      if (one.port == 0 || taken.emplace(one.host, one.port).second) continue;
-      return refuse_division("listeners: port " + std::to_string(one.port) +
+    for (const ParsedListener& listener : listeners_of(node, settings::kListeners)) {
+      if (listener.port == 0 || taken.emplace(listener.host, listener.port).second) continue;
+      return refuse_division("listeners: port " + std::to_string(listener.port) +
                              " would be used twice; expects consecutive ports, or ports that are far apart");
     }
   }
@@ -71,9 +71,9 @@ class NodeSettingsBuilder {
     set(settings::kNodeId.name, std::to_string(index_ + 1));
     std::string listeners;
     std::string advertised;
-    for (const Endpoint& one : client_endpoints(all_)) {
-      add(listeners, endpoint_text(one.name, one.host, next(one.port)));
-      add(advertised, endpoint_text(one.name, one.advertised_host, next(one.advertised_port)));
+    for (const Endpoint& endpoint : client_endpoints(all_)) {
+      add(listeners, endpoint_text(endpoint.name, endpoint.host, next(endpoint.port)));
+      add(advertised, endpoint_text(endpoint.name, endpoint.advertised_host, next(endpoint.advertised_port)));
     }
     set(settings::kListeners.name, listeners);
     if (is_configured(settings::kAdvertisedListeners.name)) set(settings::kAdvertisedListeners.name, advertised);
@@ -92,8 +92,8 @@ class NodeSettingsBuilder {
     const size_t stride = std::max<size_t>(kPortStride, listeners_of(all_, settings::kListeners).size());
     for (const settings::ListSetting& setting : {settings::kListeners, settings::kAdvertisedListeners}) {
       std::string moved;
-      for (const ParsedListener& one : listeners_of(all_, setting)) {
-        add(moved, endpoint_text(std::string(one.name), std::string(one.host), next(one.port, stride)));
+      for (const ParsedListener& listener : listeners_of(all_, setting)) {
+        add(moved, endpoint_text(std::string(listener.name), std::string(listener.host), next(listener.port, stride)));
       }
       if (!moved.empty()) set(setting.name, moved);
     }

@@ -112,7 +112,8 @@ class SettingsLoader {
     };
     if (source_.environment && is_set(settings::kAdvertisedListeners) && !source_.port) {
       SettingList advertised = node.get(settings::kAdvertisedListeners);
-      while (const auto one = advertised.next()) add(read_listener(*one)->name, "0.0.0.0", read_listener(*one)->port);
+      while (const auto listener = advertised.next())
+        add(read_listener(*listener)->name, "0.0.0.0", read_listener(*listener)->port);
     } else if (source_.port && is_secure) {
       add("SASL_SSL", "0.0.0.0", *source_.port);
     } else if (source_.port || is_open) {

@@ -18,7 +18,7 @@ Result<std::string, std::string> read_file_reference(const std::string& target) 
   const auto properties = parse_properties(text);
   if (!properties.ok()) return Failure("line " + std::to_string(properties.error().line) + " of the file is malformed");
   const auto last = std::find_if(properties->rbegin(), properties->rend(),
-                                 [&](const Property& one) { return one.name == target.substr(colon + 1); });
+                                 [&](const Property& property) { return property.name == target.substr(colon + 1); });
   if (last == properties->rend()) return Failure(std::string("the file has no such key"));
   return last->value;
 }

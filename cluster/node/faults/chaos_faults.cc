@@ -39,8 +39,9 @@ bool choose_partition(const Context& context, ChaosStep& step) {
 }
 
 bool choose_group(const Context& context, ChaosStep& step) {
-  auto groups = context.admin([](admin::Admin one) { return admin::fetch_groups(one); }).groups;
-  std::erase_if(groups, [](const admin::GroupListing& one) { return one.state != "stable" || one.type == "share"; });
+  auto groups = context.admin([](admin::Admin client) { return admin::fetch_groups(client); }).groups;
+  std::erase_if(groups,
+                [](const admin::GroupListing& group) { return group.state != "stable" || group.type == "share"; });
   if (groups.empty()) return false;
   step.arguments.add("group", JsonValue::of_string(groups[step.choice % groups.size()].name));
   return true;
@@ -136,8 +137,8 @@ class ChaosRun : public std::enable_shared_from_this<ChaosRun> {
   }
 
   [[nodiscard]] bool has_foreign_fault() const {
-    return std::ranges::any_of(registry_.active(), [&](const Fault& one) {
-      return one.id != id_ && !one.affects_only_clients && std::ranges::count(lasting_, one.id) == 0;
+    return std::ranges::any_of(registry_.active(), [&](const Fault& fault) {
+      return fault.id != id_ && !fault.affects_only_clients && std::ranges::count(lasting_, fault.id) == 0;
     });
   }
 

@@ -65,12 +65,13 @@ console::Call Context::connect() const {
 std::string Context::run(std::string_view name, const JsonValue& arguments) {
   const Operation& operation = find_operation(name);
   std::string names;
-  for (const Parameter& one : operation.parameters) names.append(names.empty() ? "" : ", ").append(one.name);
+  for (const Parameter& parameter : operation.parameters)
+    names.append(names.empty() ? "" : ", ").append(parameter.name);
   try {
     const Arguments given(arguments, names);
-    for (const Parameter& one : operation.parameters) {
-      if (one.use == Parameter::required && given.find(one.name) == nullptr)
-        throw Error(ErrorCode::invalid_argument, std::string("needs the argument ") + one.name);
+    for (const Parameter& parameter : operation.parameters) {
+      if (parameter.use == Parameter::required && given.find(parameter.name) == nullptr)
+        throw Error(ErrorCode::invalid_argument, std::string("needs the argument ") + parameter.name);
     }
     return operation.run(*this, given);
   } catch (const Error& error) {

@@ -60,8 +60,8 @@ ClientSettings Control::admin_settings() const {
   if (!text.ok()) throw Error(no_access);
   const auto properties = parse_properties(*text);
   if (!properties.ok()) throw Error(no_access);
-  for (const Property& one : *properties) {
-    if (one.name.starts_with("sasl.") && !client.set(one.name, one.value).ok()) throw Error(no_access);
+  for (const Property& property : *properties) {
+    if (property.name.starts_with("sasl.") && !client.set(property.name, property.value).ok()) throw Error(no_access);
   }
   if (!client.check().ok()) throw Error(no_access);
   return client;

@@ -15,7 +15,7 @@ Error no_members(const std::string& group) {
 
 admin::GroupDescription fetch_active_group(const Context& context, const Arguments& given) {
   admin::GroupDescription group = context.admin(
-      [name = given.text("group")](admin::Admin one) { return admin::fetch_existing_members(one, name); });
+      [name = given.text("group")](admin::Admin client) { return admin::fetch_existing_members(client, name); });
   if (group.members.empty()) throw no_members(group.name);
   return group;
 }
@@ -58,11 +58,11 @@ const admin::MemberDescription& find_named_member(const admin::GroupDescription&
 
 std::string run_evict(Context& context, const Arguments& given) {
   const admin::GroupDescription group = fetch_active_group(context, given);
-  const auto load = [](const admin::MemberDescription& one) { return one.partitions.size(); };
+  const auto load = [](const admin::MemberDescription& member) { return member.partitions.size(); };
   const admin::MemberDescription& member = given.find("member") == nullptr
                                                ? *std::ranges::max_element(group.members, {}, load)
                                                : find_named_member(group, given.text("member"));
-  context.admin([group, id = member.id](admin::Admin one) { return admin::remove_member(one, group, id); });
+  context.admin([group, id = member.id](admin::Admin client) { return admin::remove_member(client, group, id); });
   context.registry().note("group " + group.name + " has evicted " + member.id + " (client " + member.client + ")");
   std::string text;
   JsonWriter json(text);
@@ -74,7 +74,7 @@ std::string run_evict(Context& context, const Arguments& given) {
 
 std::string run_fence_producer(Context& context, const Arguments& given) {
   const std::string id = given.text("transactionalId");
-  context.admin([id](admin::Admin one) { return admin::fence_producer(one, id); });
+  context.admin([id](admin::Admin client) { return admin::fence_producer(client, id); });
   return to_json(context.registry().note("the producer with the transactional id " + id + " was fenced"));
 }
 

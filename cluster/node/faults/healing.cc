@@ -37,8 +37,8 @@ std::string run_remove(Context& context, const Arguments& given) {
 std::vector<Fault> undo_all(Context& context, FaultId after) {
   std::vector<Fault> ended;
   for (auto left = context.registry().active(after); !left.empty(); left = context.registry().active(after)) {
-    for (const Fault& one : left) {
-      const auto fault = context.registry().take(one.id);
+    for (const Fault& listed : left) {
+      const auto fault = context.registry().take(listed.id);
       if (fault && fault->undo) fault->undo(context);
       if (fault) ended.push_back(*fault);
     }

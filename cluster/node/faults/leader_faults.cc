@@ -203,13 +203,13 @@ std::string run_move_coordinator(Context& context, const Arguments& given) {
   const std::string key = given.text(is_group ? "group" : "transactionalId");
   // Every name has a coordinator, so a mistyped one would go unnoticed.
   if (is_group) {
-    context.admin([key](admin::Admin one) { return admin::fetch_existing_members(one, key); });
+    context.admin([key](admin::Admin client) { return admin::fetch_existing_members(client, key); });
   } else {
-    context.admin([key](admin::Admin one) { return admin::fetch_transaction(one, key); });
+    context.admin([key](admin::Admin client) { return admin::fetch_transaction(client, key); });
   }
   const std::string topic(is_group ? kOffsetsTopic : kTransactionStateTopic);
   const size_t count =
-      context.admin([topic](admin::Admin one) { return admin::fetch_metadata(one, {topic}); }).partitions.size();
+      context.admin([topic](admin::Admin client) { return admin::fetch_metadata(client, {topic}); }).partitions.size();
   return change_leader(context, given, {.name = {topic, coordinating_partition(key, count)}},
                        (is_group ? "the coordinator of group " : "the coordinator of transactional id ") + key);
 }

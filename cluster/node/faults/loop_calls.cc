@@ -44,7 +44,7 @@ void LoopCalls::turn(Instant) {
     calls.swap(calls_);
     has_calls_ = false;
   }
-  for (auto& one : calls) one();
+  for (auto& call : calls) call();
 }
 
 }  // namespace ottla::faults

@@ -9,9 +9,9 @@
 namespace ottla::faults {
 namespace {
 
-std::string link_name(size_t one, size_t other) {
-  return "the link between nodes " + std::to_string(std::min(one, other)) + " and " +
-         std::to_string(std::max(one, other));
+std::string link_name(size_t node, size_t other) {
+  return "the link between nodes " + std::to_string(std::min(node, other)) + " and " +
+         std::to_string(std::max(node, other));
 }
 
 // The key of a fault is the name of its node or link.
@@ -20,8 +20,8 @@ void end_fault(const Context& context, const std::string& key) {
   (void)context.registry().take(context.registry().find_key(key));
 }
 
-bool is_link_cut(const Context& context, const LocalNodes& nodes, size_t one, size_t other) {
-  return nodes.network().is_cut(context.id_of(one), context.id_of(other));
+bool is_link_cut(const Context& context, const LocalNodes& nodes, size_t node, size_t other) {
+  return nodes.network().is_cut(context.id_of(node), context.id_of(other));
 }
 
 Node& unkilled_node(const LocalNodes& nodes, size_t number) {
@@ -67,45 +67,45 @@ std::string run_resume(Context& context, const Arguments& given) {
 
 // The far ends of the links that a call changes. If it names none, these are all whose state is `is_cut`.
 std::vector<size_t> link_ends(const Context& context, const LocalNodes& nodes, const Arguments& given, bool is_cut) {
-  const size_t one = context.node(given);
+  const size_t node = context.node(given);
   std::vector<size_t> ends;
   if (given.find("others") == nullptr) {
     for (size_t other = 1; other <= nodes.count(); ++other) {
-      if (other != one && is_link_cut(context, nodes, one, other) == is_cut) ends.push_back(other);
+      if (other != node && is_link_cut(context, nodes, node, other) == is_cut) ends.push_back(other);
     }
     return ends;
   }
   for (const int32_t id : given.ids("others")) {
     const size_t other = ends.emplace_back(context.number_of(id));
-    if (other == one)
-      throw Error(ErrorCode::invalid_argument, node_name(one) + " has no link to itself; expects two nodes");
-    if (is_link_cut(context, nodes, one, other) != is_cut)
-      throw Error(ErrorCode::invalid_state, link_name(one, other) + (is_cut ? " is not cut" : " is cut already"));
+    if (other == node)
+      throw Error(ErrorCode::invalid_argument, node_name(node) + " has no link to itself; expects two nodes");
+    if (is_link_cut(context, nodes, node, other) != is_cut)
+      throw Error(ErrorCode::invalid_state, link_name(node, other) + (is_cut ? " is not cut" : " is cut already"));
   }
   return ends;
 }
 
 std::string run_cut(Context& context, const Arguments& given) {
-  const size_t one = context.node(given);
+  const size_t node = context.node(given);
   return context.on_loop([&](LocalNodes& nodes) {
     std::vector<Fault> cuts;
     for (const size_t other : link_ends(context, nodes, given, false)) {
-      const std::string link = link_name(one, other);
+      const std::string link = link_name(node, other);
       cuts.push_back(context.registry().add({.description = link + " is cut", .key = link}));
-      nodes.network().cut(context.id_of(one), context.id_of(other));
+      nodes.network().cut(context.id_of(node), context.id_of(other));
     }
     return to_json(cuts);
   });
 }
 
 std::string run_reconnect(Context& context, const Arguments& given) {
-  const size_t one = context.node(given);
+  const size_t node = context.node(given);
   return context.on_loop([&](LocalNodes& nodes) {
     std::vector<Fault> events;
     for (const size_t other : link_ends(context, nodes, given, true)) {
-      nodes.network().heal(context.id_of(one), context.id_of(other));
-      end_fault(context, link_name(one, other));
-      events.push_back(context.registry().note(link_name(one, other) + " has healed"));
+      nodes.network().heal(context.id_of(node), context.id_of(other));
+      end_fault(context, link_name(node, other));
+      events.push_back(context.registry().note(link_name(node, other) + " has healed"));
     }
     return to_json(events);
   });
@@ -153,10 +153,10 @@ void restart_node(const Context& context, LocalNodes& nodes, size_t number) {
 }
 
 void restore_nodes(const Context& context, LocalNodes& nodes) {
-  for (size_t one = 1; one <= nodes.count() && nodes.network().has_cuts(); ++one) {
-    for (size_t other = one + 1; other <= nodes.count(); ++other) {
-      if (is_link_cut(context, nodes, one, other) && !has_fault(context, link_name(one, other)))
-        nodes.network().heal(context.id_of(one), context.id_of(other));
+  for (size_t node = 1; node <= nodes.count() && nodes.network().has_cuts(); ++node) {
+    for (size_t other = node + 1; other <= nodes.count(); ++other) {
+      if (is_link_cut(context, nodes, node, other) && !has_fault(context, link_name(node, other)))
+        nodes.network().heal(context.id_of(node), context.id_of(other));
     }
   }
   for (size_t number = 1; number <= nodes.count(); ++number) {

@@ -13,9 +13,9 @@ const std::vector<Subject>& all_subjects() {
 const Operation& find_operation(std::string_view name) {
   std::string names;
   for (const Subject& subject : all_subjects()) {
-    for (const Operation& one : subject.operations) {
-      if (one.name == name) return one;
-      names.append(names.empty() ? "" : ", ").append(one.name);
+    for (const Operation& operation : subject.operations) {
+      if (operation.name == name) return operation;
+      names.append(names.empty() ? "" : ", ").append(operation.name);
     }
   }
   throw Error(ErrorCode::invalid_argument, "there is no operation " + std::string(name) + ", only " + names);

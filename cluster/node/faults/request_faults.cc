@@ -38,8 +38,8 @@ intercept::Interception& interception(const Context& context) { return *context.
 [[noreturn]] void refuse_name(const std::string& kind, const std::string& name,
                               const std::vector<std::string_view>& known) {
   const std::string given = admin::lower_case(name);
-  const auto rank = [&](std::string_view one) {
-    const std::string lower = admin::lower_case(one);
+  const auto rank = [&](std::string_view candidate) {
+    const std::string lower = admin::lower_case(candidate);
     const size_t edits = edit_distance(given, lower, 64);
     return std::pair(edits > 2 && lower.find(given) == lower.npos, edits);
   };
@@ -150,7 +150,7 @@ std::string read_rule_frequency(const Arguments& given, intercept::Rule& rule) {
 std::string describe_rule_action(const intercept::Rule& rule) {
   const std::string delay = std::to_string(rule.delay.ms()) + " ms";
   std::string words;
-  const auto add = [&](std::string_view one) { words.append(words.empty() ? "" : " and ").append(one); };
+  const auto add = [&](std::string_view word) { words.append(words.empty() ? "" : " and ").append(word); };
   if (rule.disconnects && rule.delay > Duration()) return rule.is_applied ? "dropped response" : "dropped request";
   if (rule.disconnects) add("disconnect");
   if (rule.error != ErrorCode::none) add(error_name(rule.error));
@@ -213,8 +213,8 @@ template <class List, class NameOf>
 void write_distinct_names(const char* key, const List& list, NameOf name_of, JsonWriter& json) {
   std::set<std::string_view> seen{""};
   json.key(key), json.begin_array();
-  for (const auto& one : list) {
-    const std::string_view name = std::invoke(name_of, one);
+  for (const auto& element : list) {
+    const std::string_view name = std::invoke(name_of, element);
     if (seen.insert(name).second) json.string(name);
   }
   json.end_array();

@@ -5,19 +5,19 @@
 namespace ottla {
 
 void DelayedBatches::hold(BrokerId leader, ReplicationBatches& message, Instant now) {
-  for (ReplicationBatches::Partition& one : std::exchange(message.partitions, {})) {
-    const StreamNumber stream = one.stream.number;
-    if (!one.batches.empty()) {
-      held_.push_back({now, leader, message.window, std::move(one)});
+  for (ReplicationBatches::Partition& partition : std::exchange(message.partitions, {})) {
+    const StreamNumber stream = partition.stream.number;
+    if (!partition.batches.empty()) {
+      held_.push_back({now, leader, message.window, std::move(partition)});
       last_of_stream_[stream] = &held_.back();
     } else if (const auto last = last_of_stream_.find(stream); last != last_of_stream_.end()) {
       // No window limits these updates, so they get no entries of their own.
       ReplicationBatches::Partition& waiting = last->second->partition;
-      one.start = waiting.start;
-      one.batches = std::move(waiting.batches);
-      waiting = std::move(one);
+      partition.start = waiting.start;
+      partition.batches = std::move(waiting.batches);
+      waiting = std::move(partition);
     } else {
-      message.partitions.push_back(std::move(one));
+      message.partitions.push_back(std::move(partition));
     }
   }
 }
@@ -33,8 +33,8 @@ void DelayedBatches::release(Instant sent_last, std::deque<PeerEvent>& events) {
 }
 
 void DelayedBatches::drop_from(BrokerId leader) {
-  std::erase_if(last_of_stream_, [&](const auto& one) { return one.second->leader == leader; });
-  held_.remove_if([&](const Held& one) { return one.leader == leader; });
+  std::erase_if(last_of_stream_, [&](const auto& entry) { return entry.second->leader == leader; });
+  held_.remove_if([&](const Held& held) { return held.leader == leader; });
 }
 
 }  // namespace ottla

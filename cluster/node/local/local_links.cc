@@ -6,18 +6,18 @@
 
 namespace ottla {
 
-void LocalNetwork::cut(BrokerId one, BrokerId other) {
-  const bool is_new = cuts_.insert(std::minmax(one, other)).second;
-  OTTLA_ASSERT(is_new && one != other, one.value(), other.value());
-  if (!running_.contains(one) || !running_.contains(other)) return;
-  running_[one]->lose(other, PeerCloseReason::link);
-  running_[other]->lose(one, PeerCloseReason::link);
+void LocalNetwork::cut(BrokerId node, BrokerId other) {
+  const bool is_new = cuts_.insert(std::minmax(node, other)).second;
+  OTTLA_ASSERT(is_new && node != other, node.value(), other.value());
+  if (!running_.contains(node) || !running_.contains(other)) return;
+  running_[node]->lose(other, PeerCloseReason::link);
+  running_[other]->lose(node, PeerCloseReason::link);
 }
 
-void LocalNetwork::heal(BrokerId one, BrokerId other) {
-  const size_t healed = cuts_.erase(std::minmax(one, other));
-  OTTLA_ASSERT(healed == 1, one.value(), other.value());
-  for (const auto& [id, peer] : {std::pair(one, other), std::pair(other, one)}) {
+void LocalNetwork::heal(BrokerId node, BrokerId other) {
+  const size_t healed = cuts_.erase(std::minmax(node, other));
+  OTTLA_ASSERT(healed == 1, node.value(), other.value());
+  for (const auto& [id, peer] : {std::pair(node, other), std::pair(other, node)}) {
     if (!running_.contains(id)) continue;
     if (running_.contains(peer)) {
       running_[id]->events_.push_back({peer, running_[peer]->self_.incarnation});

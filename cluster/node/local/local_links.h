@@ -23,9 +23,9 @@ class LocalLinks;
 class LocalNetwork {
  public:
   // Both nodes lose their link, and none can be opened until it heals. Each reaches all others as before.
-  void cut(BrokerId one, BrokerId other);
-  void heal(BrokerId one, BrokerId other);
-  [[nodiscard]] bool is_cut(BrokerId one, BrokerId other) const { return cuts_.contains(std::minmax(one, other)); }
+  void cut(BrokerId node, BrokerId other);
+  void heal(BrokerId node, BrokerId other);
+  [[nodiscard]] bool is_cut(BrokerId node, BrokerId other) const { return cuts_.contains(std::minmax(node, other)); }
   [[nodiscard]] bool has_cuts() const { return !cuts_.empty(); }
 
   // The records of partitions reach this follower so much later, also those that are on their way. Delays add up.

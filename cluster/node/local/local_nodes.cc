@@ -178,10 +178,10 @@ bool LocalNodes::ready() const {
     if (!node(number)->ready()) return false;
     active.push_back(number);
   }
-  for (const size_t one : active) {
-    const MetadataImage& image = *node(one)->broker().image();
+  for (const size_t number : active) {
+    const MetadataImage& image = *node(number)->broker().image();
     for (const size_t other : active) {
-      if (other == one) continue;
+      if (other == number) continue;
       const BrokerImage* known = image.find_broker(BrokerId(static_cast<int32_t>(other)));
       if (known == nullptr || known->fenced || known->incarnation != node(other)->broker().incarnation()) return false;
     }

@@ -73,7 +73,7 @@ void ClusterJoiner::query(size_t contact) {
           me.contacts_[contact].error = kNotController;
         } else {
           me.contacts_[contact].error = response.error();
-          const auto is_lost = [](const Contact& one) { return !one.error.empty(); };
+          const auto is_lost = [](const Contact& candidate) { return !candidate.error.empty(); };
           const bool has_reachable_contact = !std::all_of(me.contacts_.begin(), me.contacts_.end(), is_lost);
           if (me.is_member_ && !has_reachable_contact && me.duplicate_id_deadline_ == Instant::never())
             me.finish_discovery();

@@ -48,7 +48,7 @@ CertificateReloader::CertificateReloader(Loop& loop, JobThreads& threads, const 
       renew_(std::move(renew)),
       submitter_(threads, [&loop] { loop.wake(); }),
       check_at_(monotonic_now()) {
-  if (std::ranges::all_of(listeners_, [](const ListenerKeys& one) { return one.files.empty(); }))
+  if (std::ranges::all_of(listeners_, [](const ListenerKeys& listener) { return listener.files.empty(); }))
     check_at_ = Instant::never();
   loop_.add_handler(*this);
 }
@@ -69,8 +69,8 @@ void CertificateReloader::turn(Instant now) {
   finished_.clear();
   if (is_reading_ || now < check_at_) return;
   std::vector<std::string> paths;
-  for (const ListenerKeys& one : listeners_) {
-    for (const auto& [path, text] : one.files) paths.push_back(path);
+  for (const ListenerKeys& listener : listeners_) {
+    for (const auto& [path, text] : listener.files) paths.push_back(path);
   }
   is_reading_ = true;
   check_at_ = Instant::never();

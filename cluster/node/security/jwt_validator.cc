@@ -36,8 +36,8 @@ std::optional<double> seconds_in(const Json& object, const char* name) {
 
 // The claim is one text, or a list of them.
 bool is_for(const Json& claims, const std::vector<std::string>& audiences) {
-  const auto is_ours = [&](const Json& one) {
-    return one.is_string() && std::ranges::count(audiences, one.get<std::string>()) != 0;
+  const auto is_ours = [&](const Json& audience) {
+    return audience.is_string() && std::ranges::count(audiences, audience.get<std::string>()) != 0;
   };
   const auto found = claims.find("aud");
   return found != claims.end() &&
@@ -51,13 +51,13 @@ Result<void, std::string> JwtValidator::load_jwks(const std::string& json) {
   const auto all = set.find("keys");
   if (all == set.end() || !all->is_array()) return Failure(std::string("expects a key set in JSON: {\"keys\": [...]}"));
   std::vector<Key> keys;
-  for (const Json& one : *all) {
-    const bool is_rsa = text_in(one, "kty") == "RSA";
-    if (text_in(one, "use") == "enc" || (!is_rsa && text_in(one, "crv") != "P-256")) continue;
-    const auto number = [&](const char* name) { return from_base64url(text_in(one, name)); };
+  for (const Json& jwk : *all) {
+    const bool is_rsa = text_in(jwk, "kty") == "RSA";
+    if (text_in(jwk, "use") == "enc" || (!is_rsa && text_in(jwk, "crv") != "P-256")) continue;
+    const auto number = [&](const char* name) { return from_base64url(text_in(jwk, name)); };
     const auto key = is_rsa ? SigningKey::rsa(number("n"), number("e")) : SigningKey::p256(number("x"), number("y"));
-    if (!key.ok()) return Failure("key \"" + text_in(one, "kid") + "\": " + key.error());
-    if (!one.contains("alg") || text_in(one, "alg") == key->algorithm()) keys.push_back({text_in(one, "kid"), *key});
+    if (!key.ok()) return Failure("key \"" + text_in(jwk, "kid") + "\": " + key.error());
+    if (!jwk.contains("alg") || text_in(jwk, "alg") == key->algorithm()) keys.push_back({text_in(jwk, "kid"), *key});
   }
   if (keys.empty() && !all->empty()) return Failure(std::string("has no key for RS256 or ES256"));
   keys_ = std::move(keys);
@@ -70,15 +70,15 @@ Result<std::string, std::string> JwtValidator::subject_of(std::string_view token
   const std::string_view signed_part = token.substr(0, token.rfind('.'));
   const Json header = parse_json(from_base64url(token.substr(0, token.find('.'))));
   // The key decides how the signature is checked. The token only names the key; one that names none may be of any.
-  const auto matches_header = [&](const Key& one) {
-    return one.key.algorithm() == text_in(header, "alg") &&
-           (!header.contains("kid") || one.id == text_in(header, "kid"));
+  const auto matches_header = [&](const Key& key) {
+    return key.key.algorithm() == text_in(header, "alg") &&
+           (!header.contains("kid") || key.id == text_in(header, "kid"));
   };
   if (std::ranges::none_of(keys_, matches_header) || header.contains("crit"))
     return refuse("is not signed by a known key, with RS256 or ES256");
   const std::string signature = from_base64url(token.substr(signed_part.size() + 1));
-  const auto verify_signature = [&](const Key& one) {
-    return matches_header(one) && one.key.verify_signature(signed_part, signature);
+  const auto verify_signature = [&](const Key& key) {
+    return matches_header(key) && key.key.verify_signature(signed_part, signature);
   };
   if (std::ranges::none_of(keys_, verify_signature)) return refuse("has a wrong signature");
 

@@ -112,7 +112,7 @@ Result<SecuritySetup, std::string> SecuritySetup::configure(SettingValues& node,
   }
   SecuritySetup files(node);
   SettingList directories = node.get(settings::kLogDirs);
-  while (const auto one = directories.next()) files.directories_.emplace_back(*one);
+  while (const auto directory = directories.next()) files.directories_.emplace_back(*directory);
   if (const auto before = files.directory_.read(secure_file::kNames); before.ok() && names.empty()) {
     std::istringstream lines(*before);
     for (std::string name; lines >> name;) names.push_back(name);

@@ -357,7 +357,7 @@ class Printer {
       FieldProtos fields;
       std::vector<Oneof> oneofs;
       std::map<int, size_t> places;  // in `oneofs`
-      for (const FieldProto* each : ordered(message.field(), [](const FieldProto& one) { return one.number(); })) {
+      for (const FieldProto* each : ordered(message.field(), [](const FieldProto& proto) { return proto.number(); })) {
         if (!each->has_oneof_index() || each->proto3_optional()) {
           fields.push_back(each);
           continue;
@@ -388,11 +388,11 @@ class Printer {
   template <class Parent>
   void types_and_extensions(const Parent& parent, NestedMessages& nested) {
     messages(nested);
-    for (const auto* each : ordered(parent.enum_type(), [](const auto& one) { return one.name(); })) {
+    for (const auto* each : ordered(parent.enum_type(), [](const auto& proto) { return proto.name(); })) {
       enumeration(*each, nested.scope);
     }
-    const FieldProtos fields =
-        ordered(parent.extension(), [](const FieldProto& one) { return std::pair(one.extendee(), one.number()); });
+    const FieldProtos fields = ordered(
+        parent.extension(), [](const FieldProto& proto) { return std::pair(proto.extendee(), proto.number()); });
     for (size_t at = 0; at < fields.size();) {
       const std::string& extendee = fields[at]->extendee();
       start(Section::extends);

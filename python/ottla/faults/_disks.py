@@ -58,4 +58,4 @@ class DiskFaults(FaultApi):
         ...     cluster.power_cut()
         [LostRecords(node=1, topic='clicks', partition=0, start=0, end=2)]
         """
-        return [LostRecords(**one) for one in self._fault("power_cut", nodes=nodes or None, restart=restart)["lost"]]
+        return [LostRecords(**lost) for lost in self._fault("power_cut", nodes=nodes or None, restart=restart)["lost"]]

@@ -35,7 +35,7 @@ class Checkpoint:
 
     def faults(self) -> list[dict[str, Any]]:
         """The later faults, and the earlier ones that are active."""
-        return [one for one in self.cluster._fault("history") if one["active"] or one["id"] > self._after]
+        return [fault for fault in self.cluster._fault("history") if fault["active"] or fault["id"] > self._after]
 
 
 class Isolation(Checkpoint):

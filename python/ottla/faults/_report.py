@@ -11,13 +11,14 @@ _ROWS_MAX = 60
 
 
 def fault_table(faults: list[dict[str, Any]]) -> Grid:
-    rows = [(_time(one), one["hits"], printable(one["description"])) for one in faults]
+    rows = [(_time(fault), fault["hits"], printable(fault["description"])) for fault in faults]
     return Grid(("time", "hits", "fault"), rows, rows_max=_ROWS_MAX)
 
 
 def error_table(errors: list[dict[str, Any]]) -> Grid:
     rows = [
-        (_time(one), one["node"], printable(one["clientId"]), one["api"], one["error"], one["count"]) for one in errors
+        (_time(error), error["node"], printable(error["clientId"]), error["api"], error["error"], error["count"])
+        for error in errors
     ]
     return Grid(("time", "node", "client", "api", "error", "count"), rows, rows_max=_ROWS_MAX)
 

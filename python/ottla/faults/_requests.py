@@ -27,8 +27,8 @@ def _snake_case(name: str) -> str:
 
 def _with_attributes(value: Any) -> Any:
     if isinstance(value, dict):
-        return SimpleNamespace(**{_snake_case(name): _with_attributes(one) for name, one in value.items()})
-    return [_with_attributes(one) for one in value] if isinstance(value, list) else value
+        return SimpleNamespace(**{_snake_case(name): _with_attributes(member) for name, member in value.items()})
+    return [_with_attributes(element) for element in value] if isinstance(value, list) else value
 
 
 @dataclasses.dataclass(frozen=True)
@@ -113,16 +113,16 @@ class RequestLog(Displayable, list[LoggedRequest]):
     def _page(self) -> Page:
         rows = [
             (
-                one.time.astimezone().time().isoformat("milliseconds"),
-                one.node,
-                printable(one.client_id, 30),
-                f"{one.api} v{one.version}",
-                printable(", ".join(one.groups + one.topics), 40),
-                one.duration and round(one.duration * 1000, 1),
-                ", ".join(one.errors) if one.errors and one.outcome == "answered" else one.outcome,
-                ", ".join(one.faults),
+                request.time.astimezone().time().isoformat("milliseconds"),
+                request.node,
+                printable(request.client_id, 30),
+                f"{request.api} v{request.version}",
+                printable(", ".join(request.groups + request.topics), 40),
+                request.duration and round(request.duration * 1000, 1),
+                ", ".join(request.errors) if request.errors and request.outcome == "answered" else request.outcome,
+                ", ".join(request.faults),
             )
-            for one in self
+            for request in self
         ]
         title = count(len(self), "request") + (f"; the log has dropped {self.dropped} older" if self.dropped else "")
         return Page(title, [Grid(["time", "node", "client", "api", "for", "ms", "result", "fault"], rows, rows_max=60)])

@@ -62,11 +62,11 @@ def reader(versions: Sequence[Schema], columns: Sequence[Column]) -> Schema:
     record is read, because recovery reads it again.
     """
     merger = _Merger()
-    roots = [merger.branches(json.loads(one.text), "") for one in versions]
+    roots = [merger.branches(json.loads(version.text), "") for version in versions]
     declared = f"STRUCT({', '.join(f'{quote(name)} {type}' for name, type in columns)})"
-    is_bare = len(columns) == 1 and not any(one["type"] == "record" for one in roots[0])
+    is_bare = len(columns) == 1 and not any(branch["type"] == "record" for branch in roots[0])
     merged = merger.merge(roots, columns[0].type if is_bare else declared)
-    references = {one.name: one for version in reversed(versions) for one in version.references}
+    references = {reference.name: reference for version in reversed(versions) for reference in version.references}
     return Schema(json.dumps(merged if len(merged) > 1 else merged[0]), "AVRO", references=references.values())
 
 
@@ -82,7 +82,7 @@ class _Merger:
 
     def branches(self, type: Any, namespace: str) -> list[_Branch]:
         if isinstance(type, list):
-            return [branch for one in type for branch in self.branches(one, namespace)]
+            return [branch for member in type for branch in self.branches(member, namespace)]
         found: _Branch = {"type": type} if isinstance(type, str) else dict(type)
         kind = found["type"]
         if not isinstance(kind, str):
@@ -93,14 +93,16 @@ class _Merger:
             self._definitions.setdefault(name, []).append(found)
             if "fields" in found:
                 inner = name.rpartition(".")[0]
-                found["fields"] = {one["name"]: self.branches(one["type"], inner) for one in found["fields"]}
+                found["fields"] = {field["name"]: self.branches(field["type"], inner) for field in found["fields"]}
             return [{"type": found["type"], "name": name}]
         if kind in ("array", "map"):
             part = "items" if kind == "array" else "values"
             return [{"type": kind, part: self.branches(found[part], namespace)}]
         if kind in (*_NUMBERS, "null", "boolean", "bytes", "string"):
             return [{key: value for key, value in found.items() if key != "name"}]
-        name = next((one for one in (_full_name(kind, namespace), kind) if one in self._definitions), "")
+        name = next(
+            (candidate for candidate in (_full_name(kind, namespace), kind) if candidate in self._definitions), ""
+        )
         if not name:  # a reference has it
             return [{"type": _full_name(kind, namespace)}]
         return [{"type": self._definitions[name][-1]["type"], "name": name}]
@@ -108,24 +110,26 @@ class _Merger:
     def merge(self, versions: list[list[_Branch]], declared: str, *, nullable: bool = False) -> list[Any]:
         """The branches of the newest version, each widened by the older ones."""
         every = [branch for version in versions for branch in version]
-        own = next(filter(None, ([one for one in version if one["type"] != "null"] for version in versions)), [])
-        is_single = all(sum(one["type"] != "null" for one in version) <= 1 for version in versions)
+        own = next(
+            filter(None, ([branch for branch in version if branch["type"] != "null"] for version in versions)), []
+        )
+        is_single = all(sum(branch["type"] != "null" for branch in version) <= 1 for version in versions)
         merged = [
-            self._widened(one, every if is_single else [it for it in every if _is_alike(it, one)], declared)
-            for one in own
+            self._widened(branch, every if is_single else [it for it in every if _is_alike(it, branch)], declared)
+            for branch in own
         ]
-        return ["null"] * (nullable or any(one["type"] == "null" for one in every)) + merged
+        return ["null"] * (nullable or any(branch["type"] == "null" for branch in every)) + merged
 
     def _widened(self, newest: _Branch, others: list[_Branch], declared: str) -> Any:
-        kind, same = newest["type"], [one for one in others if one["type"] == newest["type"]]
+        kind, same = newest["type"], [branch for branch in others if branch["type"] == newest["type"]]
         declared_kind, parts, _ = shape(declared)
         if kind in ("array", "map"):
             part = "items" if kind == "array" else "values"
-            merged = self.merge([one[part] for one in same], parts[-1].type if parts else "JSON")
+            merged = self.merge([branch[part] for branch in same], parts[-1].type if parts else "JSON")
             return {"type": kind, part: merged if len(merged) != 1 else merged[0]}
         if "name" in newest:
-            return self._named(newest["name"], [one["name"] for one in same], parts)
-        plain = {one["type"] for one in others if "logicalType" not in one}
+            return self._named(newest["name"], [branch["name"] for branch in same], parts)
+        plain = {branch["type"] for branch in others if "logicalType" not in branch}
         if kind in _NUMBERS and "logicalType" not in newest:  # an integer column takes no 7.0
             fitting = plain & {"int", "long"} if is_integer(declared_kind) else None
             return max(fitting or plain & {*_NUMBERS}, key=_NUMBERS.index)
@@ -138,22 +142,27 @@ class _Merger:
             return name
         self._written.add(name)
         newest = self._definitions[name][0]
-        every = [one for it in dict.fromkeys(names) for one in self._definitions[it] if one["type"] == newest["type"]]
+        every = [
+            definition
+            for it in dict.fromkeys(names)
+            for definition in self._definitions[it]
+            if definition["type"] == newest["type"]
+        ]
         merged = {**newest, "namespace": "", "aliases": sorted({*names} - {name})}
         if newest["type"] == "enum":
-            merged["symbols"] = list(dict.fromkeys(symbol for one in every for symbol in one["symbols"]))
+            merged["symbols"] = list(dict.fromkeys(symbol for definition in every for symbol in definition["symbols"]))
         elif newest["type"] == "record":
             types = {field.lower(): type for field, type in declared}
             merged["fields"] = []
-            for field in dict.fromkeys(field for one in every for field in one["fields"]):
-                versions = [one["fields"][field] for one in every if field in one["fields"]]
+            for field in dict.fromkeys(field for definition in every for field in definition["fields"]):
+                versions = [definition["fields"][field] for definition in every if field in definition["fields"]]
                 type = self.merge(versions, types.get(field.lower(), "JSON"), nullable=True)
                 merged["fields"].append({"name": field, "type": type, "default": None})
         return merged
 
 
-def _is_alike(one: _Branch, other: _Branch) -> bool:
-    return (one["type"], one.get("name")) == (other["type"], other.get("name"))
+def _is_alike(left: _Branch, right: _Branch) -> bool:
+    return (left["type"], left.get("name")) == (right["type"], right.get("name"))
 
 
 def _full_name(name: str, namespace: str | None) -> str:

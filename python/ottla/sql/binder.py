@@ -170,13 +170,15 @@ class Binder:
         macro = self._functions.macros.get((call["function_name"], len(call["arguments"])))
         if macro:
             parameters = [
-                Name("", one["name"] or name, one["expression"]) for name, one in zip(macro[0], call["arguments"])
+                Name("", given["name"] or name, given["expression"]) for name, given in zip(macro[0], call["arguments"])
             ]
             body = self.parse(macro[1])
             for part in syntax.walk(body):
                 part["query_location"] = call.get("query_location", 0)
             body = self.resolve(body, parameters)
-            hides_aggregate = self.has_aggregate(body) and not any(self.has_aggregate(one.value) for one in parameters)
+            hides_aggregate = self.has_aggregate(body) and not any(
+                self.has_aggregate(parameter.value) for parameter in parameters
+            )
             if hides_aggregate or "unnest(" in macro[1]:
                 return body
         return call
@@ -204,7 +206,9 @@ class Binder:
             if kind == "FUNCTION":
                 return self._call(part, scope, known, bound)
             if kind == "LAMBDA" and part["syntax_type"] == "LAMBDA_KEYWORD":
-                names = {one["column_names"][0].lower() for one in syntax.walk(part["lhs"]) if "column_names" in one}
+                names = {
+                    child["column_names"][0].lower() for child in syntax.walk(part["lhs"]) if "column_names" in child
+                }
                 return {**part, "expr": self.resolve(part["expr"], scope, known, bound | names)}
             if kind != "COLUMN_REF" or part["column_names"][0].lower() in bound:
                 return None
@@ -220,16 +224,18 @@ class Binder:
 
     def _column(self, path: Sequence[str], scope: Scope, aliases: dict[str, Node]) -> Node | None:
         first, second = path[0].lower(), path[1].lower() if len(path) > 1 else None
-        qualified = [one.value for one in scope if one.table.lower() == first and one.name.lower() == second]
-        bare = [one.value for one in scope if one.name.lower() == first and not one.needs_table]
-        row = [one for one in scope if one.table.lower() == first and one.is_starred]
+        qualified = [
+            column.value for column in scope if column.table.lower() == first and column.name.lower() == second
+        ]
+        bare = [column.value for column in scope if column.name.lower() == first and not column.needs_table]
+        row = [column for column in scope if column.table.lower() == first and column.is_starred]
         if qualified:
             value, fields = qualified[0], path[2:]
         elif bare:
             value, fields = bare[0] if second else {**bare[0], "written": first}, path[1:]  # HAVING needs the name
         elif row and not second:
-            items = ", ".join(f"{database.quote(one.name)} := ${at + 1}" for at, one in enumerate(row))
-            value, fields = self.parse(f"struct_pack({items})", *(one.value for one in row)), []
+            items = ", ".join(f"{database.quote(column.name)} := ${at + 1}" for at, column in enumerate(row))
+            value, fields = self.parse(f"struct_pack({items})", *(column.value for column in row)), []
         elif first in aliases:
             value, fields = aliases[first], path[1:]
         else:
@@ -242,22 +248,24 @@ class Binder:
         """The names and values that a `*` stands for."""
         table = star["relation_name"].lower()
         names = [
-            one for one in scope if one.is_starred and (one.table.lower() == table if table else not one.needs_table)
+            column
+            for column in scope
+            if column.is_starred and (column.table.lower() == table if table else not column.needs_table)
         ]
         if star["columns"] or not names:
             raise self.unsupported("a pattern of columns or fields", star, "name them")
         excluded = {("", name.lower()) for name in star["exclude_list"]}
-        excluded |= {(one["table"].lower(), one["column"].lower()) for one in star["qualified_exclude_list"]}
-        replaced = {one["key"].lower(): one["value"] for one in star["replace_list"]}
+        excluded |= {(entry["table"].lower(), entry["column"].lower()) for entry in star["qualified_exclude_list"]}
+        replaced = {entry["key"].lower(): entry["value"] for entry in star["replace_list"]}
         renamed = {
-            (one["key"].get("table", "").lower(), one["key"]["column"].lower()): one["value"]
-            for one in star["rename_list"]
+            (entry["key"].get("table", "").lower(), entry["key"]["column"].lower()): entry["value"]
+            for entry in star["rename_list"]
         }
         items = []
-        for one in names:
-            spellings = [(one.table.lower(), one.name.lower()), ("", one.name.lower())]
+        for column in names:
+            spellings = [(column.table.lower(), column.name.lower()), ("", column.name.lower())]
             if excluded.isdisjoint(spellings):
-                value = replaced.get(one.name.lower())
-                name = next((renamed[key] for key in spellings if key in renamed), one.name)
-                items.append((name, self.resolve(value, scope, aliases) if value else one.value))
+                value = replaced.get(column.name.lower())
+                name = next((renamed[key] for key in spellings if key in renamed), column.name)
+                items.append((name, self.resolve(value, scope, aliases) if value else column.value))
         return items

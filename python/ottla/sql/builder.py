@@ -37,7 +37,7 @@ _BELOW = ("COMPARE_LESSTHAN", "COMPARE_LESSTHANOREQUALTO")
 
 
 def sources_of(stage: Stage) -> list[Source]:
-    return [one for one in stage.ancestors() if isinstance(one, Source)]
+    return [ancestor for ancestor in stage.ancestors() if isinstance(ancestor, Source)]
 
 
 def _names(stage: Stage) -> str:
@@ -252,11 +252,11 @@ class Builder:
         row = f"row({listed(f'${at + 1}' for at in range(len(order)))})"
         if name in _PICKS and not call["distinct"]:  # with ORDER BY its state would keep all rows
             modifiers = [
-                f"'{'DESC' if one['type'] == 'DESCENDING' else 'ASC'} "
-                f"{'NULLS FIRST' if one['null_order'] == 'NULLS FIRST' else 'NULLS LAST'}'"
-                for one in (*own, *map(_ascending, order))
+                f"'{'DESC' if ordering['type'] == 'DESCENDING' else 'ASC'} "
+                f"{'NULLS FIRST' if ordering['null_order'] == 'NULLS FIRST' else 'NULLS LAST'}'"
+                for ordering in (*own, *map(_ascending, order))
             ]
-            keys = [*(one["expression"] for one in own), *order]
+            keys = [*(ordering["expression"] for ordering in own), *order]
             parts = listed(f"${at + 2}, {modifier}" for at, modifier in enumerate(modifiers))
             picked = binder.parse(f"{_PICKS[name]}($1, create_sort_key({parts}))", arguments[0], *keys)
             return {**picked, "filter": call["filter"]} if keys else call
@@ -284,7 +284,10 @@ class Builder:
         arguments = [
             part
             for call in ordered
-            for part in (*syntax.arguments_of(call), *(one["expression"] for one in call["order_bys"]["orders"]))
+            for part in (
+                *syntax.arguments_of(call),
+                *(ordering["expression"] for ordering in call["order_bys"]["orders"]),
+            )
             if binder.ids_in(part)
         ]
         arguments += [call["filter"] for call in ordered if call["filter"]]
@@ -306,7 +309,7 @@ class Builder:
         folds = {id: self._foldable(call, binder.types[id]) for id, call in zip(outputs, ordered)}
         block, retention = Block(key, outputs, True), self.options.retention
         if not source.is_table and all(folds.values()):
-            stage = Fold(source, what, key, {id: one for id, one in folds.items() if one}, is_final, retention)
+            stage = Fold(source, what, key, {id: fold for id, fold in folds.items() if fold}, is_final, retention)
         elif is_final and window:
             stage = Close(source, what, block, window)
         else:
@@ -349,7 +352,7 @@ class Builder:
             for call in calls
             for part in (
                 *call["partitions"],
-                *(one["expression"] for one in call["orders"]),
+                *(ordering["expression"] for ordering in call["orders"]),
                 *syntax.arguments_of(call),
             )
             if binder.ids_in(part)
@@ -437,7 +440,7 @@ class Builder:
                 )
             return Lookup(left, right, what, join), {}
 
-        left, right = (one if one.is_table else Collect(one, [], self.options.retention) for one in (left, right))
+        left, right = (side if side.is_table else Collect(side, [], self.options.retention) for side in (left, right))
         if kind == "INNER" and join.matches_one(left) and not join.matches_one(right):
             left, right, join = right, left, join._replace(pairs=[(b, a) for a, b in join.pairs])
         known, merged = {}, []
@@ -445,7 +448,7 @@ class Builder:
             both = [self.binder.parse(f"coalesce({x}, {y})") for x, y in ((a, b), (b, a))]
             type = self.binder.type_of(self.binder.expression(both[0]))
             merged.append(self.binder.new_id(a, type, label=self.binder.text(both[0])))
-            known.update({syntax.signature(one): merged[-1] for one in both})
+            known.update({syntax.signature(spelling): merged[-1] for spelling in both})
         marker = None
         if kind == "FULL" and not (0 < len(merged) == len(conditions) and all(map(join.matches_one, (left, right)))):
             marker = self.binder.new_id("has_left", "BOOLEAN")
@@ -460,7 +463,7 @@ class Builder:
             for a, b in itertools.permutations(sides, 2):
                 uses = binder.ids_in(a), binder.ids_in(b)
                 if all(uses) and uses[0] <= left.columns and uses[1] <= right.columns:
-                    types = [binder.type_of(binder.expression(one)) for one in (a, b)]
+                    types = [binder.type_of(binder.expression(side)) for side in (a, b)]
                     # The comparison casts a text, and so must the key. Only an ENUM is cast itself.
                     if types.count("VARCHAR") == 1 and not any(type.startswith("ENUM") for type in types):
                         other = types[types[0] == "VARCHAR"]
@@ -519,10 +522,10 @@ class Builder:
         binder, retention = self.binder, self.options.retention
         spans = self._spans(left, right, conditions)
         bounded = [Span(*pair, int(low), int(high)) for pair, (low, high) in spans.items() if high - low < math.inf]
-        span = min(bounded, key=lambda one: one.high - one.low, default=None)
+        span = min(bounded, key=lambda candidate: candidate.high - candidate.low, default=None)
         left, right, join = self._equalities(left, right, kind, conditions)
         if span is None:
-            kept = [one for one in (Retention.of(left, retention), Retention.of(right, retention)) if one]
+            kept = [limit for limit in (Retention.of(left, retention), Retention.of(right, retention)) if limit]
             if len(kept) < 2:
                 if not left.times or not right.times:
                     raise binder.refuse("a join of streams needs the event time of both sides; select it", node)

@@ -98,7 +98,7 @@ def typed(hint: Any, value: Any) -> Any:
     """A value of JSON as this type. Numbers and the types of columns become parts of SQL, so none is trusted."""
     origin, arguments = typing.get_origin(hint), typing.get_args(hint)
     if isinstance(hint, type) and dataclasses.is_dataclass(hint):
-        return hint(**{name: typed(_hints(hint)[name], one) for name, one in value.items()})
+        return hint(**{name: typed(_hints(hint)[name], member) for name, member in value.items()})
     if hint is Column:
         name, text = typed(list[str], value)
         with database.for_types().cursor() as db:
@@ -106,9 +106,9 @@ def typed(hint: Any, value: Any) -> Any:
     if type(None) in arguments:
         return None if value is None else typed(arguments[0], value)
     if origin in (tuple, list) and isinstance(value, list):
-        return origin(typed(arguments[0], one) for one in value)
+        return origin(typed(arguments[0], element) for element in value)
     if origin in (dict, Mapping):
-        return {arguments[0](key): typed(arguments[1], one) for key, one in value.items()}
+        return {arguments[0](key): typed(arguments[1], member) for key, member in value.items()}
     if hint is str:
         return value.encode().decode()
     if hint in (Any, type(value)) or (hint, type(value)) == (float, int) or value in arguments:

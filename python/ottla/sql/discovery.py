@@ -48,7 +48,7 @@ def discover(connection: Any, topic: str, value_format: Format | None = None) ->
     if not values:
         raise SqlError(f"topic {topic} has no value and no schema that would tell its columns; {declare}")
 
-    objects = [one for one in map(_parsed, values) if isinstance(one, dict)]
+    objects = [document for document in map(_parsed, values) if isinstance(document, dict)]
     if value_format != "kafka" and 2 * len(objects) >= len(values):
         fields = _fields(objects)
         if 0 < len(fields) <= _COLUMNS_MAX:
@@ -127,7 +127,7 @@ def _relation(topic: str, kind: Kind, fields: Sequence[Column], format: Format, 
     columns, renamed, taken = [], [], {"", *INTERNAL_COLUMNS}
     for name, type in fields:
         if name.lower() in taken or (name.lower() == "rowtime" and type != "TIMESTAMP"):
-            used = taken | {one.name.lower() for one in fields}
+            used = taken | {field.name.lower() for field in fields}
             name = next(f"{name}_{n}" for n in itertools.count(1) if f"{name}_{n}".lower() not in used)
             renamed.append(name)
         taken.add(name.lower())
@@ -148,10 +148,10 @@ def _is_text(value: bytes) -> bool:
 
 def _fields(objects: Sequence[dict[str, Any]]) -> dict[str, list[Any]]:
     """The values of each field. Names that differ in case are one field, unless an object has both."""
-    apart = {name.lower() for one in objects for name in _twins(one)}
+    apart = {name.lower() for document in objects for name in _twins(document)}
     spellings: dict[str, str] = {}
     fields: dict[str, list[Any]] = {}
-    for name, value in itertools.chain.from_iterable(one.items() for one in objects):
+    for name, value in itertools.chain.from_iterable(document.items() for document in objects):
         if not re.search("[\0\ud800-\udfff]", name):  # SQL cannot name the others
             fields.setdefault(name if name.lower() in apart else spellings.setdefault(name.lower(), name), []).append(
                 value
@@ -178,7 +178,9 @@ def _type(found: Sequence[Any], depth: int) -> str:
     if kinds and kinds <= {int, decimal.Decimal}:
         numbers = [decimal.Decimal(value) for value in values]
         scale = max(0, *(-int(number.as_tuple().exponent) for number in numbers))
-        return f"DECIMAL(38,{scale})" if max(0, *(one.adjusted() + 1 for one in numbers)) + scale <= 38 else "JSON"
+        return (
+            f"DECIMAL(38,{scale})" if max(0, *(number.adjusted() + 1 for number in numbers)) + scale <= 38 else "JSON"
+        )
     if kinds == {str}:
         times = {_time_type(value) for value in values}
         if "VARCHAR" in times or ("DATE" in times and len(times) > 1):

@@ -172,7 +172,7 @@ class Feed:
             partitions = {name: sorted(at for source, at in offsets if source == name) for name in self.topics}
             self.pipeline = Pipeline(plan, partitions, str(directory), encode)
             stack.callback(self.pipeline.close)
-            self._codecs = {one.relation.name: formats.Codec(self._link, one.relation) for one in plan.sources}
+            self._codecs = {source.relation.name: formats.Codec(self._link, source.relation) for source in plan.sources}
             # Each consumer has its sources by topic. Two sources of one topic need two positions, so two consumers.
             self._consumers: list[tuple[Any, dict[str, str]]] = []
             for name, topic in self.topics.items():

@@ -189,7 +189,7 @@ def _translate(definition: Definition, client: dict[str, str], topic: str) -> tu
     with connect() as db:
         translation = Translation(db)
         tree = syntax.parse(db, definition.select.sql)
-        result = translation.query(tree, {one.name.lower(): one.input for one in sources})
+        result = translation.query(tree, {source.name.lower(): source.input for source in sources})
     columns, values = _sink(relation, result, plan.keyed)
     common = f"WITH {', '.join(translation.common_tables)}\n" if translation.common_tables else ""
     select = f"{common}SELECT {', '.join(values)}\nFROM {result.sql} AS `_`"
@@ -205,7 +205,9 @@ def _translate(definition: Definition, client: dict[str, str], topic: str) -> tu
     if result.is_grouped:  # the changes of one key come from one task, in order
         job["table.exec.sink.upsert-materialize"] = "NONE"
     statements = [f"SET {literal(key)} = {literal(value)}" for key, value in job.items()]
-    statements += [one for source in sources for one in source.declarations(select, definition, client, topic)]
+    statements += [
+        statement for source in sources for statement in source.declarations(select, definition, client, topic)
+    ]
     sink = {
         "sink.delivery-guarantee": "exactly-once",
         "sink.transactional-id-prefix": topic,
@@ -286,8 +288,8 @@ class _Source:
             "rowpartition": self._term("_partition", "INTEGER"),
             "rowoffset": self._term("_offset", "BIGINT"),
         }
-        own += [Field(one, terms[one], is_hidden=True) for one, _ in relation.pseudocolumns if one in terms]
-        at = [one.name for one in own].index(relation.event_time)
+        own += [Field(column, terms[column], is_hidden=True) for column, _ in relation.pseudocolumns if column in terms]
+        at = [field.name for field in own].index(relation.event_time)
         passed = (
             self._term("_key_bytes", "BLOB"),
             terms["rowtime"],
@@ -299,9 +301,9 @@ class _Source:
             own[at] = own[at]._replace(term=own[at].term._replace(time="{t}.`_event_time`"))
         self.input = Input(name(relation.name), own)
         if relation.kind == "stream":
-            own += [Field(one, term, is_hidden=True) for one, term in zip(PASSED, passed)]
+            own += [Field(column, term, is_hidden=True) for column, term in zip(PASSED, passed)]
         elif bare == self._key or not relation.key:
-            key = next((one.term for one in own if (one.name,) == relation.key), terms["rowkey"])
+            key = next((field.term for field in own if (field.name,) == relation.key), terms["rowkey"])
             self.input.versions = (key, name(f"{relation.name}_versions"))
 
     @staticmethod
@@ -350,8 +352,8 @@ class _Source:
     ) -> str:
         relation, event_time, is_raw = self._relation, "`_timestamp`", declared != self._relation
         columns = [f"`_key` {flink_type(self._key)}", "`_timestamp` TIMESTAMP(3) METADATA FROM 'timestamp' VIRTUAL"]
-        for one, type in (("partition", "INT"), ("offset", "BIGINT")):
-            columns += [f"`_{one}` {type} METADATA FROM '{one}' VIRTUAL"] * (f"`_{one}`" in select)
+        for metadata, type in (("partition", "INT"), ("offset", "BIGINT")):
+            columns += [f"`_{metadata}` {type} METADATA FROM '{metadata}' VIRTUAL"] * (f"`_{metadata}`" in select)
         for column, type in relation.columns:
             own = name(self._own(column, type))
             if f".{own}" in select or column == relation.timestamp:
@@ -413,14 +415,14 @@ def _key(relation: Relation, parts: Sequence[Term]) -> tuple[str, str]:
     texts = [f"COALESCE({_json(part)}, 'null')" for part in parts]
     if len(relation.key) == 1:
         return "STRING", texts[0]
-    names = [literal(json.dumps(one, ensure_ascii=False) + ":") for one in relation.key]
-    members = " || ',' || ".join([f"{one} || {text}" for one, text in zip(names, texts)] or texts or ["''"])
+    names = [literal(json.dumps(column, ensure_ascii=False) + ":") for column in relation.key]
+    members = " || ',' || ".join([f"{label} || {text}" for label, text in zip(names, texts)] or texts or ["''"])
     return "STRING", f"'{{' || {members} || '}}'" if names else f"'[' || {members} || ']'"
 
 
 def _sink(relation: Relation, result: Input, keyed: bool) -> tuple[list[str], list[str]]:
     """The columns of the new topic, and their values."""
-    terms = [within(one.term, "`_`") for one in result.fields if not one.is_hidden]
+    terms = [within(field.term, "`_`") for field in result.fields if not field.is_hidden]
     if [term.type for term in terms] != [type for _, type in relation.columns]:
         raise Refusal("a result with other columns or types than its SELECT")
     named = dict(zip((column for column, _ in relation.columns), terms))
@@ -430,7 +432,9 @@ def _sink(relation: Relation, result: Input, keyed: bool) -> tuple[list[str], li
     if keyed:
         if not relation.key and not result.key and not result.is_grouped:
             raise Refusal("a result whose key is not among its columns", instead="select the key")
-        type, key = _key(relation, [named[one] for one in relation.key] or [within(one, "`_`") for one in result.key])
+        type, key = _key(
+            relation, [named[column] for column in relation.key] or [within(term, "`_`") for term in result.key]
+        )
         columns.append((f"`_key` {type}", key))
     elif passed := result.passed("_key"):
         columns.append(("`_key` BYTES", within(passed, "`_`").sql))

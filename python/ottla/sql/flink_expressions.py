@@ -252,9 +252,11 @@ class Expressions:
         if form == "CASE":
             checks = node["case_checks"]
             *values, other = self.common(
-                [self.term(one["then_expr"]) for one in checks] + [self.term(node["else_expr"])]
+                [self.term(check["then_expr"]) for check in checks] + [self.term(node["else_expr"])]
             )
-            whens = (f"WHEN {self.condition(one['when_expr'])} THEN {then.sql}" for one, then in zip(checks, values))
+            whens = (
+                f"WHEN {self.condition(check['when_expr'])} THEN {then.sql}" for check, then in zip(checks, values)
+            )
             return Term(f"CASE {' '.join(whens)} ELSE {other.sql} END", other.type)
         if form == "CONJUNCTION":
             return Term(f"({f' {type[12:]} '.join(map(self.condition, node['children']))})", "BOOLEAN")
@@ -369,7 +371,7 @@ class Expressions:
             texts = (f"COALESCE({self.cast(term, 'VARCHAR').sql}, '')" for term in terms)
             return Term(f"({' || '.join(texts)})", "VARCHAR")
         if function in ("~~", "!~~") and terms[1].value is not None:  # Flink's LIKE gives a backslash a meaning
-            pattern = "".join({"%": ".*", "_": "."}.get(one) or re.escape(one) for one in last)
+            pattern = "".join({"%": ".*", "_": "."}.get(character) or re.escape(character) for character in last)
             sql = f"REGEXP({terms[0].sql}, {literal(_WHOLE.format(pattern))})"
             return Term(sql if function == "~~" else f"(NOT {sql})", "BOOLEAN")
         if function == "date_part" and first.lower() in _UNITS:

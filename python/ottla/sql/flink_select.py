@@ -36,7 +36,7 @@ class Input:
     is_grouped: bool = False
 
     def passed(self, wanted: str) -> Term | None:
-        return next((one.term for one in self.fields if one.is_hidden and one.name == wanted), None)
+        return next((column.term for column in self.fields if column.is_hidden and column.name == wanted), None)
 
 
 def within(term: Term, table: str) -> Term:
@@ -72,7 +72,7 @@ class Translation:
 def _renamed(found: Input, names: list[str]) -> Input:
     if not names:
         return found
-    fields = [one._replace(name=new) for one, new in zip(found.fields, names)]
+    fields = [column._replace(name=new) for column, new in zip(found.fields, names)]
     return dataclasses.replace(found, fields=fields + found.fields[len(fields) :])
 
 
@@ -98,9 +98,9 @@ class _Block:
 
     def _column(self, parts: list[str]) -> Term:
         lower = [part.lower() for part in parts]
-        fields = [one for one in self._fields if not (one.is_hidden and one.name in PASSED)]
-        found = [(one.term, parts[2:]) for one in fields if [one.table, one.name.lower()] == lower[:2]]
-        found += [(one.term, parts[1:]) for one in fields if one.name.lower() == lower[0]]
+        fields = [column for column in self._fields if not (column.is_hidden and column.name in PASSED)]
+        found = [(column.term, parts[2:]) for column in fields if [column.table, column.name.lower()] == lower[:2]]
+        found += [(column.term, parts[1:]) for column in fields if column.name.lower() == lower[0]]
         if len(parts) == 1 and lower[0] in self._aliases:
             is_alias = self._groups is not None and not self._expressions.is_in_aggregate
             if not found or (is_alias and found[0][0] not in (self._groups or ())):
@@ -116,11 +116,13 @@ class _Block:
         """Makes the columns of an input visible, and returns its name for Flink."""
         self._tables += 1
         table = name(alias or f"_{self._tables}")
-        self._fields += [Field(one.name, within(one.term, table), alias.lower(), one.is_hidden) for one in found.fields]
+        self._fields += [
+            Field(column.name, within(column.term, table), alias.lower(), column.is_hidden) for column in found.fields
+        ]
         if side in ("FULL", "OUTER"):
             self._passed = {}
         elif side == "RIGHT":  # each row of the result has a row of this input
-            self._passed = {one: within(term, table) for one in PASSED if (term := found.passed(one))}
+            self._passed = {column: within(term, table) for column in PASSED if (term := found.passed(column))}
         return table
 
     # FROM
@@ -143,7 +145,7 @@ class _Block:
         function, arguments = call["function_name"].lower(), arguments_of(call)
         for argument in call["arguments"]:
             only(argument, f"an argument of {function}", "expression")
-        if any(one.name.lower() in ("window_start", "window_end", "window_time") for one in source.fields):
+        if any(column.name.lower() in ("window_start", "window_end", "window_time") for column in source.fields):
             raise Refusal("a window on rows that have the bounds of a window", call, "rename those columns in WITH")
         inner = _Block(self._translation, {})
         inner._fields = source.fields
@@ -151,9 +153,9 @@ class _Block:
         if time is None or not time.startswith("{t}."):
             raise Refusal("a window on a computed time", arguments[1], "put that time into a stream of its own")
         spans = arguments[3:] if function == "session" else arguments[2:]
-        sizes = [int(inner._expressions.cast(inner._expressions.term(one), "INTERVAL").value or 0) for one in spans]
+        sizes = [int(inner._expressions.cast(inner._expressions.term(span), "INTERVAL").value or 0) for span in spans]
         start, end, table = "{t}.window_start", "{t}.window_end", source.sql
-        bounds = [Term(one, "TIMESTAMP", window=(start, end)) for one in (start, end)]
+        bounds = [Term(bound, "TIMESTAMP", window=(start, end)) for bound in (start, end)]
         if function == "hop" and sizes[1] % sizes[0]:
             raise Refusal("a hopping window whose size is no multiple of its slide", call)
         if function == "session":
@@ -162,14 +164,14 @@ class _Block:
             if any(part["class"] != "COLUMN_REF" for part in parts):
                 raise Refusal("a session with a computed key", key, "compute the key in WITH")
             self._session_key = [part["column_names"][-1] for part in parts]
-            table += f" PARTITION BY ({', '.join(inner._expressions.term(one).sql for one in parts)})".replace(
+            table += f" PARTITION BY ({', '.join(inner._expressions.term(part).sql for part in parts)})".replace(
                 "{t}.", ""
             )
             # Flink joins two rows that are exactly the gap apart, and Ottla does not.
             sizes = [sizes[0] - _MILLISECOND]
             bounds[1] = bounds[1]._replace(sql=f"({end} + {interval(_MILLISECOND)})")
         sql = f"TABLE({function.upper()}(TABLE {table}, DESCRIPTOR({time[4:]}), {', '.join(map(interval, sizes))}))"
-        fields = [one._replace(term=one.term._replace(time=None)) for one in source.fields]
+        fields = [column._replace(term=column.term._replace(time=None)) for column in source.fields]
         return Input(sql, [*fields, Field("window_start", bounds[0]), Field("window_end", bounds[1])])
 
     def _from(self, node: Node) -> str:
@@ -187,7 +189,7 @@ class _Block:
         lefts, count = [self._column([column]) for column in using], len(self._fields)
         found, alias = self._input(node["right"])
         table = self._add(found, alias, side)
-        rights = {one.name.lower(): one.term for one in reversed(self._fields[count:])}
+        rights = {column.name.lower(): column.term for column in reversed(self._fields[count:])}
         pairs = [(term, rights[column.lower()]) for term, column in zip(lefts, using)]
         conditions = [self._expressions.compare(a, "=", b).sql for a, b in pairs]
         others = []
@@ -201,8 +203,8 @@ class _Block:
         pairs = [(a, b) for a, b in pairs if b in rights.values()]
         using = [column.lower() for column in using]
         for at in range(count, len(self._fields)):
-            one = self._fields[at]
-            self._fields[at] = one._replace(is_hidden=one.is_hidden or one.name.lower() in using)
+            column = self._fields[at]
+            self._fields[at] = column._replace(is_hidden=column.is_hidden or column.name.lower() in using)
         if form == "ASOF":
             return f"{left}\n{side} JOIN {self._versions(node, found, table, pairs, others, len(conditions))}"
         if side == "ANTI":  # Flink's NOT EXISTS keeps both sides for ever
@@ -237,7 +239,9 @@ class _Block:
             raise Refusal(f"{node['function_name']} with OVER", instead="there is row_number")
         only(node, "row_number", "function_name", "partitions", "orders", "start", "end", "exclude_clause")
         partitions = list(map(self._expressions.term, node["partitions"]))
-        return self._rank(partitions, [(self._expressions.term(one["expression"]), one) for one in node["orders"]])
+        return self._rank(
+            partitions, [(self._expressions.term(order["expression"]), order) for order in node["orders"]]
+        )
 
     def _rank(self, partitions: list[Term], orders: list[tuple[Term, Node]]) -> Term:
         keys = [
@@ -245,9 +249,9 @@ class _Block:
             f"NULLS {'FIRST' if 'FIRST' in how['null_order'] else 'LAST'}"
             for term, how in orders
         ]
-        times = [self._passed[one].sql for one in ("_time", "_event") if one in self._passed]
+        times = [self._passed[column].sql for column in ("_time", "_event") if column in self._passed]
         is_newest_first = any(term.sql in times and how["type"] == "DESCENDING" for term, how in orders[-1:])
-        ties = [self._passed[one].sql for one in ("_time", "_partition", "_offset") if one in self._passed]
+        ties = [self._passed[column].sql for column in ("_time", "_partition", "_offset") if column in self._passed]
         keys += [tie + " DESC" * is_newest_first for tie in ties if all(tie != term.sql for term, _ in orders)]
         self._partitions, by = partitions, ", ".join(_grouped(partitions))
         sql = f"{_RANK} ({by and f'PARTITION BY {by} '}ORDER BY {', '.join(keys)})"
@@ -258,14 +262,16 @@ class _Block:
 
     def _top(self, node: Node, items: list[Field]) -> tuple[Term, str] | None:
         """The rank that QUALIFY or LIMIT keeps rows by, and the condition on it."""
-        modifiers = {one["type"]: one for one in node["modifiers"] if one["type"] != "DISTINCT_MODIFIER"}
+        modifiers = {
+            modifier["type"]: modifier for modifier in node["modifiers"] if modifier["type"] != "DISTINCT_MODIFIER"
+        }
         if modifiers:
             if sorted(modifiers) != ["LIMIT_MODIFIER", "ORDER_MODIFIER"] or node["qualify"]:
                 raise Refusal("ORDER BY without LIMIT, LIMIT without ORDER BY, or either with QUALIFY,", node)
             limit = modifiers["LIMIT_MODIFIER"]
             only({**limit, "percent": limit["limit_type"] != "ROW_COUNT"}, "LIMIT", "limit", "limit_type")
             orders = [
-                (self._item(one["expression"], items, True), one) for one in modifiers["ORDER_MODIFIER"]["orders"]
+                (self._item(order["expression"], items, True), order) for order in modifiers["ORDER_MODIFIER"]["orders"]
             ]
             return self._rank([], orders), f"<= {self._expressions.term(limit['limit']).sql}"
         if not (qualify := node["qualify"]):
@@ -284,7 +290,7 @@ class _Block:
         if number := integer_of(node):
             return items[number - 1].term
         wanted = name_of(node) if prefers_alias else None
-        named = [one.term for one in items if wanted and one.name.lower() == wanted.lower()]
+        named = [column.term for column in items if wanted and column.name.lower() == wanted.lower()]
         return named[0] if named else self._expressions.term(node)
 
     def _items(self, node: Node) -> Iterator[Field]:
@@ -295,14 +301,14 @@ class _Block:
             yield Field(node["alias"] or node.get("column_names", [""])[-1], term)
             return
         only(node, "*", "relation_name", "exclude_list")
-        table, excluded = node["relation_name"].lower(), [one.lower() for one in node["exclude_list"]]
-        for one in self._fields:
-            if not one.is_hidden and table in ("", one.table) and one.name.lower() not in excluded:
+        table, excluded = node["relation_name"].lower(), [column.lower() for column in node["exclude_list"]]
+        for column in self._fields:
+            if not column.is_hidden and table in ("", column.table) and column.name.lower() not in excluded:
                 try:
-                    flink_type(one.term.type)
+                    flink_type(column.term.type)
                 except Refusal:
-                    raise Refusal(f"the column {one.name} of the type {one.term.type}", node) from None
-                yield Field(one.name, one.term)
+                    raise Refusal(f"the column {column.name} of the type {column.term.type}", node) from None
+                yield Field(column.name, column.term)
 
     def select(self, node: Node) -> Input:
         known = "modifiers cte_map select_list from_table where_clause group_expressions group_sets having qualify"
@@ -311,19 +317,23 @@ class _Block:
         passed = self._passed
         if node["group_expressions"] or node["aggregate_handling"] == "FORCE_AGGREGATES":
             self._passed = {}
-        items = [item for one in node["select_list"] for item in self._items(one)]
-        filters = self._filters + [expressions.condition(one) for one in filter(None, [node["where_clause"]])]
-        groups = [self._item(one, items) for one in node["group_expressions"]]
+        items = [item for selected in node["select_list"] for item in self._items(selected)]
+        filters = self._filters + [expressions.condition(clause) for clause in filter(None, [node["where_clause"]])]
+        groups = [self._item(expression, items) for expression in node["group_expressions"]]
         if node["group_sets"] not in ([], [list(range(len(groups)))]):
             raise Refusal("ROLLUP, CUBE or GROUPING SETS", node["group_expressions"][0])
-        distinct = next((one for one in node["modifiers"] if one["type"] == "DISTINCT_MODIFIER"), None)
+        distinct = next((modifier for modifier in node["modifiers"] if modifier["type"] == "DISTINCT_MODIFIER"), None)
         if distinct:
             only(distinct, "DISTINCT")
             if groups or expressions.aggregates or self._ranks or node["qualify"] or len(node["modifiers"]) > 1:
                 raise Refusal("DISTINCT with an aggregate or a rank", node, "put one of them into a subquery")
         if distinct or node["aggregate_handling"] == "FORCE_AGGREGATES":
             parts = [*expressions.aggregates, _RANK]
-            groups = [one.term for one in items if not one.term.constant and not any(p in one.term.sql for p in parts)]
+            groups = [
+                column.term
+                for column in items
+                if not column.term.constant and not any(p in column.term.sql for p in parts)
+            ]
         self._groups = groups
         having = node["having"] and expressions.condition(node["having"])
         self._groups = None
@@ -334,9 +344,9 @@ class _Block:
         if self._session_key is not None:  # Flink would move a filter before the sessions, and so split them
             key, others = (
                 {self._column([part]) for part in self._session_key},
-                {one for one in groups if not one.window},
+                {group for group in groups if not group.window},
             )
-            if filters or self._tables > 1 or key != others or all(one in key for one in groups):
+            if filters or self._tables > 1 or key != others or all(group in key for group in groups):
                 instead = "group by its key and its bounds, and filter or join in WITH before it"
                 raise Refusal("this use of session", node["from_table"], instead)
         rest = f"\nFROM {source}" + (f"\nWHERE {' AND '.join(filters)}" if filters else "")
@@ -344,12 +354,12 @@ class _Block:
             f"\nHAVING {having}" if having else ""
         )
         if is_grouped:
-            items = [one._replace(term=one.term._replace(time=None)) for one in items]
+            items = [column._replace(term=column.term._replace(time=None)) for column in items]
         if self._session_key is not None:
-            items = [one._replace(term=one.term._replace(window=())) for one in items]
-        fields = items + [Field(one, term._replace(time=None), is_hidden=True) for one, term in passed.items()]
+            items = [column._replace(term=column.term._replace(window=())) for column in items]
+        fields = items + [Field(column, term._replace(time=None), is_hidden=True) for column, term in passed.items()]
         found, columns = self._project(
-            fields, [*self._partitions, top[0]] if top else [one for one in groups if not one.constant]
+            fields, [*self._partitions, top[0]] if top else [group for group in groups if not group.constant]
         )
         found.sql = _nested(f"SELECT {_listed(columns)}{rest}")
         found.is_grouped = is_grouped and not self._ranks
@@ -360,7 +370,7 @@ class _Block:
         return found
 
     def union(self, parts: list[Input]) -> Input:
-        rows = [[one for one in part.fields if not one.is_hidden] for part in parts]
+        rows = [[cell for cell in part.fields if not cell.is_hidden] for part in parts]
         for wanted in PASSED:
             terms = [term for part in parts if (term := part.passed(wanted))]
             if len(terms) == len(parts):
@@ -368,7 +378,7 @@ class _Block:
         fields: list[Field] = []
         selects: list[list[str]] = [[] for _ in parts]
         for at, column in enumerate(zip(*rows)):
-            terms = self._expressions.common([within(one.term, "`_`") for one in column])
+            terms = self._expressions.common([within(cell.term, "`_`") for cell in column])
             has_time = all(term.time for term in terms)
             for select, term in zip(selects, terms):
                 select += [f"{term.sql} AS `_{at}`", *[f"{term.time} AS `_{at}_time`"] * has_time]
@@ -393,7 +403,7 @@ class _Block:
             window = tuple(column(bound, bound.rpartition(".")[2].strip("`")) for bound in term.window)
             return Term(own, term.type, time=time, window=window)
 
-        found = Input("", [one._replace(term=outside(one.term, one.name)) for one in fields])
+        found = Input("", [output._replace(term=outside(output.term, output.name)) for output in fields])
         found.key = tuple(outside(term._replace(time=None, window=())) for term in key)
         return found, columns
 

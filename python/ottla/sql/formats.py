@@ -121,11 +121,15 @@ class _Decoding:
             (f"CASE WHEN {text} NOT LIKE '{{%' THEN json_type({text}) <> 'OBJECT' END", f"'the {what} is no object'"),
         ]
         exact = {_field(self.relation, name).lower() for name in self.relation.renamed}
-        texts = json_values.any_case(text, found, fields, lambda layer, one: self.let(2 + layer, one), exact)
-        for column, one in zip(columns, texts):
+        texts = json_values.any_case(
+            text, found, fields, lambda layer, expression: self.let(2 + layer, expression), exact
+        )
+        for column, field_text in zip(columns, texts):
             if what == "key":  # or keys that differ would become the same
-                self.problems.append((f'{one} IS NULL AND "key" IS NOT NULL', literal(f"the key lacks {column.name}")))
-            self.field(column, one, form)
+                self.problems.append(
+                    (f'{field_text} IS NULL AND "key" IS NOT NULL', literal(f"the key lacks {column.name}"))
+                )
+            self.field(column, field_text, form)
 
     def kafka(self, what: str, column: Column, form: Form) -> None:
         data, type, hint = self.let(0, _unescaped(quote(what))), column.type, ""
@@ -176,13 +180,13 @@ def decode(relation: Relation, columns: Sequence[str], raw: str) -> str:
     check(relation, writes=False)
     decoding, is_table = _Decoding(relation), relation.kind == "table"
     sets_time = "rowtime" in columns and relation.event_time == "rowtime"
-    timed = [one for one in relation.columns if sets_time and one.name == relation.timestamp]
+    timed = [column for column in relation.columns if sets_time and column.name == relation.timestamp]
     required = "key" if is_table else "value"
     decoding.problems.append((f'"{required}" IS NULL', f"'the record has no {required}'"))
     if _is_typed(relation, "key") or _is_typed(relation, "value"):
         decoding.problems.append(("problem IS NOT NULL", "problem"))
     for what in ("key", "value"):
-        needed = [one for one in _parts(relation, what) if one.name in columns or one in timed]
+        needed = [column for column in _parts(relation, what) if column.name in columns or column in timed]
         if needed or what == "value":
             decoding.add(what, needed)
 
@@ -237,7 +241,10 @@ def _write_kafka(type: str, value: str, form: Form) -> str:
 
 
 def _write_key(relation: Relation) -> str:
-    parts = [(*one, f"struct_extract_at(_key, {at})::{one.type}") for at, one in enumerate(_parts(relation, "key"), 1)]
+    parts = [
+        (*column, f"struct_extract_at(_key, {at})::{column.type}")
+        for at, column in enumerate(_parts(relation, "key"), 1)
+    ]
     if not parts:
         return "encode(to_json(_key)::VARCHAR)"
     if _has_bare_key(relation):
@@ -323,8 +330,10 @@ class Codec:
         fields = [Column(_field(relation, name), type) for name, type in _parts(relation, what)]
         if latest.type == "AVRO":
             subject = self._connection.subject(f"{relation.topic}-{what}")
-            older = [subject.schema(one) for one in subject.versions()[-_VERSIONS_MAX:] if one < latest.version]
-            return avro.reader([latest, *(one for one in reversed(older) if one.type == "AVRO")], fields)
+            older = [
+                subject.schema(version) for version in subject.versions()[-_VERSIONS_MAX:] if version < latest.version
+            ]
+            return avro.reader([latest, *(schema for schema in reversed(older) if schema.type == "AVRO")], fields)
         found = {name.lower(): type for name, type in schema_columns(self._connection, relation.topic, what)}
         types = [(type, found.get(name.lower())) for name, type in fields]
         if not any(has is None or ("STRUCT" in type and has != type) for type, has in types):
@@ -354,10 +363,10 @@ class Codec:
                 reasons = subject.check(Schema(own[what]))
             elif format != "json_sr":  # which may allow any field
                 described = json.loads(self._connection._registry.codec(subject.name, found).describe(None))[0]
-                fields = {one.get("name") for one in described.get("children", ())}
+                fields = {child.get("name") for child in described.get("children", ())}
                 names = relation.key if what == "key" else [_field(relation, name) for name, _ in relation.columns]
                 if format == "protobuf":  # it also takes the JSON name myId for my_id
-                    plain = {str(one).replace("_", "").lower() for one in fields}
+                    plain = {str(field).replace("_", "").lower() for field in fields}
                     fields.update(name for name in names if name.lower() in plain)
                 is_union = found.text.lstrip().startswith("[")  # its branch depends on the row
                 reasons = [f"it has no field {name}" for name in names if name not in fields and not is_union]

@@ -89,7 +89,7 @@ def continuous(
     db: database.Connection, relation: Relation, columns: Sequence[Column], select: Select, types: Sequence[str]
 ) -> Select:
     """The SELECT with the columns and the key of the stream that it writes into."""
-    if select.partition_by and [one.strip('"').lower() for one in select.partition_by] != [
+    if select.partition_by and [column.strip('"').lower() for column in select.partition_by] != [
         *map(str.lower, relation.key)
     ]:
         raise SqlError(f"the records of {relation.name} get the key that it declares; leave PARTITION BY out")

@@ -106,12 +106,14 @@ def _pointers(names: Sequence[str]) -> str:
 
 def members(text: str, fields: Sequence[Column]) -> str:
     """The JSON texts of these fields in an object, NULL for a missing one. It raises if `text` is not JSON."""
-    return _split(text, lambda one: f"json_extract({one}, {_pointers([name for name, _ in fields] or [''])})", fields)
+    return _split(
+        text, lambda document: f"json_extract({document}, {_pointers([name for name, _ in fields] or [''])})", fields
+    )
 
 
 def whole(text: str, type: str) -> str:
     """`text` as `read` expects it. It is NULL if `text` is not JSON."""
-    listed = _split(f"('[' || {text} || ']')", lambda one: f"json_extract({one}, ['/0'])", [Column("", type)])
+    listed = _split(f"('[' || {text} || ']')", lambda document: f"json_extract({document}, ['/0'])", [Column("", type)])
     return f"CASE WHEN json_valid({text}) THEN ({listed})[1] END"
 
 
@@ -128,11 +130,15 @@ def any_case(
     if lower:
         unescaped = rf"CASE WHEN contains({text}, '\u') THEN json_extract({text}, '$')::VARCHAR ELSE {text} END"
         names = let(0, f"CASE WHEN list_position({found}, NULL) > 0 THEN json_keys(lower({unescaped})) END")
-        differs = " OR ".join(f"{found}[{at}] IS NULL AND list_contains({names}, {one})" for at, one in lower.items())
-        values = _split(text, lambda one: f"json_extract({one}, '$.*')", [Column("", type) for _, type in fields])
+        differs = " OR ".join(
+            f"{found}[{at}] IS NULL AND list_contains({names}, {lower_name})" for at, lower_name in lower.items()
+        )
+        values = _split(
+            text, lambda document: f"json_extract({document}, '$.*')", [Column("", type) for _, type in fields]
+        )
         values = let(1, f"CASE WHEN {names} IS NULL THEN NULL WHEN {differs} THEN {values} END")
-        for at, one in lower.items():
-            texts[at - 1] = f"coalesce({found}[{at}], {values}[list_position({names}, {one})])"
+        for at, lower_name in lower.items():
+            texts[at - 1] = f"coalesce({found}[{at}], {values}[list_position({names}, {lower_name})])"
     return [let(2, text) for text in texts]
 
 
@@ -215,15 +221,15 @@ def read(type: str, text: str, form: Form, depth: int = 0) -> Reading:
 
 def read_unquoted(type: str, text: str, form: Form, depth: int = 0) -> str:
     """Reads a text that is JSON, or the contents of a JSON string. The value is NULL if the text is wrong."""
-    one = f"_bare{depth}"
-    value = read(type, one, form, depth).checked()
-    return f"coalesce({_let(f'to_json({text})::VARCHAR', one, value)}, {_let(whole(text, type), one, value)})"
+    variable = f"_bare{depth}"
+    value = read(type, variable, form, depth).checked()
+    return f"coalesce({_let(f'to_json({text})::VARCHAR', variable, value)}, {_let(whole(text, type), variable, value)})"
 
 
 def _read_nested(type: str, text: str, form: Form, depth: int) -> str:
     """The value is NULL if any of its parts is wrong."""
     kind, parts, size = shape(type)
-    one = f"_one{depth}"
+    variable = f"_one{depth}"
     lets: list[tuple[str, str]] = []
 
     def let(_layer: int, expression: str) -> str:
@@ -242,16 +248,18 @@ def _read_nested(type: str, text: str, form: Form, depth: int) -> str:
     if kind in ("STRUCT", "TUPLE"):
         texts = [f"{found}[{at + 1}]" for at in range(len(parts))]
         if kind == "STRUCT":  # a lambda for each field would be slow to bind
-            texts = any_case(text, found, parts, lambda layer, one: let(layer, one) if layer < 2 else one)
-        value = let(0, f"row({', '.join(part(at, one) for at, one in enumerate(texts))})")
-        wrong += [f"struct_extract({value}, {at}) IS NULL AND {one} <> 'null'" for at, one in enumerate(texts, 1)]
+            texts = any_case(text, found, parts, lambda layer, sql: let(layer, sql) if layer < 2 else sql)
+        value = let(0, f"row({', '.join(part(at, part_text) for at, part_text in enumerate(texts))})")
+        wrong += [
+            f"struct_extract({value}, {at}) IS NULL AND {part_text} <> 'null'" for at, part_text in enumerate(texts, 1)
+        ]
     else:
-        value = let(0, f"list_transform({found}, lambda {one}: {part(-1, one)})")
-        wrong.append(f"len(list_filter({found}, lambda {one}: {one} <> 'null')) > list_count({value})")
+        value = let(0, f"list_transform({found}, lambda {variable}: {part(-1, variable)})")
+        wrong.append(f"len(list_filter({found}, lambda {variable}: {variable} <> 'null')) > list_count({value})")
     if kind == "MAP":  # a name is a string, or the JSON of a key that is no string
         is_text = parts[0].type in ("VARCHAR", "JSON")
-        key = f"{one}::{parts[0].type}" if is_text else read_unquoted(parts[0].type, one, form, depth)
-        value = f"try(map(list_transform(json_keys({text}), lambda {one}: {key}), {value}))"
+        key = f"{variable}::{parts[0].type}" if is_text else read_unquoted(parts[0].type, variable, form, depth)
+        value = f"try(map(list_transform(json_keys({text}), lambda {variable}: {key}), {value}))"
     body = f"CASE WHEN {' OR '.join(wrong or ['false'])} THEN NULL ELSE {value} END"
     for expression, name in reversed(lets):
         body = _let(expression, name, body)
@@ -270,20 +278,20 @@ def write_object(fields: Sequence[tuple[str, str]]) -> str:
 def write(type: str, value: str, form: Form, depth: int = 0) -> str:
     """`value` as a VARCHAR with JSON, or NULL."""
     kind, parts, size = shape(type)
-    one = f"_one{depth}"
+    variable = f"_one{depth}"
 
     def part(index: int, value: str) -> str:
         return write(parts[index].type, value, form, depth + 1)
 
     def joined(start: str, items: str, text: str, end: str) -> str:
-        return f"'{start}' || array_to_string(list_transform({items}, lambda {one}: {text}), ',') || '{end}'"
+        return f"'{start}' || array_to_string(list_transform({items}, lambda {variable}: {text}), ',') || '{end}'"
 
     if kind == "LIST":
-        return joined("[", value, f"coalesce({part(0, one)}, 'null')", "]")
+        return joined("[", value, f"coalesce({part(0, variable)}, 'null')", "]")
     if kind == "MAP":
-        key = write(re.sub("^JSON$", "VARCHAR", parts[0].type), f"struct_extract({one}, 'key')", form, depth + 1)
+        key = write(re.sub("^JSON$", "VARCHAR", parts[0].type), f"struct_extract({variable}, 'key')", form, depth + 1)
         name = f"CASE WHEN starts_with({key}, '\"') THEN {key} ELSE to_json({key})::VARCHAR END"
-        text = part(1, f"struct_extract({one}, 'value')")
+        text = part(1, f"struct_extract({variable}, 'value')")
         return joined("{", f"map_entries({value})", f"{name} || ':' || coalesce({text}, 'null')", "}")
     if kind in ("STRUCT", "TUPLE"):
         fields = [(name, part(at, f"struct_extract_at({value}, {at + 1})")) for at, (name, _) in enumerate(parts)]

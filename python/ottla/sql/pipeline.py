@@ -82,9 +82,11 @@ class Pipeline:
     ) -> None:
         self.plan = plan
         self._sources = {
-            source.relation.name: source for source in sorted(plan.sources, key=lambda one: not one.lookup)
+            source.relation.name: source for source in sorted(plan.sources, key=lambda source: not source.lookup)
         }
-        timed = [(name, number) for name, one in self._sources.items() if one.timed for number in partitions[name]]
+        timed = [
+            (name, number) for name, source in self._sources.items() if source.timed for number in partitions[name]
+        ]
         self.watermarks = Watermarks(timed, plan.options.idle)
         self._db = database.connect(
             directory=os.fspath(directory), memory_limit=plan.options.memory_limit, sql=plan.text
@@ -175,7 +177,9 @@ class Pipeline:
                     parts.append(_Part(source, 0, self._store.put(f"{source.name}_batch", self._decodes[name])))
                 else:
                     self._store.clear(f"{source.name}_batch")
-                if positions := [f"({number}, {offset})" for one, number, offset in replay or () if one == name]:
+                if positions := [
+                    f"({number}, {offset})" for source_name, number, offset in replay or () if source_name == name
+                ]:
                     self._reject(source, f"(_partition, _offset) IN ({listed(positions)})", "it raised")
             self._unmeasured += sum(part.end for part in parts)
             is_last = False
@@ -208,7 +212,9 @@ class Pipeline:
             except duckdb.Error as error:
                 found: list[tuple[str, int, int]] = []
                 for at, part in enumerate(parts if not is_muted and not self._error_alone([]) else ()):
-                    for row, reason in self._culprits(part, [one for one in parts[:at] if one.source.lookup]):
+                    for row, reason in self._culprits(
+                        part, [earlier for earlier in parts[:at] if earlier.source.lookup]
+                    ):
                         found += self._reject(part.source, f"rowid = {row}", reason)
                         if len(found) == _CULPRITS_MAX or self.plan.options.on_error == "stop":
                             rest = [part._replace(start=row + 1), *parts[at + 1 :], *rest]

@@ -105,7 +105,9 @@ class Plan:
         self.stages = stage.ancestors()
         self.sources = sources_of(stage)
         self.record_stages, self.last_record_stages = self._record_stages()
-        is_row_wise = not stage.is_table and all(one.rule in ("map", "source") for one in self._main_path(stage))
+        is_row_wise = not stage.is_table and all(
+            ancestor.rule in ("map", "source") for ancestor in self._main_path(stage)
+        )
         self._is_by_record = is_row_wise and "offset" in stage.record
         self.keeps_partitions = self._is_by_record and not self.keyed
         stage.needed |= {*self._ids, *(self._key or ())}
@@ -113,14 +115,18 @@ class Plan:
             parts = ["time", *["key"] * (not self.keyed), *["partition", "offset"] * self._is_by_record]
             stage.needed |= {stage.record[part] for part in parts if part in stage.record}
             stage.needed |= {self._time} if self._time and not self.keeps_partitions else set()
-        for number, one in enumerate(sorted(self.stages, key=lambda one: not one.what), 1):  # as EXPLAIN lists them
-            one.name = f"s{number}"
-        for one in reversed(self.stages):
-            one.demand()
+        for number, ancestor in enumerate(
+            sorted(self.stages, key=lambda ancestor: not ancestor.what), 1
+        ):  # as EXPLAIN lists them
+            ancestor.name = f"s{number}"
+        for ancestor in reversed(self.stages):
+            ancestor.demand()
 
-        self.has_state = any(one.bound() for one in self.stages) or any(source.timed for source in self.sources)
-        self.can_merge = not any(getattr(one, "retention", None) for one in self.stages)
-        is_by_watermark = any(one.rule in ("hold", "close", "fold") for one in self.stages)
+        self.has_state = any(ancestor.bound() for ancestor in self.stages) or any(
+            source.timed for source in self.sources
+        )
+        self.can_merge = not any(getattr(ancestor, "retention", None) for ancestor in self.stages)
+        is_by_watermark = any(ancestor.rule in ("hold", "close", "fold") for ancestor in self.stages)
         self.mixes_times = self.kind == "stream" and not self.keeps_partitions and not is_by_watermark
         self.can_split = self._can_split()
         self._check(planner)
@@ -142,7 +148,7 @@ class Plan:
             if self.kind == "table":
                 raise binder.refuse("a table's key comes from its GROUP BY or its source; PARTITION BY is for streams")
             scope = [Name("", column.name, syntax.column(id)) for column, id in zip(self.columns, self._ids)]
-            scope += [one for one in result.scope if binder.ids_in(one.value) <= stage.columns]
+            scope += [column for column in result.scope if binder.ids_in(column.value) <= stage.columns]
             nodes = [binder.resolve(binder.parse(text), scope) for text in binder.select.partition_by]
             stage, ids = planner.builder.compute(stage, nodes)
             return stage, list(dict.fromkeys(ids))
@@ -174,17 +180,19 @@ class Plan:
     def _main_path(stage: Stage) -> list[Stage]:
         """The stages that a row comes through, without the tables that it is looked up in."""
         inputs = stage.inputs[:1] if isinstance(stage, LookupJoin) else stage.inputs
-        return [stage, *(one for source in inputs for one in Plan._main_path(source))]
+        return [stage, *(upstream for source in inputs for upstream in Plan._main_path(source))]
 
     def _record_stages(self) -> tuple[list[Stage], list[Stage]]:
         """The stages before rows meet, and the last of them. Only their errors can be blamed on one record."""
-        lookups = {one for join in self.stages if isinstance(join, LookupJoin) for one in join.inputs[1].ancestors()}
-        combining = {one for one in self.stages if one.rule not in ("source", "constant", "map")} - lookups
-        before = [one for one in self.stages if combining.isdisjoint(one.ancestors())]
-        read = {self.result, *(source for one in self.stages if one not in before for source in one.inputs)}
+        lookups = {
+            stage for join in self.stages if isinstance(join, LookupJoin) for stage in join.inputs[1].ancestors()
+        }
+        combining = {stage for stage in self.stages if stage.rule not in ("source", "constant", "map")} - lookups
+        before = [stage for stage in self.stages if combining.isdisjoint(stage.ancestors())]
+        read = {self.result, *(source for stage in self.stages if stage not in before for source in stage.inputs)}
         # Whether DuckDB computes a row without a partner depends on the batch, so rows are tried without the join.
         read |= {join.inputs[0] for join in before if isinstance(join, LookupJoin)}
-        return before, [one for one in before if one in read]
+        return before, [stage for stage in before if stage in read]
 
     def _can_split(self) -> bool:
         path = self._main_path(self.result)
@@ -201,7 +209,9 @@ class Plan:
     def _check(self, planner: Planner) -> None:
         binder = planner.binder
         closes = (Close, CloseSessions, StreamJoin)
-        is_closing = any(isinstance(one, closes) or isinstance(one, Fold) and one.is_final for one in self.stages)
+        is_closing = any(
+            isinstance(stage, closes) or isinstance(stage, Fold) and stage.is_final for stage in self.stages
+        )
         if (
             binder.select.emit == "final"
             and not is_closing
@@ -281,7 +291,7 @@ class Plan:
         if not self._is_by_record:
             return f"ORDER BY {self._time}, row_number() OVER ()" if self._time else ""
         if self.keeps_partitions and all(
-            isinstance(one, (Source, Scan, Map)) and not getattr(one, "added", ()) for one in self.stages
+            isinstance(stage, (Source, Scan, Map)) and not getattr(stage, "added", ()) for stage in self.stages
         ):
             return ""
         position = f"{record['partition']}, {record['offset']}, row_number() OVER ()"

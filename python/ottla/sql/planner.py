@@ -72,7 +72,7 @@ class Planner:
         if not node["setop_all"]:
             stage = self.builder.aggregate(stage, list(map(syntax.column, ids)), [], ids)[0]
         scope = [Name("", name, syntax.column(id)) for name, id in zip(names, ids)]
-        items = [(one.name, one.value) for one in scope]
+        items = [(column.name, column.value) for column in scope]
         return self._finish(stage, items, self._modifiers(node, items, scope), scope)
 
     # --- FROM
@@ -93,13 +93,16 @@ class Planner:
             sql = syntax.render(binder.db, query)
             binder.note_unstable(table)
             try:
-                columns = [(one, binder.new_id(one, type, label=one)) for one, type in binder.describe(sql)]
+                columns = [
+                    (column_name, binder.new_id(column_name, type, label=column_name))
+                    for column_name, type in binder.describe(sql)
+                ]
             except duckdb.BinderException:  # DuckDB has bound it where it stands
                 advice = "compute it in the select list, or write unnest(...) in FROM"
                 raise binder.unsupported("a subquery that names columns of another table", table, advice) from None
             stage: Stage = Constant(sql, [binder.new_id("row", "BIGINT"), *(id for _, id in columns)])
             alias = table["alias"] or table.get("function", {}).get("function_name", "")
-            return stage, [Name(alias, one, syntax.column(id)) for one, id in columns]
+            return stage, [Name(alias, column_name, syntax.column(id)) for column_name, id in columns]
         if name is None:
             if table["type"] != "SUBQUERY":
                 raise binder.unsupported("this table", table)
@@ -115,18 +118,20 @@ class Planner:
             if any(argument["name"] for argument in call["arguments"]):
                 raise binder.refuse(f"write {call['function_name']}({WINDOWS[call['function_name']]})", call)
             time, *arguments = (binder.resolve(node, scope) for node in syntax.arguments_of(call)[1:])
-            if any(one.name.lower() in ("window_start", "window_end") for one in scope):
+            if any(column.name.lower() in ("window_start", "window_end") for column in scope):
                 raise binder.refuse(f"{name} has window_start or window_end already; rename them in a WITH", call)
             stage, start, end = self.builder.window(stage, call, time, arguments)
             scope += [Name("", "window_start", syntax.column(start)), Name("", "window_end", syntax.column(end))]
         alias = table["alias"] or name or ""
-        return stage, [one._replace(table=alias) for one in _renamed(scope, table["column_name_alias"])]
+        return stage, [column._replace(table=alias) for column in _renamed(scope, table["column_name_alias"])]
 
     def _subquery(self, node: Node, ctes: Ctes) -> tuple[Stage, Scope]:
         result, scope, taken = self.query(node, ctes), [], set[str]()
         for name, id in result.columns:
             unique = next(
-                one for n in range(len(taken) + 1) if (one := f"{name}_{n}" if n else name).lower() not in taken
+                candidate
+                for n in range(len(taken) + 1)
+                if (candidate := f"{name}_{n}" if n else name).lower() not in taken
             )
             taken.add(unique.lower())
             scope.append(Name("", unique, syntax.column(id)))
@@ -146,9 +151,12 @@ class Planner:
         # A table's key may be made of the record's position without the user's selecting it.
         labelled = {*own, *pseudo} - {"rowpartition", "rowoffset"}.difference(own)
         ids = {
-            one: binder.new_id(one, type, label=one if one in labelled else None) for one, type in source.types.items()
+            column: binder.new_id(column, type, label=column if column in labelled else None)
+            for column, type in source.types.items()
         }
-        return Scan(source, ids), [Name("", one, syntax.column(ids[one]), one in own) for one in (*own, *pseudo)]
+        return Scan(source, ids), [
+            Name("", column, syntax.column(ids[column]), column in own) for column in (*own, *pseudo)
+        ]
 
     def _join(self, node: Node, ctes: Ctes) -> tuple[_From, Scope]:
         binder, kind, table = self.binder, node["join_type"].replace("OUTER", "FULL"), node["right"]
@@ -163,12 +171,18 @@ class Planner:
 
         using = node["using_columns"]
         if node["ref_type"] == "NATURAL":
-            theirs = {one.name.lower() for one in others if one.is_starred}
-            using = [one.name for one in scope if one.is_starred and not one.needs_table and one.name.lower() in theirs]
+            theirs = {column.name.lower() for column in others if column.is_starred}
+            using = [
+                column.name
+                for column in scope
+                if column.is_starred and not column.needs_table and column.name.lower() in theirs
+            ]
         for name in using:
             (at, a), (other, b) = (
                 next(
-                    (at, one) for at, one in enumerate(side) if one.name.lower() == name.lower() and not one.needs_table
+                    (at, column)
+                    for at, column in enumerate(side)
+                    if column.name.lower() == name.lower() and not column.needs_table
                 )
                 for side in (scope, others)
             )
@@ -268,7 +282,7 @@ class Planner:
         # All expressions that are still to be computed. Each stage replaces those that it has computed by columns.
         rest: Any = [[value for _, value in items], having, qualify, self._modifiers(node, items, scope, aliases)]
         groups, rest = self._replaced([groups, rest], self._known)
-        visible = [id for one in scope if one.is_starred for id in sorted(binder.ids_in(one.value))]
+        visible = [id for column in scope if column.is_starred for id in sorted(binder.ids_in(column.value))]
 
         calls = self._calls(rest, binder.is_aggregate)
         if calls or groups or having or node["group_sets"]:
@@ -346,7 +360,7 @@ class Planner:
     def _finish(self, stage: Stage, items: list[tuple[str, Node]], modifiers: dict[str, Any], scope: Scope) -> Result:
         orders, on = modifiers["orders"], modifiers["on"]
         stage, ids = self.builder.compute(
-            stage, [*(value for _, value in items), *(one["expression"] for one in orders), *on]
+            stage, [*(value for _, value in items), *(order["expression"] for order in orders), *on]
         )
         columns = [(name, id) for (name, _), id in zip(items, ids)]
         visible = ids[: len(items)]
@@ -379,4 +393,4 @@ def _unwritten(node: Node) -> Node | None:
 
 
 def _renamed(scope: Scope, names: list[str]) -> Scope:
-    return [one._replace(name=name) for one, name in zip(scope, names)] + scope[len(names) :]
+    return [column._replace(name=name) for column, name in zip(scope, names)] + scope[len(names) :]

@@ -175,7 +175,7 @@ class Puller:
                 if not batch.offsets:
                     text = f"topic {relation.topic}, partition {min(unread)[1]}: no record came in {_SILENCE_SECONDS} s"
                     raise TimedOutError(ErrorCode.TIMED_OUT, text, retriable=True)
-                unread = {one: end for one, end in unread.items() if batch.offsets.get(one, -1) < end}
+                unread = {partition: end for partition, end in unread.items() if batch.offsets.get(partition, -1) < end}
                 if len(batch):
                     db.register("_ottla_records", codec.prepare(batch.topics[relation.topic]))
                     db.execute(f"CREATE OR REPLACE TEMP TABLE _ottla_batch AS {decode}")

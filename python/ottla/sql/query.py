@@ -94,7 +94,7 @@ def status_of(session: Session, definition: Definition) -> Status:
     found = worker.status(session.link, session.catalog, definition, session.local)
     fields = {field.name: getattr(found, field.name) for field in dataclasses.fields(Status)}
     if found.watermark is not None:
-        earliest, latest = ((one - _EPOCH) // one.resolution for one in (_EPOCH.min, _EPOCH.max))
+        earliest, latest = ((bound - _EPOCH) // bound.resolution for bound in (_EPOCH.min, _EPOCH.max))
         fields["watermark"] = _EPOCH + datetime.timedelta(microseconds=min(max(found.watermark, earliest), latest))
     return Status(**fields)
 
@@ -190,7 +190,7 @@ class Query(Displayable):
         self._session.flush()
         with self._session.errors():
             found = self._select(
-                f"WHERE {' AND '.join(f'{quote(one)} IS NOT DISTINCT FROM ?' for one in relation.key)}", parts
+                f"WHERE {' AND '.join(f'{quote(column)} IS NOT DISTINCT FROM ?' for column in relation.key)}", parts
             )
         return next(iter(list(found)), None)
 
@@ -273,8 +273,8 @@ class Background:
 
 @atexit.register
 def _close_all() -> None:
-    for one in list(_threads):
-        one.close()
+    for thread in list(_threads):
+        thread.close()
 
 
 os.register_at_fork(after_in_child=_threads.clear)
@@ -417,7 +417,11 @@ class Pump(Background):
                     "DELETE FROM _rows USING _new WHERE _rows._key IS NOT DISTINCT FROM _new._key; "
                     "INSERT INTO _rows FROM _new WHERE NOT _deleted"
                 )
-            if is_table and not is_present and all(feed.offsets[one] >= end for one, end in self._ends.items()):
+            if (
+                is_table
+                and not is_present
+                and all(feed.offsets[partition] >= end for partition, end in self._ends.items())
+            ):
                 is_present = True
                 if has_rows:
                     self._emit(db, f"SELECT {self._listed}, false AS {self.columns[-1]} FROM _rows")

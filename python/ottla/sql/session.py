@@ -67,12 +67,12 @@ class Session:
                 return
             self._closing.set()
             threads = [*self.watches.values(), *self._pumps]
-        for one in threads:
-            one.stopping.set()
+        for thread in threads:
+            thread.stopping.set()
         if self.local is not None:
             self.local.close()
-        for one in threads:
-            one.close()
+        for thread in threads:
+            thread.close()
         self.link.close()
 
     def __enter__(self) -> Session:
@@ -145,7 +145,7 @@ class Session:
             if not (unknown := re.match("Table with name (.+) does not exist", error.reason)):
                 raise
             close = difflib.get_close_matches(
-                unknown[1], [*(one.name for one in self.catalog.definitions()), *names.topics]
+                unknown[1], [*(definition.name for definition in self.catalog.definitions()), *names.topics]
             )
             reason = f"there is no stream, table, topic or data frame {unknown[1]}"
             raise SqlError(reason + (f"; did you mean {close[0]}?" if close else ""), *error.args[1:]) from None
@@ -154,7 +154,7 @@ class Session:
         plan = plan_query(query.select(names), names, query.options(self._defaults), None)
         sources = [source.relation for source in plan.sources]
         offsets = first_offsets(self.link, sources, self._starts(plan))
-        ends = {(one.name, at): end for one in sources for at, end in self.link.ends(one.topic).items()}
+        ends = {(source.name, at): end for source in sources for at, end in self.link.ends(source.topic).items()}
         pump = Pump(self, plan, offsets, {key: ends[key] for key in offsets}, query.limit)
         self._pumps.add(pump)
         return Changes(pump)
@@ -176,8 +176,8 @@ class Session:
 
         sources = [source.relation for source in plan.sources]
         return {
-            one.name: run_blocking(offsets(one.topic))
-            for one in [one for one in sources if one.kind == "stream"] or sources
+            source.name: run_blocking(offsets(source.topic))
+            for source in [source for source in sources if source.kind == "stream"] or sources
         }
 
     # --- CREATE
@@ -253,7 +253,7 @@ class Session:
     def _run(self, definition: Definition, *, is_new: bool) -> None:
         """A query that exists stays with the workers. If another program runs it, this one takes over after it."""
         is_running = not is_new and status_of(self, definition).state not in ("stopped", "paused")
-        if is_running and not any(one.get("since") for one in self.catalog.statuses(definition).values()):
+        if is_running and not any(status.get("since") for status in self.catalog.statuses(definition).values()):
             return
         with self._lock:
             self.link.check()
@@ -316,7 +316,10 @@ class Session:
 
     def _check(self, new: Definition, old: Definition | None) -> None:
         """Refuses a definition that does not fit the others."""
-        topic, others = new.relation.topic, [one for one in self.catalog.definitions() if one.id != (old or new).id]
+        topic, others = (
+            new.relation.topic,
+            [other for other in self.catalog.definitions() if other.id != (old or new).id],
+        )
         if topic.startswith((TOPIC, "__")) and not new.read_only:
             raise SqlError(f"topic {topic} is internal; choose another name, or WITH (kafka_topic = '...')")
         if old is not None and (users := self._users(old.relation, of_topic=_recomputes_stream(new, old))):
@@ -331,26 +334,26 @@ class Session:
             found = self.catalog.get(used.name)
             if found is not None and (found.relation != used or found.locked_until > time.time()) and found != old:
                 raise SqlError(f"another statement has changed {used.name} meanwhile")
-        writers = [one for one in others if one.is_query and one.relation.topic == topic]
+        writers = [other for other in others if other.is_query and other.relation.topic == topic]
         if writers and not new.is_insert:
             raise SqlError(f"query {writers[0].name} writes topic {topic} already; to add to a stream, say INSERT INTO")
-        queries = [new, *(one for one in others if one.is_query)]
+        queries = [new, *(other for other in others if other.is_query)]
         paths = {source.topic: [source.topic] for source in new.sources}  # from each topic that leads to the query
         for _ in queries:
-            for one in queries:
-                for output in paths.keys() & {one.relation.topic, dead_letter_topic(one)}:
-                    if one is new:
+            for query in queries:
+                for output in paths.keys() & {query.relation.topic, dead_letter_topic(query)}:
+                    if query is new:
                         raise SqlError(f"a query cannot read what it writes: {' -> '.join([*paths[output], output])}")
-                    for source in one.sources:
+                    for source in query.sources:
                         paths.setdefault(source.topic, [source.topic, *paths[output]])
 
     def _users(self, relation: Relation, *, of_topic: bool = False) -> list[Definition]:
         """The queries that read it, or insert into it."""
         return [
-            one
-            for one in self.catalog.definitions()
-            for used in [[*one.sources, *[one.relation] * one.is_insert]]
-            if one.name.lower() != relation.name.lower()
+            definition
+            for definition in self.catalog.definitions()
+            for used in [[*definition.sources, *[definition.relation] * definition.is_insert]]
+            if definition.name.lower() != relation.name.lower()
             and any(
                 it.name.lower() == relation.name.lower() or (of_topic and it.topic == relation.topic) for it in used
             )
@@ -373,8 +376,8 @@ class Session:
             raise SqlError(f"topic {topic} exists with {len(ends)} partitions, not {partitions}")
         if not new.is_query or new.is_insert:
             return
-        named = [one for one in self.catalog.definitions() if one.relation.topic == topic]
-        drop = _ending(sorted(named, key=lambda one: not one.is_insert)) or f"DROP STREAM {_name(topic)}"
+        named = [definition for definition in self.catalog.definitions() if definition.relation.topic == topic]
+        drop = _ending(sorted(named, key=lambda definition: not definition.is_insert)) or f"DROP STREAM {_name(topic)}"
         instead = f"choose another name or kafka_topic, or delete it: {drop} DELETE TOPIC"
         if old is None or not old.is_query or old.relation.topic != topic:
             if starts != ends:
@@ -426,11 +429,15 @@ class Session:
 
     def _target(self, statement: dialect.InsertValues | dialect.InsertSelect, names: _Names) -> Relation:
         relation = names.get(statement)
-        for one in self.catalog.definitions():
-            if one.relation.topic == relation.topic and one.is_query and one.relation.kind == "table":
-                raise _error(f"only its query writes table {one.relation.name}", statement, statement.name)
-            if one.relation == relation and one.read_only:
-                raise _error(f"{one.name} is a SOURCE, which is read-only", statement, statement.name)
+        for definition in self.catalog.definitions():
+            if (
+                definition.relation.topic == relation.topic
+                and definition.is_query
+                and definition.relation.kind == "table"
+            ):
+                raise _error(f"only its query writes table {definition.relation.name}", statement, statement.name)
+            if definition.relation == relation and definition.read_only:
+                raise _error(f"{definition.name} is a SOURCE, which is read-only", statement, statement.name)
         if relation.topic.startswith((TOPIC, "__")):
             raise _error(f"topic {relation.topic} is internal", statement, statement.name)
         return relation
@@ -468,9 +475,11 @@ class Session:
             users = self._users(relation, of_topic=statement.delete_topic)
             if statement.delete_topic:
                 users += [
-                    one
-                    for one in self.catalog.definitions()
-                    if one.relation.topic == relation.topic and one not in users and one.name.lower() != name.lower()
+                    definition
+                    for definition in self.catalog.definitions()
+                    if definition.relation.topic == relation.topic
+                    and definition not in users
+                    and definition.name.lower() != name.lower()
                 ]
             if users:
                 raise _error(f"{name} is in use; first {_ending(users)}", statement, name)
@@ -499,19 +508,19 @@ class Session:
     def _named_query(self, statement: dialect.Statement, name: str) -> Definition:
         found = self.catalog.get(name)
         if found is None or not found.is_query:
-            known = [one.name for one in self.catalog.definitions() if one.is_query]
+            known = [definition.name for definition in self.catalog.definitions() if definition.is_query]
             raise _error(f"there is no query {name}{options.suggest(name, known) if known else ''}", statement, name)
         return found
 
     def _control(self, statement: dialect.Control) -> Result:
-        queries = [one for one in self.catalog.definitions() if one.is_query]
+        queries = [definition for definition in self.catalog.definitions() if definition.is_query]
         if statement.name is not None:
             queries = [self._named_query(statement, statement.name)]
-        for one in queries:
-            self.control(statement.action, one)
+        for query in queries:
+            self.control(statement.action, query)
         if statement.name is not None and statement.action != "terminate":
             return Query(self, queries[0])
-        return Message(f"{statement.action.capitalize()}d {', '.join(one.name for one in queries) or 'no query'}")
+        return Message(f"{statement.action.capitalize()}d {', '.join(query.name for query in queries) or 'no query'}")
 
     def control(self, action: str, definition: Definition) -> None:
         if definition.locked_until > time.time():
@@ -535,12 +544,12 @@ class Session:
             columns = "topic, partitions INTEGER, replicas INTEGER"
             rows = sorted(
                 (
-                    one["topic"],
-                    len(one["partitions"]),
-                    max((len(it["replicas"]) for it in one["partitions"]), default=0),
+                    topic["topic"],
+                    len(topic["partitions"]),
+                    max((len(it["replicas"]) for it in topic["partitions"]), default=0),
                 )
-                for one in self.link.admin("metadata")["topics"]
-                if statement.all or not (one["internal"] or one["topic"].startswith(TOPIC))
+                for topic in self.link.admin("metadata")["topics"]
+                if statement.all or not (topic["internal"] or topic["topic"].startswith(TOPIC))
             )
         elif statement.what == "queries":
             columns = (
@@ -548,14 +557,23 @@ class Session:
                 "late BIGINT, bad BIGINT, state_size BIGINT, reason, waits_for"
             )
             fields = [column.split()[0] for column in columns.split(", ")[2:]]
-            statuses = [(one, status_of(self, one)) for one in definitions if one.is_query]
-            rows = [(one.name, one.relation.topic, *(getattr(it, name) for name in fields)) for one, it in statuses]
+            statuses = [(definition, status_of(self, definition)) for definition in definitions if definition.is_query]
+            rows = [
+                (definition.name, definition.relation.topic, *(getattr(it, name) for name in fields))
+                for definition, it in statuses
+            ]
         else:
             columns = "name, topic, key_format, value_format, has_query BOOLEAN"
             rows = [
-                (one.name, one.relation.topic, one.relation.key_format, one.relation.value_format, one.is_query)
-                for one in definitions
-                if f"{one.relation.kind}s" == statement.what and not one.is_insert
+                (
+                    definition.name,
+                    definition.relation.topic,
+                    definition.relation.key_format,
+                    definition.relation.value_format,
+                    definition.is_query,
+                )
+                for definition in definitions
+                if f"{definition.relation.kind}s" == statement.what and not definition.is_insert
             ]
         return self.store.report(f"{statement.what.capitalize()}: {len(rows)}", columns, rows)
 
@@ -582,10 +600,10 @@ class Session:
             title, select = "Pull query", target.select(names)
             with self.errors(select), self.store.cursor() as db:
                 rows = [
-                    (one.name, "copy", "reads what is new in its topic into a local copy", "a row for each key")
-                    if one.kind == "table"
-                    else (one.name, "read", f"reads its whole topic: {', '.join(columns)}", "none after the query")
-                    for one, columns in names.batch_query(db, select)[1]
+                    (relation.name, "copy", "reads what is new in its topic into a local copy", "a row for each key")
+                    if relation.kind == "table"
+                    else (relation.name, "read", f"reads its whole topic: {', '.join(columns)}", "none after the query")
+                    for relation, columns in names.batch_query(db, select)[1]
                 ]
         else:
             if isinstance(target, dialect.Query):
@@ -662,13 +680,13 @@ class _Names:
                 raise
         names = {name.name for before, name in zip(found, found[1:]) if before.word in ("PIVOT", "FROM", "JOIN")}
         relations = dict.fromkeys(filter(None, map(lookup, sorted(names - {""}))))
-        return select.sql, [(one, [name for name, _ in one.columns]) for one in relations]
+        return select.sql, [(relation, [name for name, _ in relation.columns]) for relation in relations]
 
 
 def _error(reason: str, statement: dialect.Statement, name: str) -> SqlError:
     """An error that points to a name."""
     return SqlError(
-        reason, statement.text, next((one.at for one in tokens.scan(statement.text) if one.name == name), None)
+        reason, statement.text, next((token.at for token in tokens.scan(statement.text) if token.name == name), None)
     )
 
 
@@ -708,6 +726,6 @@ def _name(name: str) -> str:
 def _ending(definitions: Sequence[Definition]) -> str:
     """The statements that remove these definitions."""
     return " and ".join(
-        f"{'TERMINATE' if one.is_insert else f'DROP {one.relation.kind.upper()}'} {_name(one.name)}"
-        for one in definitions
+        f"{'TERMINATE' if named.is_insert else f'DROP {named.relation.kind.upper()}'} {_name(named.name)}"
+        for named in definitions
     )

@@ -139,7 +139,7 @@ class Shell:
         if any(_width(line) > width for line in lines):
             pairs = [[[name, cell] for name, cell in zip(rows.columns, row) if cell] for row in cells]
             widths = [max(map(len, rows.columns)), 0]
-            lines = [line for one in pairs for line in ("", *_aligned(one, [False, False], widths, width))]
+            lines = [line for record in pairs for line in ("", *_aligned(record, [False, False], widths, width))]
         self._say("\n".join([printable(rows._title or ""), *lines]))
 
     # --- The prompt
@@ -198,7 +198,9 @@ class Shell:
             return ["    "]  # a tab that indents
         self._session.catalog.refresh()
         names, definitions = _Names(self._session, {}), self._session.catalog.definitions()
-        found = {one.name for one in definitions} | {one for one in names.topics if one[0] != "_" or "_" in word[:2]}
+        found = {definition.name for definition in definitions} | {
+            topic for topic in names.topics if topic[0] != "_" or "_" in word[:2]
+        }
         with self._session.store.cursor() as db:
             keywords = db.execute("SELECT keyword_name, keyword_category FROM duckdb_keywords()").fetchall()
         reserved = {name for name, category in keywords if category in ("reserved", "type_function")}
@@ -207,19 +209,23 @@ class Shell:
             if "." in word and not word.startswith('"'):
                 head, word = word[: word.rindex(".") + 1], word[word.rindex(".") + 1 :]
             known = set(map(str.lower, found))
-            named = [names(one.name) for one in tokens.scan(f"{before} {after}") if one.name.lower() in known]
-            relations = [one for one in named if one] or [one.relation for one in definitions]
-            columns = {name for one in relations for name, _ in one.columns} | set(PSEUDOCOLUMNS)
+            named = [names(token.name) for token in tokens.scan(f"{before} {after}") if token.name.lower() in known]
+            relations = [relation for relation in named if relation] or [
+                definition.relation for definition in definitions
+            ]
+            columns = {name for relation in relations for name, _ in relation.columns} | set(PSEUDOCOLUMNS)
             found = columns if head else found | columns
             if not head and not word.startswith('"'):
                 words = set(map(str.lower if word.islower() else str.upper, {*reserved, *_KEYWORDS}))
                 words |= {*options.OPTIONS, "window_start", "window_end"}
-        spellings = {one: one for one in words}
+        spellings = {keyword: keyword for keyword in words}
         for name in filter(str.isprintable, found):
             is_bare = name.isidentifier() and name.lower() not in reserved and not word.startswith('"')
             spellings[f'"{name}'] = name if is_bare else quote(name)
         start = word.lower().lstrip('"')
-        return sorted({head + one for name, one in spellings.items() if name.lower().lstrip('"').startswith(start)})
+        return sorted(
+            {head + spelling for name, spelling in spellings.items() if name.lower().lstrip('"').startswith(start)}
+        )
 
 
 class _History:
@@ -273,11 +279,18 @@ def _one_line(text: str) -> str:
     """The same JSON without control characters. Line breaks and tabs can only be white space in it."""
     if text.isprintable():
         return text
-    return "".join(one if one.isprintable() else " " if one in "\n\r\t" else json.dumps(one)[1:-1] for one in text)
+    return "".join(
+        character if character.isprintable() else " " if character in "\n\r\t" else json.dumps(character)[1:-1]
+        for character in text
+    )
 
 
 def _width(text: str) -> int:
-    return len(text) if text.isascii() else sum(1 + (unicodedata.east_asian_width(one) in "WF") for one in text)
+    return (
+        len(text)
+        if text.isascii()
+        else sum(1 + (unicodedata.east_asian_width(character) in "WF") for character in text)
+    )
 
 
 def _aligned(cells: list[list[str]], numeric: list[bool], widths: list[int], width_max: int) -> list[str]:

@@ -80,7 +80,9 @@ class Status:
         """One that cannot be read counts as none."""
         with contextlib.suppress(*MALFORMED):
             status: Status = typed(Status, {name: fields[name] for name in fields.keys() & vars(Status())})
-            if status.state in STATES and all(list(map(type, one)) == [str, int, int] for one in status.offsets):
+            if status.state in STATES and all(
+                list(map(type, position)) == [str, int, int] for position in status.offsets
+            ):
                 return status
         return Status()
 
@@ -105,7 +107,10 @@ def dead_letter_topic(definition: Definition) -> str:
 def topic_settings(link: Link, topic: str) -> dict[str, str]:
     """Nothing if the user may not see them, or the broker does not know the topic."""
     try:
-        return {one["name"]: one["value"] for one in link.admin("describe_settings", {"kind": "topic", "name": topic})}
+        return {
+            setting["name"]: setting["value"]
+            for setting in link.admin("describe_settings", {"kind": "topic", "name": topic})
+        }
     except Error as error:
         if error.code not in (ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION):
             raise
@@ -286,9 +291,10 @@ class _Attempt:
         self._has_dead_letter_topic = False
         # Compaction may remove a record whose effect is written. Replay needs it, or its retraction would never come.
         self._copied = {
-            one.name
-            for one in (source.relation for source in plan.sources if plan.has_state)
-            if one.kind == "table" or "compact" in topic_settings(link, one.topic).get("cleanup.policy", "compact")
+            relation.name
+            for relation in (source.relation for source in plan.sources if plan.has_state)
+            if relation.kind == "table"
+            or "compact" in topic_settings(link, relation.topic).get("cleanup.policy", "compact")
         }
         directory = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="ottla-sql-")))
         self._files = directory / "files"
@@ -322,7 +328,11 @@ class _Attempt:
     def _encoder(self) -> Callable[[str], str]:
         relation, plan = self._definition.relation, self._plan
         count = self._link.describe(relation.topic).partition_count
-        counts = {one for source, one in self._origin.partition_counts.items() if source not in self._lookups}
+        counts = {
+            partition_count
+            for source, partition_count in self._origin.partition_counts.items()
+            if source not in self._lookups
+        }
         kept = (
             f"CASE WHEN _partition < {count if plan.keeps_partitions and counts == {count} else 0} THEN _partition END"
         )
@@ -355,7 +365,7 @@ class _Attempt:
                 self._link.check()
                 feed.seek({key: feed.offsets.get(key, 0) for key in polled})
                 batches = self._records_of(group, {key: ends.get(key, 0) for key in polled})
-                skipped = [tuple(one) for entry, _ in group for one in entry.skipped]
+                skipped = [tuple(position) for entry, _ in group for position in entry.skipped]
                 for _ in feed.pipeline.run(batches, group[-1].entry.lifts, replay=skipped):
                     pass
             feed.offsets.update(ends)

@@ -124,7 +124,9 @@ class _Supervisor:
         self.error = error
 
     def _next_tick(self) -> float:
-        is_urgent = any(not one.is_alive or one.task.status != one.published for one in self._running.values())
+        is_urgent = any(
+            not running.is_alive or running.task.status != running.published for running in self._running.values()
+        )
         return min(self._tick_seconds, _PUBLISH_SECONDS / 2) if is_urgent else self._tick_seconds
 
     def _reconcile(self) -> None:
@@ -256,7 +258,7 @@ class LocalWorker(_Supervisor):
 
     def statuses(self, definition: Definition) -> dict[int, Status]:
         """Those of the tasks that it runs. They are newer than the catalog's."""
-        tasks = [one.task for key, one in list(self._running.items()) if key[0] == definition.id]
+        tasks = [running.task for key, running in list(self._running.items()) if key[0] == definition.id]
         return {
             task.index: dataclasses.replace(task.status, updated=time.time())
             for task in tasks
@@ -353,7 +355,7 @@ def prepare(
     sources = [source.relation for source in plan.sources]
     lookups = {source.relation.name for source in plan.sources if source.lookup}
     with Link(connection) as link:
-        found = {one.topic: link.describe(one.topic) for one in (*sources, definition.relation)}
+        found = {relation.topic: link.describe(relation.topic) for relation in (*sources, definition.relation)}
         counts = {source.name: found[source.topic].partition_count for source in sources}
         split = {name: count for name, count in counts.items() if name not in lookups}
         if tasks > max(split.values(), default=1) or (tasks > 1 and plan.has_state and len(set(split.values())) > 1):
@@ -369,7 +371,7 @@ def prepare(
             snapshot.Entry(
                 0,
                 {key: offset for key, offset in offsets.items() if key[0] in lookups or key[1] % tasks == index},
-                topics={topic: one.id for topic, one in found.items()},
+                topics={topic: description.id for topic, description in found.items()},
                 partition_counts=counts,
             )
             for index in range(tasks)
@@ -440,7 +442,7 @@ def pause(connection: Connection, catalog: Catalog, definition: Definition, loca
         catalog.refresh()
         runs_here = local is not None and any(key[0] == definition.id for key in list(local._running))
         if not runs_here and all(
-            one.state in ("stopped", "paused") for one in _task_statuses(catalog, definition, None)
+            task.state in ("stopped", "paused") for task in _task_statuses(catalog, definition, None)
         ):
             break
     fence(connection, definition)
@@ -454,11 +456,11 @@ def _task_statuses(catalog: Catalog, definition: Definition, local: LocalWorker 
     stored.update(local.statuses(definition) if local is not None else {})
     found = [stored.get(index, Status()) for index in range(definition.options.tasks)]
     is_chosen = local is not None and definition.id in local._chosen and not local._stopping.is_set()
-    for index, one in enumerate(found):
-        is_over = one.state == "stopped" or (one.state == "paused" and not definition.paused)
-        if is_over or (one.state != "paused" and time.time() - one.updated > STALE_SECONDS):
+    for index, task in enumerate(found):
+        is_over = task.state == "stopped" or (task.state == "paused" and not definition.paused)
+        if is_over or (task.state != "paused" and time.time() - task.updated > STALE_SECONDS):
             state, reason = ("starting", None) if is_chosen and not definition.paused else ("stopped", _NO_WORKER)
-            found[index] = dataclasses.replace(one, state=state, reason=reason, worker="")
+            found[index] = dataclasses.replace(task, state=state, reason=reason, worker="")
     return found
 
 
@@ -468,7 +470,7 @@ def status(
     """The status of a query, summed over its tasks, as the catalog was last read. The lag is that of now."""
     definition = catalog.current(definition) or definition
     tasks = _task_statuses(catalog, definition, local)
-    worst = min(tasks, key=lambda one: STATES.index(one.state))
+    worst = min(tasks, key=lambda task: STATES.index(task.state))
     if definition.paused and worst.state != "paused":
         worst = Status("paused")
     lag = 0
@@ -478,18 +480,18 @@ def status(
             _, starts, ends = run_blocking(connection._offset_bounds(source.topic))
             starts.update(definition.starts.get(source.name, {}))
             lag += sum(max(0, end - offsets.get((source.name, at), starts[at])) for at, end in ends.items())
-    watermarks = [one.watermark for one in tasks if one.watermark is not None]
+    watermarks = [task.watermark for task in tasks if task.watermark is not None]
     summed = ("records_in", "records_out", "late", "bad", "state_size", "steps")
-    totals: dict[str, Any] = {name: sum(getattr(one, name) for one in tasks) for name in summed}
+    totals: dict[str, Any] = {name: sum(getattr(task, name) for task in tasks) for name in summed}
     return Status(
         state=worst.state,
         reason=worst.reason,
-        worker="" if definition.paused else ", ".join(sorted({one.worker for one in tasks} - {""})),
+        worker="" if definition.paused else ", ".join(sorted({task.worker for task in tasks} - {""})),
         lag=lag,
         watermark=min(watermarks) if len(watermarks) == len(tasks) else None,
-        waits_for=next((one.waits_for for one in tasks if one.waits_for), None),
-        settled=lag == 0 and all(one.settled for one in tasks),
-        updated=min(one.updated for one in tasks),
+        waits_for=next((task.waits_for for task in tasks if task.waits_for), None),
+        settled=lag == 0 and all(task.settled for task in tasks),
+        updated=min(task.updated for task in tasks),
         **totals,
     )
 
@@ -497,7 +499,7 @@ def status(
 def _offsets(tasks: list[Status]) -> dict[tuple[str, int], int]:
     """The least offset of each partition, because all tasks read a lookup table."""
     return {
-        (source, at): offset for source, at, offset in sorted((x for one in tasks for x in one.offsets), reverse=True)
+        (source, at): offset for source, at, offset in sorted((x for task in tasks for x in task.offsets), reverse=True)
     }
 
 
@@ -515,24 +517,30 @@ def wait(
     deadline = time.monotonic() + (float("inf") if timeout is None else timeout)
     connection.flush(timeout)
     catalog.refresh()
-    for query in (*_writers(catalog, {one.topic for one in definition.sources}, {definition.id}), definition):
+    for query in (*_writers(catalog, {source.topic for source in definition.sources}, {definition.id}), definition):
         _wait_for(connection, catalog, query, local, deadline)
 
 
 def _writers(catalog: Catalog, topics: set[str], seen: set[str]) -> Iterator[Definition]:
     """The queries that lead to these topics, each after those that lead to it."""
-    for one in catalog.definitions():
-        if one.is_query and topics & {one.relation.topic, dead_letter_topic(one)} and one.id not in seen:
-            seen.add(one.id)
-            yield from _writers(catalog, {source.topic for source in one.sources}, seen)
-            yield one
+    for definition in catalog.definitions():
+        if (
+            definition.is_query
+            and topics & {definition.relation.topic, dead_letter_topic(definition)}
+            and definition.id not in seen
+        ):
+            seen.add(definition.id)
+            yield from _writers(catalog, {source.topic for source in definition.sources}, seen)
+            yield definition
 
 
 def _wait_for_lookups(link: Link, catalog: Catalog, definition: Definition, on_wait: Callable[[str], None]) -> None:
     """A new query would join the history of its stream with tables that other queries have not filled yet."""
     topics = {source.relation.topic for source in definition.plan().sources if source.lookup}
     done: set[str] = set()  # a writer may be replaced meanwhile
-    while writer := next((one for one in _writers(catalog, topics, set()) if one.id not in done), None):
+    while writer := next(
+        (candidate for candidate in _writers(catalog, topics, set()) if candidate.id not in done), None
+    ):
         reason = f"it waits until query {writer.name}, on which its lookup join depends, has caught up"
         _wait_for(link, catalog, writer, None, float("inf"), functools.partial(on_wait, reason))
         done.add(writer.id)
@@ -572,10 +580,12 @@ def _wait_for(
             raise Error(ErrorCode.INVALID_STATE, f"query {query.name} was dropped or replaced")
         tasks = _task_statuses(catalog, current, local)
         if current.paused and not on_wait:
-            reason = next((f": {one.reason}" for one in tasks if one.state == "paused"), f"; say RESUME {query.name}")
+            reason = next(
+                (f": {task.reason}" for task in tasks if task.state == "paused"), f"; say RESUME {query.name}"
+            )
             raise Error(ErrorCode.INVALID_STATE, f"query {query.name} is paused{reason}")
         offsets = _offsets(tasks)
-        is_same = all(one.steps and ids.items() <= one.topics.items() for one in tasks)
+        is_same = all(task.steps and ids.items() <= task.topics.items() for task in tasks)
         if (
             is_same
             and current.locked_until <= time.time()
@@ -584,14 +594,14 @@ def _wait_for(
             reached = reached or tasks
             if current.paused:
                 break
-            if all(one.settled or one.reported > then.reported + patience for one, then in zip(tasks, reached)):
+            if all(task.settled or task.reported > then.reported + patience for task, then in zip(tasks, reached)):
                 break
     else:
         now = status(connection, catalog, query, local)
         cause = now.reason or (local and local.error) or f"it is {now.state}, and {now.lag} offsets behind"
         raise TimedOutError(ErrorCode.TIMED_OUT, f"query {query.name} has not caught up: {cause}", retriable=True)
     _wait_until_stable(connection, query.relation.topic, deadline, on_wait)
-    if any(one.late or one.bad for one in tasks):
+    if any(task.late or task.bad for task in tasks):
         with contextlib.suppress(UnknownTopicError):  # somebody has deleted the dead letters
             _wait_until_stable(connection, dead_letter_topic(query), deadline, on_wait)
 

@@ -95,19 +95,22 @@ const setPassword = (page, existing) =>
 /** @param {any[]} all */
 function quotaTable(all) {
   if (all.length === 0) return empty("There are no quotas.");
-  const entity = (/** @type {any} */ one) =>
-    Object.entries(one.entity)
+  const entity = (/** @type {any} */ quota) =>
+    Object.entries(quota.entity)
       .map(([type, name]) => (name === null ? `the default ${type}` : `${type} ${name}`))
       .join(" with ");
   return [
     table(
       "Quotas",
       [
-        ["For", (one) => h("b.name", entity(one))],
-        ["On each node", (one) => Object.entries(one.quotas).map((pair) => h("div", h("code.name", pair.join("="))))],
+        ["For", (quota) => h("b.name", entity(quota))],
+        [
+          "On each node",
+          (quota) => Object.entries(quota.quotas).map((pair) => h("div", h("code.name", pair.join("=")))),
+        ],
       ],
       all.slice(0, PAGE_SIZE),
-      (one) => JSON.stringify(one.entity),
+      (quota) => JSON.stringify(quota.entity),
     ),
     all.length > PAGE_SIZE && empty("There are more quotas.", commandLine("ottla quota list")),
   ];
@@ -216,8 +219,8 @@ export default function access(page) {
                 table(
                   "Users",
                   [
-                    ["User", (one) => h("b.name", one.user)],
-                    ["Mechanisms", (one) => one.mechanisms, "wide"],
+                    ["User", (user) => h("b.name", user.user)],
+                    ["Mechanisms", (user) => user.mechanisms, "wide"],
                     [
                       "",
                       ({ user }) =>
@@ -237,7 +240,7 @@ export default function access(page) {
                     ],
                   ],
                   all,
-                  (one) => one.user,
+                  (user) => user.user,
                 ),
               ),
         ),

@@ -72,12 +72,14 @@ function disks(directories) {
 
 /** @param {any} cluster @param {any} activity */
 function nodeTable(cluster, activity) {
-  const rates = (/** @type {any} */ node) => activity?.nodes.find((/** @type {any} */ one) => one.id === node.id);
+  const rates = (/** @type {any} */ node) =>
+    activity?.nodes.find((/** @type {any} */ measured) => measured.id === node.id);
   const rate = (/** @type {string} */ name) => (/** @type {any} */ node) =>
     rates(node) ? `${format.bytes(rates(node)[name])}/s` : format.NONE;
-  const own = (/** @type {any} */ node) => cluster.directories.filter((/** @type {any} */ one) => one.node === node.id);
+  const own = (/** @type {any} */ node) =>
+    cluster.directories.filter((/** @type {any} */ directory) => directory.node === node.id);
   const nodes = [...cluster.nodes].sort(
-    (one, other) => (one.rack ?? "").localeCompare(other.rack ?? "") || one.id - other.id,
+    (left, right) => (left.rack ?? "").localeCompare(right.rack ?? "") || left.id - right.id,
   );
   const hasRates = activity?.nodes.length > 0;
   return table(
@@ -89,7 +91,7 @@ function nodeTable(cluster, activity) {
         "State",
         (node) => [
           badge(TONES[node.state] ?? "idle", node.state),
-          own(node).some((/** @type {any} */ one) => one.cordoned) && badge("info", "cordoned"),
+          own(node).some((/** @type {any} */ directory) => directory.cordoned) && badge("info", "cordoned"),
         ],
       ],
       [
@@ -123,13 +125,13 @@ export default function cluster(page) {
   const throughput = (/** @type {any} */ { nodes, history, events }) => {
     if (nodes.length === 0 && events.length === 0) return onlyOttla();
     const sum = (/** @type {string} */ name) =>
-      nodes.reduce((/** @type {number} */ total, /** @type {any} */ one) => total + one[name], 0);
+      nodes.reduce((/** @type {number} */ total, /** @type {any} */ node) => total + node[name], 0);
     const series = [
       ["Produced", "bytesIn"],
       ["Consumed", "bytesOut"],
     ].map(([name, member]) => ({
       name,
-      points: history.map((/** @type {any} */ one) => [one.timestamp, one[member]]),
+      points: history.map((/** @type {any} */ sample) => [sample.timestamp, sample[member]]),
     }));
     return [
       figures([
@@ -153,11 +155,11 @@ export default function cluster(page) {
         return [
           h(
             "div.stack.problems",
-            cluster.problems.map((/** @type {any} */ one) =>
+            cluster.problems.map((/** @type {any} */ problem) =>
               notice(
-                one.advice ? "info" : cluster.health === "unavailable" ? "bad" : "warn",
-                prose(one.problem),
-                prose(one.remedy),
+                problem.advice ? "info" : cluster.health === "unavailable" ? "bad" : "warn",
+                prose(problem.problem),
+                prose(problem.remedy),
               ),
             ),
             cluster.health === "unknown" &&

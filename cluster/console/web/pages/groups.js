@@ -60,7 +60,7 @@ const firstOf = (names = []) =>
     : names.slice(0, 8).join(", ") + (names.length > 8 ? ` and ${names.length - 8} more` : "");
 
 /** @param {{topic: string, partition: number}} one */
-const partitionName = (one) => `${one.topic}-${one.partition}`;
+const partitionName = (partition) => `${partition.topic}-${partition.partition}`;
 
 /** @param {any} group a share group of a cluster that counts these records */
 const queueCard = (group) =>
@@ -88,8 +88,8 @@ export function groups(page) {
   /** @type {Map<string, Trend>} */
   let lags = new Map();
   const noteLags = (/** @type {any} */ { groups }) => {
-    lags = new Map(groups.map((/** @type {any} */ one) => [one.group, lags.get(one.group) ?? new Trend()]));
-    for (const one of groups) if (one.lagIsComplete) lags.get(one.group)?.add(Number(one.lag));
+    lags = new Map(groups.map((/** @type {any} */ group) => [group.group, lags.get(group.group) ?? new Trend()]));
+    for (const group of groups) if (group.lagIsComplete) lags.get(group.group)?.add(Number(group.lag));
   };
   const list = page.watch("view_groups", () => ({ filter: page.get("filter"), first: page.first }), 1000, {
     vital: true,
@@ -107,22 +107,22 @@ export function groups(page) {
               table(
                 "Groups",
                 [
-                  ["Group", (one) => h("a.name", { href: link(["groups", one.group]) }, one.group)],
-                  ["Type", (one) => one.type, "wide"],
+                  ["Group", (group) => h("a.name", { href: link(["groups", group.group]) }, group.group)],
+                  ["Type", (group) => group.type, "wide"],
                   [
                     "State",
-                    (one) =>
-                      one.deadLetterProblems?.length ? badge("bad", "dead letters stuck") : stateBadge(one.state),
+                    (group) =>
+                      group.deadLetterProblems?.length ? badge("bad", "dead letters stuck") : stateBadge(group.state),
                     "wide",
                   ],
-                  ["Members", (one) => format.number(one.memberCount), "number wide"],
-                  ["Topics", (one) => h("span.name", topicLinks(one.topics ?? [])), "wide"],
+                  ["Members", (group) => format.number(group.memberCount), "number wide"],
+                  ["Topics", (group) => h("span.name", topicLinks(group.topics ?? [])), "wide"],
                   ["Lag", lagOf, "number"],
-                  ["Behind by", (one) => format.duration(one.lagMs), "number"],
-                  ["Trend", (one) => trendOf(lags.get(one.group)), "wide trend"],
+                  ["Behind by", (group) => format.duration(group.lagMs), "number"],
+                  ["Trend", (group) => trendOf(lags.get(group.group)), "wide trend"],
                 ],
                 groups,
-                (one) => one.group,
+                (group) => group.group,
               ),
               pager(page, total),
             ]
@@ -141,11 +141,11 @@ export function groups(page) {
 /** @param {Page} page @param {string} group @param {{topics: string[], type: string}} state */
 function reset(page, group, { topics, type }) {
   const given = (/** @type {any} */ { topic, partition, to }) => ({ group, topic, partition, to });
-  const change = (/** @type {any} */ one) => {
-    const lag = BigInt(one.logEndOffset) - BigInt(one.offset);
-    if (type === "share") return `lag ${format.number(one.previousLag)} → ${format.number(lag)}`;
-    if (one.previousOffset === null) return format.NONE;
-    const step = BigInt(one.offset) - BigInt(one.previousOffset);
+  const change = (/** @type {any} */ planned) => {
+    const lag = BigInt(planned.logEndOffset) - BigInt(planned.offset);
+    if (type === "share") return `lag ${format.number(planned.previousLag)} → ${format.number(lag)}`;
+    if (planned.previousOffset === null) return format.NONE;
+    const step = BigInt(planned.offset) - BigInt(planned.previousOffset);
     return step === 0n ? "none" : step > 0n ? `skips ${format.number(step)}` : `reads ${format.number(-step)} again`;
   };
   openDialog(page, {
@@ -174,12 +174,12 @@ function reset(page, group, { topics, type }) {
           "Preview",
           [
             ["Partition", partitionName],
-            ["Now", (one) => format.number(one.previousOffset), "number"],
-            ["New", (one) => h("b", format.number(one.offset)), "number"],
+            ["Now", (planned) => format.number(planned.previousOffset), "number"],
+            ["New", (planned) => h("b", format.number(planned.offset)), "number"],
             ["Effect", change],
           ],
           resets.slice(0, 500),
-          (one) => `${one.topic} ${one.partition}`,
+          (planned) => `${planned.topic} ${planned.partition}`,
         ),
         resets.length > 500 && h("p", `And ${format.count(resets.length - 500, "more partition")}.`),
       ];
@@ -203,11 +203,11 @@ export function group(page) {
     const add = (/** @type {string} */ tone, /** @type {string} */ text) =>
       (changes = [{ at: Date.now(), tone, text }, ...changes].slice(0, 100));
     const absent = (/** @type {any} */ from, /** @type {any} */ to) => {
-      const ids = new Set(to.members.map((/** @type {any} */ one) => one.memberId));
-      return from.members.filter((/** @type {any} */ one) => !ids.has(one.memberId));
+      const ids = new Set(to.members.map((/** @type {any} */ member) => member.memberId));
+      return from.members.filter((/** @type {any} */ member) => !ids.has(member.memberId));
     };
-    for (const one of absent(before, now)) add("warn", `${one.clientId} has left.`);
-    for (const one of absent(now, before)) add("good", `${one.clientId} has joined.`);
+    for (const member of absent(before, now)) add("warn", `${member.clientId} has left.`);
+    for (const member of absent(now, before)) add("good", `${member.clientId} has joined.`);
     if (before.state !== now.state)
       add("info", `The group is ${stateText(now.state).replace("rebalance", "a rebalance")}.`);
   };
@@ -244,7 +244,7 @@ export function group(page) {
       h(
         "div.stack",
         loaded(state, (value) => {
-          const most = Math.max(1, ...value.partitions.map((/** @type {any} */ one) => Number(one.lag)));
+          const most = Math.max(1, ...value.partitions.map((/** @type {any} */ partition) => Number(partition.lag)));
           const [isShare, isStreams, hasCounts] = [value.type === "share", value.type === "streams", "dead" in value];
           return [
             hasCounts && [value.deadLetterProblems.map(deadLetterNotice), queueCard(value)],
@@ -289,32 +289,33 @@ export function group(page) {
                     [
                       [
                         "Partition",
-                        (one) =>
+                        (partition) =>
                           h(
                             "a.name",
                             {
-                              href: link(["topics", one.topic, "records"], {
-                                partition: one.partition,
-                                from: one.lag > 0 && (one.offset ?? "earliest"),
+                              href: link(["topics", partition.topic, "records"], {
+                                partition: partition.partition,
+                                from: partition.lag > 0 && (partition.offset ?? "earliest"),
                               }),
                             },
-                            partitionName(one),
+                            partitionName(partition),
                           ),
                       ],
-                      !isShare && ["Member", (one) => h("span.name", one.clientId ?? format.NONE), "wide"],
-                      [isShare ? "Start" : "Committed", (one) => format.number(one.offset), "number wide"],
-                      ["End", (one) => format.number(one.logEndOffset), "number wide"],
-                      hasCounts && ["Unfinished", (one) => format.number(one.unfinished), "number wide"],
-                      hasCounts && ["Dead", (one) => format.number(one.dead), "number wide"],
+                      !isShare && ["Member", (partition) => h("span.name", partition.clientId ?? format.NONE), "wide"],
+                      [isShare ? "Start" : "Committed", (partition) => format.number(partition.offset), "number wide"],
+                      ["End", (partition) => format.number(partition.logEndOffset), "number wide"],
+                      hasCounts && ["Unfinished", (partition) => format.number(partition.unfinished), "number wide"],
+                      hasCounts && ["Dead", (partition) => format.number(partition.dead), "number wide"],
                       [
                         "Lag",
-                        (one) => h("div.disk.lag", meter(Number(one.lag), most, "warn"), format.number(one.lag)),
+                        (partition) =>
+                          h("div.disk.lag", meter(Number(partition.lag), most, "warn"), format.number(partition.lag)),
                         "number",
                       ],
-                      ["Behind by", (one) => format.duration(one.lagMs), "number"],
+                      ["Behind by", (partition) => format.duration(partition.lagMs), "number"],
                     ],
                     value.partitions,
-                    (one) => `${one.topic} ${one.partition}`,
+                    (partition) => `${partition.topic} ${partition.partition}`,
                   ),
               pager(page, value.total),
             ),
@@ -326,15 +327,15 @@ export function group(page) {
                 : table(
                     "Members",
                     [
-                      ["Client id", (one) => h("b.name", one.clientId)],
-                      ["Host", (one) => one.clientHost],
-                      !isStreams && ["Assignment", (one) => firstOf(one.partitions.map(partitionName))],
-                      isStreams && ["Active tasks", (one) => firstOf(one.activeTasks)],
-                      isStreams && ["Standby tasks", (one) => firstOf(one.standbyTasks)],
-                      ["Member id", (one) => h("code.plain.name", one.memberId), "wide"],
+                      ["Client id", (member) => h("b.name", member.clientId)],
+                      ["Host", (member) => member.clientHost],
+                      !isStreams && ["Assignment", (member) => firstOf(member.partitions.map(partitionName))],
+                      isStreams && ["Active tasks", (member) => firstOf(member.activeTasks)],
+                      isStreams && ["Standby tasks", (member) => firstOf(member.standbyTasks)],
+                      ["Member id", (member) => h("code.plain.name", member.memberId), "wide"],
                     ],
                     value.members,
-                    (one) => one.memberId,
+                    (member) => member.memberId,
                   ),
             ),
           ];

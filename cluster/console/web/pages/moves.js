@@ -78,8 +78,8 @@ export default function moves(page) {
     () => ({
       kind: "node",
       name: String(
-        cluster.value?.nodes.find((/** @type {any} */ one) => one.state === "up" && one.roles.includes("broker"))?.id ??
-          "all",
+        cluster.value?.nodes.find((/** @type {any} */ node) => node.state === "up" && node.roles.includes("broker"))
+          ?.id ?? "all",
       ),
       settings: ["ottla.balance.auto"],
     }),
@@ -89,11 +89,11 @@ export default function moves(page) {
   const nodes = (/** @type {any} */ { nodes, directories }) => {
     const brokers = nodes.filter((/** @type {any} */ node) => node.roles.includes("broker"));
     const isCordoned = (/** @type {any} */ node) =>
-      directories.some((/** @type {any} */ one) => one.node === node.id && one.cordoned);
+      directories.some((/** @type {any} */ directory) => directory.node === node.id && directory.cordoned);
     const share = (/** @type {string} */ name) => (/** @type {any} */ node) =>
       h(
         "div.disk",
-        meter(node[name], Math.max(...brokers.map((/** @type {any} */ one) => one[name]))),
+        meter(node[name], Math.max(...brokers.map((/** @type {any} */ broker) => broker[name]))),
         format.number(node[name]),
       );
     const action = (/** @type {any} */ { id }, /** @type {boolean} */ isDrained) => {
@@ -177,18 +177,18 @@ export default function moves(page) {
                   [
                     [
                       "Partition",
-                      (one) =>
+                      (move) =>
                         h(
                           "a.name",
-                          { href: link(["topics", one.topic], { first: one.partition >= 20 && one.partition }) },
-                          `${one.topic}-${one.partition}`,
+                          { href: link(["topics", move.topic], { first: move.partition >= 20 && move.partition }) },
+                          `${move.topic}-${move.partition}`,
                         ),
                     ],
-                    ["From nodes", (one) => replicas(one.from, one.to, "del")],
-                    ["To nodes", (one) => replicas(one.to, one.from, "ins")],
+                    ["From nodes", (move) => replicas(move.from, move.to, "del")],
+                    ["To nodes", (move) => replicas(move.to, move.from, "ins")],
                   ],
                   moves.slice(page.first, page.first + PAGE_SIZE),
-                  (one) => `${one.topic} ${one.partition}`,
+                  (move) => `${move.topic} ${move.partition}`,
                 ),
                 pager(page, moves.length),
               ],

@@ -27,10 +27,10 @@ function editable(cell, unfit) {
 export function produce(page, topic, original) {
   const key = original ? editable(original.key, /[\0-\x1f]/) : { text: "", format: "text" };
   const value = original ? editable(original.value, /[\0-\x08\x0b-\x1f]/) : { text: "", format: "text" };
-  const kept = (original?.headers ?? []).map((/** @type {any} */ one) => ({
-    name: one.name,
-    nameBase64: one.nameBase64,
-    value: one.value?.base64,
+  const kept = (original?.headers ?? []).map((/** @type {any} */ header) => ({
+    name: header.name,
+    nameBase64: header.nameBase64,
+    value: header.value?.base64,
     format: "base64",
   }));
   const part = (/** @type {string} */ name, /** @type {string} */ text, /** @type {string} */ kind) =>

@@ -27,7 +27,7 @@ function queryCard(query, now) {
     tasks.length < query.taskCount && "stopped",
     query.paused && "paused",
   ];
-  const state = Object.keys(TONES).find((one) => states.includes(one)) ?? "stopped";
+  const state = Object.keys(TONES).find((candidate) => states.includes(candidate)) ?? "stopped";
   const sum = (/** @type {string} */ name) =>
     tasks.reduce((/** @type {bigint} */ total, /** @type {any} */ task) => total + integer(task[name]), 0n);
   const reasons = new Set(
@@ -79,11 +79,11 @@ export default function queries(page) {
     h(
       "div.stack",
       loaded(catalog, ({ now, definitions }) => {
-        const declared = definitions.filter((/** @type {any} */ one) => !one.query);
-        const running = definitions.filter((/** @type {any} */ one) => one.query);
+        const declared = definitions.filter((/** @type {any} */ definition) => !definition.query);
+        const running = definitions.filter((/** @type {any} */ definition) => definition.query);
         return [
           running.length > 0
-            ? running.map((/** @type {any} */ one) => queryCard(one, now))
+            ? running.map((/** @type {any} */ definition) => queryCard(definition, now))
             : h(
                 "div.card",
                 empty(
@@ -104,21 +104,23 @@ export default function queries(page) {
               table(
                 "Declarations",
                 [
-                  ["Name", (one) => h("b.name", text(one.name))],
-                  ["Kind", (one) => text(one.kind)],
+                  ["Name", (definition) => h("b.name", text(definition.name))],
+                  ["Kind", (definition) => text(definition.kind)],
                   [
                     "Topic",
-                    (one) =>
-                      text(one.topic) && h("a.name", { href: link(["topics", one.topic, "records"]) }, one.topic),
+                    (definition) =>
+                      text(definition.topic) &&
+                      h("a.name", { href: link(["topics", definition.topic, "records"]) }, definition.topic),
                   ],
                   [
                     "Statement",
-                    (one) => (one.error ? badge("bad", one.error) : h("code.plain.name", text(one.text))),
+                    (definition) =>
+                      definition.error ? badge("bad", definition.error) : h("code.plain.name", text(definition.text)),
                     "wide",
                   ],
                 ],
                 declared,
-                (one) => text(one.name),
+                (definition) => text(definition.name),
               ),
             ),
         ];

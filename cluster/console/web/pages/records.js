@@ -33,7 +33,7 @@ function hexDump(base64) {
   const lines = [];
   for (let at = 0; at < Math.min(bytes.length, 65_536); at += 16) {
     const part = bytes.slice(at, at + 16);
-    const hex = [...part].map((one) => one.charCodeAt(0).toString(16).padStart(2, "0")).join(" ");
+    const hex = [...part].map((character) => character.charCodeAt(0).toString(16).padStart(2, "0")).join(" ");
     lines.push(`${at.toString(16).padStart(8, "0")}  ${hex.padEnd(47)}  ${part.replace(/[^ -~]/g, ".")}`);
   }
   return lines.join("\n") + (bytes.length > 65_536 ? "\n… An export has all bytes." : "");
@@ -64,8 +64,8 @@ function jsonLine(record, isDecoded) {
     return `"${name}":${cell.text.replace(/[\r\n]/g, " ")},"${name}_schema_id":${cell.schemaId ?? null}${message}`;
   };
   const headers = record.headers.map(
-    (/** @type {any} */ one) =>
-      `{${one.nameBase64 ? `"name_bytes":"${one.nameBase64}"` : `"name":${JSON.stringify(one.name)}`},${member("value", one.value)}}`,
+    (/** @type {any} */ header) =>
+      `{${header.nameBase64 ? `"name_bytes":"${header.nameBase64}"` : `"name":${JSON.stringify(header.name)}`},${member("value", header.value)}}`,
   );
   const flags = record.aborted ? '"aborted":true,' : record.marker ? `"marker":"${record.marker}",` : "";
   return `{"partition":${record.partition},"offset":${record.offset},"timestamp":${record.timestamp},${flags}${member("key", record.key)},${member("value", record.value)},"headers":[${headers}]}\n`;
@@ -75,7 +75,7 @@ function jsonLine(record, isDecoded) {
 function csvLine(record) {
   const textOf = (/** @type {any} */ part) => (part?.format === "hex" ? `0x${part.text}` : part?.text);
   const headers = record.headers
-    .map((/** @type {any} */ one) => (one.value ? `${one.name}=${textOf(one.value)}` : one.name))
+    .map((/** @type {any} */ header) => (header.value ? `${header.name}=${textOf(header.value)}` : header.name))
     .join("\n");
   const cell = (/** @type {string | undefined} */ text) =>
     text === undefined ? "" : `"${text.replace(/^(?!-[\d.]+$)[=+\-@\t\r]/, "'$&").replaceAll('"', '""')}"`;
@@ -94,7 +94,7 @@ export default function records(page, topic, permissions) {
     const [first, last = first] = page
       .get("partition")
       .split("-")
-      .map((one) => (/^\s*\d+\s*$/.test(one) ? Number(one) : -1));
+      .map((bound) => (/^\s*\d+\s*$/.test(bound) ? Number(bound) : -1));
     return {
       topic,
       aborted: page.get("aborted") !== "",
@@ -449,13 +449,13 @@ export default function records(page, topic, permissions) {
             "dl.headers",
             record.headers
               .slice(0, 1000)
-              .map((/** @type {any} */ one) => [
-                h("dt", one.name),
+              .map((/** @type {any} */ header) => [
+                h("dt", header.name),
                 h(
                   "dd",
-                  one.value?.format === "text" || one.value?.format === "json"
-                    ? one.value.text
-                    : preview(one.value, "null"),
+                  header.value?.format === "text" || header.value?.format === "json"
+                    ? header.value.text
+                    : preview(header.value, "null"),
                 ),
               ]),
           ),
@@ -504,7 +504,10 @@ export default function records(page, topic, permissions) {
       ["Value", ""],
     ];
     const isLinked =
-      page.get("open") && detail && last && !rows.some((/** @type {any} */ one) => idOf(one) === page.get("open"));
+      page.get("open") &&
+      detail &&
+      last &&
+      !rows.some((/** @type {any} */ listed) => idOf(listed) === page.get("open"));
     return h(
       "div.card.records",
       form(),

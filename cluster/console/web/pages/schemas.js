@@ -89,9 +89,9 @@ function register(page, latest) {
         "add",
         given(values).subject || "SUBJECT",
         `schema.${TYPES[values.schemaType][1]}`,
-        (latest?.references ?? []).flatMap((/** @type {any} */ one) => [
+        (latest?.references ?? []).flatMap((/** @type {any} */ reference) => [
           "--reference",
-          `${one.name}=${one.subject}@${one.version}`,
+          `${reference.name}=${reference.subject}@${reference.version}`,
         ]),
       ),
     preview:
@@ -129,13 +129,13 @@ export function subjects(page) {
               table(
                 "Subjects",
                 [
-                  ["Subject", (one) => h("a.name", { href: link(["schemas", one.subject]) }, one.subject)],
-                  ["Type", (one) => (one.id === undefined ? format.NONE : typeOf(one))],
-                  ["Latest version", (one) => one.version ?? format.NONE, "number"],
-                  ["Id", (one) => one.id ?? format.NONE, "number wide"],
+                  ["Subject", (subject) => h("a.name", { href: link(["schemas", subject.subject]) }, subject.subject)],
+                  ["Type", (subject) => (subject.id === undefined ? format.NONE : typeOf(subject))],
+                  ["Latest version", (subject) => subject.version ?? format.NONE, "number"],
+                  ["Id", (subject) => subject.id ?? format.NONE, "number wide"],
                 ],
                 subjects,
-                (one) => one.subject,
+                (subject) => subject.subject,
               ),
               pager(page, total),
             ]
@@ -184,12 +184,12 @@ export function subject(page) {
           value: String(value),
           onchange: (/** @type {any} */ event) => page.set({ against: null, [name]: event.target.value }),
         },
-        state.value.versions.map((/** @type {number} */ one) => h("option", { value: one }, one)),
+        state.value.versions.map((/** @type {number} */ version) => h("option", { value: version }, version)),
       ),
     );
   const changes = (/** @type {any} */ { shown, against }) => {
     const lines = difference(textOf(against).split("\n"), textOf(shown).split("\n"));
-    const countOf = (/** @type {string} */ sign) => lines.filter(([one]) => one === sign).length;
+    const countOf = (/** @type {string} */ sign) => lines.filter(([mark]) => mark === sign).length;
     return card(
       `Changes since version ${against.version}`,
       [
@@ -229,11 +229,11 @@ export function subject(page) {
             h(
               "p.legend",
               "It refers to ",
-              shown.references.map((/** @type {any} */ one) =>
+              shown.references.map((/** @type {any} */ reference) =>
                 h(
                   "a",
-                  { href: link(["schemas", one.subject], { version: one.version }) },
-                  `${one.subject}, version ${one.version}`,
+                  { href: link(["schemas", reference.subject], { version: reference.version }) },
+                  `${reference.subject}, version ${reference.version}`,
                 ),
               ),
             ),

@@ -31,24 +31,24 @@ function parseStep(text) {
 /** @param {any} partition @param {any[]} groups */
 function picture({ topic, partition, replicas, explanation }, groups) {
   const leader = replicas
-    .filter((/** @type {any} */ one) => one.role === "leader")
-    .sort((/** @type {any} */ one, /** @type {any} */ other) => other.epoch - one.epoch)[0];
-  const known = leader ?? [...replicas].sort((one, other) => other.high_watermark - one.high_watermark)[0];
+    .filter((/** @type {any} */ replica) => replica.role === "leader")
+    .sort((/** @type {any} */ left, /** @type {any} */ right) => right.epoch - left.epoch)[0];
+  const known = leader ?? [...replicas].sort((left, right) => right.high_watermark - left.high_watermark)[0];
   return replicaPicture({
     name: `${topic}-${partition}`,
     summary: leader ? `led by node ${leader.node} in epoch ${leader.epoch}` : "no leader",
-    replicas: replicas.map((/** @type {any} */ one) => ({
-      node: one.node,
-      end: BigInt(one.log_end),
-      state: !one.alive ? "down" : one === leader ? "leader" : one.in_isr ? "in ISR" : "out of ISR",
+    replicas: replicas.map((/** @type {any} */ replica) => ({
+      node: replica.node,
+      end: BigInt(replica.log_end),
+      state: !replica.alive ? "down" : replica === leader ? "leader" : replica.in_isr ? "in ISR" : "out of ISR",
     })),
     start: BigInt(known?.log_start ?? 0),
     highWatermark: BigInt(known?.high_watermark ?? 0),
     lastStable: null,
     groups: groups.flatMap(({ group, positions }) =>
       positions
-        .filter((/** @type {any} */ one) => one.topic === topic && one.partition === partition)
-        .map((/** @type {any} */ one) => ({ name: group, offset: BigInt(one.committed) })),
+        .filter((/** @type {any} */ position) => position.topic === topic && position.partition === partition)
+        .map((/** @type {any} */ position) => ({ name: group, offset: BigInt(position.committed) })),
     ),
     why: { tone: leader ? "" : "bad", text: explanation },
   });
@@ -71,7 +71,7 @@ export default function simulation(page) {
     seed: page.get("seed") || "1",
     nodes: Number(page.get("nodes") || 3),
     settings: Object.fromEntries(
-      page.query.getAll("set").map((one) => [one.split("=")[0], one.slice(one.indexOf("=") + 1)]),
+      page.query.getAll("set").map((setting) => [setting.split("=")[0], setting.slice(setting.indexOf("=") + 1)]),
     ),
     steps: page.query.getAll("step"),
   });
@@ -114,8 +114,8 @@ export default function simulation(page) {
     const time = at();
     const step = [
       ...steps()
-        .filter((one) => one.ms <= time)
-        .map((one) => one.text),
+        .filter((taken) => taken.ms <= time)
+        .map((taken) => taken.text),
       ...lines.map((line) => `${time}@${line}`),
     ];
     try {
@@ -140,7 +140,7 @@ export default function simulation(page) {
     return state.nodes.map((/** @type {any} */ node) => ({
       ...node,
       cutFrom: state.nodes
-        .map((/** @type {any} */ one) => one.id)
+        .map((/** @type {any} */ peer) => peer.id)
         .filter((/** @type {number} */ other) => cuts.has(String([node.id, other].sort()))),
     }));
   };
@@ -149,7 +149,9 @@ export default function simulation(page) {
     if (fault === "heal") take(...all[id - 1].cutFrom.map((/** @type {number} */ other) => `heal ${id} ${other}`));
     else if (fault === "isolate")
       take(
-        ...all.filter((/** @type {any} */ one) => one.id !== id).map((/** @type {any} */ one) => `cut ${id} ${one.id}`),
+        ...all
+          .filter((/** @type {any} */ peer) => peer.id !== id)
+          .map((/** @type {any} */ peer) => `cut ${id} ${peer.id}`),
       );
     else take(`${fault} ${id}`);
   };
@@ -159,14 +161,14 @@ export default function simulation(page) {
     const runTo = (/** @type {number} */ ms) =>
       ms > now ? [`run ${Number((ms - now).toFixed(3))}`, ((now = ms), "")] : [];
     const lines = steps()
-      .filter((one) => one.ms <= at())
-      .flatMap((one) => [...runTo(one.ms), one.line]);
+      .filter((step) => step.ms <= at())
+      .flatMap((step) => [...runTo(step.ms), step.line]);
     const options = [
       "--seed",
       script().seed,
       "--nodes",
       script().nodes,
-      ...page.query.getAll("set").flatMap((one) => ["--set", one]),
+      ...page.query.getAll("set").flatMap((setting) => ["--set", setting]),
     ];
     const topic = state?.partitions[0]?.topic;
     return [
@@ -190,7 +192,7 @@ export default function simulation(page) {
         tone: "info",
         text: `Node ${node} leads ${topic}-${partition}.`,
       })),
-    ].sort((one, other) => one.ms - other.ms);
+    ].sort((left, right) => left.ms - right.ms);
     const submit = (/** @type {any} */ event) => (
       event.preventDefault(),
       take(event.target.elements.step.value.trim()),
@@ -250,7 +252,7 @@ export default function simulation(page) {
             : [
                 h(
                   "div.partitions",
-                  state.partitions.map((/** @type {any} */ one) => picture(one, state.groups)),
+                  state.partitions.map((/** @type {any} */ partition) => picture(partition, state.groups)),
                 ),
                 pictureLegend(),
               ],
@@ -301,7 +303,7 @@ export default function simulation(page) {
               ? empty("There are no clients.", "Add one with the step: writer orders")
               : h(
                   "dl.clients",
-                  state.clients.map((/** @type {any} */ one) => [h("dt", one.name), h("dd", one.explanation)]),
+                  state.clients.map((/** @type {any} */ client) => [h("dt", client.name), h("dd", client.explanation)]),
                 ),
           ),
         ),

@@ -25,13 +25,13 @@ const big = (offset) => (offset == null || BigInt(offset) < 0n ? null : BigInt(o
  * @param {any} partition @param {import("../picture.js").Replica[]} replicas @param {number} minIsr @param {number} stillMs
  */
 function explain(partition, replicas, minIsr, stillMs) {
-  const idsOf = (/** @type {(one: any) => boolean} */ test) => replicas.filter(test).map((one) => one.node);
+  const idsOf = (/** @type {(replica: any) => boolean} */ test) => replicas.filter(test).map((replica) => replica.node);
   const isr = partition.replicas
-    .filter((/** @type {any} */ one) => one.inSync)
-    .map((/** @type {any} */ one) => one.node);
+    .filter((/** @type {any} */ replica) => replica.inSync)
+    .map((/** @type {any} */ replica) => replica.node);
   const [high, stable] = [big(partition.highWatermark), big(partition.lastStableOffset)];
-  const down = idsOf((one) => one.state === "down");
-  const leaderEnd = replicas.find((one) => one.state === "leader")?.end ?? null;
+  const down = idsOf((replica) => replica.state === "down");
+  const leaderEnd = replicas.find((replica) => replica.state === "leader")?.end ?? null;
   const bad = (/** @type {string} */ text) => ({ tone: "bad", text: format.sentence(text) });
   const warn = (/** @type {string} */ text) => ({ tone: "warn", text: format.sentence(text) });
   if (partition.leader < 0)
@@ -42,13 +42,14 @@ function explain(partition, replicas, minIsr, stillMs) {
     return bad(
       `the high watermark stands still: the ISR has only ${format.nodes(isr)}, and min.insync.replicas is ${minIsr}. Writes with acks=all are refused`,
     );
-  if (idsOf((one) => one.node === partition.leader && one.state === "no answer").length)
+  if (idsOf((replica) => replica.node === partition.leader && replica.state === "no answer").length)
     return warn(
       `the leader, node ${partition.leader}, does not answer. If it stays away, the controller elects another one from the ISR`,
     );
   const awaited = idsOf(
-    (one) =>
-      isr.includes(one.node) && (one.state === "no answer" || (high !== null && one.end !== null && one.end <= high)),
+    (replica) =>
+      isr.includes(replica.node) &&
+      (replica.state === "no answer" || (high !== null && replica.end !== null && replica.end <= high)),
   );
   if (high !== null && leaderEnd !== null && high < leaderEnd && stillMs > 500 && awaited.length)
     return warn(`the high watermark waits for ${format.nodes(awaited)}, which must catch up or leave the ISR`);
@@ -57,7 +58,7 @@ function explain(partition, replicas, minIsr, stillMs) {
       tone: "",
       text: `An open transaction holds the last stable offset at ${format.number(stable)}. Consumers with read_committed wait there.`,
     };
-  const out = idsOf((one) => !isr.includes(one.node));
+  const out = idsOf((replica) => !isr.includes(replica.node));
   if (out.length === 0) return null;
   return warn(
     `${format.nodes(out)} ${out.length > 1 ? "are" : "is"} ${down.length === out.length ? "down" : "out of the ISR"}. Writes go on with ${format.nodes(isr)}`,
@@ -67,7 +68,7 @@ function explain(partition, replicas, minIsr, stillMs) {
 /** @param {Page} page @param {string} topic @param {any} partition */
 function move(page, topic, partition) {
   const given = (/** @type {string} */ text) => {
-    const ids = text.split(",").map((one) => (/^\s*\d+\s*$/.test(one) ? Number(one) : NaN));
+    const ids = text.split(",").map((id) => (/^\s*\d+\s*$/.test(id) ? Number(id) : NaN));
     if (ids.some(Number.isNaN))
       throw new ApiError(400, { error: "the replicas are the ids of nodes with commas between them, as 2,3,4" });
     return { topic, replicas: { [partition.partition]: ids } };
@@ -81,7 +82,7 @@ function move(page, topic, partition) {
         label: "Replicas",
         required: true,
         hint: "The first is the preferred leader.",
-        value: partition.replicas.map((/** @type {any} */ one) => one.node).join(","),
+        value: partition.replicas.map((/** @type {any} */ replica) => replica.node).join(","),
       },
     ],
     command: ({ replicas }) =>
@@ -116,15 +117,15 @@ function replicas(page, topic, permissions) {
   /** @type {Map<number, {ends: Map<number, bigint>, high: bigint | null, start: bigint | null, movedAt: number}>} */
   const seen = new Map();
   const remember = (/** @type {any} */ { shown }) => {
-    for (const one of shown) {
-      const last = seen.get(one.partition) ?? { ends: new Map(), high: null, start: null, movedAt: 0 };
-      const high = big(one.highWatermark) ?? last.high;
-      for (const { node, logEndOffset } of one.replicas)
+    for (const partition of shown) {
+      const last = seen.get(partition.partition) ?? { ends: new Map(), high: null, start: null, movedAt: 0 };
+      const high = big(partition.highWatermark) ?? last.high;
+      for (const { node, logEndOffset } of partition.replicas)
         if (big(logEndOffset) !== null) last.ends.set(node, BigInt(logEndOffset));
-      seen.set(one.partition, {
+      seen.set(partition.partition, {
         ...last,
         high,
-        start: big(one.logStartOffset) ?? last.start,
+        start: big(partition.logStartOffset) ?? last.start,
         movedAt: high === last.high ? last.movedAt : Date.now(),
       });
     }
@@ -158,10 +159,14 @@ function replicas(page, topic, permissions) {
               : "in ISR",
     }));
     const positions = (groups.value?.positions ?? [])
-      .filter((/** @type {any} */ one) => one.partition === partition.partition)
-      .map((/** @type {any} */ one) => ({ name: one.group, offset: BigInt(one.offset), isLinked: true }));
+      .filter((/** @type {any} */ position) => position.partition === partition.partition)
+      .map((/** @type {any} */ position) => ({
+        name: position.group,
+        offset: BigInt(position.offset),
+        isLinked: true,
+      }));
     if (positions.length > 5)
-      positions.sort((/** @type {any} */ one, /** @type {any} */ other) => Number(one.offset - other.offset));
+      positions.sort((/** @type {any} */ left, /** @type {any} */ right) => Number(left.offset - right.offset));
     const options = { kind: "small", denied: denial(permissions), label: `in partition ${partition.partition}` };
     const [preferred] = partition.replicas;
     return replicaPicture({
@@ -219,44 +224,53 @@ function settings(page, topic, permissions) {
       verb: "Reset",
       run: () => call("change_settings", { ...owner, settings: { [name]: null } }).then(() => `${name} is reset.`),
     });
-  const rank = (/** @type {any} */ one) => (one.source === "topic" ? 0 : one.source === "default" ? 2 : 1);
+  const rank = (/** @type {any} */ setting) => (setting.source === "topic" ? 0 : setting.source === "default" ? 2 : 1);
   return () =>
     h(
       "div.card",
       h("div.toolbar", filterBox(page, "Filter by name")),
       loaded(list, (/** @type {any[]} */ all) => {
         const rows = all
-          .filter((one) => one.name.includes(page.get("filter")))
-          .sort((one, other) => rank(one) - rank(other) || one.name.localeCompare(other.name));
-        const options = (/** @type {any} */ one) => ({
+          .filter((setting) => setting.name.includes(page.get("filter")))
+          .sort((left, right) => rank(left) - rank(right) || left.name.localeCompare(right.name));
+        const options = (/** @type {any} */ setting) => ({
           kind: "small",
           denied: denial(permissions, "topic", "ALTER_CONFIGS"),
-          label: one.name,
+          label: setting.name,
         });
         return rows.length === 0
           ? empty("No setting has this in its name.")
           : table(
               "Settings",
               [
-                ["Setting", (one) => h(one.source === "topic" ? "b.name.setting" : "span.name.setting", one.name)],
+                [
+                  "Setting",
+                  (setting) => h(setting.source === "topic" ? "b.name.setting" : "span.name.setting", setting.name),
+                ],
                 [
                   "Value",
-                  (one) =>
-                    one.value ? h("code.plain.name", one.value) : h("i", one.value === null ? "not set" : "empty"),
+                  (setting) =>
+                    setting.value
+                      ? h("code.plain.name", setting.value)
+                      : h("i", setting.value === null ? "not set" : "empty"),
                 ],
-                ["Source", (one) => (one.source === "topic" ? badge("info", "this topic") : one.source), "wide"],
+                [
+                  "Source",
+                  (setting) => (setting.source === "topic" ? badge("info", "this topic") : setting.source),
+                  "wide",
+                ],
                 [
                   "",
-                  (one) =>
+                  (setting) =>
                     h(
                       "div.actions",
-                      one.source === "topic" && button("Reset", () => reset(one), options(one)),
-                      button("Change", () => change(one), options(one)),
+                      setting.source === "topic" && button("Reset", () => reset(setting), options(setting)),
+                      button("Change", () => change(setting), options(setting)),
                     ),
                 ],
               ],
               rows,
-              (one) => one.name,
+              (setting) => setting.name,
             );
       }),
     );

@@ -60,8 +60,8 @@ export default function topics(page) {
   /** @type {Map<string, Trend>} */
   let ends = new Map();
   const noteEnds = (/** @type {any} */ { topics }) => {
-    ends = new Map(topics.map((/** @type {any} */ one) => [one.topic, ends.get(one.topic) ?? new Trend()]));
-    for (const one of topics) if (one.endOffsetSum !== null) ends.get(one.topic)?.add(Number(one.endOffsetSum));
+    ends = new Map(topics.map((/** @type {any} */ topic) => [topic.topic, ends.get(topic.topic) ?? new Trend()]));
+    for (const topic of topics) if (topic.endOffsetSum !== null) ends.get(topic.topic)?.add(Number(topic.endOffsetSum));
   };
   const sort = () => page.get("sort") || "name";
   const isDescending = () => (sort() !== "name") !== (page.get("reversed") !== "");
@@ -112,16 +112,19 @@ export default function topics(page) {
               table(
                 "Topics",
                 [
-                  [sortable("Topic", "name"), (one) => h("a.name", { href: link(["topics", one.topic]) }, one.topic)],
+                  [
+                    sortable("Topic", "name"),
+                    (topic) => h("a.name", { href: link(["topics", topic.topic]) }, topic.topic),
+                  ],
                   [sortable("Health", "health"), topicHealth],
-                  [sortable("Partitions", "partitions"), (one) => format.number(one.partitions), "number wide"],
-                  ["Replicas", (one) => one.replicationFactor, "number wide"],
-                  ["Records", (one) => format.number(one.records), "number"],
+                  [sortable("Partitions", "partitions"), (topic) => format.number(topic.partitions), "number wide"],
+                  ["Replicas", (topic) => topic.replicationFactor, "number wide"],
+                  ["Records", (topic) => format.number(topic.records), "number"],
                   ["Records/s", rate, "number wide"],
-                  [sortable("On disk", "size"), (one) => format.bytes(one.bytes), "number wide"],
+                  [sortable("On disk", "size"), (topic) => format.bytes(topic.bytes), "number wide"],
                 ],
                 topics,
-                (one) => one.topic,
+                (topic) => topic.topic,
               ),
               pager(page, total),
             ],

@@ -62,11 +62,11 @@ export default function transactions(page) {
         return "The transaction is aborted.";
       },
     });
-  const isOpen = (/** @type {any} */ one) => one.partitions.length > 0;
-  const state = (/** @type {any} */ one) =>
+  const isOpen = (/** @type {any} */ transaction) => transaction.partitions.length > 0;
+  const state = (/** @type {any} */ transaction) =>
     badge(
-      isOpen(one) ? "warn" : one.state === "completecommit" ? "good" : "idle",
-      { completecommit: "committed", completeabort: "aborted" }[String(one.state)] ?? one.state,
+      isOpen(transaction) ? "warn" : transaction.state === "completecommit" ? "good" : "idle",
+      { completecommit: "committed", completeabort: "aborted" }[String(transaction.state)] ?? transaction.state,
     );
 
   return () => [
@@ -77,10 +77,10 @@ export default function transactions(page) {
       h("div.toolbar", filterBox(page, "Filter by transactional id")),
       loaded(list, ({ transactions }) => {
         const rows = transactions
-          .filter((/** @type {any} */ one) => one.transactionalId.includes(page.get("filter")))
+          .filter((/** @type {any} */ transaction) => transaction.transactionalId.includes(page.get("filter")))
           .sort(
-            (/** @type {any} */ one, /** @type {any} */ other) =>
-              (one.startTime ?? Number.MAX_VALUE) - (other.startTime ?? Number.MAX_VALUE),
+            (/** @type {any} */ left, /** @type {any} */ right) =>
+              (left.startTime ?? Number.MAX_VALUE) - (right.startTime ?? Number.MAX_VALUE),
           );
         if (rows.length === 0)
           return page.get("filter")
@@ -93,32 +93,37 @@ export default function transactions(page) {
           table(
             "Transactions",
             [
-              ["Transactional id", (one) => h("b.name", one.transactionalId)],
+              ["Transactional id", (transaction) => h("b.name", transaction.transactionalId)],
               ["State", state],
               [
                 "Open for",
-                (one) => format.duration(one.startTime && Math.max(0, Date.now() - one.startTime)),
+                (transaction) =>
+                  format.duration(transaction.startTime && Math.max(0, Date.now() - transaction.startTime)),
                 "number wide",
               ],
-              ["Timeout", (one) => format.duration(one.timeoutMs), "number wide"],
-              ["Producer", (one) => `${one.producerId}, epoch ${one.producerEpoch}`, "wide"],
-              ["Holds back", (one) => (isOpen(one) ? partitionLinks(one.partitions) : format.NONE), "wide"],
+              ["Timeout", (transaction) => format.duration(transaction.timeoutMs), "number wide"],
+              ["Producer", (transaction) => `${transaction.producerId}, epoch ${transaction.producerEpoch}`, "wide"],
+              [
+                "Holds back",
+                (transaction) => (isOpen(transaction) ? partitionLinks(transaction.partitions) : format.NONE),
+                "wide",
+              ],
               [
                 "",
-                (one) =>
-                  isOpen(one) &&
+                (transaction) =>
+                  isOpen(transaction) &&
                   h(
                     "div.actions",
-                    button("Abort", () => abort(one), {
+                    button("Abort", () => abort(transaction), {
                       kind: "small danger",
                       denied: denial(null),
-                      label: one.transactionalId,
+                      label: transaction.transactionalId,
                     }),
                   ),
               ],
             ],
             rows.slice(page.first, page.first + PAGE_SIZE),
-            (one) => one.transactionalId,
+            (transaction) => transaction.transactionalId,
           ),
           pager(page, rows.length),
         ];
@@ -137,23 +142,23 @@ export default function transactions(page) {
           : table(
               "Hanging transactions",
               [
-                ["Partition", (one) => partitionLinks(one.partitions)],
-                ["Producer", (one) => `${one.producerId}, epoch ${one.producerEpoch}`],
+                ["Partition", (producer) => partitionLinks(producer.partitions)],
+                ["Producer", (producer) => `${producer.producerId}, epoch ${producer.producerEpoch}`],
                 [
                   "",
-                  (one) =>
+                  (producer) =>
                     h(
                       "div.actions",
-                      button("Abort", () => abort(one), {
+                      button("Abort", () => abort(producer), {
                         kind: "small danger",
                         denied: denial(permissions),
-                        label: `in ${one.partitions[0]}`,
+                        label: `in ${producer.partitions[0]}`,
                       }),
                     ),
                 ],
               ],
               hanging,
-              (one) => `${one.partitions[0]} ${one.producerId}`,
+              (producer) => `${producer.partitions[0]} ${producer.producerId}`,
             ),
     ),
   ];

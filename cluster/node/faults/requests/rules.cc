@@ -17,10 +17,10 @@ Action action_of(const Rule& rule) {
   return rule.throttle > Duration() ? Action::throttle : Action::delay;
 }
 
-bool exclude_each_other(const Rule& one, const Rule& other) {
-  if (one.is_cumulative || other.is_cumulative) return false;
-  if (action_of(one) == action_of(other)) return action_of(one) != Action::error;
-  return action_of(one) >= Action::error && action_of(other) >= Action::error;
+bool exclude_each_other(const Rule& left, const Rule& right) {
+  if (left.is_cumulative || right.is_cumulative) return false;
+  if (action_of(left) == action_of(right)) return action_of(left) != Action::error;
+  return action_of(left) >= Action::error && action_of(right) >= Action::error;
 }
 
 bool can_hit(const Rule& rule, const Request& request, BrokerId node) {

@@ -30,7 +30,7 @@ class Collect(Stage):
 
     def demand(self) -> None:
         self.horizon = self.expiry(None)
-        self.needed.update(self.key, *(one[:1] for one in (self.retention, self.horizon) if one))
+        self.needed.update(self.key, *(expiry[:1] for expiry in (self.retention, self.horizon) if expiry))
         self.inputs[0].needed |= self.needed
 
     def bound(self) -> str:
@@ -155,7 +155,7 @@ class Accumulate(Recompute):
     def demand(self) -> None:
         super().demand()
         source, block = self.inputs[0], self.block
-        self.needed.update(*(one[:1] for one in (self.retention, self.limit) if one))
+        self.needed.update(*(expiry[:1] for expiry in (self.retention, self.limit) if expiry))
         self.needed |= block.uses(self.needed) if isinstance(block, Block) else {block.time}
         self._input = self.needed & source.columns
         source.needed |= self._input
