@@ -76,17 +76,17 @@ TEST(CCluster, closes_while_clients_are_connected) {
 
 TEST(CCluster, two_run_side_by_side) {
   const ScopedTmpdir temporary;
-  auto [one, error] = open_cluster();
-  auto [other, other_error] = open_cluster();
-  const std::string one_servers = servers_of(one);
-  EXPECT_NE(one_servers, servers_of(other));
-  EXPECT_NE(directory_of(one), directory_of(other));
+  auto [first, error] = open_cluster();
+  auto [second, other_error] = open_cluster();
+  const std::string first_servers = servers_of(first);
+  EXPECT_NE(first_servers, servers_of(second));
+  EXPECT_NE(directory_of(first), directory_of(second));
   EXPECT_EQ(temporary.count(), 2U);
-  EXPECT_TRUE(responds(one_servers));
-  EXPECT_TRUE(responds(servers_of(other)));
-  EXPECT_FALSE(close_cluster(one));
-  EXPECT_FALSE(responds(one_servers));
-  EXPECT_TRUE(responds(servers_of(other)));
+  EXPECT_TRUE(responds(first_servers));
+  EXPECT_TRUE(responds(servers_of(second)));
+  EXPECT_FALSE(close_cluster(first));
+  EXPECT_FALSE(responds(first_servers));
+  EXPECT_TRUE(responds(servers_of(second)));
   EXPECT_EQ(temporary.count(), 1U);
 }
 
@@ -94,16 +94,16 @@ TEST(CCluster, several_threads_may_open_and_close_clusters_at_once) {
   const ScopedTmpdir temporary;
   std::vector<std::thread> threads;
   std::array<bool, 6> fine{};
-  for (bool& one : fine) {
-    threads.emplace_back([&one] {
+  for (bool& is_fine : fine) {
+    threads.emplace_back([&is_fine] {
       auto [cluster, error] = open_cluster();
-      one = !error && responds(servers_of(cluster));
-      std::thread closer([&one, &cluster = cluster] { one = one && !close_cluster(cluster); });
+      is_fine = !error && responds(servers_of(cluster));
+      std::thread closer([&is_fine, &cluster = cluster] { is_fine = is_fine && !close_cluster(cluster); });
       closer.join();
     });
   }
   for (std::thread& thread : threads) thread.join();
-  for (const bool one : fine) EXPECT_TRUE(one);
+  for (const bool is_fine : fine) EXPECT_TRUE(is_fine);
   EXPECT_EQ(temporary.count(), 0U);
 }
 

@@ -50,7 +50,7 @@ TEST(Hpp, leaves_nothing_behind_when_its_scope_throws) {
 }
 
 TEST(Hpp, accepts_settings_in_a_list) {
-  const ottla::Cluster one({{"num.partitions", "3"}});
+  const ottla::Cluster cluster({{"num.partitions", "3"}});
   const ottla::Cluster two({{"num.partitions", "3"}, {"auto.create.topics.enable", "false"}});
   EXPECT_TRUE(responds(two.bootstrap_servers()));
 }

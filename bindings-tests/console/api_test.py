@@ -96,7 +96,7 @@ def test_the_reference_has_every_operation_with_its_arguments(api):
         ("simulate", {"at": "5", "steps": ["run 1000000"]}, 400, "and no run"),
         ("simulate", {"at": "5", "steps": ["kill 9"]}, 400, "there is no node 9"),
     ],
-    ids=lambda one: str(one)[:20],
+    ids=lambda value: str(value)[:20],
 )
 def test_bad_input_is_refused_with_what_would_be_right(cluster, api, topic, name, given, status, text):
     found = refusal(getattr(api, name), **{key: topic if value == "T" else value for key, value in given.items()})
@@ -118,14 +118,17 @@ def test_pages_of_records_leave_none_out_and_repeat_none(cluster, api, topic, se
     for _ in range(12):
         producer.begin_transaction()
         numbers = range(number, number := number + dice.choice([1, 5, 60, 1500]))
-        for one in numbers:
-            producer.produce(topic, f"n{one}.", partition=dice.choice([0, 0, 0, 1, 2]), timestamp=began + one)
+        for serial in numbers:
+            producer.produce(topic, f"n{serial}.", partition=dice.choice([0, 0, 0, 1, 2]), timestamp=began + serial)
         producer.flush(60)
         commits = dice.random() < 0.7
         producer.commit_transaction(60) if commits else producer.abort_transaction(60)
-        kept += [f"n{one}." for one in numbers if commits]
+        kept += [f"n{serial}." for serial in numbers if commits]
     assert eventually(
-        lambda: all(one["lastStableOffset"] == one["highWatermark"] for one in api.view_topic(topic=topic)["shown"])
+        lambda: all(
+            partition["lastStableOffset"] == partition["highWatermark"]
+            for partition in api.view_topic(topic=topic)["shown"]
+        )
     )
 
     limit = dice.choice([97, 500])
@@ -133,11 +136,13 @@ def test_pages_of_records_leave_none_out_and_repeat_none(cluster, api, topic, se
     assert values(api.records(topic=topic, limit=limit, **{"from": "earliest"})) == kept
     for start in ("latest", "earliest"):
         found = api.records(topic=topic, limit=13, text="7.", **{"from": start})
-        assert sorted(values(found)) == sorted(one for one in kept if one.endswith("7."))
+        assert sorted(values(found)) == sorted(value for value in kept if value.endswith("7."))
     everything = api.records(topic=topic, limit=500, aborted=True)
-    assert len([one for one in everything if "marker" not in one]) == number
-    assert sorted(values(one for one in everything if "marker" not in one and "aborted" not in one)) == sorted(kept)
-    assert {one["marker"] for one in everything if "marker" in one} == {"commit", "abort"}
+    assert len([record for record in everything if "marker" not in record]) == number
+    assert sorted(
+        values(record for record in everything if "marker" not in record and "aborted" not in record)
+    ) == sorted(kept)
+    assert {record["marker"] for record in everything if "marker" in record} == {"commit", "abort"}
 
 
 def test_reading_begins_at_an_offset_or_a_time(cluster, api, topic):
@@ -175,7 +180,7 @@ def test_each_filter_finds_its_records(cluster, api, topic):
         ({"field": "paid = true"}, [2]),
         ({"text": "ann", "header": "v"}, [1]),
     ]:
-        assert [one["offset"] for one in api.records(topic=topic, **given, **{"from": "0"})] == offsets, given
+        assert [record["offset"] for record in api.records(topic=topic, **given, **{"from": "0"})] == offsets, given
 
 
 def test_each_value_says_how_it_was_decoded_and_has_its_bytes(cluster, api, topic):
@@ -192,19 +197,21 @@ def test_each_value_says_how_it_was_decoded_and_has_its_bytes(cluster, api, topi
         frame + b"\x80": ("hex", (frame + b"\x80").hex()),
         b"\0\0\1\0\0rest": ("hex", b"\0\0\1\0\0rest".hex()),
     }
-    write(cluster, topic, [{"value": one} for one in [*cases, None, "é" * 5000]])
-    decoded, *plain, tombstone, long = [one["value"] for one in api.records(topic=topic, full=True, **{"from": "0"})]
+    write(cluster, topic, [{"value": value} for value in [*cases, None, "é" * 5000]])
+    decoded, *plain, tombstone, long = [
+        record["value"] for record in api.records(topic=topic, full=True, **{"from": "0"})
+    ]
     assert (decoded["format"], decoded["text"], decoded["schemaId"]) == ("schema", '{"id":9223372036854775807}', id)
-    assert {base64.b64decode(one["base64"]): (one["format"], one["text"]) for one in plain} == cases
+    assert {base64.b64decode(record["base64"]): (record["format"], record["text"]) for record in plain} == cases
     assert [f"schema id {id}" in plain[-2]["reason"], "schema id 65536" in plain[-1]["reason"]] == [True, True]
     assert (tombstone, long["text"]) == (None, "é" * 5000)
-    [cut] = [one["value"] for one in api.read_records(topic=topic, limit=1)["records"]]
+    [cut] = [record["value"] for record in api.read_records(topic=topic, limit=1)["records"]]
     assert (cut["cut"], cut["size"], set(cut["text"])) == (True, 10_000, {"é"})
-    assert [one["offset"] for one in api.records(topic=topic, field="id > 9223372036854775806")] == [0]
+    assert [record["offset"] for record in api.records(topic=topic, field="id > 9223372036854775806")] == [0]
 
 
 def test_a_response_has_a_bounded_size_and_large_records_still_come(cluster, api, topic):
-    write(cluster, topic, [{"value": bytes([65 + one]) * 900_000} for one in range(12)])
+    write(cluster, topic, [{"value": bytes([65 + number]) * 900_000} for number in range(12)])
     assert len(api.read_records(topic=topic, full=True)["records"]) == 5
     assert [text[0] for text in values(api.records(topic=topic, full=True))] == list("LKJIHGFEDCBA")
 
@@ -240,7 +247,7 @@ def test_a_search_comes_back_to_a_partition_that_was_offline_when_it_began():
         assert (sorted(values(first["records"])), first["unavailable"]) == (["0 0", "2 0"], [1])
         node.restart(), cluster.wait()
         second = eventually(
-            lambda: (one := api.read_records(**given, cursor=first["cursor"]))["cursor"] is None and one
+            lambda: (page := api.read_records(**given, cursor=first["cursor"]))["cursor"] is None and page
         )
         assert values(second["records"]) == ["1 0"]
 
@@ -249,9 +256,9 @@ def test_a_tail_gets_what_is_new_and_says_how_much_it_has_skipped(cluster, api, 
     write(cluster, topic, [{"value": "old"}])
     head = api.read_records(topic=topic)["head"]
     assert api.read_records(topic=topic, after=head)["records"] == []
-    write(cluster, topic, [{"value": str(one)} for one in range(100)])
+    write(cluster, topic, [{"value": str(number)} for number in range(100)])
     new = api.read_records(topic=topic, after=head, limit=10)
-    assert (values(new["records"]), new["left"]) == ([str(one) for one in range(99, 89, -1)], 90)
+    assert (values(new["records"]), new["left"]) == ([str(number) for number in range(99, 89, -1)], 90)
     assert api.read_records(topic=topic, after=new["head"])["records"] == []
 
 
@@ -267,7 +274,11 @@ def test_new_partitions_and_a_new_topic_of_the_same_name_are_used_at_once(cluste
         write(cluster, topic, [{"key": key, "partition": -1} for key in keys], partitioner="murmur2_random")
         result = api.read_records(topic=topic)
         chosen = {key: api.produce(topic=topic, key=key)["partition"] for key in keys}
-        found = {(one["key"]["text"], one["partition"]) for one in result["records"] if one["key"]["text"] in keys}
+        found = {
+            (record["key"]["text"], record["partition"])
+            for record in result["records"]
+            if record["key"]["text"] in keys
+        }
         assert (found, result["cursor"]) == (set(chosen.items()), None)
         ids.add(result["topicId"])
     assert len(ids) == 2
@@ -302,7 +313,7 @@ def test_topics_are_filtered_sorted_and_cut():
         write(cluster, "c-orders", [{"value": "x" * 1000}] * 5)
 
         def names(**given):
-            return [one["topic"] for one in api.view_topics(filter="ORD", **given)["topics"]]
+            return [row["topic"] for row in api.view_topics(filter="ORD", **given)["topics"]]
 
         assert names() == ["a-orders", "b-Orders", "c-orders"] and names(internal=True)[0] == "_orders"
         assert names(sort="partitions", descending=True, first=1, count=1) == ["c-orders"]
@@ -316,12 +327,12 @@ def test_a_group_lags_by_records_and_by_time_and_is_reset_after_a_preview(cluste
     write(cluster, topic, [{"value": "x", "timestamp": now - minutes * 60_000} for minutes in (30, 20, 10)])
     api.reset_offsets(group=topic, topic=topic, to="earliest")
     preview = api.reset_offsets(group=topic, topic=topic, partition=0, to="-25m", dryRun=True)
-    assert [(one["previousOffset"], one["offset"]) for one in preview] == [(0, 1)]
+    assert [(reset["previousOffset"], reset["offset"]) for reset in preview] == [(0, 1)]
     assert api.view_group(group=topic)["lag"] == 3
     assert api.reset_offsets(group=topic, topic=topic, partition=0, to="-25m") == preview
     [listed], described = api.view_groups(filter=topic)["groups"], api.view_group(group=topic)
-    for one in (listed, described, described["partitions"][0]):
-        assert (one["lag"], one["lagMs"]) == (2, pytest.approx(20 * 60_000, abs=60_000))
+    for view in (listed, described, described["partitions"][0]):
+        assert (view["lag"], view["lagMs"]) == (2, pytest.approx(20 * 60_000, abs=60_000))
     assert {"group": topic, "partition": 0, "offset": 1} in api.view_topic_groups(topic=topic)["positions"]
 
 
@@ -336,16 +347,16 @@ def test_the_activity_has_what_happened_before_anybody_looked():
         api = Api(cluster.console().url)
 
         def count(kind):
-            return sum(one["partitions"] or 1 for one in api.describe_activity()["events"] if one["kind"] == kind)
+            return sum(event["partitions"] or 1 for event in api.describe_activity()["events"] if event["kind"] == kind)
 
         assert eventually(lambda: (count("nodeDown"), count("isrShrink"), count("election")) == (1, 6, 2))
-        events = {one["kind"]: one for one in cluster.admin("describe_activity")["events"]}
+        events = {event["kind"]: event for event in cluster.admin("describe_activity")["events"]}
         assert (events["isrShrink"]["node"], events["isrShrink"]["topic"]) == (dead.number, "orders")
         assert abs(events["nodeDown"]["timestamp"] / 1000 - time.time()) < 120
         assert eventually(
             lambda: (
                 write(cluster, "orders", [{"value": "x"}])
-                or any(one["bytesIn"] for one in api.describe_activity()["history"])
+                or any(sample["bytesIn"] for sample in api.describe_activity()["history"])
             )
         )
 
@@ -357,15 +368,15 @@ def test_a_node_that_is_cut_off_does_not_bring_its_old_metadata_into_a_page(node
         api = Api(cluster.console().url)
 
         def leaders():
-            return {one["leader"] for one in api.view_topic(topic="orders")["shown"]}
+            return {partition["leader"] for partition in api.view_topic(topic="orders")["shown"]}
 
         assert leaders() == {1, 2, 3}
         api.call("fault/cut", {"node": node})
         others = {1, 2, 3} - {node}
         assert eventually(
             lambda: all(
-                node not in cluster.admin("metadata", {"node": one})["topics"][0]["partitions"][0]["isr"]
-                for one in others
+                node not in cluster.admin("metadata", {"node": other})["topics"][0]["partitions"][0]["isr"]
+                for other in others
             )
         )
         assert [leaders() for _ in range(12)] == [others] * 12
@@ -385,11 +396,18 @@ def test_a_simulation_is_replayed_to_the_last_record():
     sim.run(ms=500)
     url = sim.console().url
     query = urllib.parse.parse_qs(url.partition("?")[2])
-    given = {"seed": query["seed"][0], "steps": query["step"], "settings": dict(one.split("=") for one in query["set"])}
+    given = {
+        "seed": query["seed"][0],
+        "steps": query["step"],
+        "settings": dict(setting.split("=") for setting in query["set"]),
+    }
     state = Api(url).simulate(**given, at=query["end"][0], end=query["end"][0])
     assert state["lost"] == len(sim.lost()) > 0
-    assert [one["explanation"] for one in state["partitions"]] == [sim.explain("later"), sim.explain("orders")]
-    assert sim.leader("orders").number in [one["node"] for one in state["elections"]]
+    assert [partition["explanation"] for partition in state["partitions"]] == [
+        sim.explain("later"),
+        sim.explain("orders"),
+    ]
+    assert sim.leader("orders").number in [election["node"] for election in state["elections"]]
     assert refusal(Api(url).list_topics).text == "this console shows a simulation, and has no cluster"
 
 
@@ -403,7 +421,7 @@ def test_a_closed_cluster_ends_its_console_at_once_although_requests_wait():
         time.sleep(0.3)
         began = time.monotonic()
         cluster.close()
-        assert time.monotonic() - began < 10 and all(one.exception() for one in waiting)
+        assert time.monotonic() - began < 10 and all(future.exception() for future in waiting)
     with pytest.raises(ConnectionRefusedError):
         api.session()
     with pytest.raises(ottla.ClosedError):

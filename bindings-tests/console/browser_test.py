@@ -109,7 +109,9 @@ def test_the_command_that_a_dialog_shows_does_the_same(nodes, tab):
     command = tab.sees("`id`", within="dialog .command").page.locator("dialog .command code").inner_text()
     subprocess.run(command.replace("| ottla", f"| {OTTLA}"), shell=True, check=True)
     tab.submit("ottla produce twice", "offset 1")
-    first, second = [(one.key, one.value, list(one.headers)) for one in nodes.kafka.topic("twice", key="bytes").read()]
+    first, second = [
+        (record.key, record.value, list(record.headers)) for record in nodes.kafka.topic("twice", key="bytes").read()
+    ]
     assert first == second == (b"it's $HOME", b'a "b"\\n\nc', [("x", b"`id`")])
 
 
@@ -149,7 +151,7 @@ def test_records_are_searched_followed_copied_and_exported(nodes, tab):
         tab.go(f"/topics/notes/records?open=0:{offset}").sees(f"offset {offset},")
         tab.click("Produce again").submit("ottla produce", "The record is at offset")
         tab.lacks("Produce to", "dialog")
-    assert [(one.key, one.value, list(one.headers)) for one in topic.read()][-3:] == [
+    assert [(record.key, record.value, list(record.headers)) for record in topic.read()][-3:] == [
         (b"k", value, [("h", b"\xff")]) for value in (b"one\r\ntwo", None, b"")
     ]
 
@@ -165,7 +167,10 @@ def test_records_are_searched_followed_copied_and_exported(nodes, tab):
     ]
     nodes.run("produce", "copy", "--json", "--raw", input=download(tab, "jsonl"))
     copied, original = [
-        [(one.key, one.value, list(one.headers), one.timestamp) for one in nodes.kafka.topic(name).read()]
+        [
+            (record.key, record.value, list(record.headers), record.timestamp)
+            for record in nodes.kafka.topic(name).read()
+        ]
         for name in ("copy", "notes")
     ]
     assert copied == original
@@ -311,7 +316,7 @@ def test_replicas_are_moved_drained_and_balanced_after_a_plan(tmp_path, open_tab
         api, tab = Api(nodes[1].console), open_tab(nodes[1].console)
         for name in ("small", "large"):
             api.create_topic(topic=name, partitions=3, replicationFactor=2)
-        [first, second] = [one["node"] for one in api.view_topic(topic="small")["shown"][0]["replicas"]]
+        [first, second] = [replica["node"] for replica in api.view_topic(topic="small")["shown"][0]["replicas"]]
         tab.go("/topics/small").click("Move in partition 0").fill(replicas=f"{second},{first}")
         tab.submit(f"topic reassign small --partition 0 --replicas {second},{first}", "has started")
         tab.click("Elect in partition 0").submit("ottla topic elect small --partition 0", f"Node {second} leads")
@@ -327,7 +332,7 @@ def test_replicas_are_moved_drained_and_balanced_after_a_plan(tmp_path, open_tab
         ).lacks("cordoned")
         nodes.run("config", "set", "node", "all", "ottla.replication.catch.up.bytes.per.second=100000000")
         tab.click("Balance").sees("to move").submit("ottla balance", "started")
-        assert eventually(lambda: [one["replicaCount"] for one in api.view_cluster()["nodes"]] == [4, 4, 4])
+        assert eventually(lambda: [node["replicaCount"] for node in api.view_cluster()["nodes"]] == [4, 4, 4])
         tab.click("Resume automatic moves").submit("ottla balance --resume", "are on")
 
 

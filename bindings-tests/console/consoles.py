@@ -202,7 +202,11 @@ class Tab:
             self.page.evaluate((tools() / "node_modules/axe-core/axe.min.js").read_text())
         # Its preloading would fetch the style sheet by a way that the policy forbids.
         violations = self.page.evaluate("axe.run({preload: false}).then(result => result.violations)")
-        found = [(one["id"], node["html"], node["failureSummary"]) for one in violations for node in one["nodes"][:3]]
+        found = [
+            (violation["id"], node["html"], node["failureSummary"])
+            for violation in violations
+            for node in violation["nodes"][:3]
+        ]
         assert found == [], self.page.url
         assert self.page.evaluate("document.documentElement.scrollWidth <= innerWidth"), self.page.url
         return self

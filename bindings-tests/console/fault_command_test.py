@@ -21,7 +21,7 @@ def started(folder, *words):
     """Yields the process of a node, whose `fault` runs the command against its `address`."""
     port, protocol = stable_port(), "SASL_SSL" if "--secure" in words else "PLAINTEXT"
     settings = [f"listeners={protocol}://127.0.0.1:{port}", "ottla.console.listener=127.0.0.1:0"]
-    options = [f"--set={one}" for one in (*settings, "ottla.schema.registry.listener=off")]
+    options = [f"--set={setting}" for setting in (*settings, "ottla.schema.registry.listener=off")]
     with running("node", "--data", folder / "data", *options, *words, folder=folder) as node:
         node.address = f"localhost:{port}"
         node.fault = lambda line, code=0: program("fault", *line.split(), "--bootstrap-server", node.address, code=code)

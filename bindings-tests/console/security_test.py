@@ -151,12 +151,15 @@ def test_a_session_ends_with_a_logout_a_new_password_and_its_user(secure):
 def test_an_acl_for_a_name_with_an_asterisk_is_not_taken_for_a_prefix(secure):
     acl = {"user": "stars", "operation": "read", "type": "topic", "name": "a*"}
     secure.admin.create_acl(**acl)
-    assert [secure.admin.status("delete_acl", {**acl, "literal": one}) for one in (True, False)] == [404, 200]
+    assert [secure.admin.status("delete_acl", {**acl, "literal": is_literal}) for is_literal in (True, False)] == [
+        404,
+        200,
+    ]
 
 
 def test_logins_are_throttled_and_need_tls(secure):
     api = Api(secure[3].console)
-    statuses = [api.status("login", {"user": "admin", "password": f"guess-{one}"}) for one in range(12)]
+    statuses = [api.status("login", {"user": "admin", "password": f"guess-{number}"}) for number in range(12)]
     assert statuses == [401] * 10 + [429] * 2
     assert api.status("login", {"user": "admin", "password": "admin-password"}) == 429
     with pytest.raises(OSError):
@@ -166,7 +169,7 @@ def test_logins_are_throttled_and_need_tls(secure):
 def test_one_user_cannot_end_the_session_of_another_by_logging_in(secure):
     victim, _ = user(secure, "victim"), user(secure, "greedy")
     first, *_, last = [Api(secure[2].console).log_in(user="greedy", password=PASSWORD) for _ in range(66)]
-    assert [one.status("session", {}) for one in (victim, first, last)] == [200, 401, 200]
+    assert [session.status("session", {}) for session in (victim, first, last)] == [200, 401, 200]
 
 
 def test_ottla_console_gives_its_credentials_only_to_the_browser_that_has_its_link(secure, tmp_path):

@@ -38,7 +38,7 @@ def test_a_killed_leader_shows_within_a_second(tmp_path, open_tab, path, text):
             nodes[id].process.send_signal(signal.SIGKILL)
             times.append(ms_until(tab, text.format(id)))
             nodes[id].process.wait(), nodes[id].start().await_ready()
-    print(f"\n{path} shows a killed leader after, in ms:", *(f"{one:.0f}" for one in times))
+    print(f"\n{path} shows a killed leader after, in ms:", *(f"{ms:.0f}" for ms in times))
     assert max(times) < 1000
 
 

@@ -88,7 +88,7 @@ def cpp_classes():
     for name, body in re.findall(r"^class (\w+)[^\n]*\{\n public:\n(.*?)^(?: private:|\};)", header, re.M | re.S):
         methods = re.findall(r"^  (?! |//|return|using)[^(=\n]*?\b([a-z]\w*)\(", body, re.M)
         handle = f"ottla_{name.lower()}"
-        yield f"| `{name}` | [`{handle}`](#{handle}) | {', '.join(f'`{one}`' for one in dict.fromkeys(methods))} |\n"
+        yield f"| `{name}` | [`{handle}`](#{handle}) | {', '.join(f'`{call}`' for call in dict.fromkeys(methods))} |\n"
 
 
 def render():

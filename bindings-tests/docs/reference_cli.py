@@ -107,27 +107,35 @@ def link(name):
     return f"[`{name}`](#{name.replace(' ', '-')})"
 
 
-def section(one, level):
-    connects = any(line.startswith(f"* `{CONNECTION[1]}") for line in one.arguments)
-    lines = [line for line in one.arguments if not (connects and line[3:].startswith(CONNECTION))]
+def section(described, level):
+    connects = any(line.startswith(f"* `{CONNECTION[1]}") for line in described.arguments)
+    lines = [line for line in described.arguments if not (connects and line[3:].startswith(CONNECTION))]
     lines += ["* The [connection options](#connection-options)."] * connects
-    if one.inherited:
-        lines.append(f"* From {link(one.name.rpartition(' ')[0])}: {codes(one.inherited)}.")
-    yield from (f"{'#' * level} `{one.name}`", one.summary, f"```text\n{one.usage}\n```", "\n".join(lines))
-    for subcommand in one.subcommands:
+    if described.inherited:
+        lines.append(f"* From {link(described.name.rpartition(' ')[0])}: {codes(described.inherited)}.")
+    yield from (
+        f"{'#' * level} `{described.name}`",
+        described.summary,
+        f"```text\n{described.usage}\n```",
+        "\n".join(lines),
+    )
+    for subcommand in described.subcommands:
         yield from section(subcommand, level + 1)
 
 
 def render(program):
     commands = [*command(program).subcommands, python_command("sql", "[SQL]"), python_command("sim", "[LINE...]")]
-    rows = "".join(f"| {link(one.name)} | {one.summary.partition('. ')[0].rstrip('.')}. |\n" for one in commands)
-    topic = next(one for one in commands if one.name == "ottla topic")
+    rows = "".join(
+        f"| {link(subcommand.name)} | {subcommand.summary.partition('. ')[0].rstrip('.')}. |\n"
+        for subcommand in commands
+    )
+    topic = next(subcommand for subcommand in commands if subcommand.name == "ottla topic")
     page = [
         INTRODUCTION,
         "| Command | Purpose |\n| --- | --- |\n" + rows,
         "## Connection options",
         "The commands that connect to a cluster take these options.",
         "\n".join(line for line in topic.arguments if line[3:].startswith(CONNECTION)),
-        *(text for one in commands for text in section(one, 2)),
+        *(text for subcommand in commands for text in section(subcommand, 2)),
     ]
     return "\n\n".join(text.strip() for text in page if text) + "\n"

@@ -71,4 +71,4 @@ def test_the_python_pages_have_every_public_name():
     modules = [importlib.import_module("ottla" + name) for name in PUBLIC_MODULES]
     shown = [pkgutil.resolve_name(path) for path in re.findall(r"^::: (\S+)", pages, re.M)]
     names = {f"{module.__name__}.{name}": getattr(module, name) for module in modules for name in module.__all__}
-    assert [name for name, value in names.items() if not any(value is one for one in shown)] == []
+    assert [name for name, value in names.items() if not any(value is documented for documented in shown)] == []

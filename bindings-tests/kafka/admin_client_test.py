@@ -26,7 +26,7 @@ def test_the_cluster_is_described(client, node):
     )
     assert output.get("cluster", properties["cluster.id"]) == properties["cluster.id"]  # some clients do not tell it
     assert output["controller"] in node.brokers
-    assert {one["id"]: one["address"] for one in output["nodes"]} == node.brokers
+    assert {broker["id"]: broker["address"] for broker in output["nodes"]} == node.brokers
 
 
 @needs("create", "topics")
@@ -40,11 +40,11 @@ def test_a_topic_is_created(client, referee, topic):
 def test_a_topic_is_described(client, referee, node, topic):
     referee.call("create", topic=topic, partitions=3, configs={})
     output = client.call("describe", topic=topic)["partitions"]
-    assert sorted(one["partition"] for one in output) == [0, 1, 2]
-    for one in output:
-        assert one["leader"] == one["replicas"][0]
-        assert sorted(one["replicas"]) == sorted(one["isr"]) == sorted(node.brokers)
-    assert {one["leader"] for one in output} == set(node.brokers)
+    assert sorted(partition["partition"] for partition in output) == [0, 1, 2]
+    for partition in output:
+        assert partition["leader"] == partition["replicas"][0]
+        assert sorted(partition["replicas"]) == sorted(partition["isr"]) == sorted(node.brokers)
+    assert {partition["leader"] for partition in output} == set(node.brokers)
 
 
 @needs("create", "refusals")

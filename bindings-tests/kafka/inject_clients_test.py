@@ -47,7 +47,7 @@ def test_a_producer_retries(cluster, driver, topic, kind):
     fault, is_applied = FAILURES[kind]
     with cluster.inject("Produce", topic=topic, times=1, **fault):
         assert driver.produce(topic, TEA) == [(0, int(is_applied))]
-    assert [bool(one.faults) for one in cluster.requests("Produce", topic=topic)] == [True, False]
+    assert [bool(request.faults) for request in cluster.requests("Produce", topic=topic)] == [True, False]
 
 
 def test_an_idempotent_producer_writes_once(cluster, driver, topic):

@@ -49,9 +49,11 @@ def eventually(condition):
 def values(message, suffix):
     """Of the fields whose names end like this, at any depth."""
     if isinstance(message, list):
-        return [value for one in message for value in values(one, suffix)]
+        return [value for element in message for value in values(element, suffix)]
     fields = message.items() if isinstance(message, dict) else ()
-    return [value for name, one in fields for value in ([one] if name.endswith(suffix) else values(one, suffix))]
+    return [
+        value for name, member in fields for value in ([member] if name.endswith(suffix) else values(member, suffix))
+    ]
 
 
 def errors(response):
@@ -152,8 +154,8 @@ def test_an_error_has_the_entries_of_a_real_response(cluster, wire, ids):
         path += tuple(message[key] for key in keys if key in message) or (message.get("topic_id"),)
         yield path, ERRORS[message.get("error_code", message.get("partition_error_code", 0))]
         for value in message.values():
-            for one in value if isinstance(value, list) else ():
-                yield from entries(one, path) if isinstance(one, dict) else ()
+            for element in value if isinstance(value, list) else ():
+                yield from entries(element, path) if isinstance(element, dict) else ()
 
     compared = set()
     await_coordinator(wire)
@@ -192,7 +194,10 @@ def test_a_partition_fails_alone(cluster, wire, ids, api):
         for version in versions:
             response = wire.call(api, version, **request)
             topics = values(response, ("partitions", "partition_responses"))
-            assert [[errors(one) for one in topic] for topic in topics] == [[[], ["POLICY_VIOLATION"]], [[], []]]
+            assert [[errors(partition) for partition in topic] for topic in topics] == [
+                [[], ["POLICY_VIOLATION"]],
+                [[], []],
+            ]
     assert fault.hits == len(versions)
     if api == "Produce":
         assert (stored(cluster), len(stored(cluster, "b"))) == ([0] * len(versions), 2 * len(versions))
@@ -205,12 +210,12 @@ def test_a_group_fails_alone_and_as_a_whole(cluster, wire):
     await_coordinator(wire)
     with cluster.inject("FindCoordinator", error="POLICY_VIOLATION", group="a"):
         found = wire.call("FindCoordinator", 4, coordinator_keys=["a", "b"])["coordinators"]
-        assert {one["key"]: one["node_id"] for one in found} == {"a": -1, "b": 1}
+        assert {coordinator["key"]: coordinator["node_id"] for coordinator in found} == {"a": -1, "b": 1}
         assert "POLICY_VIOLATION" not in errors(wire.call("FindCoordinator", 4, key_type=1, coordinator_keys=["a"]))
     with cluster.inject("OffsetFetch", error="NOT_COORDINATOR", group="a"):
         groups = [{"group_id": name, "topics": [{"name": "a", "partition_indexes": [0]}]} for name in "ab"]
         found = wire.call("OffsetFetch", 8, groups=groups)["groups"]
-        assert {one["group_id"]: (one["error_code"], len(one["topics"])) for one in found} == {
+        assert {group["group_id"]: (group["error_code"], len(group["topics"])) for group in found} == {
             "a": (16, 0),
             "b": (0, 1),
         }
@@ -229,12 +234,12 @@ def test_metadata_with_an_error_lists_the_brokers_and_creates_nothing(cluster, w
 
 
 def by_partition(response):
-    partitions = [one for topic in response["responses"] for one in topic["partitions"]]
+    partitions = [partition for topic in response["responses"] for partition in topic["partitions"]]
     assert response["error_code"] == 0
     return {
-        one["partition_index"]: one["error_code"] or one["records"][-2:-1]
-        for one in partitions
-        if one["error_code"] or one["records"]
+        partition["partition_index"]: partition["error_code"] or partition["records"][-2:-1]
+        for partition in partitions
+        if partition["error_code"] or partition["records"]
     }
 
 
@@ -289,7 +294,7 @@ def test_errors_are_used_oldest_first_and_applied_on_request(cluster, wire):
     cluster.inject("Produce", error="not_enough_replicas", times=2)
     cluster.inject("Produce", error=ottla.ErrorCode.REQUEST_TIMED_OUT, applied=True, times=1)
     assert [produced(wire, produce()) for _ in range(4)] == [-1, -1, -1, 1]
-    assert [one.errors for one in cluster.requests("Produce")] == [["NOT_ENOUGH_REPLICAS"]] * 2 + [
+    assert [request.errors for request in cluster.requests("Produce")] == [["NOT_ENOUGH_REPLICAS"]] * 2 + [
         ["REQUEST_TIMED_OUT"],
         [],
     ]
@@ -319,7 +324,7 @@ def test_acks_0_has_no_response_to_lose_and_an_error_closes_its_connection(clust
         assert produced(wire, produce(acks=0) + produce("b")) == 0
     with cluster.inject("Produce", error=NOT_LEADER):
         assert wire.exchange(produce(acks=0)) == b""
-    assert [one.outcome for one in cluster.requests("Produce", topic="a")] == ["unacknowledged", "request lost"]
+    assert [request.outcome for request in cluster.requests("Produce", topic="a")] == ["unacknowledged", "request lost"]
     assert stored(cluster) == [0]
 
 
@@ -329,7 +334,7 @@ def test_delays_of_pipelined_requests_overlap(cluster, wire, applied):
         wire.socket.sendall(produce() * 30)
         assert [produced(wire) for _ in range(30)] == list(range(30))
     log = cluster.requests("Produce")
-    assert all(0.3 <= one.duration < 4 for one in log)
+    assert all(0.3 <= request.duration < 4 for request in log)
     assert (log[-1].time - log[0].time).total_seconds() < 4
 
 
@@ -487,7 +492,10 @@ def test_the_last_errors_are_kept_without_the_log(cluster, wire):
     wire.call("CreateTopics", 5, topics=[{"name": "a"}], timeout_ms=30_000)
     for _ in range(30):
         produced(wire, produce(acks=7))
-    found = [(one["api"], one["error"], one["count"]) for one in cluster._fault("client_errors", clear=True)["errors"]]
+    found = [
+        (error["api"], error["error"], error["count"])
+        for error in cluster._fault("client_errors", clear=True)["errors"]
+    ]
     assert found == [("CreateTopics", "TOPIC_ALREADY_EXISTS", 1), ("Produce", "INVALID_REQUIRED_ACKS", 30)]
     await_coordinator(wire)
     cluster.create_topic("cached", partitions=100)
@@ -509,7 +517,7 @@ def test_faults_work_with_tls_and_sasl_and_the_log_has_no_secrets(mechanism):
             kafka.request("IncrementalAlterConfigs", {"resources": [{"resourceType": 4, "configs": configs}]})
         assert [fault.hits for fault in lost] == [1, 1]
         steps = cluster.requests("SaslAuthenticate")
-        assert {one.auth_bytes for one in steps} == {steps[-1].response.auth_bytes} == {"[hidden]"}
+        assert {step.auth_bytes for step in steps} == {steps[-1].response.auth_bytes} == {"[hidden]"}
         [altered] = cluster.requests("IncrementalAlterConfigs")
-        assert [one.value for one in altered.resources[0].configs] == ["[hidden]", "[hidden]", "5"]
+        assert [config.value for config in altered.resources[0].configs] == ["[hidden]", "[hidden]", "5"]
         assert "hush" not in str(cluster._fault("requests"))

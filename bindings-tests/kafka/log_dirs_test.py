@@ -13,7 +13,9 @@ def test_a_replica_stays_in_its_directory(tmp_path):
     ):
         connection.call("Metadata", 9, topics=[dict(name="t")])
         directories = connection.call("DescribeLogDirs", 4, topics=None)["results"]
-        other, home = (one["log_dir"] for one in sorted(directories, key=lambda one: len(one["topics"])))
+        other, home = (
+            directory["log_dir"] for directory in sorted(directories, key=lambda directory: len(directory["topics"]))
+        )
 
         def move(path, topic="t"):
             response = connection.call(

@@ -97,8 +97,8 @@ class Machine(Namespaces):
 
 
 class Cut:
-    def __init__(self, one, other):
-        self.pairs = (one, other), (other, one)
+    def __init__(self, first, second):
+        self.pairs = (first, second), (second, first)
         for here, there in self.pairs:
             here.run(f"ip neighbour replace {there.host} lladdr {NOBODY} dev eth0 nud permanent")
 

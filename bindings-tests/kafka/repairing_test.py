@@ -32,9 +32,9 @@ def the_leaders_disk_is_full(nodes, cleanup):
     yield
     with contextlib.suppress(OSError):  # the node may take the rest meanwhile, and then the disk is full, too
         disk.ballast.write_bytes(bytes(disk.available() - (256 << 10)))
-    assert eventually(lambda: all(one["leader"] != 1 for one in partitions(nodes, "t")))
+    assert eventually(lambda: all(partition["leader"] != 1 for partition in partitions(nodes, "t")))
     disk.empty()
-    assert eventually(lambda: all(one["leader"] == 1 for one in partitions(nodes, "t")))
+    assert eventually(lambda: all(partition["leader"] == 1 for partition in partitions(nodes, "t")))
 
 
 def one_of_the_leaders_disks_fails(nodes, _):
@@ -55,10 +55,10 @@ def a_node_joins_and_another_stays_dead(nodes, _):
     nodes.run("topic", "alter", "t", "--replication-factor", "3")
     nodes.run("balance", "--resume")
     nodes[4].start().await_ready()
-    assert eventually(lambda: any(4 in one for one in replicas(nodes, "t")) and is_in_sync(nodes, "t"))
+    assert eventually(lambda: any(4 in ids for ids in replicas(nodes, "t")) and is_in_sync(nodes, "t"))
     dead = partitions(nodes, "t")[0]["leader"]
     nodes[dead].stop(signal.SIGKILL)
-    assert eventually(lambda: all(len(one) == 3 and dead not in one for one in replicas(nodes, "t")))
+    assert eventually(lambda: all(len(ids) == 3 and dead not in ids for ids in replicas(nodes, "t")))
 
 
 @pytest.mark.parametrize(
@@ -87,5 +87,5 @@ def test_nothing_is_lost_or_doubled_and_writes_go_on(confluent, tmp_path, case, 
                 next(steps, None)
                 assert eventually(lambda nodes=nodes: is_in_sync(nodes, "t"))
             pauses.append(load.pause_ms), syncs.append(1000 * max(floor.latencies))
-    print("\nthe longest bare sync of the same disk meanwhile, in ms:", *(f"{one:.0f}" for one in syncs))
+    print("\nthe longest bare sync of the same disk meanwhile, in ms:", *(f"{ms:.0f}" for ms in syncs))
     check_pauses(case.__name__, pauses, pause_max_ms)

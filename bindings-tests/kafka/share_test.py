@@ -22,7 +22,7 @@ class Member:
 
     def poll(self):
         records = self.driver.call("share_poll", member=self.name)["records"]
-        return [Job(one["offset"], one["attempt"], record_of(one, one["partition"])) for one in records]
+        return [Job(record["offset"], record["attempt"], record_of(record, record["partition"])) for record in records]
 
     def take(self):
         deadline = time.monotonic() + SECONDS
@@ -109,7 +109,10 @@ def test_rejected_and_exhausted_records_become_dead_letters(client, referee, que
     queue.add(3)
     jobs = queue.join(client).work(7, lambda job: (REJECT, RELEASE, ACCEPT)[job.offset])
     assert attempts(jobs) == [(0, 1), *((1, attempt) for attempt in range(1, 6)), (2, 1)]
-    found = [(one.value, dict(one.headers)["__dlq.errors.delivery.count"]) for one in referee.fetch(letters, count=2)]
+    found = [
+        (record.value, dict(record.headers)["__dlq.errors.delivery.count"])
+        for record in referee.fetch(letters, count=2)
+    ]
     assert found == [(b"job 0", b"1"), (b"job 1", b"5")]
 
 

@@ -33,7 +33,7 @@ def test_a_move_keeps_to_its_throttle_and_producers_keep_their_latency(confluent
         del filler
         os.sync()  # or writing these records back would slow the usual latency
         nodes.run("config", "set", "node", "1", f"{setting}={rate}")
-        size = sum(one.stat().st_size for one in nodes[1].folder.glob("data/large-0/*.log"))
+        size = sum(segment.stat().st_size for segment in nodes[1].folder.glob("data/large-0/*.log"))
 
         def p99_ms(latencies):
             return 1000 * statistics.quantiles(latencies, n=100)[98]

@@ -115,11 +115,11 @@ def test_a_topics_settings_are_set_shown_and_removed(node):
 
 
 def test_a_brokers_settings_are_changed_while_it_runs(node):
-    one = ("--entity-type", "brokers", "--entity-name", "7")
+    one_broker = ("--entity-type", "brokers", "--entity-name", "7")
     all_of_them = ("--entity-type", "brokers", "--entity-default")
-    configs(node, "--alter", *one, "--add-config", "log.retention.ms=900000")
+    configs(node, "--alter", *one_broker, "--add-config", "log.retention.ms=900000")
     configs(node, "--alter", *all_of_them, "--add-config", "log.retention.ms=800000")
-    shown = configs(node, "--describe", *one)
+    shown = configs(node, "--describe", *one_broker)
     assert (
         "log.retention.ms=900000 sensitive=false synonyms={DYNAMIC_BROKER_CONFIG:log.retention.ms=900000, "
         "DYNAMIC_DEFAULT_BROKER_CONFIG:log.retention.ms=800000" in shown
@@ -129,10 +129,10 @@ def test_a_brokers_settings_are_changed_while_it_runs(node):
     assert "retention.ms=900000" in configs(
         node, "--describe", "--entity-type", "topics", "--entity-name", "inherits", "--all"
     )
-    configs(node, "--alter", *one, "--delete-config", "log.retention.ms")
+    configs(node, "--alter", *one_broker, "--delete-config", "log.retention.ms")
     configs(node, "--alter", *all_of_them, "--delete-config", "log.retention.ms")
-    assert "log.retention.ms" not in configs(node, "--describe", *one)
-    assert "listeners" in configs(node, "--alter", *one, "--add-config", "node.id=8,listeners=x", code=1)
+    assert "log.retention.ms" not in configs(node, "--describe", *one_broker)
+    assert "listeners" in configs(node, "--alter", *one_broker, "--add-config", "node.id=8,listeners=x", code=1)
 
 
 # --- kafka-console-producer and kafka-console-consumer

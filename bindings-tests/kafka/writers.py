@@ -72,9 +72,9 @@ class Topic:
             with contextlib.suppress(Exception):  # nodes may be down, and the client may not know it yet
                 topics = self.admin.list_topics(timeout=1).topics
                 if all(
-                    one.leader > 0 and len(one.isrs) == len(one.replicas)
+                    partition.leader > 0 and len(partition.isrs) == len(partition.replicas)
                     for topic in topics.values()
-                    for one in topic.partitions.values()
+                    for partition in topic.partitions.values()
                 ):
                     return topics["t"].partitions[0].leader
             assert time.monotonic() < deadline, "a replica does not rejoin the ISR"

@@ -67,7 +67,7 @@ def the_orders_of_a_city_are_in_one_partition_and_in_order(cities, found):
 
 @after(2, "hot-key")
 def one_partition_has_nearly_all_records(orders):
-    assert max(one.end_offset for one in orders.partitions()) > 200
+    assert max(partition.end_offset for partition in orders.partitions()) > 200
 
 
 @after(2, "batches")
@@ -316,8 +316,8 @@ def the_refused_class_has_left_no_trace(subject, old_app):
 
 @after(8, "resolve")
 def each_app_sees_its_own_fields(new_view, old_view):
-    assert [vars(one) for one in old_view] == [{"id": 6, "tea": "green"}, {"id": 7, "tea": "mint"}]
-    assert [one.cups for one in new_view] == [1, 2]
+    assert [vars(order) for order in old_view] == [{"id": 6, "tea": "green"}, {"id": 7, "tea": "mint"}]
+    assert [order.cups for order in new_view] == [1, 2]
 
 
 @after(8, "broken")

@@ -21,8 +21,11 @@ def test_a_topic_describes_its_partitions(kafka, name):
     deleted = {"topics": [{"name": name, "partitions": [{"partitionIndex": 1, "offset": 1}]}], "timeoutMs": 30_000}
     kafka.request("DeleteRecords", deleted, to=f"partition 1 of {name}")
     found = topic.partitions()
-    assert [(one.partition, one.start_offset, one.end_offset) for one in found] == [(0, 0, 0), (1, 1, 3)]
-    assert all(one.replicas == one.isr == [one.leader] for one in found)
+    assert [(partition.partition, partition.start_offset, partition.end_offset) for partition in found] == [
+        (0, 0, 0),
+        (1, 1, 3),
+    ]
+    assert all(partition.replicas == partition.isr == [partition.leader] for partition in found)
     with pytest.raises(ottla.UnknownTopicError):
         kafka.topic(f"no-{name}").partitions()
 
@@ -116,7 +119,7 @@ def test_a_cluster_tells_its_problems_and_which_nodes_can_stop():
         cluster.nodes[2].kill()
         wait_until(lambda: cluster.describe_cluster()["health"] == "degraded")
         assert not cluster.can_stop(2)
-        reasons = " ".join(one["problem"] for one in cluster.admin("can_stop", {"nodes": [2]})["problems"])
+        reasons = " ".join(problem["problem"] for problem in cluster.admin("can_stop", {"nodes": [2]})["problems"])
         assert "would lose its majority" in reasons and "would refuse writes" in reasons
 
 
@@ -173,7 +176,9 @@ def test_admin_operations_run_on_an_event_loop(servers, name):
             await kafka.create_topic(name)
             await kafka.topic(name).send_many([b"x"] * 3)
             await kafka.admin("delete_records", {"topic": name, "offsets": {0: 2}})
-            assert [(one.start_offset, one.end_offset) for one in await kafka.topic(name).partitions()] == [(2, 3)]
+            assert [
+                (partition.start_offset, partition.end_offset) for partition in await kafka.topic(name).partitions()
+            ] == [(2, 3)]
             with pytest.raises(ottla.UnknownTopicError, match="has no partition 1; it has 1"):
                 await kafka.admin("delete_records", {"topic": name, "offsets": {1: 0}})
             with pytest.raises(ottla.Error, match="INVALID_ARGUMENT: .*level: expects a number from 0 to 32767"):
@@ -191,8 +196,8 @@ def test_the_reference_has_every_operation_with_its_arguments(kafka):
     rows = re.findall(r"^\| `(\w+)` \|(.*?)\|.*\|$", (ROOT / "docs/reference/admin.md").read_text(), re.M)
     documented = {operation: re.findall(r"`(\w+)`", arguments) for operation, arguments in rows}
     common = ["node", "requestTimeoutMs", "confirmUnknownTopics"]
-    assert {one: offered(one, {"?": 0}) for one in offered("?")} == {
-        one: arguments + common for one, arguments in documented.items()
+    assert {operation: offered(operation, {"?": 0}) for operation in offered("?")} == {
+        operation: arguments + common for operation, arguments in documented.items()
     }
 
 

@@ -61,7 +61,7 @@ def sizes(cluster):
     """The bytes that each node has of the topic t."""
     request = {"topics": [{"topic": "t", "partitions": [0]}]}
     responses = [cluster.request("DescribeLogDirs", request, to=f"broker {node.number}") for node in cluster.nodes]
-    return [one["results"][0]["topics"][0]["partitions"][0]["partitionSize"] for one in responses]
+    return [response["results"][0]["topics"][0]["partitions"][0]["partitionSize"] for response in responses]
 
 
 def transaction_state(cluster):

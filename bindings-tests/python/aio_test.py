@@ -41,7 +41,10 @@ def names_of(thing):
 
 
 def arguments_of(function):
-    return [(one.name, one.kind, one.default) for one in inspect.signature(function).parameters.values()]
+    return [
+        (parameter.name, parameter.kind, parameter.default)
+        for parameter in inspect.signature(function).parameters.values()
+    ]
 
 
 @pytest.mark.parametrize("plain, other", PAIRS, ids=ottla.aio.__all__)
@@ -87,7 +90,7 @@ def test_many_tasks_send_at_once_without_waiting_for_linger(run):
         began = time.monotonic()
         stored = await asyncio.gather(*(orders.send(number, partition=0) for number in range(1000)))
         assert time.monotonic() - began < SECONDS
-        assert [one.offset for one in stored] == list(range(1000)), "their order is that of the calls"
+        assert [record.offset for record in stored] == list(range(1000)), "their order is that of the calls"
         assert set(threading.enumerate()) <= set(before), "no thread waits for them"
 
     run(test, linger_ms=60_000)
@@ -97,7 +100,7 @@ def test_a_full_buffer_lets_the_loop_run(run):
     async def test(kafka, orders):
         some = kafka.topic(orders.name)
         deliveries = [some.send(bytes(1000), partition=0) for _ in range(2000)]
-        assert [one.offset for one in await asyncio.gather(*deliveries)] == list(range(2000))
+        assert [record.offset for record in await asyncio.gather(*deliveries)] == list(range(2000))
         assert await some.send_many((bytes(1000) for _ in range(2000)), key=lambda _: "one") == 2000
 
     run(test, buffer_memory=100_000)

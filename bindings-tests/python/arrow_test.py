@@ -79,8 +79,8 @@ def test_all_parts_of_a_record_arrive_and_can_be_sent_again(kafka, topic, consum
     copied = 0
     while copied < 3:
         copied += copy.send_arrow(consumer.poll_arrow(SECONDS).topics[name])
-    for one in (topic, copy):
-        assert [(r.partition, r.key_bytes, r.value_bytes, r.timestamp_ms, r.headers) for r in one.read()] == expected
+    for source in (topic, copy):
+        assert [(r.partition, r.key_bytes, r.value_bytes, r.timestamp_ms, r.headers) for r in source.read()] == expected
 
 
 def test_a_null_partition_is_chosen_as_for_a_single_record(topic):
@@ -228,13 +228,13 @@ def test_a_record_that_is_not_stored_fails_the_call_or_the_commit(kafka, name):
 def test_polls_return_each_record_once_and_in_order(kafka, topic, consumer, name, max_records):
     kafka.create_topic(f"{name}-2")
     counts = {(name, 0): 1500, (name, 1): 30, (f"{name}-2", 0): 5}
-    for (one, partition), count in counts.items():
-        kafka.topic(one).send_arrow(numbers(count, partition))
+    for (topic_name, partition), count in counts.items():
+        kafka.topic(topic_name).send_arrow(numbers(count, partition))
     consumer.assign(counts)
     rows, offsets = read(consumer, 1535, max_records=max_records)
     assert offsets == counts
-    for (one, partition), count in counts.items():
-        found = [(row["offset"], row["value"]) for row in rows[one] if row["partition"] == partition]
+    for (topic_name, partition), count in counts.items():
+        found = [(row["offset"], row["value"]) for row in rows[topic_name] if row["partition"] == partition]
         assert found == [(number, b"%d" % number) for number in range(count)]
     last = consumer.poll_arrow(0)
     assert (len(last), last.topics, last.offsets, last.end_offsets) == (0, {}, {}, counts)

@@ -14,8 +14,8 @@ def wait_for(cluster, chaos, text, count=1):
     """The descriptions of its faults, up to the one with which `text` has occurred so often."""
     deadline = time.monotonic() + SECONDS
     while True:
-        faults = [one["description"] for one in cluster._fault("history", after=chaos.id)]
-        found = [at for at, one in enumerate(faults) if text in one]
+        faults = [fault["description"] for fault in cluster._fault("history", after=chaos.id)]
+        found = [at for at, description in enumerate(faults) if text in description]
         if len(found) >= count:
             return faults[: found[count - 1] + 1]
         assert time.monotonic() < deadline, faults
@@ -68,7 +68,7 @@ def test_a_topic_with_one_replica_keeps_its_records(cluster):
     single = cluster.topic("single", value="int")
     count = 0
     with cluster.chaos(KILLS_NODE_2):
-        while not any("is killed" in one["description"] for one in cluster._fault("history")):
+        while not any("is killed" in fault["description"] for fault in cluster._fault("history")):
             single.send(count, partition=count % 3).result()
             count += 1
     assert sorted(record.value for record in single.read()) == list(range(count))

@@ -29,7 +29,7 @@ def test_max_poll_records(servers, kafka, name, setting, size, first):
             polls.append(consumer.poll(SECONDS, size=size))
             assert polls[-1]
         assert len(polls[0]) == max(map(len, polls)) == first
-        assert [(one.value, one.key, one.headers) for poll in polls for one in poll] == [
+        assert [(record.value, record.key, record.headers) for poll in polls for record in poll] == [
             (n, str(n), [("n", b"%d" % n)]) for n in range(1_000)
         ]
 
@@ -81,7 +81,7 @@ def test_a_setting_without_its_effect_is_logged_once(servers, caplog, setting, v
     ottla.connect(
         servers, settings={setting: value, "linger.ms": 1, "check.crcs": False, "max.poll.records": 1}
     ).close()
-    assert [(one.levelname, f"{setting} has" in one.message) for one in caplog.records] == [("WARNING", True)]
+    assert [(record.levelname, f"{setting} has" in record.message) for record in caplog.records] == [("WARNING", True)]
 
 
 def test_a_security_setting_without_its_effect_is_refused(servers):

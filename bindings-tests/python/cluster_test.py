@@ -55,12 +55,12 @@ def test_the_repr_shows_address_and_directory():
 
 
 def test_two_clusters_run_side_by_side():
-    with ottla.Cluster() as one, ottla.Cluster() as other:
-        assert one.bootstrap_servers != other.bootstrap_servers
-        assert one.data_directory != other.data_directory
-        assert responds(one.bootstrap_servers) and responds(other.bootstrap_servers)
-        one.close()
-        assert responds(other.bootstrap_servers)
+    with ottla.Cluster() as first, ottla.Cluster() as second:
+        assert first.bootstrap_servers != second.bootstrap_servers
+        assert first.data_directory != second.data_directory
+        assert responds(first.bootstrap_servers) and responds(second.bootstrap_servers)
+        first.close()
+        assert responds(second.bootstrap_servers)
 
 
 @pytest.mark.parametrize("kind", [str, pathlib.Path])
@@ -274,7 +274,7 @@ def test_exceptions_of_the_log_do_no_harm(monkeypatch):
 
     with ottla.Cluster(log=log, background_threads=3) as cluster:
         assert responds(cluster.bootstrap_servers)
-    assert dropped and all(one.exc_type is KeyError for one in dropped)
+    assert dropped and all(failure.exc_type is KeyError for failure in dropped)
 
 
 def test_a_log_must_be_callable():

@@ -109,10 +109,10 @@ def script(temporary):
         return started[-1]
 
     yield start
-    for one in started:
-        if one.process.poll() is None:
-            one.process.kill()
-            one.process.communicate()
+    for child in started:
+        if child.process.poll() is None:
+            child.process.kill()
+            child.process.communicate()
 
 
 @pytest.fixture

@@ -197,7 +197,7 @@ def test_waiting_for_a_result_skips_the_linger(servers, topic):
 def test_callbacks(kafka, topic):
     called = threading.Event()
     delivery = kafka.topic(topic).send(b"x")
-    delivery.add_done_callback(lambda one: called.set() if one is delivery and one.done() else None)
+    delivery.add_done_callback(lambda completed: called.set() if completed is delivery and completed.done() else None)
     assert called.wait(SECONDS)
     called.clear()
     delivery.add_done_callback(lambda _: called.set())

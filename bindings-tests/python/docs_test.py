@@ -89,10 +89,10 @@ def test_a_wrong_example_is_reported(servers):
 
 def test_every_public_class_and_function_and_the_main_methods_have_examples():
     public = [getattr(module, name) for module in (ottla, ottla.aio, ottla.plot) for name in module.__all__]
-    documented = [one for one in public if getattr(one, "__module__", "").startswith("ottla")]
+    documented = [member for member in public if getattr(member, "__module__", "").startswith("ottla")]
     documented += [getattr(owner, name) for owner, names in MAIN_METHODS.items() for name in names.split()]
     assert len(documented) > 60
-    assert [one.__qualname__ for one in documented if ">>> " not in (one.__doc__ or "")] == []
+    assert [member.__qualname__ for member in documented if ">>> " not in (member.__doc__ or "")] == []
 
 
 def table_rows(first_column):
@@ -111,7 +111,7 @@ def test_the_tables_for_users_of_confluent_kafka_run_from_top_to_bottom():
         with names["kafka"], names["consumer"]:
             assert names["record"].value == {"id": 1} and len(names["batch"]) == 1
             assert len(names["orders"].partitions()) == 3
-            assert [one["value"] for one in names["response"]["results"][0]["configs"]] == ["3600000"]
+            assert [config["value"] for config in names["response"]["results"][0]["configs"]] == ["3600000"]
             assert cluster.topics() == ["orders", "refunds"]
 
 

@@ -118,7 +118,9 @@ def test_numbers_of_numpy_in_json(orders):
     for inexact in (numpy.timedelta64(1, "ns"), numpy.longdouble(1), numpy.complex64(1), numpy.float32("nan")):
         with pytest.raises((TypeError, ValueError), match="JSON"):
             orders.send([inexact])
-    assert [one.value_bytes for one in orders.read()] == [b"[18446744073709551615,0.10000000149011612,true,[0,1]]"]
+    assert [record.value_bytes for record in orders.read()] == [
+        b"[18446744073709551615,0.10000000149011612,true,[0,1]]"
+    ]
 
 
 def test_dataclasses_and_uuids_in_json(orders):
@@ -127,7 +129,7 @@ def test_dataclasses_and_uuids_in_json(orders):
     for wrong in (order, order(1, {2: 3})):
         with pytest.raises(TypeError, match="JSON has no form"):
             orders.send(wrong)
-    assert [(one.key, one.value_bytes.decode()) for one in orders.read()] == [
+    assert [(record.key, record.value_bytes.decode()) for record in orders.read()] == [
         (str(name), f'{{"id":"{name}","part":null}}'),
         ("7", f'{{"id":7,"part":[{{"id":8,"part":{MONEY}}}]}}'),
     ]
@@ -135,7 +137,9 @@ def test_dataclasses_and_uuids_in_json(orders):
 
 def test_a_header_that_is_a_str_becomes_utf8(orders):
     orders.send(1, headers={"city": "Köln", "raw": b"\xff", "none": None})
-    assert [one.headers for one in orders.read()] == [[("city", "Köln".encode()), ("raw", b"\xff"), ("none", None)]]
+    assert [record.headers for record in orders.read()] == [
+        [("city", "Köln".encode()), ("raw", b"\xff"), ("none", None)]
+    ]
 
 
 def test_a_time_with_nanoseconds_as_pandas_has_it(orders):

@@ -91,7 +91,9 @@ def test_the_lag_of_a_share_group_counts_the_records_that_are_not_finished(
     assert group.lag() == 4
     with worker(servers, name, None, AcknowledgeType.ACCEPT, AcknowledgeType.ACCEPT, AcknowledgeType.REJECT):
         assert (group.offsets(), group.lag(), group.lag(name)) == ({(name, 0): 0, (name, 1): 0}, 1, 1)
-        assert [(one.client_id, one.partitions) for one in group.members()] == [("worker", [(name, 0), (name, 1)])]
+        assert [(member.client_id, member.partitions) for member in group.members()] == [
+            ("worker", [(name, 0), (name, 1)])
+        ]
         assert f"{name} share stable" in command("list")
         assert f"Share group {name} is stable, with 1 member. Its total lag is 1." in command("describe", name)
         assert "DELETE" in kafka.admin("describe_permissions", {"group": name})["group"]
@@ -138,9 +140,9 @@ def test_a_streams_group_shows_its_tasks_and_their_inputs(new_broker, kafka, gro
     last = heartbeat(0, topology=topology, processId="process", rebalanceTimeoutMs=60_000, **none)
     eventually(lambda: last["activeTasks"] or last.update(heartbeat(last["memberEpoch"])))
 
-    assert [one.partitions for one in group.members()] == [[(name, 0), (name, 1), (narrow, 0)]]
+    assert [member.partitions for member in group.members()] == [[(name, 0), (name, 1), (narrow, 0)]]
     assert sorted(kafka.admin("group_members", {"group": name})[0]["activeTasks"]) == ["0_0", "0_1"]
-    assert [(one.topic, one.lag) for one in group.progress()] == [(name, 3), (name, 0), (narrow, 0)]
+    assert [(progress.topic, progress.lag) for progress in group.progress()] == [(name, 3), (name, 0), (narrow, 0)]
     shown = command("describe", name)
     assert f"Streams group {name} is stable, with 1 member. Its total lag is 3." in shown
     assert "ACTIVE STANDBY CLIENT-ID HOST CONSUMER-ID 1 2 0 " in shown

@@ -28,7 +28,7 @@ def kill(*numbers):
 
 def cut_until_fenced(cluster):
     cluster.cut(1)
-    while any(1 in one["isr"] for one in cluster.admin("metadata", {"node": 2})["topics"][0]["partitions"]):
+    while any(1 in partition["isr"] for partition in cluster.admin("metadata", {"node": 2})["topics"][0]["partitions"]):
         time.sleep(0.1)
 
 
@@ -80,7 +80,7 @@ def test_a_fault_that_never_matched_says_so_unless_its_block_has_failed(three, r
     with three.inject("Produce", delay=0.001) as fault:
         three.topic("orders").send(b"tea").result()
         three.heal()
-    assert fault.hits >= 1 and not [one for one in recwarn if one.category is ottla.UnmatchedFaultWarning]
+    assert fault.hits >= 1 and not [warning for warning in recwarn if warning.category is ottla.UnmatchedFaultWarning]
     with pytest.warns(ottla.UnmatchedFaultWarning, match="never matched: .*ordres") as caught:
         with three.inject("Produce", topic="ordres", delay=1):
             three.topic("orders").send(b"tea").result()

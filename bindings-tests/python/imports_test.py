@@ -25,7 +25,7 @@ def import_graph(package):
                 names += [f"{parent}.{alias.name}" for alias in node.names]
         paths = [[*name.split("."), ""] for name in names]
         graph[module] = {
-            next((one for one in (".".join(path[1:3]), path[1]) if one in files), "__init__")
+            next((candidate for candidate in (".".join(path[1:3]), path[1]) if candidate in files), "__init__")
             for path in paths
             if path[0] == "ottla"
         }

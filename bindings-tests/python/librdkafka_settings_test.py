@@ -57,7 +57,7 @@ def test_values_are_translated(theirs, ours):
 @pytest.mark.parametrize("theirs, missing", [({}, "partitioner"), ({"group.id": "g"}, "auto.offset.reset")])
 def test_a_default_that_differs_is_logged(caplog, theirs, missing):
     translate(theirs)
-    assert [missing in one.message for one in caplog.records] == [True]
+    assert [missing in record.message for record in caplog.records] == [True]
 
 
 def test_the_files_of_a_certificate_are_read(tmp_path):
@@ -71,7 +71,7 @@ def test_the_files_of_a_certificate_are_read(tmp_path):
 def test_a_setting_without_effect_is_logged(servers, caplog, setting, value):
     defaults = {"partitioner": "murmur2_random", "auto.offset.reset": "end"}
     ottla.connect({"bootstrap.servers": servers, **defaults, setting: value}).close()
-    assert [f"{setting} has no effect" in one.message for one in caplog.records] == [True]
+    assert [f"{setting} has no effect" in record.message for record in caplog.records] == [True]
 
 
 @pytest.mark.parametrize(

@@ -101,14 +101,14 @@ def test_others_take_over_from_a_paused_leader(cluster):
 
 
 def test_a_paused_node_can_be_killed_and_others_restart_meanwhile(cluster):
-    one, other, _ = cluster.nodes
-    one.pause()
-    other.kill()
-    other.restart()
-    one.kill()
-    assert one.state == "killed" and not one.alive
-    one.restart()
-    assert one.state == "running"
+    first, second, _ = cluster.nodes
+    first.pause()
+    second.kill()
+    second.restart()
+    first.kill()
+    assert first.state == "killed" and not first.alive
+    first.restart()
+    assert first.state == "running"
 
 
 def test_a_cut_link_heals_at_the_end_of_its_block(cluster):

@@ -207,7 +207,7 @@ def test_schema_ids_has_a_colour_for_each_id(kafka, name):
     topic = kafka.topic(name[-12:])
     topic.send_many([b"\0\0\0\0\7a", b"text", b"\0\0\0\1\0", b"\0\0\0\0\7b", None], key=lambda _: "k")
     axes = drawn(ottla.plot.schema_ids(topic.read()))
-    assert [[start for _, start, _ in bars(axes, one)] for one in (GREY, *COLOURS[:2])] == [[1, 4], [0, 3], [2]]
+    assert [[start for _, start, _ in bars(axes, colour)] for colour in (GREY, *COLOURS[:2])] == [[1, 4], [0, 3], [2]]
     assert texts(axes.figure.legends[0].get_texts()) == ["no schema id", "schema id 7", "schema id 256"]
     with pytest.raises(ValueError, match="records: there are none"):
         ottla.plot.schema_ids([])

@@ -62,7 +62,7 @@ def new_orders(pause):
 
 @pytest.mark.parametrize("recipe", FAILURES)
 def test_a_recipe_fails_with_its_bug_and_passes_with_its_fix(recipe):
-    [test] = (one for name, one in load(f"{recipe}_test").items() if name.startswith("test_"))
+    [test] = (function for name, function in load(f"{recipe}_test").items() if name.startswith("test_"))
 
     def run(_):
         with shop() as cluster, pytest.raises(AssertionError, match=re.escape(FAILURES[recipe])):

@@ -223,7 +223,7 @@ def test_a_field_with_integers_gives_the_same_keys_in_rows_and_in_tables(servers
 
     kafka.create_topic(name, partitions=1)
     orders, ids = kafka.topic(name, value="json"), [None, 7, *range(-(2**63), -(2**63) + 100)]
-    rows = [{"id": one} for one in ids]
+    rows = [{"id": id} for id in ids]
     orders.send_many(rows, key="id")
     orders.send_many(polars.DataFrame([{"id": 0}, *rows])[1:], key="id")
     asyncio.run(from_loop())
@@ -231,7 +231,7 @@ def test_a_field_with_integers_gives_the_same_keys_in_rows_and_in_tables(servers
         with pytest.raises(TypeError, match="key: expects a str"):
             orders.send_many([{"id": wrong}], key="id")
     kafka.topic(name, key="int", value="json").send_many([{"id": 7}], key="id")
-    assert [one.key for one in orders.read()] == [one and str(one) for one in ids] * 3 + ["\0" * 7 + "\7"]
+    assert [record.key for record in orders.read()] == [id and str(id) for id in ids] * 3 + ["\0" * 7 + "\7"]
 
 
 def test_a_conversion_names_the_library_that_it_lacks(orders, monkeypatch):

@@ -23,7 +23,7 @@ def test_a_range_converts_itself(kafka, servers, name, method, kind):
     orders.send_many([1, 2])
     for table in (getattr(orders.read(), method)(), asyncio.run(from_loop())):
         assert isinstance(table, kind)
-        assert table.shape == (2, 6) and [str(one) for one in table["value"]] == ["1", "2"]
+        assert table.shape == (2, 6) and [str(value) for value in table["value"]] == ["1", "2"]
 
 
 def test_the_request_log_converts_itself():

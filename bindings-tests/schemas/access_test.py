@@ -78,7 +78,7 @@ def test_a_password_ends_when_it_is_changed(node, anyone):
 def test_a_reader_sees_only_the_subjects_of_its_topics(node, anyone, ids):
     reader = add_user(node, anyone, "reader", "--read", "orders")
     assert reader.get("/subjects").value == ["orders-key", "orders-value"]
-    assert [one["subject"] for one in reader.get("/schemas").value] == ["orders-key", "orders-value"]
+    assert [schema["subject"] for schema in reader.get("/schemas").value] == ["orders-key", "orders-value"]
     assert reader.get(f"/schemas/ids/{ids['orders-value']}").status == 200
     refused = [
         reader.get(f"/schemas/ids/{ids['salaries-value']}"),

@@ -123,11 +123,11 @@ def test_three_nodes_lose_their_leader_during_concurrent_registrations(nodes):
         for number in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
             # Two writers register each schema, under subjects of their own.
             subject, schema = f"s{writer}-{number}", record(f"R{writer // 2}_{number}")
-            id = through_any_node(number, lambda one: one.register(subject, schema))["id"]  # noqa: B023
+            id = through_any_node(number, lambda rest: rest.register(subject, schema))["id"]  # noqa: B023
             acknowledged.append((subject, id, schema))
-            found = through_any_node(number + 1, lambda one: one.get(f"/schemas/ids/{id}"))  # noqa: B023
+            found = through_any_node(number + 1, lambda rest: rest.get(f"/schemas/ids/{id}"))  # noqa: B023
             assert found["schema"] == schema
-            assert through_any_node(number + 2, lambda one: one.get(f"/subjects/{subject}/versions")) == [1]  # noqa: B023
+            assert through_any_node(number + 2, lambda rest: rest.get(f"/subjects/{subject}/versions")) == [1]  # noqa: B023
 
     def wait_for_progress():
         goal = len(acknowledged) + 40
@@ -154,7 +154,7 @@ def test_three_nodes_lose_their_leader_during_concurrent_registrations(nodes):
     assert len(pairs) == len({id for id, _ in pairs}) == len({schema for _, schema in pairs})
     for registry in registries.values():
         listed = answered(lambda: registry.get("/schemas")).value  # noqa: B023
-        assert sorted((one["subject"], one["id"], one["schema"]) for one in listed) == sorted(acknowledged)
+        assert sorted((entry["subject"], entry["id"], entry["schema"]) for entry in listed) == sorted(acknowledged)
     assert nodes[1].metrics()["ottla_registry_subjects"] == len(acknowledged)
 
 

@@ -85,7 +85,7 @@ class Shell:
 
     def stored(self, topic):
         with ottla.connect(self.cluster.bootstrap_servers) as kafka:
-            return [(one.key, one.value) for one in kafka.topic(topic).read()]
+            return [(consumed.key, consumed.value) for consumed in kafka.topic(topic).read()]
 
 
 @contextlib.contextmanager
@@ -194,7 +194,10 @@ def test_keys_nulls_and_long_numbers_survive_a_copy(shell):
     shell("produce", "orders", "--json", input='{"key": "a", "value": null}\n')
     assert shell("consume", "orders", "--keys") == '"a"\t{"id":9223372036854775807}\n"a"\t\n'
     printed = shell("consume", "orders", "--json")
-    assert [(one["key_schema_id"], one.get("value_schema_id")) for one in objects(printed)] == [(1, 2), (1, None)]
+    assert [(consumed["key_schema_id"], consumed.get("value_schema_id")) for consumed in objects(printed)] == [
+        (1, 2),
+        (1, None),
+    ]
     shell("produce", "copy", "--json", input=printed)
     assert "would be stored as text" in shell.fails("produce", "plain", "--json", input=printed)
     shell("produce", "plain", "--json", "--raw", input=shell("consume", "orders", "--json", "--raw"))
@@ -214,7 +217,7 @@ def test_a_guid_in_a_header_names_the_schema(shell):
         assert shell("consume", topic) == expected
     # The copy has its id in front, which the header would override.
     shell("produce", "orders", "--json", input=shell("consume", "orders", "--json"))
-    assert [len(one["headers"]) for one in objects(shell("consume", "orders", "--json"))] == [1, 0]
+    assert [len(consumed["headers"]) for consumed in objects(shell("consume", "orders", "--json"))] == [1, 0]
 
 
 def test_only_the_schemas_of_the_topics_subject_are_decoded(shell):
@@ -269,7 +272,7 @@ def test_topics_without_schemas_leave_the_registry_alone(shell):
     assert sockets() == before
     assert shell("schema", "list") == "There are no subjects.\n"
     with ottla.connect(shell.cluster.bootstrap_servers) as kafka:
-        assert [one["name"] for one in kafka.request("Metadata", {"topics": None})["topics"]] == ["plain"]
+        assert [topic["name"] for topic in kafka.request("Metadata", {"topics": None})["topics"]] == ["plain"]
 
 
 def test_the_option_names_another_registry(shell, tmp_path):
@@ -309,7 +312,7 @@ def test_a_secure_cluster_takes_the_clients_credentials(tmp_path):
         admin.store("orders", b"b", headers=[("__value_schema_id", b"\1" + guid.bytes)])
         assert billing("consume", "orders") == '{"id":1}\n\0\0\0\0\2a\nb\n'
         listed = billing("schema", "list", "--json", "--schema-registry", cluster.schema_registry_url)
-        assert [one["subject"] for one in objects(listed)] == ["orders-value"]
+        assert [entry["subject"] for entry in objects(listed)] == ["orders-value"]
         assert "error 403" in billing.fails("schema", "delete", "orders-value")
         with other_registry(lambda _: (200, [])) as (url, seen):
             billing("schema", "list", "--schema-registry", url)
@@ -364,7 +367,7 @@ def test_check_and_diff_name_the_field(shell):
 def contents(shell):
     listed = shell.rest("GET", "/schemas?deleted=true&subjectPrefix=:*:")
     kept = ("subject", "version", "id", "guid", "schema", "schemaType", "references", "metadata")
-    return [[one.get(name) for name in kept] for one in listed], shell.rest("GET", "/subjects")
+    return [[entry.get(name) for name in kept] for entry in listed], shell.rest("GET", "/subjects")
 
 
 def test_an_import_keeps_ids_versions_and_guids(shell, target):

@@ -66,7 +66,7 @@ def record_of(**fields):
 @pytest.mark.parametrize(
     "spec, sent",
     [
-        (Everything, [FULL, EMPTY, None, *(dataclasses.replace(FULL, either=one) for one in (7, "Nw==", b"7"))]),
+        (Everything, [FULL, EMPTY, None, *(dataclasses.replace(FULL, either=either) for either in (7, "Nw==", b"7"))]),
         (Tree, [Tree("a", [Tree("b", [Tree("c")]), Tree("d")])]),
         (Loose, [{"id": 1}, {"id": 2, "note": "", "order": Order(1, "tea")}]),
         (Model, [Model(ID=1), Model(ID=2, price=Decimal("0.05"), size=Size.LARGE, parent=Model(ID=3))]),
@@ -101,7 +101,7 @@ def test_the_name_of_a_branch_does_not_become_a_key(kafka, name, hint, sent):
     cls = record_of(a=(hint,))
     topic = kafka.topic(name, value=cls)
     topic.send_many(map(cls, sent))
-    assert [one.a for one in values(topic)] == sent
+    assert [value.a for value in values(topic)] == sent
 
 
 def test_text_does_not_become_a_decimal(kafka, name):
@@ -434,7 +434,7 @@ def test_asyncio_sends_in_order_while_the_schema_is_registered(shared_cluster, k
             async def send():
                 deliveries = [topic.send(order), other.topic(name).send(None)]
                 order.id = 2
-                return [(await one).offset for one in (*deliveries, topic.send(order))]
+                return [(await delivery).offset for delivery in (*deliveries, topic.send(order))]
 
             async with held(gate, send()) as offsets:
                 with pytest.raises(TypeError, match="field id"):

@@ -148,7 +148,7 @@ def test_batches_keep_their_order_while_their_schemas_are_looked_up(cluster):
     topic = topic_with(cluster, "order", IDS)
     texts = [json.dumps({"type": "string", "order": number}) for number in range(20)]
     prefixes = [register(cluster, "order-value", "", text=text) for text in texts]
-    values = [one for number, prefix in enumerate(prefixes) for one in (prefix, prefixes[0] + b"%d" % number)]
+    values = [value for number, prefix in enumerate(prefixes) for value in (prefix, prefixes[0] + b"%d" % number)]
     producer = confluent_kafka.Producer(
         {"bootstrap.servers": cluster.bootstrap_servers, "batch.num.messages": 1, "retries": 0}
     )

@@ -73,7 +73,7 @@ def test_a_catalog_whose_topic_was_deleted_starts_empty(kafka, other):
     for name in "ab":
         Catalog(other).put(Definition(name, "", dataclasses.replace(ORDERS, name=name)))
     catalog.refresh()
-    assert [one.name for one in catalog.definitions()] == ["a", "b"]
+    assert [definition.name for definition in catalog.definitions()] == ["a", "b"]
 
 
 def test_a_record_that_is_no_definition_is_logged_and_hides_no_other(kafka, caplog):
@@ -101,7 +101,10 @@ def test_a_malformed_record_stops_no_other_query(kafka):
         {"relation": dataclasses.replace(ORDERS, grace="0; SELECT 1")},
         {"relation": dataclasses.replace(ORDERS, kind="view")},
     ]
-    for value in [b"[" * 100_000, *(dataclasses.replace(good, **{"name": "x", **one}).to_json() for one in wrong)]:
+    for value in [
+        b"[" * 100_000,
+        *(dataclasses.replace(good, **{"name": "x", **change}).to_json() for change in wrong),
+    ]:
         kafka.topic(TOPIC).send(value, key="definition/x")
         assert kafka.sql("SHOW QUERIES")["name"] == ["copy"]
     for value in (b"{", b"[]", b'{"since": "x"}', b'{"state": "x", "updated": 1e99}', b'{"offsets": [1]}'):

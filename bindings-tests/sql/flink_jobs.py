@@ -132,8 +132,8 @@ def contents(kafka, topic, definition):
         found = json.loads(value, parse_float=decimal.Decimal, parse_int=decimal.Decimal)
         found |= {name: f"{float(found[name]) + 0.0:.12g}" for name in floats if found[name] is not None}
         return tuple(
-            (name, f"{one.normalize() + 0:f}" if isinstance(one, decimal.Decimal) else repr(one))
-            for name, one in found.items()
+            (name, f"{cell.normalize() + 0:f}" if isinstance(cell, decimal.Decimal) else repr(cell))
+            for name, cell in found.items()
         )
 
     records = list(kafka.topic(topic, key="bytes").read())
@@ -235,7 +235,9 @@ def test_the_script_of_the_guide_runs(gateway):
     with ottla.Cluster() as kafka, flink.session(gateway) as execute:
         kafka.topic("orders", value="json").send_many([{"customer": "ann", "amount": 2}] * 3)
         kafka.create_topic("totals")
-        results = [execute(one) for one in text.replace("localhost:9092", kafka.bootstrap_servers).split(";")[:-1]]
+        results = [
+            execute(statement) for statement in text.replace("localhost:9092", kafka.bootstrap_servers).split(";")[:-1]
+        ]
         job, totals = flink.Job(gateway, results[-1][0][0], "totals"), kafka.topic("totals", value="json")
 
         def last():

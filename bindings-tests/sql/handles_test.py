@@ -30,7 +30,7 @@ def sql_threads():
     before = set(threading.enumerate())
 
     def left():
-        threads = [one for one in set(threading.enumerate()) - before if one.name.startswith("ottla-sql")]
+        threads = [thread for thread in set(threading.enumerate()) - before if thread.name.startswith("ottla-sql")]
         for thread in threads:
             thread.join(30)
         return [thread.name for thread in threads if thread.is_alive()]

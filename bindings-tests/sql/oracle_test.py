@@ -132,16 +132,20 @@ def batch_answer(db, sql, tables):
     for name, records in tables.items():
         relation, shape = engine.RELATIONS[name], dict(engine.RELATIONS[name].columns)
         if name == "prices":  # ASOF sees each version, and a tombstone as one without values
-            versions = {(one.key, one.timestamp): one for one in records}.values()
-            rows = [{**json.loads(one.value or "{}"), "id": one.key, "rowtime": one.timestamp} for one in versions]
+            versions = {(record.key, record.timestamp): record for record in records}.values()
+            rows = [
+                {**json.loads(record.value or "{}"), "id": record.key, "rowtime": record.timestamp}
+                for record in versions
+            ]
             shape["rowtime"] = "TIMESTAMP"
         elif relation.kind == "table":
-            last = {one.key: one.value for one in records}
+            last = {record.key: record.value for record in records}
             rows = [{**json.loads(value), "id": key} for key, value in last.items() if value]
         else:
-            rows = [json.loads(one.value) for one in records]
+            rows = [json.loads(record.value) for record in records]
         items = ", ".join(
-            f"epoch_ms(r.{one}) AS {one}" if type == "TIMESTAMP" else f"r.{one}" for one, type in shape.items()
+            f"epoch_ms(r.{column}) AS {column}" if type == "TIMESTAMP" else f"r.{column}"
+            for column, type in shape.items()
         )
         structure = json.dumps([shape]).replace("TIMESTAMP", "BIGINT")
         parsed = f"SELECT unnest(from_json('{json.dumps(rows)}', '{structure}')) AS r"
@@ -170,7 +174,9 @@ def check(rng, sql, is_final, db, directory):
     history, crashes = run_randomly(rng, run, logs)
     run.pipeline.close()
 
-    expected = batch_answer(db, sql, {one.relation.name: good_records(run, logs, history, one) for one in plan.sources})
+    expected = batch_answer(
+        db, sql, {source.relation.name: good_records(run, logs, history, source) for source in plan.sources}
+    )
     assert run.rows() == expected, "the result differs from the batch answer"
     stages = [stage.rule for stage in plan.stages if stage.rule not in ("map", "source")]
     return {"rows": len(expected), "crashes": crashes, "stages": stages}

@@ -360,14 +360,16 @@ def test_a_query_outlasts_an_outage_and_does_not_delay_the_close():
         kafka.close()
         assert time.monotonic() - started < 15  # less than any timeout of a transaction
         node.restart()
-        until(lambda: not any(one.name.startswith("ottla-sql") for one in threading.enumerate()), "all threads end")
+        until(
+            lambda: not any(thread.name.startswith("ottla-sql") for thread in threading.enumerate()), "all threads end"
+        )
 
 
 def test_a_zombie_does_not_create_the_topics_of_a_dropped_query_again(kafka, other, monkeypatch):
     source = numbers(kafka)
     kafka.sql("CREATE STREAM copied AS FROM numbers")
     other.sql("RESUME copied").wait()  # so DROP knows of the task, and waits for it
-    [thread] = [one for one in threading.enumerate() if one.name == "ottla-sql-copied"]
+    [thread] = [thread for thread in threading.enumerate() if thread.name == "ottla-sql-copied"]
     run = Pipeline.run
 
     def overtaken(*arguments):

@@ -159,12 +159,12 @@ def test_a_running_reader_gets_a_declared_field_that_a_later_version_adds(kafka)
 
 
 def record(name="R", **fields):
-    return {"type": "record", "name": name, "fields": [{"name": one, "type": fields[one]} for one in fields]}
+    return {"type": "record", "name": name, "fields": [{"name": field, "type": fields[field]} for field in fields]}
 
 
 def test_each_avro_record_is_read_as_its_own_version_has_it(kafka):
     types = {"id": "BIGINT", "note": "VARCHAR", "at": "STRUCT(x INTEGER, y INTEGER)[]", "kind": "VARCHAR"}
-    relation = Relation("t", "stream", "t", tuple(Column(*one) for one in types.items()), value_format="avro")
+    relation = Relation("t", "stream", "t", tuple(Column(*column) for column in types.items()), value_format="avro")
 
     def points(**fields):
         return {"type": "array", "items": record("geo.Point", **fields)}

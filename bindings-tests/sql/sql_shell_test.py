@@ -78,9 +78,9 @@ def terminal(servers):
     try:
         command = ["setsid", "--ctty", "env", "--default-signal=INT", *COMMAND]  # a background job ignores SIGINT
         with started("--bootstrap", servers, command=command, stdin=theirs, stdout=theirs, stderr=theirs) as process:
-            one = Terminal(ours, process)
-            assert servers in one.type("")
-            yield one
+            opened = Terminal(ours, process)
+            assert servers in opened.type("")
+            yield opened
     finally:
         os.close(ours)
         os.close(theirs)

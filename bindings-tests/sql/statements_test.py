@@ -195,7 +195,13 @@ def test_concurrent_replacements_leave_the_result_of_one(kafka, other):
     kafka.sql(ORDERS)
     kafka.sql(SPENT).wait()
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        list(pool.map(lambda one, name: one.sql(f"{SPENT} HAVING customer = '{name}'"), (kafka, other), ("ann", "bob")))
+        list(
+            pool.map(
+                lambda connection, name: connection.sql(f"{SPENT} HAVING customer = '{name}'"),
+                (kafka, other),
+                ("ann", "bob"),
+            )
+        )
     winner = kafka.sql("RESUME spent")
     winner.wait()
     assert list(winner) in ([("ann", 42)], [("bob", 5)]) and len(state_topics(kafka)) == 1
@@ -288,7 +294,7 @@ def test_a_new_lookup_join_waits_for_the_query_that_writes_its_table(kafka):
             break
     assert status.state == "starting" and "waits until query spent" in status.reason
     joined.pause()
-    assert not [one for one in threading.enumerate() if one.name == "ottla-sql-joined"]
+    assert not [thread for thread in threading.enumerate() if thread.name == "ottla-sql-joined"]
     joined.resume()
     kafka.sql(SPENT)
     joined.wait()

@@ -60,7 +60,7 @@ def owners(catalog, states=("running",)):
     """For each task, the id of the process that has last said that it runs it, or None."""
     catalog.refresh()
     found = {}
-    for query in filter(lambda one: one.is_query, catalog.definitions()):
+    for query in filter(lambda definition: definition.is_query, catalog.definitions()):
         statuses = catalog.statuses(query)
         for index in range(query.options.tasks):
             is_running = statuses.get(index, {}).get("state") in states
@@ -106,11 +106,17 @@ def test_killed_workers_and_leaders_lose_and_double_nothing(tmp_path, spawn):
         shop.send()
         shop.wait()
         await_owners(catalog, *workers)
-        topics = ["orders", "big", *(snapshot.topic_of(one) for one in catalog.definitions() if one.is_query)]
+        topics = [
+            "orders",
+            "big",
+            *(snapshot.topic_of(definition) for definition in catalog.definitions() if definition.is_query),
+        ]
 
         def is_in_sync():
             metadata = kafka.request("Metadata", {"topics": None})
-            return all(len(one["isrNodes"]) == 3 for topic in metadata["topics"] for one in topic["partitions"])
+            return all(
+                len(partition["isrNodes"]) == 3 for topic in metadata["topics"] for partition in topic["partitions"]
+            )
 
         worker_kills, leader_kills, seconds = 0, 0, {False: [], True: []}
         with flowing(shop):
@@ -147,9 +153,9 @@ def test_killed_workers_and_leaders_lose_and_double_nothing(tmp_path, spawn):
         for worker in workers:
             worker.terminate()
         assert [worker.wait(SECONDS) for worker in workers] == [0] * len(workers)
-    assert all(one < TAKE_OVER_SECONDS for one in seconds[False])
+    assert all(duration < TAKE_OVER_SECONDS for duration in seconds[False])
     # A new coordinator starts all sessions anew, also those of the killed workers.
-    assert all(one < TAKE_OVER_SECONDS + SESSION_SECONDS for one in seconds[True])
+    assert all(duration < TAKE_OVER_SECONDS + SESSION_SECONDS for duration in seconds[True])
 
 
 def test_a_source_is_compacted_while_the_worker_is_down(kafka, servers, spawn):
@@ -189,7 +195,7 @@ def test_a_paused_worker_wakes_up(kafka, servers, spawn):
         shop.wait()
         zombie.send_signal(signal.SIGCONT)
         group = kafka.group("_ottla_sql_workers")
-        until(lambda: sum(bool(one.partitions) for one in group.members()) == 2, "both have slots")
+        until(lambda: sum(bool(member.partitions) for member in group.members()) == 2, "both have slots")
         shop.wait()
         successor.terminate()
         assert successor.wait(SECONDS) == 0
@@ -211,7 +217,7 @@ def test_a_query_of_a_program_goes_to_the_workers_when_the_program_ends(kafka, s
     kafka.sql("CREATE STREAM numbers (n BIGINT)")
     catalog = Catalog(kafka)
     worker = spawn(servers, *SHORT_SESSION)
-    until(lambda: any(one.partitions for one in kafka.group("_ottla_sql_workers").members()), "it has slots")
+    until(lambda: any(member.partitions for member in kafka.group("_ottla_sql_workers").members()), "it has slots")
     program = spawn(servers, program=OWNER)
     until(lambda: owners(catalog) == {("copied", 0): program.pid}, "the program runs its query")
     query = kafka.sql("CREATE OR REPLACE STREAM copied AS SELECT n FROM numbers", run=False)

@@ -42,7 +42,9 @@ def test_every_scenario_of_the_committed_report_runs_with_kafka(tmp_path):
     except peers.fetched.Missing as missing:
         pytest.skip(str(missing))
     committed = json.loads((COMMITTED / "results.json").read_text())["scenarios"]
-    assert peers_by_scenario(bench(tmp_path), tmp_path) == {one["name"]: list(one["samples"]) for one in committed}
+    assert peers_by_scenario(bench(tmp_path), tmp_path) == {
+        scenario["name"]: list(scenario["samples"]) for scenario in committed
+    }
 
 
 def test_kafka_is_skipped_with_a_message_if_it_cannot_be_fetched(tmp_path):

@@ -23,7 +23,7 @@ def scale(out, only, sizes=SIZES):
 
 
 def scenarios_in(out):
-    return {one["name"]: one for one in json.loads((out / "results.json").read_text())["scenarios"]}
+    return {entry["name"]: entry for entry in json.loads((out / "results.json").read_text())["scenarios"]}
 
 
 def test_the_scenarios_with_real_nodes_run_and_lose_nothing(tmp_path):
@@ -56,11 +56,11 @@ def test_a_failure_loses_no_other_scenario_and_a_rerun_replaces_only_its_own(tmp
     assert done.returncode != 0 and "these scenarios have failed: zstd-20000" in done.stderr
     assert "1.log: " in scenarios_in(tmp_path)["zstd-20000"]["failure"]
     results = json.loads((tmp_path / "results.json").read_text())
-    results["scenarios"] = [one | {"commit": "older"} for one in results["scenarios"]]
+    results["scenarios"] = [entry | {"commit": "older"} for entry in results["scenarios"]]
     (tmp_path / "results.json").write_text(json.dumps(results))
 
     assert scale(tmp_path, "producers", "producers=5").returncode == 0
-    assert [one["commit"] == "older" for one in scenarios_in(tmp_path).values()] == [True, False]
+    assert [entry["commit"] == "older" for entry in scenarios_in(tmp_path).values()] == [True, False]
     text = (tmp_path / "report.md").read_text()
     assert "| commit | older |" in text and "| `zstd-20000` | **failed** |" in text
 
@@ -139,7 +139,9 @@ def test_a_node_that_is_short_of_descriptors_refuses_nothing(tmp_path, monkeypat
             assert first.ask(raw_client.metadata_request([]))
             for _ in range(300):
                 others.enter_context(socket.create_connection(("127.0.0.1", nodes.ports[1])))
-            peers.wait_for("the warning", lambda: any("takes no more clients" in one for one in nodes.new_warnings()))
+            peers.wait_for(
+                "the warning", lambda: any("takes no more clients" in warning for warning in nodes.new_warnings())
+            )
             produced = first.ask(raw_client.produce_request(keys, records)).produced()
             assert {error for _, error, _ in produced} == {0}
         assert nodes.client.count_lost() == 0

@@ -26,7 +26,7 @@ NAMES = ("a", "b", "c")  # one for each partition of those topics
 
 def objects(text):
     found = [json.loads(line) for line in text.splitlines()]
-    assert all(isinstance(one, dict) for one in found)
+    assert all(isinstance(entry, dict) for entry in found)
     return found
 
 
@@ -68,7 +68,7 @@ def test_the_rest_is_listed_while_a_node_is_away(three, fault, reason):
     assert {group["group"] for group in objects(groups.stdout)} == {
         name for name, node in coordinators.items() if node != away
     }
-    assert [one["state"] for one in objects(transactions.stdout)] == ["empty"] * 2
+    assert [transaction["state"] for transaction in objects(transactions.stdout)] == ["empty"] * 2
     for done in (groups, transactions):
         assert done.returncode == 1 and done.stderr.startswith(
             f"ottla: the list may be incomplete: node {away} {reason}"

@@ -247,8 +247,8 @@ def test_checks_an_offset_index_against_its_segment(write):
 
     def problem(*entries):
         found, _ = lines(write(index, struct.pack(f">{len(entries)}i", *entries)), ok=False)
-        (one,) = [o for o in found if o["type"] == "problem"]
-        return one["position"], one["problem"]
+        (reported,) = [o for o in found if o["type"] == "problem"]
+        return reported["position"], reported["problem"]
 
     assert problem(5, size, 8, 2 * size + 1) == (8, f"No batch starts at position {2 * size + 1} of the segment.")
     assert problem(4, size) == (0, f"The batch at position {size} of the segment ends at offset 5, not 4.")

@@ -109,49 +109,53 @@ def consume(topic, *at):
 
 
 def test_the_nodes_of_a_machine_share_the_work_and_find_their_data_again(machine):
-    one = machine("alpha", 2, "--set", "ottla.metrics.listener=127.0.0.1:0").start()
-    assert one.loop_threads() == ["ottla-node-1", "ottla-node-2"]
-    output_of("topic", "create", "t", "--partitions", "8", *one.at)
-    produce("t", range(100), *one.at)
-    output_of("group", "reset", "readers", "t", "--to", "earliest", *one.at)
-    cluster = describe(*one.at)
+    alpha = machine("alpha", 2, "--set", "ottla.metrics.listener=127.0.0.1:0").start()
+    assert alpha.loop_threads() == ["ottla-node-1", "ottla-node-2"]
+    output_of("topic", "create", "t", "--partitions", "8", *alpha.at)
+    produce("t", range(100), *alpha.at)
+    output_of("group", "reset", "readers", "t", "--to", "earliest", *alpha.at)
+    cluster = describe(*alpha.at)
     assert collections.Counter(each["leader"] for each in cluster["partitions"] if each["topic"] == "t") == {1: 4, 2: 4}
     assert {len(each["replicas"]) for each in cluster["partitions"]} == {1}, "a second replica here would not help"
     assert cluster["problems"] == []
-    assert re.search(r"MACHINE\n.* alpha\n.* alpha\n", output_of("cluster", *one.at))
-    pages = [urllib.request.urlopen(url).read().decode() for url in re.findall(r"http://\S+/metrics", one.line)]
+    assert re.search(r"MACHINE\n.* alpha\n.* alpha\n", output_of("cluster", *alpha.at))
+    pages = [urllib.request.urlopen(url).read().decode() for url in re.findall(r"http://\S+/metrics", alpha.line)]
     assert [re.search(r"^ottla_links (\d+)", page, re.M)[1] for page in pages] == ["1", "1"]
-    assert one.stop() == 0
-    assert "level=warn" not in one.log() and all(re.search(" self=| folder=", line) for line in one.log().splitlines())
-    assert "msg=stopped self=1" in one.log() and "msg=stopped self=2" in one.log()
+    assert alpha.stop() == 0
+    assert "level=warn" not in alpha.log() and all(
+        re.search(" self=| folder=", line) for line in alpha.log().splitlines()
+    )
+    assert "msg=stopped self=1" in alpha.log() and "msg=stopped self=2" in alpha.log()
 
-    assert consume("t", *one.start().at) == list(range(100))
-    one.stop(signal.SIGKILL)
-    one.count = 3
-    assert consume("t", *one.start().at) == list(range(100))
-    assert one.loop_threads() == ["ottla-node-1", "ottla-node-2", "ottla-node-3"]
-    assert len(voters(describe(*one.at))) == 1
-    assert one.stop() == 0
-    one.count = 2
-    assert "has the data of at least 3 nodes" in one.refused()
-    as_dev = ottla("node", "--dev", "3", "--set", f"log.dirs={one.data}", "--set", "listeners=PLAINTEXT://127.0.0.1:0")
+    assert consume("t", *alpha.start().at) == list(range(100))
+    alpha.stop(signal.SIGKILL)
+    alpha.count = 3
+    assert consume("t", *alpha.start().at) == list(range(100))
+    assert alpha.loop_threads() == ["ottla-node-1", "ottla-node-2", "ottla-node-3"]
+    assert len(voters(describe(*alpha.at))) == 1
+    assert alpha.stop() == 0
+    alpha.count = 2
+    assert "has the data of at least 3 nodes" in alpha.refused()
+    as_dev = ottla(
+        "node", "--dev", "3", "--set", f"log.dirs={alpha.data}", "--set", "listeners=PLAINTEXT://127.0.0.1:0"
+    )
     assert as_dev.returncode == 1 and "that was run with --nodes or --join" in as_dev.stderr, as_dev.stderr
-    one.count = 3
-    shutil.rmtree(one.data / "node-1")
-    assert "must not bootstrap a second cluster" in one.refused()
+    alpha.count = 3
+    shutil.rmtree(alpha.data / "node-1")
+    assert "must not bootstrap a second cluster" in alpha.refused()
 
 
 def test_a_single_node_becomes_the_first_of_several(machine, node, tmp_path):
     single = node()
     produce("t", range(10), "--bootstrap-server", f"127.0.0.1:{single.port}")
     assert single.stop() == 0
-    one = machine("alpha", 2)
-    (tmp_path / "data").rename(one.data)
-    assert "or these data in its folder node-1" in one.refused()
-    one.data.rename(tmp_path / "node-1")
-    one.data.mkdir()
-    (tmp_path / "node-1").rename(one.data / "node-1")
-    assert consume("t", *one.start().at) == list(range(10))
+    alpha = machine("alpha", 2)
+    (tmp_path / "data").rename(alpha.data)
+    assert "or these data in its folder node-1" in alpha.refused()
+    alpha.data.rename(tmp_path / "node-1")
+    alpha.data.mkdir()
+    (tmp_path / "node-1").rename(alpha.data / "node-1")
+    assert consume("t", *alpha.start().at) == list(range(10))
 
 
 def test_a_cluster_of_three_machines_survives_the_loss_of_one(machine):
@@ -206,19 +210,19 @@ def test_machines_bootstrap_a_cluster_together(machine):
         for id, port in ports.items()
     ]
     for _ in range(2):
-        for one in [one.begin() for one in machines]:
-            one.ready()
+        for host in [host.begin() for host in machines]:
+            host.ready()
         assert eventually(lambda: describe(*machines[0].at)["problems"] == [])
         cluster = describe(*machines[0].at)
         assert {node["id"]: node["address"] for node in cluster["nodes"]} == {
             id + index: f"127.0.0.1:{port + 2 * index}" for id, port in ports.items() for index in (0, 1)
         }
         assert [node["id"] for node in voters(cluster)] == [10, 20, 30]
-        for one in machines:
-            one.process.terminate()
-        for one in machines:
-            one.process.communicate(timeout=30)
-            assert one.process.returncode == 0
+        for host in machines:
+            host.process.terminate()
+        for host in machines:
+            host.process.communicate(timeout=30)
+            assert host.process.returncode == 0
     machines[0].count = 11
     assert "have the ids 10 to 20" in machines[0].refused(code=2)
 
@@ -244,22 +248,24 @@ def test_one_invitation_admits_all_nodes_of_a_machine(machine, tmp_path):
     beta.start()
     assert alpha.loop_threads() == ["ottla-node-1", "ottla-node-2", "ottla-node-5"]
     assert consume("t", *admin) == list(range(100))
-    assert all(node.joinpath("ottla.secure/node.pem").exists() for one in (alpha, beta) for node in one.data.iterdir())
+    assert all(
+        node.joinpath("ottla.secure/node.pem").exists() for host in (alpha, beta) for node in host.data.iterdir()
+    )
 
 
 def test_the_process_ends_when_one_of_its_nodes_fails(machine):
     port = consecutive_ports(3)
-    one = machine("alpha", 2, "--set", f"listeners=PLAINTEXT://127.0.0.1:{port}")
+    alpha = machine("alpha", 2, "--set", f"listeners=PLAINTEXT://127.0.0.1:{port}")
     with socket.create_server(("127.0.0.1", port + 2)):
-        errors = one.refused()
+        errors = alpha.refused()
     assert "msg=stopped self=1" in errors
     assert errors.splitlines()[-1].startswith(f"ottla: node-2: listener PLAINTEXT: cannot bind 127.0.0.1:{port + 2}")
 
 
 def test_a_signal_stops_nodes_that_wait_for_their_cluster(machine):
-    one = machine("alpha", 2, "--join", f"127.0.0.1:{stable_port()}").begin()
-    assert eventually(lambda: "waits for a node of the cluster" in one.log())
-    assert one.stop() == 0
+    alpha = machine("alpha", 2, "--join", f"127.0.0.1:{stable_port()}").begin()
+    assert eventually(lambda: "waits for a node of the cluster" in alpha.log())
+    assert alpha.stop() == 0
 
 
 @pytest.mark.parametrize(

@@ -75,7 +75,7 @@ def test_both_names_reach_the_node(node, option):
     assert (done.returncode, done.stdout) == (0, "There are no topics.\n")
 
 
-@pytest.mark.parametrize("command", [one for one in CLIENT_COMMANDS if one != "demo"])
+@pytest.mark.parametrize("command", [command for command in CLIENT_COMMANDS if command != "demo"])
 @pytest.mark.parametrize("variable", ["OTTLA_BOOTSTRAP", "OTTLA_COMMAND_CONFIG"])
 def test_the_environment_has_the_defaults_of_every_client_command(command, variable, monkeypatch):
     monkeypatch.setenv(variable, "nowhere")

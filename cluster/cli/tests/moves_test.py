@@ -16,7 +16,7 @@ def partitions(nodes, topic):
 
 
 def replicas(nodes, topic):
-    return [[one["node"] for one in partition["replicas"]] for partition in partitions(nodes, topic)]
+    return [[replica["node"] for replica in partition["replicas"]] for partition in partitions(nodes, topic)]
 
 
 def fill(nodes, topic, *options):
@@ -48,8 +48,8 @@ def test_a_new_node_gets_its_share_and_a_second_plan_is_empty(fleet):
     assert 1e6 < plan["bytes"] < 2e6 and replicas(nodes, "orders") == before
 
     assert nodes.run("balance").endswith("The moves are complete.\n")
-    assert sum(4 in one for one in replicas(nodes, "orders")) == 30
-    assert eventually(lambda: sum(one["leader"] == 4 for one in partitions(nodes, "orders")) == 10)
+    assert sum(4 in ids for ids in replicas(nodes, "orders")) == 30
+    assert eventually(lambda: sum(partition["leader"] == 4 for partition in partitions(nodes, "orders")) == 10)
     assert nodes.run("balance") == "Nothing needs to move.\n"
     assert has_all_records(nodes, "orders")
 
@@ -68,7 +68,7 @@ def test_a_drain_survives_the_controllers_death_and_its_node_gets_no_new_topics(
     assert drain.returncode == 0
     nodes[controller].await_ready()
     nodes.run("topic", "create", "prices", "--partitions", "20")
-    assert not any(5 in one for topic in ("orders", "prices") for one in replicas(nodes, topic))
+    assert not any(5 in ids for topic in ("orders", "prices") for ids in replicas(nodes, topic))
     assert "1 are cordoned" in refusal(nodes, "topic", "create", "wide", "--replication-factor", "5")
     assert all(5 not in move["to"] for move in json.loads(nodes.run("balance", "--plan", "--json"))["moves"])
     nodes[5].stop()
@@ -86,12 +86,12 @@ def test_a_drain_is_refused_before_anything_moves_and_can_be_cancelled(fleet):
 
     assert "Node 3 is a voter" in nodes.run("cluster", "drain", "3", "--no-wait")
     advice = ("moving to other nodes", "Node 3 is cordoned")
-    assert eventually(lambda: all(one in " ".join(nodes.run("cluster", "--check").split()) for one in advice))
+    assert eventually(lambda: all(phrase in " ".join(nodes.run("cluster", "--check").split()) for phrase in advice))
     assert "moving to other nodes" in " ".join(nodes.run("topic", "describe", "orders").split())
     assert "node 3 is cordoned" in refusal(nodes, "topic", "reassign", "orders", "--partition", "0", "--replicas", "3")
-    count = sum(3 in one for one in before)
+    count = sum(3 in ids for ids in before)
     assert nodes.run("cluster", "drain", "3", "--cancel").startswith(f"Cancelled {count} move")
-    assert eventually(lambda: [sorted(one) for one in replicas(nodes, "orders")] == [sorted(one) for one in before])
+    assert eventually(lambda: [sorted(ids) for ids in replicas(nodes, "orders")] == [sorted(ids) for ids in before])
     assert "cordoned" not in nodes.run("config", "show", "node", "3") and has_all_records(nodes, "orders")
 
 
@@ -108,7 +108,7 @@ def test_the_replicas_of_a_dead_node_are_rebuilt_unless_it_had_the_only_one(flee
     assert "node 4 is down" in refusal(nodes, "topic", "reassign", "other", "--partition", "0", "--replicas", "4,1")
     nodes.run("topic", "delete", "single")
     nodes.run("cluster", "drain", "4")
-    assert [sorted(one) for one in replicas(nodes, "orders")] == [[1, 2, 3]] * 8 and has_all_records(nodes, "orders")
+    assert [sorted(ids) for ids in replicas(nodes, "orders")] == [[1, 2, 3]] * 8 and has_all_records(nodes, "orders")
 
 
 def test_a_topic_gets_more_partitions_and_another_replication_factor(fleet):
@@ -118,12 +118,12 @@ def test_a_topic_gets_more_partitions_and_another_replication_factor(fleet):
     assert "needs 4 replicas" in refusal(nodes, "topic", "alter", "orders", "--replication-factor", "4")
     assert "needs --partitions or" in refusal(nodes, "topic", "alter", "orders")
     assert 'no topic "order"' in refusal(nodes, "topic", "alter", "order", "--replication-factor", "2")
-    assert [len(one) for one in replicas(nodes, "orders")] == [1] * 3
+    assert [len(ids) for ids in replicas(nodes, "orders")] == [1] * 3
 
     nodes.run("topic", "alter", "orders", "--partitions", "5", "--replication-factor", "3")
-    assert [len(one) for one in replicas(nodes, "orders")] == [3] * 5
+    assert [len(ids) for ids in replicas(nodes, "orders")] == [3] * 5
     nodes.run("topic", "alter", "orders", "--replication-factor", "2")
-    assert [len(one) for one in replicas(nodes, "orders")] == [2] * 5 and has_all_records(nodes, "orders")
+    assert [len(ids) for ids in replicas(nodes, "orders")] == [2] * 5 and has_all_records(nodes, "orders")
     nodes.run("config", "set", "topic", "orders", "min.insync.replicas=2")
     lower = ("topic", "alter", "orders", "--replication-factor", "1", "--plan")
     assert eventually(lambda: "min.insync.replicas is 2" in " ".join(nodes.run(*lower, check=False).stderr.split()))
@@ -131,7 +131,7 @@ def test_a_topic_gets_more_partitions_and_another_replication_factor(fleet):
     nodes.run("topic", "create", "prices")
     nodes.run("topic", "alter", "prices", "--replication-factor", "2")
     time.sleep(1.5)  # the controller adds replicas to topics with the default factor once a second
-    assert [len(one) for one in replicas(nodes, "prices")] == [2]
+    assert [len(ids) for ids in replicas(nodes, "prices")] == [2]
     for wrong, reason in (("1,1", "each only once"), ("1,9", "no broker 9")):
         assert reason in refusal(nodes, "topic", "reassign", "orders", "--partition", "0", "--replicas", wrong)
     assert "no partition 5" in refusal(nodes, "topic", "reassign", "orders", "--partition", "5", "--replicas", "1")
@@ -155,7 +155,7 @@ def test_a_leader_obeys_kafkas_throttle(fleet):
     nodes.run("topic", "reassign", "orders", "--partition", "0", "--replicas", "3", "--no-wait")
     assert eventually(lambda: nodes[2].metrics()["ottla_replica_throttled_seconds_total"] > 10)
     nodes.run("topic", "alter", "orders", "--partitions", "2")
-    assert [len(one) for one in replicas(nodes, "orders")] == [2, 1]
+    assert [len(ids) for ids in replicas(nodes, "orders")] == [2, 1]
     nodes.run("config", "set", "node", "2", "leader.replication.throttled.rate=1000000000")
     assert eventually(lambda: replicas(nodes, "orders")[0] == [3])
 

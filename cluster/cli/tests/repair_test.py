@@ -40,7 +40,7 @@ def test_a_scrub_finds_damage_and_the_replicas_heal(fleet):
     for id in (1, 2, 3):
         damage(nodes[id], "orders", id * 500_000)
     found = json.loads(nodes.run("scrub", "--json", check=False).stdout)["damage"]
-    assert sorted(one["node"] for one in found) == [1, 2, 3]
+    assert sorted(entry["node"] for entry in found) == [1, 2, 3]
     assert eventually(lambda: nodes.total("ottla_replicas_repaired_total") == 3)
     assert nodes.run("scrub").count("repaired") == 3 and has_all_records(nodes, "orders")
     assert report(nodes).endswith("Nothing is wrong.")
@@ -162,13 +162,13 @@ def test_a_new_node_gets_its_share_unless_that_is_paused_and_pinned_partitions_s
         nodes.run("topic", "reassign", "pinned", "--partition", str(index), "--replicas", "1", "--no-wait")
     nodes[4].start().await_ready()
     time.sleep(1.5)
-    assert "Automatic moves are paused" in report(nodes) and not any(4 in one for one in replicas(nodes, "orders"))
+    assert "Automatic moves are paused" in report(nodes) and not any(4 in ids for ids in replicas(nodes, "orders"))
     nodes.run("balance", "--resume")
     assert eventually(
-        lambda: sum(4 in one for one in replicas(nodes, "orders")) == 30 and "moving" not in report(nodes)
+        lambda: sum(4 in ids for ids in replicas(nodes, "orders")) == 30 and "moving" not in report(nodes)
     )
     assert replicas(nodes, "pinned") == [[1]] * 12 and nodes.total("ottla_balance_moves_total") >= 30
 
     nodes[4].stop(signal.SIGKILL)
-    assert eventually(lambda: [sorted(one) for one in replicas(nodes, "orders")] == [[1, 2, 3]] * 36)
+    assert eventually(lambda: [sorted(ids) for ids in replicas(nodes, "orders")] == [[1, 2, 3]] * 36)
     assert has_all_records(nodes, "orders")

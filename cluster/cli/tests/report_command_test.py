@@ -12,16 +12,16 @@ from secure_program import SecureNode
 
 def files_of(archive):
     with tarfile.open(archive, "r:gz") as tar:
-        return {one.name.removeprefix("ottla-report/"): tar.extractfile(one).read().decode() for one in tar}
+        return {member.name.removeprefix("ottla-report/"): tar.extractfile(member).read().decode() for member in tar}
 
 
 def test_a_report_describes_the_cluster_and_this_machine(node, tmp_path):
-    one = node("ottla.metrics.listener=127.0.0.1:0", "num.partitions=2")
-    at = ["--bootstrap-server", f"127.0.0.1:{one.port}"]
+    started = node("ottla.metrics.listener=127.0.0.1:0", "num.partitions=2")
+    at = ["--bootstrap-server", f"127.0.0.1:{started.port}"]
     output_of("topic", "create", "orders", "--set", "retention.ms=12345678", *at)
     output_of("group", "reset", "billing", "orders", "--to", "earliest", *at)
     archive = tmp_path / "report.tar.gz"
-    given = ["--data", tmp_path / "data", "--log", tmp_path / "log", "--metrics", one.ready[3]]
+    given = ["--data", tmp_path / "data", "--log", tmp_path / "log", "--metrics", started.ready[3]]
     done = ottla("report", "--output", archive, *given, *at)
     assert (done.returncode, done.stderr) == (0, "")
     assert stat.S_IMODE(archive.stat().st_mode) == 0o600
@@ -120,4 +120,4 @@ def test_a_report_has_no_secret_and_no_record(tmp_path):
     key_lines = [line for block in blocks for line in block.split() if len(line) > 16]
     assert len(set(passwords)) == 2 and key_lines
     everything = "".join(files.values())
-    assert [one for one in ["planted", token, *passwords, *key_lines] if one in everything] == []
+    assert [secret for secret in ["planted", token, *passwords, *key_lines] if secret in everything] == []

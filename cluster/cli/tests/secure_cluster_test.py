@@ -79,8 +79,8 @@ def has_ca_keys(node):
 def ended(sockets):
     """Those of the sockets that the node has closed. It has sent them nothing."""
     with selectors.DefaultSelector() as selector:
-        for one in sockets:
-            selector.register(one, selectors.EVENT_READ)
+        for connection in sockets:
+            selector.register(connection, selectors.EVENT_READ)
         return selector.select(0)
 
 
@@ -95,10 +95,10 @@ class Tap:
 
     def accept(self, port):
         while True:
-            one, _ = self.listener.accept()
+            client, _ = self.listener.accept()
             with contextlib.suppress(OSError):
-                other = socket.create_connection(("127.0.0.1", port))
-                for pair in ((one, other), (other, one)):
+                server = socket.create_connection(("127.0.0.1", port))
+                for pair in ((client, server), (server, client)):
                     threading.Thread(target=self.carry, args=pair, daemon=True).start()
 
     def carry(self, source, target):

@@ -21,8 +21,8 @@ def cluster():
             nodes.append(FakeNode({**state, "ApiVersions": features, "UpdateFeatures": update or {}}))
             broker.update(host="127.0.0.1", port=int(nodes[-1].address.split(":")[1]))
         state["Metadata"]["brokers"] = [
-            {"nodeId": one["brokerId"], "host": one["host"], "port": one["port"]}
-            for one in state["DescribeCluster"]["brokers"]
+            {"nodeId": broker["brokerId"], "host": broker["host"], "port": broker["port"]}
+            for broker in state["DescribeCluster"]["brokers"]
         ]
         return nodes[0]
 
@@ -86,7 +86,7 @@ def test_there_is_no_reminder_during_an_upgrade(cluster):
     assert run(node, "cluster")[1].endswith("Nothing is wrong.")
     assert "No higher level can be finalized yet, because node 2 is too old" in run(node, "upgrade")[1]
     shown = json.loads(run(node, "upgrade --json")[1])
-    assert (shown["level"], [one["maxLevel"] for one in shown["nodes"]]) == (0, [1, 0, 1])
+    assert (shown["level"], [status["maxLevel"] for status in shown["nodes"]]) == (0, [1, 0, 1])
 
 
 def test_a_cluster_without_the_feature_says_so(cluster):

@@ -59,8 +59,8 @@ def test_decodes_frames_that_follow_one_another():
         "header": {"requestApiKey": 18, "requestApiVersion": 3, "correlationId": 9, "clientId": None},
         "body": {"clientSoftwareName": "n", "clientSoftwareVersion": "1"},
     }
-    one = wire("encode", "--request", "--header", json.dumps(frame)).strip()
-    printed = wire("decode", "--request", "--header", "--compact", one + one).splitlines()
+    encoded = wire("encode", "--request", "--header", json.dumps(frame)).strip()
+    printed = wire("decode", "--request", "--header", "--compact", encoded + encoded).splitlines()
     assert [json.loads(line) for line in printed] == [frame, frame]
 
 

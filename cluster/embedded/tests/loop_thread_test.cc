@@ -41,7 +41,7 @@ TEST(LoopThread, serves_several_waiting_threads) {
   thread.run_until([](Loop&) { return true; });
   EXPECT_EQ(passed, 0);
   thread.run_until([&](Loop&) { return opened = true; });
-  for (std::thread& one : waiting) one.join();
+  for (std::thread& waiter : waiting) waiter.join();
   EXPECT_EQ(passed, 4);
 }
 

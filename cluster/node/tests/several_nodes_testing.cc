@@ -28,11 +28,11 @@ struct OneClient {
 }  // namespace
 
 bool SeveralNodes::create(size_t node, const std::string& topic, Duration timeout, int16_t replication_factor) {
-  OneClient one(nodes_[node]->port());
+  OneClient caller(nodes_[node]->port());
   std::optional<TopicOutcome> outcome;
-  one.client.admin().create_topic({.name = topic, .replication_factor = replication_factor}, timeout,
-                                  [&](const TopicOutcome& done) { outcome = done; });
-  EXPECT_TRUE(one.host.run_until([&] { return outcome.has_value(); }, timeout + kTimeout));
+  caller.client.admin().create_topic({.name = topic, .replication_factor = replication_factor}, timeout,
+                                     [&](const TopicOutcome& done) { outcome = done; });
+  EXPECT_TRUE(caller.host.run_until([&] { return outcome.has_value(); }, timeout + kTimeout));
   const bool done = outcome.has_value() && outcome->error == ErrorCode::none;
   if (done) acknowledged_.insert(topic);
   return done;
@@ -46,16 +46,16 @@ bool SeveralNodes::create_eventually(size_t node, const std::string& name) {
 }
 
 std::vector<std::string> SeveralNodes::topics(size_t node) {
-  OneClient one(nodes_[node]->port());
+  OneClient caller(nodes_[node]->port());
   std::optional<std::vector<std::string>> names;
-  one.client.admin().call<wire::MetadataRequest, wire::MetadataResponse>(
+  caller.client.admin().call<wire::MetadataRequest, wire::MetadataResponse>(
       kTimeout, [](wire::MetadataRequest& request, wire::Arena&, wire::Version) { request.topics = wire::null; },
       [&](ErrorCode error, const wire::MetadataResponse& response) {
         EXPECT_EQ(error, ErrorCode::none);
         names.emplace();
         for (const auto& topic : response.topics) names->emplace_back(topic.name.or_empty().view());
       });
-  EXPECT_TRUE(one.host.run_until([&] { return names.has_value(); }, kTimeout));
+  EXPECT_TRUE(caller.host.run_until([&] { return names.has_value(); }, kTimeout));
   return names.value_or(std::vector<std::string>());
 }
 
@@ -70,9 +70,9 @@ void SeveralNodes::expect_all_topics(size_t node) {
 }
 
 SeveralNodes::PartitionInfo SeveralNodes::partition_of(size_t node, const std::string& topic) {
-  OneClient one(nodes_[node]->port());
+  OneClient caller(nodes_[node]->port());
   std::optional<PartitionInfo> seen;
-  one.client.admin().call<wire::MetadataRequest, wire::MetadataResponse>(
+  caller.client.admin().call<wire::MetadataRequest, wire::MetadataResponse>(
       kTimeout, [](wire::MetadataRequest& request, wire::Arena&, wire::Version) { request.topics = wire::null; },
       [&](ErrorCode, const wire::MetadataResponse& response) {
         seen.emplace();
@@ -81,14 +81,14 @@ SeveralNodes::PartitionInfo SeveralNodes::partition_of(size_t node, const std::s
           seen = {each.partitions[0].leader_id, each.partitions[0].isr_nodes.size()};
         }
       });
-  EXPECT_TRUE(one.host.run_until([&] { return seen.has_value(); }, kTimeout));
+  EXPECT_TRUE(caller.host.run_until([&] { return seen.has_value(); }, kTimeout));
   return seen.value_or(PartitionInfo());
 }
 
 SeveralNodes::QuorumInfo SeveralNodes::quorum(size_t node) {
-  OneClient one(nodes_[node]->port());
+  OneClient caller(nodes_[node]->port());
   std::optional<QuorumInfo> seen;
-  one.client.admin().call<wire::DescribeQuorumRequest, wire::DescribeQuorumResponse>(
+  caller.client.admin().call<wire::DescribeQuorumRequest, wire::DescribeQuorumResponse>(
       kTimeout,
       [](wire::DescribeQuorumRequest& request, wire::Arena& arena, wire::Version) {
         const auto topic = arena.array<wire::DescribeQuorumRequest::Topic>(1);
@@ -104,7 +104,7 @@ SeveralNodes::QuorumInfo SeveralNodes::quorum(size_t node) {
         for (const auto& voter : partition.current_voters) seen->voters.push_back(voter.replica_id);
         for (const auto& observer : partition.observers) seen->observers.push_back(observer.replica_id);
       });
-  EXPECT_TRUE(one.host.run_until([&] { return seen.has_value(); }, kTimeout));
+  EXPECT_TRUE(caller.host.run_until([&] { return seen.has_value(); }, kTimeout));
   return seen.value_or(QuorumInfo());
 }
 

@@ -115,7 +115,8 @@ class Stream {
   }
   void take_deliveries() {
     producer_.take_deliveries(deliveries_);
-    for (const Delivery& one : deliveries_) EXPECT_EQ(one.error, ErrorCode::none) << error_name(one.error);
+    for (const Delivery& delivery : deliveries_)
+      EXPECT_EQ(delivery.error, ErrorCode::none) << error_name(delivery.error);
     acknowledged_ += deliveries_.size();
   }
 

@@ -96,9 +96,9 @@ class Filler {
 };
 
 template <class Struct, class Reader>
-bool same(const Reader& one, const Reader& other) {
-  const auto left = capnp::canonicalize(one);
-  const auto right = capnp::canonicalize(other);
+bool same(const Reader& first, const Reader& second) {
+  const auto left = capnp::canonicalize(first);
+  const auto right = capnp::canonicalize(second);
   return left.asBytes() == right.asBytes();
 }
 

@@ -76,9 +76,9 @@ void LinkedNode::send(int32_t to, uint64_t number, size_t size) {
 
 void LinkedNode::send_batches(int32_t to, uint64_t number, const std::vector<Bytes>& batches) {
   ReplicationBatches message;
-  for (const Bytes& one : batches) {
+  for (const Bytes& batch : batches) {
     ReplicationBatches::Partition partition;
-    partition.batches = one;
+    partition.batches = batch;
     message.partitions.push_back(std::move(partition));
   }
   send(to, PeerMessage{.correlation_id = number, .what = ReplicationMessage(std::move(message))});
