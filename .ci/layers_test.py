@@ -7,9 +7,9 @@ import subprocess
 import sys
 
 import pytest
+import suite
 
-sys.path.insert(0, str(pathlib.Path(__file__).parent))
-import layers  # noqa: E402
+import layers
 
 MODULES = (
     "core/base: \ncore/model: core/base\ncore/io: core/base\ncore/os: core/base core/io\ncore/broker: core/base\n"
@@ -369,3 +369,10 @@ def test_the_command_fails_where_a_module_was_not_built(tree):
     assert done.returncode == 1 and "core/model not built" in done.stdout
     tree.library("core/model", "int thrice(int n) { return 3 * n; }")
     assert subprocess.run(command, capture_output=True, text=True).returncode == 0
+
+
+@pytest.mark.not_sanitized("it checks the symbols of the libraries as they are shipped")
+def test_the_project_keeps_to_its_layers():
+    command = [sys.executable, layers.__file__, "--root", suite.ROOT, "--build", suite.BUILD]
+    done = subprocess.run(command, capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout + done.stderr

@@ -1,16 +1,11 @@
 """Runs .ci/mutants on a tiny project, and expects it to report each way in which a mutant can fail."""
 
-import importlib.machinery
-import importlib.util
-import pathlib
 import subprocess
-import sys
 
 import pytest
+import scripts
 
-LOADER = importlib.machinery.SourceFileLoader("mutants", str(pathlib.Path(__file__).with_name("mutants")))
-mutants = sys.modules["mutants"] = importlib.util.module_from_spec(importlib.util.spec_from_loader("mutants", LOADER))
-LOADER.exec_module(mutants)
+mutants = scripts.load("mutants")
 
 FILES = {
     "CMakeLists.txt": """
@@ -127,3 +122,7 @@ def test_an_unknown_name_is_an_error(run, root):
 def test_a_run_without_tests_is_an_error():
     with pytest.raises(mutants.MutantError, match="selects no test"):
         mutants.failure_reason(mutants.FailingTest("core_toy_test", "Toy.*", "."), 0, "Running 0 tests")
+
+
+def test_every_mutant_of_the_project_still_applies():
+    assert mutants.main(["--check"]) == 0

@@ -63,7 +63,7 @@ function(ottla_test_program name)
 endfunction()
 
 # ottla_module(folder [PROGRAM name] [USES folder...] [LINKS library...] [TEST_USES folder...])
-#   USES       the modules that this one may include and link, which `make check-layers` checks
+#   USES       the modules that this one may include and link, which `.ci/layers.py` checks
 #   LINKS      third-party libraries
 #   TEST_USES  modules that its tests and benchmarks use beyond USES
 #   PROGRAM    the module is a program of this name instead of a library
@@ -81,7 +81,7 @@ function(ottla_module folder)
     add_library(${target} STATIC EXCLUDE_FROM_ALL ${sources})
   endif()
   ottla_schemas(${target} "${folder}")
-  target_link_libraries(${target} PUBLIC ${uses} ${module_LINKS} PRIVATE ottla_flags)
+  target_link_libraries(${target} PUBLIC ${uses} ${module_LINKS} PRIVATE ottla_flags ottla_hardening)
   if(folder MATCHES "^core/")
     target_compile_options(${target} PRIVATE -fno-exceptions -fno-rtti)
   endif()

@@ -18,7 +18,7 @@ if(OTTLA_PYTHON)
   find_package(pybind11 CONFIG REQUIRED)
   file(GLOB sources CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}" python/src/*.cc)
   pybind11_add_module(_native MODULE NO_EXTRAS ${sources})
-  target_link_libraries(_native PRIVATE ottla ottla_flags)
+  target_link_libraries(_native PRIVATE ottla ottla_flags ottla_hardening)
   # pybind11 would ask at every reference whether this thread holds the interpreter's lock.
   target_compile_definitions(_native PRIVATE PYBIND11_NO_ASSERT_GIL_HELD_INCREF_DECREF)
   set_target_properties(_native PROPERTIES INSTALL_RPATH "$ORIGIN")

@@ -1,8 +1,12 @@
 """Tests that libottla.so exports exactly the functions that ottla.h declares and ottla.map lists."""
 
+import os
 import pathlib
+import pytest
 import re
 import subprocess
+
+pytestmark = pytest.mark.not_sanitized("it checks the library as it is shipped")
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
@@ -97,3 +101,11 @@ def test_the_header_defines_only_arrows_structures_and_no_enums():
     assert not re.search(r"\benum\s+\w*\s*\{", without_comments)
     for handle in re.findall(r"typedef struct (\w+) (\w+);", without_comments):
         assert handle[0] == handle[1]
+
+
+@pytest.mark.parametrize("file", ["lib/libottla.so", "bin/ottla"])
+def test_what_is_shipped_is_hardened(build, file):
+    command = ["readelf", "--wide", "--program-headers", "--dynamic", "--dyn-syms", build / file]
+    text = subprocess.check_output(command, text=True, env=os.environ | {"LC_ALL": "C"})
+    for pattern in ("type is DYN", "GNU_RELRO", "BIND_NOW", "GNU_STACK.* RW ", "__stack_chk_fail", r"__\w+_chk@"):
+        assert re.search(pattern, text), pattern

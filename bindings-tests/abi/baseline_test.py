@@ -11,6 +11,8 @@ import subprocess
 import pytest
 from abi_test import ROOT, listed
 
+pytestmark = pytest.mark.not_sanitized("it checks the library as it is shipped")
+
 BASELINE = pathlib.Path(__file__).with_name("baseline.c")
 FILES = ("ottla.h", "error_codes.h", "ottla.map")
 

@@ -11,6 +11,8 @@ import subprocess
 
 import pytest
 
+pytestmark = pytest.mark.not_sanitized("it checks the library as it is shipped")
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 EXAMPLES = ROOT / "examples/c"

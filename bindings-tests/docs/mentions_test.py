@@ -14,11 +14,10 @@ COMMAND = re.compile(rf"(\w+=\S+ )*({PROGRAMS}) .*|--[a-z].*")
 # Commands that no block runs, by pattern, and why.
 NOT_RUN = {
     r"make .*": "it builds for minutes, or runs this test; test_a_target_of_make_exists checks the name",
-    r"cmake --(preset|build) .*|\.ci/setup .*|build/(python-env|release/(microbench|test))/.*|python3 -m pytest .*": (
-        "it is a step of make test or make microbench"
+    r"cmake --(preset|build) .*|\.ci/setup .*|build/(python-env|release/(microbench|test))/.*": (
+        "it is a step of make test or make bench SUITE=micro"
     ),
-    r"OTTLA_UPDATE_\w+=1 .*": "it rewrites pages of the repository; the tests run it without the variable",
-    r"OTTLA_SECURE=1 .*": "it runs all of Kafka's clients again, for minutes",
+    r"pytest -n .*|--(stress|count|update|nodes)": "it is this run of the tests, or one of its options",
     r"cmake --install .*": "runner.py runs it, with the build under test",
     r"pip install .*": "it compiles everything again; make test builds the same wheel from the build under test",
     r"--strict": "it is an option of mypy, with which package_test.py runs it",

@@ -1,4 +1,4 @@
-"""Quotas with Kafka's clients and kafka-configs. `make bench-quotas` measures for a minute, and compares latencies."""
+"""Quotas with Kafka's clients and kafka-configs. `make bench SUITE=quotas` measures for a minute, and compares latencies."""
 
 import contextlib
 import suite

@@ -1,4 +1,4 @@
-"""How closely a move keeps to its throttle, and what it costs a producer on the same nodes: `make bench-failover`."""
+"""How closely a move keeps to its throttle, and what it costs a producer on the same nodes: `make bench SUITE=failover`."""
 
 import contextlib
 import os

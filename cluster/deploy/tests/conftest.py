@@ -1,4 +1,4 @@
-"""`make deploy-test` runs these tests, as root. Each module has a network of its own, which reaches nothing else."""
+"""`make package WHAT=test` runs these tests, as root. Each module has an isolated network of its own."""
 
 import os
 import pathlib

@@ -1,5 +1,5 @@
 // Authorizes the client of a request. This is a handler's only way to a topic, a group or a transaction that the client
-// names, and each lookup requires a permission. `make check-layers` finds any other lookup in a handler. A group
+// names, and each lookup requires a permission. `.ci/layers.py` finds any other lookup in a handler. A group
 // coordinator authorizes its topics through GroupReply. Changes of the metadata are authorized by the controller
 // (core/controller/operation.cc).
 //

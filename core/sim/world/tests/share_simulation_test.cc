@@ -1,4 +1,4 @@
-// The share workload has seeds of its own. `make sim QUEUES=1` sets others by OTTLA_SEEDS and OTTLA_FIRST_SEED.
+// The share workload has seeds of its own. `make stress WHAT=sim-queues` runs more.
 #include <gtest/gtest.h>
 
 #include <cstdio>

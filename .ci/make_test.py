@@ -1,0 +1,122 @@
+"""The Makefile, and the scripts that it starts to build and to fuzz."""
+
+import pathlib
+import re
+import subprocess
+
+import pytest
+
+HERE = pathlib.Path(__file__).parent
+
+
+def make(tree, *arguments):
+    return subprocess.run(["make", *arguments], cwd=tree, capture_output=True, text=True, timeout=60)
+
+
+@pytest.fixture
+def make_tree(tmp_path):
+    """The Makefile with commands that only log when they begin and end."""
+    (tmp_path / "Makefile").write_text((HERE.parent / "Makefile").read_text())
+    (tmp_path / ".ci").mkdir()
+    for name in ("setup", "build", "wheel", "test"):
+        path = tmp_path / ".ci" / name
+        path.write_text("#!/bin/sh\necho begin >> log; sleep 0.05; echo end >> log\n")
+        path.chmod(0o755)
+    return tmp_path
+
+
+def test_two_targets_of_a_parallel_make_do_not_share_a_build_folder(make_tree):
+    assert make(make_tree, "-j4", "tsan", "asan", "build").returncode == 0
+    lines = (make_tree / "log").read_text().split()
+    assert lines == ["begin", "end"] * (len(lines) // 2) and len(lines) >= 16
+
+
+@pytest.mark.parametrize("name, arguments", [("setup", "clients"), ("build", "test")])
+def test_a_step_that_fails_beside_another_fails_make_test(make_tree, name, arguments):
+    assert make(make_tree, "test").returncode == 0
+    (make_tree / ".ci" / name).write_text(f'#!/bin/sh\n[ "$*" != {arguments} ]\n')
+    assert make(make_tree, "test").returncode != 0
+
+
+def test_a_benchmark_that_fails_fails_the_run(make_tree):
+    benches = make_tree / "build" / "release" / "microbench"
+    benches.mkdir(parents=True)
+    (benches / "a_bench").symlink_to("/bin/false")
+    (benches / "b_bench").symlink_to("/bin/true")
+    assert make(make_tree, "bench", "SUITE=micro").returncode != 0
+
+
+@pytest.mark.parametrize("target", ["stress", "bench", "package", "docs"])
+def test_an_unknown_choice_is_answered_with_the_known_ones(make_tree, target):
+    done = make(make_tree, target, "WHAT=nothing", "SUITE=nothing")
+    choices = re.search(r"with one of: (.*)\.  Stop", done.stderr)[1].split()
+    assert done.returncode != 0 and not (make_tree / "log").exists()
+    for choice in choices:
+        assert make(make_tree, "--dry-run", target, f"WHAT={choice}", f"SUITE={choice}").stdout.startswith(".ci/setup")
+
+
+@pytest.fixture
+def build_tree(tmp_path, monkeypatch):
+    """.ci/build with a cmake that only logs how it was called."""
+    programs = tmp_path / "programs"
+    programs.mkdir()
+    (programs / "cmake").write_text('#!/bin/sh\necho "$1 ${CCACHE_DISABLE:-cached}" >> log\n')
+    (programs / "cmake").chmod(0o755)
+    monkeypatch.setenv("PATH", f"{programs}:/usr/bin:/bin")
+    for name in ("CCACHE_DISABLE", "CCACHE_DIR", "XDG_CACHE_HOME"):
+        monkeypatch.delenv(name, raising=False)
+    return tmp_path
+
+
+def build(tree):
+    log = tree / "log"
+    log.unlink(missing_ok=True)
+    subprocess.run([str(HERE / "build"), "test"], cwd=tree, check=True, capture_output=True, timeout=60)
+    return log.read_text().splitlines()
+
+
+def test_a_build_folder_is_configured_for_each_build(build_tree):
+    for _ in range(2):
+        assert [line.split()[0] for line in build(build_tree)] == ["--preset", "--build"]
+
+
+def test_a_user_without_a_home_builds_without_the_cache(build_tree, monkeypatch):
+    monkeypatch.setenv("HOME", str(build_tree))
+    assert build(build_tree)[-1] == "--build cached"
+    monkeypatch.setenv("HOME", "/proc/nowhere")
+    assert build(build_tree)[-1] == "--build 1"
+
+
+def fuzz(tree, programs, sources):
+    (tree / "core" / "base").mkdir(parents=True)
+    (tree / "cluster").mkdir()
+    (tree / "fuzz").mkdir()
+    for name in sources:
+        (tree / "core" / "base" / f"{name}.cc").touch()
+    for name, script in programs.items():
+        (tree / "fuzz" / name).write_text("#!/bin/sh\n" + script)
+        (tree / "fuzz" / name).chmod(0o755)
+    return subprocess.run([str(HERE / "fuzz"), ".", "1"], cwd=tree, capture_output=True, text=True, timeout=60)
+
+
+CLEAN = "echo 'stat::number_of_executed_units: 5'\n"
+
+
+def test_ignores_fuzzers_whose_source_is_gone(tmp_path):
+    done = fuzz(tmp_path, {"a_fuzz": CLEAN, "old_fuzz": "exit 1\n"}, ["a_fuzz"])
+    assert done.returncode == 0 and "1 fuzzers clean" in done.stdout
+
+
+@pytest.mark.parametrize(
+    "programs, why",
+    [
+        ({}, "was not built"),
+        ({"a_fuzz": "exit 77\n"}, "the input lies in"),
+        ({"a_fuzz": "kill -SEGV $$\n"}, "the input lies in"),
+        ({"a_fuzz": "exit 0\n"}, "ran no input"),
+    ],
+    ids=["not built", "finds something", "crashes", "does nothing"],
+)
+def test_a_fuzzer_that_did_not_run_clean_fails(tmp_path, programs, why):
+    done = fuzz(tmp_path, programs, ["a_fuzz"])
+    assert done.returncode == 1 and why in done.stdout
