@@ -17,7 +17,7 @@ namespace ottla::console {
 inline constexpr uint16_t kDefaultPort = 9080;
 inline constexpr std::string_view kClientId = "ottla-console";
 
-// The faults of a cluster that exists for tests (cluster/node/faults/operations.h). The first two throw an admin::Error.
+// The faults of a cluster that exists for tests (cluster/faults/operations.h). The first two throw an admin::Error.
 class Faults {
  public:
   virtual ~Faults() = default;

@@ -8,10 +8,10 @@
 
 #include "cluster/embedded/ephemeral_directory.h"
 #include "cluster/embedded/loop_thread.h"
+#include "cluster/faults/control.h"
 #include "cluster/net/job_threads.h"
 #include "cluster/node/config/data_directory.h"
 #include "cluster/node/config/divide_settings.h"
-#include "cluster/node/faults/control.h"
 #include "cluster/node/local/local_nodes.h"
 #include "cluster/node/local/under_replicated.h"
 #include "cluster/node/log_line.h"

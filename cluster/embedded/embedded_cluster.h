@@ -55,7 +55,7 @@ class EmbeddedCluster {
   // waits for the callback.
   [[nodiscard]] bool is_logging_here() const { return sink_.is_in_callback(); }
 
-  // Runs an operation of cluster/node/faults/operations.h. The arguments and the result are JSON. Any thread may call
+  // Runs an operation of cluster/faults/operations.h. The arguments and the result are JSON. Any thread may call
   // this at any time: close() makes it give up.
   Result<std::string, ClusterError> fault(std::string_view operation, std::string_view arguments,
                                           Duration timeout = Duration::from_s(60));

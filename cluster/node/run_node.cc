@@ -12,7 +12,6 @@
 #include "cluster/net/job_threads.h"
 #include "cluster/net/loop.h"
 #include "cluster/net/service_notifier.h"
-#include "cluster/node/faults/control.h"
 #include "cluster/node/local/local_nodes.h"
 #include "cluster/node/log_line.h"
 #include "cluster/node/membership/startup_logger.h"
@@ -88,6 +87,7 @@ class NodeRunner {
     OpenDisk open_disk = open_posix_disk;
     size_t node_count = 1;
     bool is_dev = false;
+    MakeDevFaults make_faults = nullptr;  // needed if is_dev
     size_t nodes_in_process = 1;
     NodeSupervisor* supervisor = nullptr;  // null: the loop has the process to itself
     Instant begun{};
@@ -95,7 +95,7 @@ class NodeRunner {
 
   NodeRunner(LoadedSettings& loaded, StartupSecurity secure, LogSink& sink, Options options)
       : loaded_(loaded), secure_(std::move(secure)), options_(std::move(options)), sink_(sink), threads_(kJobThreads) {
-    if (options_.is_dev) faults_.emplace(loop_);
+    if (options_.is_dev) faults_ = options_.make_faults(loop_);
     if (!options_.is_dev) links_ = Links::make(loop_, threads_, sink_);
     if (supervisor_ == nullptr) signals_.emplace(loop_), notifier_.emplace(loop_);
     if (supervisor_ != nullptr) supervisor_->set_loop(&loop_);
@@ -242,7 +242,7 @@ class NodeRunner {
   std::optional<ServiceNotifier> notifier_;  // the same
   std::unique_ptr<Links> links_;             // a cluster for tests has none
   std::optional<NodeAuthenticator> authenticator_;
-  std::optional<faults::Control> faults_;  // only a cluster for tests has them
+  std::unique_ptr<DevFaults> faults_;  // only a cluster for tests has them
   std::unique_ptr<LocalNodes> nodes_;
   std::unique_ptr<console::Console> console_;  // null: it is off
   std::vector<std::unique_ptr<LocalName>> console_names_;
@@ -318,7 +318,7 @@ int run_supervised_node(LoadedSettings& loaded, const SettingsSource& source, si
       .run();
 }
 
-int run_node(const SettingsSource& source, const OpenDisk& open_disk, size_t dev_nodes) {
+int run_node(const SettingsSource& source, MakeDevFaults make_faults, const OpenDisk& open_disk, size_t dev_nodes) {
   const size_t node_count = std::max<size_t>(dev_nodes, 1);
   const Instant begun = monotonic_now();
   LoadedSettings loaded = read_node_settings(source);
@@ -329,7 +329,11 @@ int run_node(const SettingsSource& source, const OpenDisk& open_disk, size_t dev
   set_up_process(1);
   const std::unique_ptr<LogSink> sink = make_program_sink(loaded.values);
   return NodeRunner(loaded, std::move(*secure), *sink,
-                    {.open_disk = open_disk, .node_count = node_count, .is_dev = dev_nodes > 0, .begun = begun})
+                    {.open_disk = open_disk,
+                     .node_count = node_count,
+                     .is_dev = dev_nodes > 0,
+                     .make_faults = make_faults,
+                     .begun = begun})
       .run();
 }
 

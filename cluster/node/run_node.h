@@ -15,6 +15,7 @@
 #pragma once
 
 #include "cluster/node/config/load_settings.h"
+#include "cluster/node/dev_faults.h"
 #include "cluster/node/node.h"
 
 namespace ottla {
@@ -25,6 +26,8 @@ inline constexpr int kNodeFailed = 1;       // it could not start or had to give
 inline constexpr int kNodeConfigError = 2;  // its settings are wrong
 
 // With `dev_nodes`, that many nodes form a cluster for tests. No other node can join it, and only it has faults.
-int run_node(const SettingsSource& source, const OpenDisk& open_disk = open_posix_disk, size_t dev_nodes = 0);
+// `make_faults` is called only for such a cluster.
+int run_node(const SettingsSource& source, MakeDevFaults make_faults, const OpenDisk& open_disk = open_posix_disk,
+             size_t dev_nodes = 0);
 
 }  // namespace ottla

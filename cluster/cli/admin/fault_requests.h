@@ -8,7 +8,7 @@
 
 namespace ottla::cli {
 
-// Runs an operation of cluster/node/faults/operations.h, and throws a CommandError if it fails. Without the URL of a
+// Runs an operation of cluster/faults/operations.h, and throws a CommandError if it fails. Without the URL of a
 // `console`, it finds that of the `ottla node --dev` which has one of the bootstrap addresses.
 JsonValue request_fault(const ConnectionOptions& options, const std::string& console, const std::string& operation,
                         const JsonValue& arguments);

@@ -1,5 +1,5 @@
 // ottla fault: causes and heals the faults of an `ottla node --dev`. Its commands and their options come from the table
-// of cluster/node/faults/operations.h.
+// of cluster/faults/operations.h.
 //
 //   ottla fault inject Produce --error NOT_LEADER_OR_FOLLOWER --times 2
 //   ottla fault slow-disk 2 300ms
@@ -16,7 +16,7 @@
 #include "cluster/cli/admin/fault_requests.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
-#include "cluster/node/faults/operations.h"
+#include "cluster/faults/operations.h"
 
 namespace ottla::cli {
 namespace {

@@ -15,6 +15,7 @@
 
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/faults/control.h"
 #include "cluster/node/config/environment.h"
 #include "cluster/node/node_threads.h"
 #include "cluster/node/run_node.h"
@@ -93,8 +94,8 @@ void add_node_command(CLI::App& program, int& exit_code) {
     // A token is never passed on the command line, which every user of the machine can read.
     if (const char* token = std::getenv("OTTLA_TOKEN")) source->token = token;
     if (source->token_file == "-") source->token_file = "/dev/stdin";
-    exit_code =
-        threads->has_value() ? run_node_threads(*source, **threads) : run_node(*source, open_posix_disk, *nodes);
+    exit_code = threads->has_value() ? run_node_threads(*source, **threads)
+                                     : run_node(*source, faults::make_control, open_posix_disk, *nodes);
   });
 }
 

@@ -10,6 +10,7 @@
 #include <cstdlib>
 #include <fstream>
 
+#include "cluster/faults/control.h"
 #include "cluster/net/socket.h"
 #include "core/base/assert.h"
 #include "core/base/tests/sanitizer_testing.h"
@@ -44,7 +45,7 @@ void NodeProcess::begin() {
     ::close(ends[0]);
     ::dup2(ends[1], STDOUT_FILENO);
     ::close(ends[1]);
-    ::_exit(run_node({std::nullopt, settings_}, open_disk_));
+    ::_exit(run_node({std::nullopt, settings_}, faults::make_control, open_disk_));
   }
   ::close(ends[1]);
   output_ = ends[0];

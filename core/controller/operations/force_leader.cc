@@ -1,4 +1,4 @@
-// An election that a test has asked for (cluster/node/faults). No request leads here.
+// An election that a test has asked for (cluster/faults). No request leads here.
 #include <algorithm>
 
 #include "core/controller/operations/operations.h"

@@ -1,0 +1,78 @@
+#include "cluster/faults/control.h"
+
+#include "cluster/faults/context.h"
+#include "cluster/node/node_console.h"
+#include "cluster/node/security/security_setup.h"
+#include "core/base/sha2.h"
+#include "core/model/properties.h"
+#include "core/model/settings_handles.h"
+
+namespace ottla::faults {
+
+Control::Control(Loop& loop) : loop_(loop), calls_(loop) {
+  for (const Subject& subject : all_subjects()) {
+    if (subject.make_state != nullptr) states_.push_back(subject.make_state(loop));
+  }
+}
+
+Result<std::unique_ptr<LocalNodes>, StartError> Control::start_nodes(const NodeOptions& options, size_t count) {
+  std::vector<LocalNodes::Observer*> observers;
+  for (const auto& state : states_) observers.push_back(state.get());
+  OTTLA_TRY(auto nodes, LocalNodes::start(loop_, options, count, std::move(observers)));
+  nodes_ = nodes.get();
+  node_count_ = count;
+  if (count == 1) first_id_ = BrokerId(static_cast<int32_t>(options.settings->get(settings::kNodeId)));
+  access_ = console_options_for(nodes->nodes(), *options.settings);
+  directory_ = first_directory(*options.settings);
+  return nodes;
+}
+
+void Control::close() {
+  if (calls_.is_closed()) return;
+  calls_.close();
+  for (const auto& state : states_) state->close();
+}
+
+std::string Control::run(std::string_view operation, const JsonValue& arguments, Duration timeout) {
+  return Context(*this, timeout, calls_.is_closed()).run(operation, arguments);
+}
+
+bool Control::changes(std::string_view operation) const { return find_operation(operation).changes; }
+
+bool Control::is_admin(const std::string& user, const std::string& password) const {
+  try {
+    const auto known = admin_settings().client().network.connection.credentials;
+    return known && known->user == user && constant_time_equal(BytesView::of(known->password), BytesView::of(password));
+  } catch (const Error&) {
+    return false;
+  }
+}
+
+ClientSettings Control::admin_settings() const {
+  const Error no_access(ErrorCode::invalid_state,
+                        "this fault needs an admin client, and the cluster has no credentials for its first listener; "
+                        "expects a listener without authentication, or a secure cluster with its admin.properties");
+  if (!access_) throw Error(no_access);
+  ClientSettings client = *access_->cluster;
+  OTTLA_ASSERT(client.set("client.id", kAdminClientId).ok());
+  if (access_->mechanisms.empty()) return client;
+  const auto text = SecretsDirectory(directory_).read(secure_file::kAdminConfig);
+  if (!text.ok()) throw Error(no_access);
+  const auto properties = parse_properties(*text);
+  if (!properties.ok()) throw Error(no_access);
+  for (const Property& one : *properties) {
+    if (one.name.starts_with("sasl.") && !client.set(one.name, one.value).ok()) throw Error(no_access);
+  }
+  if (!client.check().ok()) throw Error(no_access);
+  return client;
+}
+
+console::Session& Control::admin_session() {
+  const std::lock_guard lock(mutex_);
+  if (!session_) session_.emplace(admin_settings(), "");
+  return *session_;
+}
+
+std::unique_ptr<DevFaults> make_control(Loop& loop) { return std::make_unique<Control>(loop); }
+
+}  // namespace ottla::faults

@@ -1,0 +1,99 @@
+// The operations that list faults and end them.
+#include <algorithm>
+
+#include "cluster/faults/node_faults.h"
+#include "cluster/node/local/under_replicated.h"
+
+namespace ottla::faults {
+namespace {
+
+FaultId after_of(const Arguments& given) { return given.number<FaultId>("after").value_or(0); }
+
+std::string run_list(Context& context, const Arguments&) { return to_json(context.registry().active()); }
+
+std::string run_history(Context& context, const Arguments& given) {
+  return to_json(context.registry().history(after_of(given)));
+}
+
+std::string run_describe(Context& context, const Arguments& given) {
+  const FaultId id = *given.number<FaultId>("id");
+  if (const auto fault = context.registry().find(id)) return to_json(*fault);
+  throw Error(ErrorCode::resource_not_found, "there is no fault " + std::to_string(id) + ", or it ended long ago");
+}
+
+std::string run_remove(Context& context, const Arguments& given) {
+  const auto fault = context.registry().take(*given.number<FaultId>("id"));
+  if (!fault) return run_describe(context, given);
+  if (fault->undo) {
+    fault->undo(context);
+  } else {
+    context.on_loop([&](LocalNodes& nodes) { restore_nodes(context, nodes); });
+    await_ready(context);
+  }
+  return to_json(*fault);
+}
+
+// The oldest ends first, so chaos ends before the faults that it has made. It may add another until then.
+std::vector<Fault> undo_all(Context& context, FaultId after) {
+  std::vector<Fault> ended;
+  for (auto left = context.registry().active(after); !left.empty(); left = context.registry().active(after)) {
+    for (const Fault& one : left) {
+      const auto fault = context.registry().take(one.id);
+      if (fault && fault->undo) fault->undo(context);
+      if (fault) ended.push_back(*fault);
+    }
+  }
+  return ended;
+}
+
+std::string find_unhealed(const LocalNodes& nodes) {
+  const ImagePtr newest = newest_image(nodes);
+  for (const Node* node : nodes.nodes()) {
+    if (node->broker().image()->end() < newest->end()) return "not all nodes have the newest metadata";
+  }
+  return nodes.ready() ? find_under_replicated_partition(nodes) : "not all nodes serve clients";
+}
+
+// A node that starts contacts the others at once. One that was fenced returns only after its heartbeats and back-offs.
+void kill_fenced_nodes(const Context& context, LocalNodes& nodes) {
+  const ImagePtr newest = newest_image(nodes);
+  for (size_t number = 1; number <= nodes.count(); ++number) {
+    const BrokerImage* broker = newest->find_broker(context.id_of(number));
+    if (broker != nullptr && broker->fenced) nodes.kill(number);
+  }
+}
+
+std::string run_heal(Context& context, const Arguments& given) {
+  const bool restarts_fenced = given.flag("restartFenced");
+  const std::vector<Fault> ended = undo_all(context, after_of(given));
+  const bool can_be_whole = context.on_loop([&](LocalNodes& nodes) {
+    const bool are_unharmed = std::ranges::all_of(context.registry().active(), &Fault::affects_only_clients);
+    if (are_unharmed && restarts_fenced) kill_fenced_nodes(context, nodes);
+    restore_nodes(context, nodes);
+    return are_unharmed;
+  });
+  await_ready(context);
+  if (can_be_whole) context.wait(find_unhealed);
+  return to_json(ended);
+}
+
+}  // namespace
+
+Subject healing() {
+  const Parameter id{"id", Parameter::number, "The id of the fault.", Parameter::required};
+  const Parameter after{"after", Parameter::number, "Only the faults with higher ids."};
+  const Parameter restart{"restartFenced", Parameter::flag,
+                          "Restarts the nodes that the controller has fenced, which is faster than their return."};
+  return {{
+      {"list", "Lists the faults that are active.", run_list, {}, false},
+      {"history", "Lists the latest faults, also those that have ended.", run_history, {after}, false},
+      {"describe", "Shows one fault with its hits.", run_describe, {id}, false},
+      {"remove", "Ends one fault.", run_remove, {id}},
+      {"heal",
+       "Ends all faults, and waits until all nodes run and all replicas are in sync.",
+       run_heal,
+       {after, restart}},
+  }};
+}
+
+}  // namespace ottla::faults
