@@ -1,6 +1,6 @@
 // Runs the scenarios of core/sim/world on a node with real sockets. After masking, the responses must equal those of
 // the simulated broker, byte for byte.
-#include "core/sim/world/scenario/scenario.h"
+#include "core/sim/world/tests/scenario/scenario_testing.h"
 
 #include <gtest/gtest.h>
 #include <sys/socket.h>
@@ -14,7 +14,7 @@
 #include "cluster/net/tests/test_client_testing.h"
 #include "cluster/node/tests/node_process_testing.h"
 #include "core/os/tests/temporary_directory_testing.h"
-#include "core/sim/world/scenario/world_scenario.h"
+#include "core/sim/world/tests/scenario/world_scenario_testing.h"
 
 namespace ottla {
 namespace {

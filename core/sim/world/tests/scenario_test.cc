@@ -1,5 +1,5 @@
 // Runs every scenario file on a simulated broker. The tests of cluster/node run the same files over sockets.
-#include "core/sim/world/scenario/scenario.h"
+#include "core/sim/world/tests/scenario/scenario_testing.h"
 
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "core/sim/world/scenario/world_scenario.h"
+#include "core/sim/world/tests/scenario/world_scenario_testing.h"
 
 namespace ottla::sim {
 namespace {

@@ -1,4 +1,4 @@
-#include "core/sim/world/scenario/scenario_text.h"
+#include "core/sim/world/tests/scenario/scenario_text_testing.h"
 
 #include <gtest/gtest.h>
 

@@ -5,7 +5,7 @@
 #include "core/base/json_writer.h"
 #include "core/model/errors.h"
 #include "core/record/record_iterator.h"
-#include "core/sim/world/scenario/scenario_text.h"
+#include "core/sim/world/tests/scenario/scenario_text_testing.h"
 #include "core/wire/codec.h"
 
 namespace ottla::sim {

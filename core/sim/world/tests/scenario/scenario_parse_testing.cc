@@ -3,7 +3,7 @@
 
 #include "core/base/hex.h"
 #include "core/record/batch_builder.h"
-#include "core/sim/world/scenario/scenario_text.h"
+#include "core/sim/world/tests/scenario/scenario_text_testing.h"
 
 namespace ottla::sim {
 

@@ -1,4 +1,4 @@
-#include "core/sim/world/scenario/scenario.h"
+#include "core/sim/world/tests/scenario/scenario_testing.h"
 
 #include <charconv>
 #include <map>
@@ -6,7 +6,7 @@
 #include <deque>
 
 #include "core/model/limits.h"
-#include "core/sim/world/scenario/scenario_text.h"
+#include "core/sim/world/tests/scenario/scenario_text_testing.h"
 #include "core/wire/codec.h"
 #include "core/wire/frame.h"
 #include "core/wire/registry.h"

@@ -1,4 +1,4 @@
-#include "core/sim/world/scenario/world_scenario.h"
+#include "core/sim/world/tests/scenario/world_scenario_testing.h"
 
 namespace ottla::sim {
 

@@ -7,7 +7,7 @@
 //   < responses:[...]
 //   ! restart
 //
-//   >      sends a request: its name, version and fields (scenario_text.h)
+//   >      sends a request: its name, version and fields (scenario_text_testing.h)
 //   <      takes the next response, which must be the one in the file
 //   2>     and 2< do the same on another connection; a connection opens when it is first used
 //   < closed     expects that the connection was closed instead

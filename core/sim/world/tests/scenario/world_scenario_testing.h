@@ -3,7 +3,7 @@
 
 #include <map>
 
-#include "core/sim/world/scenario/scenario.h"
+#include "core/sim/world/tests/scenario/scenario_testing.h"
 #include "core/sim/world/world.h"
 
 namespace ottla::sim {
