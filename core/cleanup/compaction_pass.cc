@@ -266,7 +266,6 @@ IoResult<> CompactionPass::close_compacted_file() {
   }
   content_->complete_time_index();
   if (content_->empty() || !changed_) {
-    ++groups_unchanged_;
     compacted_file_.reset();
     const Offset base = content_->base();
     content_.reset();

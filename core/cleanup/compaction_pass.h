@@ -100,8 +100,6 @@ class CompactionPass {
   // Bytes read and written so far.
   [[nodiscard]] int64_t io_size() const { return io_size_; }
   [[nodiscard]] bool is_cancelled() const { return input_.cancelled != nullptr && input_.cancelled->load(); }
-  [[nodiscard]] size_t key_count() const { return keys_.count(); }
-  [[nodiscard]] size_t groups_unchanged() const { return groups_unchanged_; }
 
  private:
   class MapVisitor;
@@ -149,7 +147,6 @@ class CompactionPass {
 
   std::vector<SegmentGroup> groups_;
   size_t group_index_ = 0;
-  size_t groups_unchanged_ = 0;
   std::optional<CompactionTransactions> transactions_;
   std::optional<BatchFilter> filter_;
   FilePtr compacted_file_;

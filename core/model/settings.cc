@@ -234,16 +234,6 @@ std::string_view type_name(SettingType type) {
   OTTLA_UNREACHABLE("a type without a name");
 }
 
-std::string_view support_name(SettingSupport support) {
-  switch (support) {
-    case SettingSupport::supported: return "supported";
-    case SettingSupport::not_yet: return "not yet";
-    case SettingSupport::no_effect: return "no effect";
-    case SettingSupport::refused: return "refused";
-  }
-  OTTLA_UNREACHABLE("a support without a name");
-}
-
 std::string_view mutability_name(SettingMutability mutability) {
   switch (mutability) {
     case SettingMutability::read_only: return "read-only";

@@ -49,7 +49,6 @@ enum class SettingType : int8_t {
 std::string_view type_name(SettingType type);  // Kafka's, in small letters
 
 enum class SettingSupport : uint8_t { supported, not_yet, no_effect, refused };
-std::string_view support_name(SettingSupport support);
 
 // How a setting can change without a restart.
 enum class SettingMutability : uint8_t { read_only, per_broker, cluster_wide, per_resource };

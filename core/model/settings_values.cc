@@ -45,19 +45,6 @@ std::optional<std::string_view> immutability_reason(const Setting& setting, Conf
 
 }  // namespace
 
-std::string_view config_source_name(ConfigSource source) {
-  switch (source) {
-    case ConfigSource::dynamic_topic: return "topic";
-    case ConfigSource::dynamic_broker: return "this broker";
-    case ConfigSource::dynamic_default_broker: return "all brokers";
-    case ConfigSource::static_broker: return "start";
-    case ConfigSource::default_config: return "default";
-    case ConfigSource::dynamic_client_metrics: return "client metrics";
-    case ConfigSource::dynamic_group: return "group";
-  }
-  OTTLA_UNREACHABLE("an origin without a name");
-}
-
 std::map<std::string, std::string, std::less<>> SettingValues::values_from(ConfigSource source) const {
   std::map<std::string, std::string, std::less<>> given;
   for (const Entry& entry : entries_) {

@@ -36,7 +36,6 @@ enum class ConfigSource : int8_t {
   dynamic_client_metrics = 7,  // set for the subscription
   dynamic_group = 8            // set for the group
 };
-std::string_view config_source_name(ConfigSource source);
 
 // Names a setting and the type that its value is read as. settings_handles.h has the handles; a test compares each with
 // its row.

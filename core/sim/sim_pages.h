@@ -55,7 +55,6 @@ struct CrashReport {
 class SimPages {
  public:
   [[nodiscard]] int64_t size() const { return size_; }
-  [[nodiscard]] int64_t medium_size() const { return medium_size_; }
   [[nodiscard]] bool dirty() const;
 
   // Reads bytes below size(), and brings their pages into the cache.

@@ -98,11 +98,6 @@ class ClientConnection {
   bool send(const M& request, wire::Version version, Instant now, std::optional<Duration> timeout = std::nullopt) {
     return send(wire::message_of<M>(), &request, version, now, timeout.value_or(options_.request_timeout), true);
   }
-  // For Produce with acks=0.
-  template <wire::WireMessage M>
-  bool send_without_response(const M& request, wire::Version version, Instant now) {
-    return send(wire::message_of<M>(), &request, version, now, Duration(), false);
-  }
   bool send(const wire::Message& message, const void* request, wire::Version version, Instant now, Duration timeout,
             bool expects_response);
 

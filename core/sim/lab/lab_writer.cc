@@ -37,10 +37,7 @@ void LabWriter::schedule_next() {
   });
 }
 
-void LabWriter::stop() {
-  stopped_ = true;
-  world_.world().clock().cancel(next_);
-}
+void LabWriter::stop() { world_.world().clock().cancel(next_); }
 
 void LabWriter::write() {
   for (int64_t i = 0; i < options_.records; ++i) {

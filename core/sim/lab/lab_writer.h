@@ -34,7 +34,6 @@ class LabWriter {
   [[nodiscard]] const Options& options() const { return options_; }
   void begin();  // to write, from now on
   void stop();
-  [[nodiscard]] bool is_stopped() const { return stopped_; }
   SimClient& client() { return client_; }
   [[nodiscard]] uint64_t request_count() const {
     return client_.requests(wire::message_of<wire::ProduceRequest>().key).count;
@@ -59,7 +58,6 @@ class LabWriter {
   Instant begun_;
   uint64_t writes_ = 0;
   EventId next_{};
-  bool stopped_ = false;
 };
 
 }  // namespace ottla::sim

@@ -98,7 +98,6 @@ class World {
   void replace_disks(size_t index, Offset recovery = Offset(0));
   Prng& prng() { return prng_; }
   [[nodiscard]] const WorldOptions& options() const { return options_; }
-  void set_network(const SimPipe::Options& network) { options_.network = network; }  // of connections to come
 
   SimClient& add_client(const std::string& name = "sim") { return add_client(name, addresses()); }
   // With these bootstrap servers.

@@ -75,7 +75,6 @@ class Handlers {
   }
   [[nodiscard]] bool has_response() const { return response_.has_value(); }
   [[nodiscard]] bool closed() const { return !closed_because_.empty(); }
-  [[nodiscard]] const std::string& closed_because() const { return closed_because_; }
   // The last response, decoded in its version; valid until the next request.
   template <wire::WireMessage M>
   M response() {

@@ -116,7 +116,6 @@ class HistoryRun {
   ModelBatch draw_batch(uint32_t draw);
   void sequence(ModelBatch& batch, ProducerId id, ProducerEpoch epoch, Sequence first);
   Bytes build(ModelBatch& batch, Offset base);
-  bool check_failed_append(Log& log, const LogError& error, std::vector<ModelBatch> rest);
   void read(Log& log, const Operation& operation);
   std::optional<LogRead> read_warm(Log& log, const ReadRequest& request);
   bool check_read(const LogRead& read, const ReadRequest& request, bool hold);
