@@ -18,6 +18,7 @@
 #include "cluster/admin/diagnosis.h"
 #include "cluster/admin/groups.h"
 #include "cluster/admin/redaction.h"
+#include "cluster/admin/text.h"
 #include "cluster/admin/transactions.h"
 #include "cluster/admin/upgrade.h"
 #include "cluster/cli/admin/cluster_client.h"
@@ -137,7 +138,8 @@ class ClusterReport {
     std::vector<std::string> names;
     for (const auto& topic : std::span(topics).first(std::min(topics.size(), kReportTopicsMax)))
       names.push_back(topic.name);
-    if (names.size() < topics.size()) report_.note("topic-settings.json has only " + count_text(names.size(), "topic"));
+    if (names.size() < topics.size())
+      report_.note("topic-settings.json has only " + admin::count_text(names.size(), "topic"));
     return changed_without_secrets(call(admin::fetch_topic_settings, names, {}));
   }
 
@@ -154,7 +156,7 @@ class ClusterReport {
   std::vector<admin::GroupDescription> describe_groups(std::span<const admin::GroupListing> groups) {
     if (groups.size() > kReportGroupsMax) {
       groups = groups.first(kReportGroupsMax);
-      report_.note("group-offsets.json has only " + count_text(groups.size(), "group"));
+      report_.note("group-offsets.json has only " + admin::count_text(groups.size(), "group"));
     }
     std::vector<admin::GroupDescription> described;
     for (const admin::GroupListing& group : groups) {

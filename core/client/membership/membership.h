@@ -79,8 +79,9 @@ class CoordinatorClient {
  public:
   static constexpr Duration kRetryBackoff = Duration::from_ms(50);  // after a failure
 
-  CoordinatorClient(ClientNetwork& network, ClientMetadata& metadata, ClientAdmin& admin, const MemberOptions& options)
-      : network(network), metadata(metadata), admin(admin), options(options) {}
+  CoordinatorClient(ClientNetwork& client_network, ClientMetadata& client_metadata, ClientAdmin& client_admin,
+                    const MemberOptions& member_options)
+      : network(client_network), metadata(client_metadata), admin(client_admin), options(member_options) {}
   CoordinatorClient(const CoordinatorClient&) = delete;
   CoordinatorClient& operator=(const CoordinatorClient&) = delete;
 
