@@ -20,10 +20,10 @@ bool has_password(const MetadataImage& image, std::string_view user) {
   return find_credential(image, ScramMechanism::sha512, user) || find_credential(image, ScramMechanism::sha256, user);
 }
 
-bool has_same_password(const MetadataImage& one, const MetadataImage& other, std::string_view user) {
+bool has_same_password(const MetadataImage& left, const MetadataImage& right, std::string_view user) {
   const auto is_same = [&](ScramMechanism mechanism) {
     const auto key = credential_key(static_cast<int8_t>(mechanism), user);
-    return one.opaque_record(key) == other.opaque_record(key);
+    return left.opaque_record(key) == right.opaque_record(key);
   };
   return is_same(ScramMechanism::sha256) && is_same(ScramMechanism::sha512);
 }

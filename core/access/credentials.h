@@ -22,7 +22,7 @@ std::optional<ScramCredential> find_credential(const MetadataImage& image, Scram
                                                std::string_view user);
 bool has_password(const MetadataImage& image, std::string_view user);
 // True also if the user has none in either image.
-bool has_same_password(const MetadataImage& one, const MetadataImage& other, std::string_view user);
+bool has_same_password(const MetadataImage& left, const MetadataImage& right, std::string_view user);
 // Visits all of them, in the order of mechanisms and users.
 void for_each_credential(const MetadataImage& image,
                          const std::function<void(std::string_view user, ScramMechanism, int32_t iterations)>& visit);

@@ -59,7 +59,7 @@ class Planner {
         const auto target = best_target(partition, slot);
         if (!target && may_skip) break;
         if (!target) {
-          const bool has_other = !std::ranges::all_of(targets_, [&](size_t one) { return has(replicas, one); });
+          const bool has_other = !std::ranges::all_of(targets_, [&](size_t broker) { return has(replicas, broker); });
           return Failure(
               Obstacle{has_other ? Obstacle::What::too_little_space : Obstacle::What::too_few_brokers, partition});
         }
@@ -205,7 +205,8 @@ class Planner {
     for (const size_t partition : order_) {
       if (partitions_[partition].is_pinned) continue;
       const Replicas& replicas = replicas_[partition];
-      for (const size_t one : replicas) offers[of_leaders ? pair_of(replicas.front(), one) : one].push_back(partition);
+      for (const size_t holder : replicas)
+        offers[of_leaders ? pair_of(replicas.front(), holder) : holder].push_back(partition);
     }
     std::vector<size_t> cursors(brokers_.size() * brokers_.size());
     const auto give = [&](size_t from, size_t to) {
@@ -231,8 +232,8 @@ class Planner {
       }
       has_moved = true;
       // An insertion sort, because only two are out of place.
-      for (auto one = takers.begin() + 1; one != takers.end(); ++one) {
-        for (auto at = one; at != takers.begin() && counts[*at] < counts[at[-1]]; --at) std::iter_swap(at, at - 1);
+      for (auto unsorted = takers.begin() + 1; unsorted != takers.end(); ++unsorted) {
+        for (auto at = unsorted; at != takers.begin() && counts[*at] < counts[at[-1]]; --at) std::iter_swap(at, at - 1);
       }
     }
     return has_moved;

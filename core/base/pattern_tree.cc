@@ -169,7 +169,7 @@ class Parser {
         if (!children.empty()) children.back() = repeated(children.back());
         continue;
       }
-      if (const auto one = item(flags)) children.push_back(repeated(*one));
+      if (const auto atom = item(flags)) children.push_back(repeated(*atom));
     }
     return gather(Kind::sequence, children);
   }

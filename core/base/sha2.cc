@@ -94,8 +94,8 @@ class Hasher {
 
   void finish(uint8_t* out) {
     const uint64_t bits = total_ * 8;
-    const uint8_t one = 0x80;
-    add({&one, 1});
+    const uint8_t padding_start = 0x80;
+    add({&padding_start, 1});
     if (held_ > kBlock - 2 * sizeof(Word)) {
       std::fill(block_ + held_, block_ + kBlock, uint8_t{0});
       take_block(block_);

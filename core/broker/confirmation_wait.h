@@ -38,9 +38,9 @@ class DelayedLeadershipCheck final : public Parked {
   // Each of thousands of logs may wake the request. So it continues at the first probe without an outcome.
   bool wake(Wake why, LogNumber) override {
     while (outcomes_.size() < probes_.size()) {
-      const LeadershipStatus one = outcome_of(probes_[outcomes_.size()]);
-      if (one == LeadershipStatus::unknown && why == Wake::advanced) return false;
-      outcomes_.push_back(one);
+      const LeadershipStatus status = outcome_of(probes_[outcomes_.size()]);
+      if (status == LeadershipStatus::unknown && why == Wake::advanced) return false;
+      outcomes_.push_back(status);
     }
     respond_(outcomes_);
     return true;
@@ -68,7 +68,7 @@ void respond_when_confirmed(Services& services, std::vector<LeadershipProbe> pro
                             bool is_read_only, Respond respond) {
   if (probes.empty()) return respond({});
   std::vector<LogNumber> logs;
-  for (const LeadershipProbe& one : probes) logs.push_back(one.log);
+  for (const LeadershipProbe& probe : probes) logs.push_back(probe.log);
   std::sort(logs.begin(), logs.end());
   logs.erase(std::unique(logs.begin(), logs.end()), logs.end());
   // A request that took several turns has missed the confirmations of those turns.

@@ -65,8 +65,8 @@ IoResult<FeatureMap> read_finalized_features(Disk& disk) {
 }
 
 bool is_supported(std::string_view name, int16_t level) {
-  const auto covers = [&](const SupportedFeature& one) {
-    return one.name == name && one.first <= level && level <= one.last;
+  const auto covers = [&](const SupportedFeature& supported) {
+    return supported.name == name && supported.first <= level && level <= supported.last;
   };
   return level == 0 || name == kSecure || std::ranges::any_of(supported_features(), covers);
 }

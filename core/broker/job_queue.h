@@ -40,7 +40,7 @@ class JobQueue final : public Jobs {
 
   // Appends the jobs that may run now to `out`.
   void take(std::vector<std::pair<JobId, std::unique_ptr<Job>>>& out) {
-    for (auto& one : started_) out.push_back(std::move(one));
+    for (auto& job : started_) out.push_back(std::move(job));
     started_.clear();
     for (; !throttled_.empty() && throttled_running_ < throttled_max_; ++throttled_running_) {
       out.push_back(std::move(throttled_.front()));

@@ -53,8 +53,8 @@ void Metrics::turn_ended(Instant now) {
 }
 
 void Metrics::count_partition_changes(const MetadataDelta& delta, BrokerId self, bool is_controller) {
-  const auto has_more = [](std::span<const BrokerId> one, std::span<const BrokerId> other) {
-    return std::ranges::any_of(one, [&](BrokerId id) { return std::ranges::count(other, id) == 0; });
+  const auto has_more = [](std::span<const BrokerId> replicas, std::span<const BrokerId> others) {
+    return std::ranges::any_of(replicas, [&](BrokerId id) { return std::ranges::count(others, id) == 0; });
   };
   for (const TopicChange& change : delta.topics()) {
     if (change.before == nullptr) continue;

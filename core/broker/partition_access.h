@@ -44,8 +44,8 @@ class LeaderEndpoints {
 
   void add(const CurrentLeader& hint) {
     const auto known = all_.first(count_);
-    if (hint.endpoint == nullptr || std::any_of(known.begin(), known.end(), [&](const NodeEndpoint& one) {
-          return one.node_id == hint.leader_id;
+    if (hint.endpoint == nullptr || std::any_of(known.begin(), known.end(), [&](const NodeEndpoint& node) {
+          return node.node_id == hint.leader_id;
         })) {
       return;
     }

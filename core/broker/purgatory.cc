@@ -216,7 +216,7 @@ void Purgatory::job_ended(JobId id, const Job& job) {
   if (waiting == nullptr) return;
   const ParkedId parked = *waiting;
   jobs_.erase(id);
-  wake_with(parked, [&](Parked& one) { return one.job_ended(job); });
+  wake_with(parked, [&](Parked& request) { return request.job_ended(job); });
 }
 
 ParkedId Purgatory::send_to_controller(ControllerRequest request, std::unique_ptr<Parked> parked, Instant deadline) {
@@ -241,11 +241,11 @@ void Purgatory::on_response(ControllerReply reply, Offset image_end) {
 void Purgatory::image_reached(Offset image_end) {
   if (wait_for_image_.empty()) return;
   std::vector<ImageWaiter> waiting = std::exchange(wait_for_image_, {});
-  for (ImageWaiter& one : waiting) {
-    if (one.end > image_end) {
-      wait_for_image_.push_back(std::move(one));
+  for (ImageWaiter& waiter : waiting) {
+    if (waiter.end > image_end) {
+      wait_for_image_.push_back(std::move(waiter));
     } else {
-      wake_with(one.id, [&](Parked& parked) { return parked.on_response(one.response); });
+      wake_with(waiter.id, [&](Parked& parked) { return parked.on_response(waiter.response); });
     }
   }
 }
@@ -273,7 +273,7 @@ Instant Purgatory::next_deadline() const {
 }
 
 void Purgatory::drop_stale_deadlines() {
-  std::erase_if(deadlines_, [&](const Deadline& one) { return !is_parked(one.id); });
+  std::erase_if(deadlines_, [&](const Deadline& deadline) { return !is_parked(deadline.id); });
   std::make_heap(deadlines_.begin(), deadlines_.end(), std::greater<>());
 }
 

@@ -123,8 +123,8 @@ BrokerId ClientAdmin::find(const ClientTarget& to) {
       return kNoBroker;
     }
     broker = known->leader;
-  } else if (const auto* one = std::get_if<BrokerId>(&to)) {
-    broker = *one;
+  } else if (const auto* broker_id = std::get_if<BrokerId>(&to)) {
+    broker = *broker_id;
   } else if (const auto* key = std::get_if<CoordinatorKey>(&to)) {
     broker = coordinators_.find(*key);
   } else if (const auto* on_channel = std::get_if<CoordinatorChannel>(&to)) {

@@ -9,8 +9,8 @@ namespace ottla {
 namespace {
 
 template <class T>
-void end(T& one, std::vector<std::unique_ptr<T>>& active, std::vector<std::unique_ptr<T>>& ended) {
-  const auto at = std::ranges::find(active, &one, &std::unique_ptr<T>::get);
+void end(T& client, std::vector<std::unique_ptr<T>>& active, std::vector<std::unique_ptr<T>>& ended) {
+  const auto at = std::ranges::find(active, &client, &std::unique_ptr<T>::get);
   OTTLA_ASSERT(at != active.end());
   ended.push_back(std::move(*at));
   active.erase(at);
@@ -42,10 +42,10 @@ void Client::tick(Instant now) {
   for (const auto& consumer : consumers_) consumer->tick();
   for (const auto& consumer : share_consumers_) consumer->tick();
   admin_.tick();
-  std::erase_if(ended_producers_, [](const auto& one) { return !one->awaits_response(); });
-  std::erase_if(ended_fetchers_, [](const auto& one) { return !one->awaits_response(); });
-  std::erase_if(ended_consumers_, [](const auto& one) { return !one->awaits_response(); });
-  std::erase_if(ended_share_consumers_, [](const auto& one) { return !one->awaits_response(); });
+  std::erase_if(ended_producers_, [](const auto& ended) { return !ended->awaits_response(); });
+  std::erase_if(ended_fetchers_, [](const auto& ended) { return !ended->awaits_response(); });
+  std::erase_if(ended_consumers_, [](const auto& ended) { return !ended->awaits_response(); });
+  std::erase_if(ended_share_consumers_, [](const auto& ended) { return !ended->awaits_response(); });
   metadata_.tick();  // last, so that this turn's request includes the topics that the others need
 }
 

@@ -15,8 +15,8 @@ namespace ottla {
 
 inline const TopicPartition& partition_of(const TopicPartition& partition) { return partition; }
 template <class Value>
-const TopicPartition& partition_of(const std::pair<const TopicPartition, Value>& one) {
-  return one.first;
+const TopicPartition& partition_of(const std::pair<const TopicPartition, Value>& entry) {
+  return entry.first;
 }
 
 // Calls add(topic, first, end) for each topic.
@@ -25,7 +25,7 @@ void for_each_topic(const Partitions& partitions, Add&& add) {
   for (auto first = partitions.begin(); first != partitions.end();) {
     const std::string& topic = partition_of(*first).topic;
     const auto end =
-        std::find_if(first, partitions.end(), [&](const auto& one) { return partition_of(one).topic != topic; });
+        std::find_if(first, partitions.end(), [&](const auto& entry) { return partition_of(entry).topic != topic; });
     add(topic, first, end);
     first = end;
   }
@@ -34,7 +34,7 @@ void for_each_topic(const Partitions& partitions, Add&& add) {
 template <class Iterator>
 std::span<int32_t> partition_numbers(Iterator first, Iterator end, wire::Arena& arena) {
   const auto numbers = arena.array<int32_t>(static_cast<size_t>(std::distance(first, end)));
-  std::transform(first, end, numbers.begin(), [](const auto& one) { return partition_of(one).partition.value(); });
+  std::transform(first, end, numbers.begin(), [](const auto& entry) { return partition_of(entry).partition.value(); });
   return numbers;
 }
 

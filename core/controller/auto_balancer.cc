@@ -46,9 +46,9 @@ class PlanJob final : public Job {
                          .takes_replicas = state == NodeState::up,
                          .is_drained = state == NodeState::dead,
                          .free_size = broker->full.empty() ? usage.free_size : -1});
-      for (const DiskUsage::Partition& one : usage.largest) {
-        int64_t& size = sizes[{one.topic, one.index}];
-        size = std::max(size, one.size);
+      for (const DiskUsage::Partition& large : usage.largest) {
+        int64_t& size = sizes[{large.topic, large.index}];
+        size = std::max(size, large.size);
       }
     }
     std::vector<balance::Partition> partitions;
@@ -102,7 +102,7 @@ std::string partition_count_text(size_t count) {
 Duration AutoBalancer::delay() const { return Duration::from_ms(node_.get(settings::kBalanceDelayMs)); }
 
 size_t AutoBalancer::dead_count() const {
-  return std::ranges::count_if(nodes_, [](const auto& one) { return one.second == NodeState::dead; });
+  return std::ranges::count_if(nodes_, [](const auto& entry) { return entry.second == NodeState::dead; });
 }
 
 std::vector<PlannedMove> AutoBalancer::step(const ImagePtr& image, const BrokerSessions& sessions, Instant now) {
@@ -157,8 +157,8 @@ void AutoBalancer::observe_nodes(const MetadataImage& image, const BrokerSession
   }
   if (nodes == nodes_) return;
   nodes_ = std::move(nodes);
-  std::erase_if(down_since_, [&](const auto& one) { return !nodes_.contains(one.first); });
-  std::erase_if(usage_, [&](const auto& one) { return image.find_broker(one.first) == nullptr; });
+  std::erase_if(down_since_, [&](const auto& entry) { return !nodes_.contains(entry.first); });
+  std::erase_if(usage_, [&](const auto& entry) { return image.find_broker(entry.first) == nullptr; });
   changed_at_ = next_plan_ = now;
   planned_.clear();
   job_.reset();
@@ -181,7 +181,7 @@ std::string AutoBalancer::find_outage(const MetadataImage& image) const {
 
 AutoBalancer::StuckMoves AutoBalancer::find_stuck_moves(const MetadataImage& image) const {
   StuckMoves stuck;
-  const auto has_full = [](const auto& one) { return !one.second->full.empty(); };
+  const auto has_full = [](const auto& entry) { return !entry.second->full.empty(); };
   if (dead_count() == 0 && std::ranges::none_of(image.brokers(), has_full)) return stuck;
   const auto is_dead = [&](BrokerId id) { return nodes_.contains(id) && nodes_.at(id) == NodeState::dead; };
   const DurabilityPolicies policies(image, node_);
@@ -242,12 +242,12 @@ std::vector<PlannedMove> AutoBalancer::take_planned_moves(const MetadataImage& i
 
 void AutoBalancer::plan_if_due(const ImagePtr& image, Instant now) {
   const auto has = [&](NodeState state) {
-    return std::ranges::any_of(nodes_, [&](const auto& one) { return one.second == state; });
+    return std::ranges::any_of(nodes_, [&](const auto& entry) { return entry.second == state; });
   };
   const Duration wait = changed_at_ + delay() - now;
   const bool balances = wait <= Duration() && !has(NodeState::down);
-  const auto is_empty = [&](const auto& one) {
-    return one.second == NodeState::up && image->counts().of(one.first).replicas == 0;
+  const auto is_empty = [&](const auto& entry) {
+    return entry.second == NodeState::up && image->counts().of(entry.first).replicas == 0;
   };
   if (const auto empty = std::ranges::find_if(nodes_, is_empty);
       empty != nodes_.end() && wait > Duration() && image->partition_count() > nodes_.size()) {

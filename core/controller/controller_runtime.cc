@@ -472,14 +472,14 @@ std::span<const ControllerReply> ControllerRuntime::take_responses() {
   returned_.clear();
   std::swap(returned_, replies_);
   if (is_publishing_) {
-    const auto is_confirmed = [&](const PendingResponse& one) { return is_leadership_confirmed(one); };
+    const auto is_confirmed = [&](const PendingResponse& response) { return is_leadership_confirmed(response); };
     waiting_.release(published_image_->end(), is_confirmed,
                      [&](PendingResponse&& done) { on_committed(std::move(done)); });
-    const auto is_propagated = [&](const PendingResponse& one) {
-      return is_active_ && sessions_.all_caught_up_to(*published_image_, one.security_change_end, kNoBroker);
+    const auto is_propagated = [&](const PendingResponse& response) {
+      return is_active_ && sessions_.all_caught_up_to(*published_image_, response.security_change_end, kNoBroker);
     };
-    const auto is_announced = [&](const PendingResponse& one) {
-      return !is_active_ || sessions_.all_caught_up_to(*published_image_, one.creation_end, kNoBroker);
+    const auto is_announced = [&](const PendingResponse& response) {
+      return !is_active_ || sessions_.all_caught_up_to(*published_image_, response.creation_end, kNoBroker);
     };
     const auto pass_on = [&](PendingResponse&& done) { returned_.push_back(std::move(done.reply)); };
     propagating_.release(published_image_->end(), is_propagated, pass_on);
@@ -659,7 +659,7 @@ void ControllerRuntime::deactivate() {
   const auto fail = [&](const PendingResponse& lost) { refuse(lost); };
   propagating_.refuse_all(fail);
   waiting_.refuse_above(committed_image_->end(), fail);
-  waiting_.refuse([&](const PendingResponse& one) { return !is_leadership_confirmed(one); }, fail);
+  waiting_.refuse([&](const PendingResponse& response) { return !is_leadership_confirmed(response); }, fail);
 }
 
 void ControllerRuntime::snapshot_needed(Offset start) {

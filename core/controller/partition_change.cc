@@ -57,7 +57,9 @@ void remove_full_replicas(LeaderAndIsr& now, const PartitionImage& partition, co
     const auto found = std::ranges::lower_bound(live, replica.broker, {}, &LiveBroker::id);
     return found != live.end() && found->id == replica.broker && has_full_directory(partition, *found);
   };
-  const auto stays = [&](const ReplicaStatus& one) { return one.in_sync && one.available && !is_full(one); };
+  const auto stays = [&](const ReplicaStatus& status) {
+    return status.in_sync && status.available && !is_full(status);
+  };
   if (static_cast<size_t>(std::ranges::count_if(now.replicas, stays)) < now.min_isr_size) return;
   for (const ReplicaStatus& replica : now.replicas) {
     if (replica.in_sync && is_full(replica)) remove_from_isr(now, replica.broker);
@@ -267,17 +269,20 @@ bool change_partitions(Operation& operation, PartitionEvent event) {
   const ClusterCounts& counts = operation.image.counts();
   if (event.what == What::active) {
     if (counts.partitions().leaderless == 0 || counts.of(broker).memberships == 0) return true;
-    return change_where([](const TopicImage& topic) { return topic.counts.leaderless > 0; },
-                        [&](const PartitionImage& one) { return one.leader == kNoBroker && is_member(one, broker); });
+    return change_where(
+        [](const TopicImage& topic) { return topic.counts.leaderless > 0; },
+        [&](const PartitionImage& candidate) { return candidate.leader == kNoBroker && is_member(candidate, broker); });
   }
   const auto any_topic = [](const TopicImage&) { return true; };
   if (!operation.progress.has_changed_leaders) {
-    const auto leads = [&](const PartitionImage& one) { return one.leader == broker; };
+    const auto leads = [&](const PartitionImage& candidate) { return candidate.leader == broker; };
     if (counts.of(broker).leaders > 0 && !change_where(any_topic, leads)) return false;
     operation.progress.has_changed_leaders = true;
     operation.progress.cursor = {};
   }
-  const auto follows = [&](const PartitionImage& one) { return one.leader != broker && is_member(one, broker); };
+  const auto follows = [&](const PartitionImage& candidate) {
+    return candidate.leader != broker && is_member(candidate, broker);
+  };
   return counts.of(broker).memberships == 0 || change_where(any_topic, follows);
 }
 

@@ -8,8 +8,8 @@
 namespace ottla {
 
 size_t target_replication_factor(const Operation& operation, size_t default_factor, const TopicImage& topic) {
-  const auto setting = [&](const settings::IntegerSetting& one) {
-    return static_cast<size_t>(operation.node.get(one));
+  const auto setting = [&](const settings::IntegerSetting& handle) {
+    return static_cast<size_t>(operation.node.get(handle));
   };
   if (topic.name == kOffsetsTopic || topic.name == kSchemasTopic)
     return setting(settings::kOffsetsTopicReplicationFactor);

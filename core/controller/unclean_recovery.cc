@@ -38,12 +38,12 @@ BrokerId UncleanRecovery::best(const MetadataImage& image, const TopicId& topic,
 
 void UncleanRecovery::on_report(BrokerId broker, int64_t broker_epoch, std::span<const ReplicaLogInfo> log_infos,
                                 Instant now) {
-  for (const ReplicaLogInfo& one : log_infos) {
-    const auto [at, is_new] = partitions_.try_emplace({one.topic, one.index});
+  for (const ReplicaLogInfo& log_info : log_infos) {
+    const auto [at, is_new] = partitions_.try_emplace({log_info.topic, log_info.index});
     Partition& partition = at->second;
-    if (!is_new && one.leader_epoch < partition.leader_epoch) continue;
-    if (is_new || one.leader_epoch > partition.leader_epoch) partition = {one.leader_epoch, now};
-    partition.candidates.insert_or_assign(broker, Candidate{broker, broker_epoch, one});
+    if (!is_new && log_info.leader_epoch < partition.leader_epoch) continue;
+    if (is_new || log_info.leader_epoch > partition.leader_epoch) partition = {log_info.leader_epoch, now};
+    partition.candidates.insert_or_assign(broker, Candidate{broker, broker_epoch, log_info});
   }
 }
 

@@ -60,7 +60,7 @@ GroupError ReconcilingGroups<Protocol>::check_instance(const MemberKeyView& key,
 template <class Protocol>
 const std::string* ReconcilingGroups<Protocol>::static_member(std::string_view group, std::string_view instance) const {
   return find_member_if(state_.members, group,
-                        [&](const auto&, const Member& one) { return one.instance == instance; });
+                        [&](const auto&, const Member& member) { return member.instance == instance; });
 }
 
 template <class Protocol>

@@ -44,13 +44,13 @@ class JobScheduler {
   [[nodiscard]] bool can_take() const { return next().has_value(); }
   [[nodiscard]] size_t waiting_count(JobPriority priority) const { return of(priority).waiting.size(); }
   [[nodiscard]] bool empty() const {
-    return std::ranges::all_of(classes_, [](const Class& one) { return one.waiting.empty(); });
+    return std::ranges::all_of(classes_, [](const Class& job_class) { return job_class.waiting.empty(); });
   }
 
   // Drops the waiting jobs for which `predicate(entry)` holds.
   template <class Predicate>
   void erase_if(Predicate predicate) {
-    for (Class& one : classes_) std::erase_if(one.waiting, predicate);
+    for (Class& job_class : classes_) std::erase_if(job_class.waiting, predicate);
   }
 
  private:

@@ -53,7 +53,7 @@ std::string_view CheckpointJob::encode_next(BytesBuffer& out) {
   const auto encode_offsets = [&](Offset PartitionCheckpoint::*field) {
     std::vector<OffsetCheckpointLine> lines;
     lines.reserve(checkpoint_.partitions.size());
-    for (const PartitionCheckpoint& one : checkpoint_.partitions) lines.push_back({one.partition, one.*field});
+    for (const PartitionCheckpoint& entry : checkpoint_.partitions) lines.push_back({entry.partition, entry.*field});
     encode_offset_checkpoint(lines, out);
   };
   switch (written_count_++) {

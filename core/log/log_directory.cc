@@ -521,22 +521,22 @@ IoResult<> LogDirectory::read_checkpoints(Origins& origins) {
     auto checkpoint = decode_directory_checkpoint(*bytes);
     if (checkpoint.ok()) {
       started_clean_ = stopped_clean && checkpoint->clean;
-      for (PartitionCheckpoint& one : checkpoint->partitions) {
-        CheckpointedLogState origin{.partition = one.partition,
-                                    .topic_id = one.topic_id,
-                                    .log_start = one.log_start,
-                                    .recovery_point = one.recovery_point,
-                                    .high_watermark = one.high_watermark,
+      for (PartitionCheckpoint& entry : checkpoint->partitions) {
+        CheckpointedLogState origin{.partition = entry.partition,
+                                    .topic_id = entry.topic_id,
+                                    .log_start = entry.log_start,
+                                    .recovery_point = entry.recovery_point,
+                                    .high_watermark = entry.high_watermark,
                                     .exact = std::nullopt};
         // A partition that had failed at the shutdown has no exact end.
-        if (one.recovery_point == one.log_end) {
+        if (entry.recovery_point == entry.log_end) {
           if (started_clean_) {
-            origin.exact = one;
-          } else if (one.active_size > 0) {
-            origin.synced = SyncedPosition{.base = one.active_base, .size = one.active_size};
+            origin.exact = entry;
+          } else if (entry.active_size > 0) {
+            origin.synced = SyncedPosition{.base = entry.active_base, .size = entry.active_size};
           }
         }
-        origins.emplace(std::move(one.partition), std::move(origin));
+        origins.emplace(std::move(entry.partition), std::move(origin));
       }
       return {};
     }
@@ -666,7 +666,7 @@ void LogDirectory::checkpoints_done(bool succeeded) {
       shutdown_phase_ = ShutdownPhase::stopped;  // the next startup takes longer
     return;
   }
-  std::erase_if(removed_logs_, [&](const auto& one) { return one.second.checkpoint < last_checkpoint_; });
+  std::erase_if(removed_logs_, [&](const auto& entry) { return entry.second.checkpoint < last_checkpoint_; });
   for (const auto& [number, recovery_point] : checkpointing_) {
     if (Log* log = find(number); log != nullptr) log->checkpointed(recovery_point);
   }

@@ -162,13 +162,15 @@ bool LogSurvey::lacks(const BatchView& batch) const {
            batch.leader_epoch() >= gap.epoch_before && batch.leader_epoch() <= gap.epoch_after;
   };
   return has_epoch(log.epochs, batch.base_offset(), batch.leader_epoch()) && batch.crc_matches() &&
-         std::ranges::any_of(segments, [&](const Segment& one) { return std::ranges::any_of(one.gaps, holds); });
+         std::ranges::any_of(segments,
+                             [&](const Segment& segment) { return std::ranges::any_of(segment.gaps, holds); });
 }
 
 bool LogSurvey::is_complete_elsewhere(OffsetRange range) const {
   while (range.start < range.end) {
-    const auto found = std::ranges::find_if(
-        complete, [&](const OffsetRange& one) { return one.start <= range.start && range.start < one.end; });
+    const auto found = std::ranges::find_if(complete, [&](const OffsetRange& covered) {
+      return covered.start <= range.start && range.start < covered.end;
+    });
     if (found == complete.end()) return false;
     range.start = found->end;
   }
@@ -231,7 +233,7 @@ LoadResult<> SurveyJob::list() {
     log.epochs = epochs.value_or(LeaderEpochs());
   }
   std::vector<LogSurvey::Segment>& segments = survey_.segments = segments_of(listing.files);
-  std::erase_if(segments, [&](const LogSurvey::Segment& one) { return one.offset_end <= log.log_start; });
+  std::erase_if(segments, [&](const LogSurvey::Segment& segment) { return segment.offset_end <= log.log_start; });
   const Offset first = segments.empty() ? kNoOffsetMax : segments.front().base;
   if (first > log.log_start)
     segments.insert(segments.begin(), {.base = log.log_start, .offset_end = first, .exists = false});
@@ -244,7 +246,7 @@ LoadResult<Job::Step> SurveyJob::advance() {
     next_ = 0;
   }
   if (*next_ == survey_.segments.size()) {
-    std::erase_if(survey_.segments, [](const LogSurvey::Segment& one) { return one.gaps.empty(); });
+    std::erase_if(survey_.segments, [](const LogSurvey::Segment& surveyed) { return surveyed.gaps.empty(); });
     return Step::done;
   }
   LogSurvey::Segment& segment = survey_.segments[*next_];
@@ -261,8 +263,8 @@ LoadResult<Job::Step> SurveyJob::advance() {
       // Compaction leaves offsets out, but no bytes.
       if (reader_->has_skipped()) add_gap(start, view_of(batch).base_offset());
       last_epoch_ = view_of(batch).leader_epoch();
-      for (const size_t one : std::exchange(open_gaps_, {}))
-        survey_.segments[one].gaps.back().epoch_after = last_epoch_;
+      for (const size_t segment_index : std::exchange(open_gaps_, {}))
+        survey_.segments[segment_index].gaps.back().epoch_after = last_epoch_;
       continue;
     }
     // Offsets may jump further than an index can express, and then the next segment begins far away.
@@ -289,7 +291,7 @@ LoadResult<Job::Step> ExtractJob::advance() {
     directories_.pop_back();
     OTTLA_TRY(const PartitionListing listing, list_partition_directory(directory_));
     segments_ = segments_of(listing.files);
-    std::erase_if(segments_, [&](const auto& one) { return one.offset_end <= wanted_.start; });
+    std::erase_if(segments_, [&](const auto& segment) { return segment.offset_end <= wanted_.start; });
     is_intact_ = !segments_.empty() && segments_.front().base <= wanted_.start;
     later_count_ = 0;
     std::ranges::reverse(segments_);

@@ -736,8 +736,8 @@ void MetadataDelta::find_changes() {
 }
 
 bool MetadataDelta::creates_partitions() const {
-  return std::ranges::any_of(topics(), [](const TopicChange& one) {
-    return one.before == nullptr || one.topic().partitions.size() > one.before->partitions.size();
+  return std::ranges::any_of(topics(), [](const TopicChange& change) {
+    return change.before == nullptr || change.topic().partitions.size() > change.before->partitions.size();
   });
 }
 

@@ -20,8 +20,8 @@ auto position_of(Entries& entries, BrokerId id) {
 
 template <class Entries>
 auto position_of(Entries& entries, const Uuid& id) {
-  const auto words = [](const Uuid& one) {
-    return std::pair(load_be<uint64_t>(one.bytes.data()), load_be<uint64_t>(one.bytes.data() + sizeof(uint64_t)));
+  const auto words = [](const Uuid& uuid) {
+    return std::pair(load_be<uint64_t>(uuid.bytes.data()), load_be<uint64_t>(uuid.bytes.data() + sizeof(uint64_t)));
   };
   return std::partition_point(entries.begin(), entries.end(),
                               [&, wanted = words(id)](const auto& entry) { return words(entry.first) < wanted; });

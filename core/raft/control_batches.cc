@@ -38,10 +38,10 @@ void append_voters_record(const QuorumMembers& members, Timestamp now, BatchBuil
   RemovedVoters replaced;
   size_t count = 0;
   for (const Voter& voter : members.voters) {
-    wire::VotersRecord::Voter& one = voters[count++];
-    one.voter_id = voter.id.value();
-    one.voter_directory_id = voter.directory;
-    one.k_raft_version_feature = {.min_supported_version = 0, .max_supported_version = kDynamicVotersVersion};
+    wire::VotersRecord::Voter& entry = voters[count++];
+    entry.voter_id = voter.id.value();
+    entry.voter_directory_id = voter.directory;
+    entry.k_raft_version_feature = {.min_supported_version = 0, .max_supported_version = kDynamicVotersVersion};
   }
   wire::VotersRecord record;
   record.voters = std::span(voters).first(count);

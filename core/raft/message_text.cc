@@ -50,7 +50,7 @@ std::string text(const AppendEntriesResponse& m) {
 }  // namespace quorum_text
 
 std::string text_of(const QuorumMessage& message) {
-  return std::visit([](const auto& one) { return quorum_text::text(one); }, message);
+  return std::visit([](const auto& alternative) { return quorum_text::text(alternative); }, message);
 }
 
 }  // namespace ottla

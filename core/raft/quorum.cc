@@ -336,7 +336,7 @@ void Quorum::receive(BrokerId from, const QuorumMessage& message) {
   if (from == context_.election_timer.skipped()) context_.election_timer.skip_slot_of(kNoBroker);
   if (from == last_leader_.id) last_leader_.last_contact = context_.now;
   if (context_.phase != raft::Phase::running || context_.blocking_job.has_value()) return;
-  std::visit([&](const auto& one) { on_message(from, one); }, message);
+  std::visit([&](const auto& alternative) { on_message(from, alternative); }, message);
 }
 
 void Quorum::on_peer_exited(BrokerId peer) {

@@ -41,8 +41,8 @@ VoterSet first_voters(const BootstrapState& bootstrap) {
 bool is_voter(const VoterSet& voters, const Voter& node) { return voters.has(node); }
 
 bool has_majority(const VoterSet& voters, std::span<const Voter> supporters) {
-  const auto count =
-      std::count_if(supporters.begin(), supporters.end(), [&](const Voter& one) { return is_voter(voters, one); });
+  const auto count = std::count_if(supporters.begin(), supporters.end(),
+                                   [&](const Voter& supporter) { return is_voter(voters, supporter); });
   return static_cast<size_t>(count) > voters.count() / 2;
 }
 

@@ -85,7 +85,8 @@ Result<MetaProperties, std::string> decode_meta_properties(BytesView bytes) {
     return Failure("line " + std::to_string(lines.error().line) + ": " + lines.error().text);
   }
   const auto value_of = [&](std::string_view name) -> std::optional<std::string> {
-    const auto line = std::find_if(lines->begin(), lines->end(), [&](const Property& one) { return one.name == name; });
+    const auto line =
+        std::find_if(lines->begin(), lines->end(), [&](const Property& property) { return property.name == name; });
     return line == lines->end() ? std::nullopt : std::optional(line->value);
   };
   const auto version = read_integer(value_of("version").value_or(""));

@@ -90,7 +90,7 @@ void PartitionLeader::begin_epoch(Offset start, const LocalState& local) {
   begun_ = true;
   epoch_start_ = start;
   high_watermark_ = local.high_watermark;
-  for (Follower& one : followers_) measure_lag(one, local);
+  for (Follower& follower : followers_) measure_lag(follower, local);
 }
 
 Offset PartitionLeader::next_high_watermark(const LocalState& local) {
@@ -98,17 +98,17 @@ Offset PartitionLeader::next_high_watermark(const LocalState& local) {
   OTTLA_ASSERT(!begun_ || local.high_watermark >= high_watermark_, local.high_watermark, high_watermark_);
   high_watermark_ = local.high_watermark;
   known_.front().ends = local.ends;
-  for (Follower& one : followers_) {
-    if (one.behind_since == Instant::never()) measure_lag(one, local);
+  for (Follower& follower : followers_) {
+    if (follower.behind_since == Instant::never()) measure_lag(follower, local);
   }
   const Offset next = ottla::next_high_watermark(local.high_watermark, known_, min_isr_, local.persisted);
   OTTLA_ASSERT(next >= local.high_watermark, next, local.high_watermark);
   if (next == local.high_watermark) return next;
   // A record is committed only with min ISR, and when the whole maximal ISR has it.
   OTTLA_ASSERT(has_min_isr(), min_isr_);
-  for (const KnownReplica& one : known_) {
-    const Offset end = local.persisted ? one.ends.synced_end : one.ends.log_end;
-    OTTLA_ASSERT(end >= next || !(one.in_sync || one.in_pending_isr), end, next);
+  for (const KnownReplica& replica : known_) {
+    const Offset end = local.persisted ? replica.ends.synced_end : replica.ends.log_end;
+    OTTLA_ASSERT(end >= next || !(replica.in_sync || replica.in_pending_isr), end, next);
   }
   return next;
 }
@@ -123,68 +123,68 @@ PartitionLeader::Follower* PartitionLeader::find(BrokerId follower) {
 ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t broker_epoch,
                                                      const ReplicationRequest::Partition& request, const Log& log) {
   ReplicationResponse::Partition response{.stream = request.stream, .epoch_end = {}, .log_start = log.log_start()};
-  Follower* one = find(follower);
+  Follower* state = find(follower);
   if (request.leader_epoch == kNoLeaderEpoch) close(follower);
   // A follower that knows a newer partition epoch may have left the ISR in it.
   const bool is_known = request.leader_epoch == leader_epoch_ && request.partition_epoch <= partition_epoch_;
-  if (one == nullptr || !begun_ || !is_known) return response;
-  *one = {.id = follower,
-          .in_isr_or_elr = one->in_isr_or_elr,
-          .broker_epoch = broker_epoch,
-          .queued_in = one->queued_in,
-          .behind_since = one->behind_since,
-          .catch_up_target = one->catch_up_target,
-          .catch_up_target_at = one->catch_up_target_at};
+  if (state == nullptr || !begun_ || !is_known) return response;
+  *state = {.id = follower,
+            .in_isr_or_elr = state->in_isr_or_elr,
+            .broker_epoch = broker_epoch,
+            .queued_in = state->queued_in,
+            .behind_since = state->behind_since,
+            .catch_up_target = state->catch_up_target,
+            .catch_up_target_at = state->catch_up_target_at};
   // It may have lost its tail since its last report.
-  known(*one).ends = {};
+  known(*state).ends = {};
   const bool is_empty = request.log_start == request.log_end;
   // An empty log has no epoch to compare. If its start comes from a deletion that this log forgot in a power loss,
   // other records may lie below it now. A replica that may lead shares this log's history, and its end must not fall.
-  const Offset empty_end_max = may_lead(*one) ? log.log_end() : log.log_start();
+  const Offset empty_end_max = may_lead(*state) ? log.log_end() : log.log_start();
   // A crash in a full truncation leaves only the last segments. As a leader, the follower would delete the first ones
   // everywhere. Without compaction, such a truncation drops only what this log has deleted.
-  const bool lacks_start = log.settings().compacts && !may_lead(*one) && request.log_start > log.log_start();
+  const bool lacks_start = log.settings().compacts && !may_lead(*state) && request.log_start > log.log_start();
   response.epoch_end = log.epoch_end(request.last_epoch);
   if (needs_full_truncation(request.log_start, request.log_end, log.log_start()) || lacks_start ||
       (is_empty && request.log_end > empty_end_max) ||
-      (!is_empty && !one->in_isr_or_elr && request.log_end < log.removed_tombstones_end())) {
+      (!is_empty && !state->in_isr_or_elr && request.log_end < log.removed_tombstones_end())) {
     response.verdict = Verdict::needs_full_truncation;
   } else if (!is_empty &&
              (response.epoch_end.epoch != request.last_epoch || response.epoch_end.end_offset < request.log_end)) {
     response.verdict = Verdict::diverged;
   } else {
     response.verdict = Verdict::accepted;
-    one->stream = request.stream.number;
-    one->log_start = request.log_start;
-    one->sent_end = request.log_end;
-    one->removed_tombstones_end = log.removed_tombstones_end();
+    state->stream = request.stream.number;
+    state->log_start = request.log_start;
+    state->sent_end = request.log_end;
+    state->removed_tombstones_end = log.removed_tombstones_end();
   }
   return response;
 }
 
 bool PartitionLeader::on_progress(BrokerId follower, const ReplicationProgress::Partition& progress,
                                   const LocalState& local) {
-  Follower* one = find(follower);
+  Follower* state = find(follower);
   const StreamNumber stream = progress.stream.number;
-  if (one == nullptr || one->stream != stream || stream == StreamNumber()) return false;
-  known(*one).ends = progress.ends;
-  one->confirmed_check = progress.leadership_check;
-  measure_lag(*one, local);
+  if (state == nullptr || state->stream != stream || stream == StreamNumber()) return false;
+  known(*state).ends = progress.ends;
+  state->confirmed_check = progress.leadership_check;
+  measure_lag(*state, local);
   return true;
 }
 
 void PartitionLeader::close(BrokerId follower) {
-  if (Follower* one = find(follower)) one->stream = {}, one->compared_end.reset();
+  if (Follower* state = find(follower)) state->stream = {}, state->compared_end.reset();
   dequeue(follower);
   tail_.drop_below(awaited_from());
 }
 
 void PartitionLeader::end_streams(std::vector<ReplicationEnvelope>& out) const {
-  for (const Follower& one : followers_) {
-    if (one.stream == StreamNumber()) continue;
+  for (const Follower& follower : followers_) {
+    if (follower.stream == StreamNumber()) continue;
     const ReplicationResponse::Partition end{
-        .stream = {.topic = topic_, .index = index_, .number = one.stream}, .epoch_end = {}, .log_start = {}};
-    out.push_back({.to = one.id, .message = ReplicationResponse{.partitions = {end}}});
+        .stream = {.topic = topic_, .index = index_, .number = follower.stream}, .epoch_end = {}, .log_start = {}};
+    out.push_back({.to = follower.id, .message = ReplicationResponse{.partitions = {end}}});
   }
 }
 
@@ -196,28 +196,29 @@ size_t PartitionLeader::catching_up_count() const {
 }
 
 bool PartitionLeader::can_serve(BrokerId follower, Offset offset) const {
-  return std::ranges::any_of(followers_, [&](const Follower& one) {
-    return one.id == follower && one.stream != StreamNumber() && one.log_start <= offset;
+  return std::ranges::any_of(followers_, [&](const Follower& state) {
+    return state.id == follower && state.stream != StreamNumber() && state.log_start <= offset;
   });
 }
 
 uint64_t PartitionLeader::request_leadership_check() {
-  if (std::ranges::none_of(followers_, [&](const Follower& one) { return may_lead(one); })) return 0;
-  const bool is_sent = std::ranges::any_of(followers_, [&](const Follower& one) { return one.sent_check == check_; });
+  if (std::ranges::none_of(followers_, [&](const Follower& follower) { return may_lead(follower); })) return 0;
+  const bool is_sent =
+      std::ranges::any_of(followers_, [&](const Follower& follower) { return follower.sent_check == check_; });
   if (is_sent) ++check_;
   return check_;
 }
 
 uint64_t PartitionLeader::confirmed_leadership_check() const {
   uint64_t least = check_;
-  for (const Follower& one : followers_) {
-    if (may_lead(one)) least = std::min(least, one.confirmed_check);
+  for (const Follower& follower : followers_) {
+    if (may_lead(follower)) least = std::min(least, follower.confirmed_check);
   }
   return least;
 }
 
 void PartitionLeader::dequeue(BrokerId follower) {
-  if (Follower* one = find(follower)) one->queued_in.reset();
+  if (Follower* state = find(follower)) state->queued_in.reset();
 }
 
 PendingUpdate PartitionLeader::pending_update(const Follower& follower, const LocalState& local) const {
@@ -232,30 +233,31 @@ PartitionLeader::Chunk PartitionLeader::next_chunk(BrokerId follower, const Loca
                                                    size_t size_max) {
   using What = Chunk::What;
   Chunk chunk;
-  Follower* one = find(follower);
-  if (one == nullptr) return chunk;
-  const auto queued_in = std::exchange(one->queued_in, std::nullopt);
-  if (pending_update(*one, local) == PendingUpdate::none) return chunk;
-  const ReplicationStream stream{.topic = topic_, .index = index_, .number = one->stream};
+  Follower* state = find(follower);
+  if (state == nullptr) return chunk;
+  const auto queued_in = std::exchange(state->queued_in, std::nullopt);
+  if (pending_update(*state, local) == PendingUpdate::none) return chunk;
+  const ReplicationStream stream{.topic = topic_, .index = index_, .number = state->stream};
   const auto end_stream = [&](Verdict why) {
-    one->stream = {};
+    state->stream = {};
     chunk.what = What::stream_end;
     chunk.end = {.stream = stream, .verdict = why, .epoch_end = {}, .log_start = local.log_start};
     return chunk;
   };
-  if (one->sent_end < local.log_start || misses_tombstones(*one, log)) return end_stream(Verdict::offset_out_of_range);
+  if (state->sent_end < local.log_start || misses_tombstones(*state, log))
+    return end_stream(Verdict::offset_out_of_range);
   chunk.next = {.stream = stream,
-                .start = one->sent_end,
+                .start = state->sent_end,
                 .batches = {},
                 .high_watermark = local.high_watermark,
                 .log_start = local.log_start,
                 .leadership_check = check_};
-  if (auto kept = tail_.read(one->sent_end, size_max)) {
+  if (auto kept = tail_.read(state->sent_end, size_max)) {
     OTTLA_ASSERT(kept->end <= local.ends.log_end, kept->end, local.ends.log_end);
     chunk.next.batches = std::move(kept->bytes);
-    one->sent_end = kept->end;
-  } else if (one->sent_end < local.ends.log_end) {
-    auto read = reader_.read(log, one->sent_end, local.ends.log_end, size_max);
+    state->sent_end = kept->end;
+  } else if (state->sent_end < local.ends.log_end) {
+    auto read = reader_.read(log, state->sent_end, local.ends.log_end, size_max);
     if (!read.ok() && read.error() != LogError::not_ready) return end_stream(Verdict::not_ready);
     // The log's notice wakes the follower again, when the bytes were fetched from the disk or the log is ready.
     if (!read.ok() || !read->has_value()) return chunk;
@@ -265,18 +267,18 @@ PartitionLeader::Chunk PartitionLeader::next_chunk(BrokerId follower, const Loca
     if (!end.has_value()) return chunk;
     if (!are_intact((*read)->batches)) {
       // The job decides whether this is damage. If it cannot start, the follower's next request comes here again.
-      (void)log.start_cold_read({.offset = one->sent_end, .end = *end, .size_max = std::ssize((*read)->batches)});
+      (void)log.start_cold_read({.offset = state->sent_end, .end = *end, .size_max = std::ssize((*read)->batches)});
       return end_stream(Verdict::not_ready);
     }
     chunk.next.batches = std::move((*read)->batches);
-    one->sent_end = *end;
+    state->sent_end = *end;
   }
   tail_.drop_below(awaited_from());
   chunk.what = What::batches;
-  if (one->sent_end < local.ends.log_end) one->queued_in = queued_in;
-  one->sent_high_watermark = local.high_watermark;
-  one->sent_log_start = local.log_start;
-  one->sent_check = check_;
+  if (state->sent_end < local.ends.log_end) state->queued_in = queued_in;
+  state->sent_high_watermark = local.high_watermark;
+  state->sent_log_start = local.log_start;
+  state->sent_check = check_;
   return chunk;
 }
 
@@ -295,8 +297,8 @@ Offset PartitionLeader::awaited_from() const {
 
 Offset PartitionLeader::read_from() const {
   Offset least(INT64_MAX);
-  for (const Follower& one : followers_) {
-    if (one.stream != StreamNumber()) least = std::min(least, one.sent_end);
+  for (const Follower& follower : followers_) {
+    if (follower.stream != StreamNumber()) least = std::min(least, follower.sent_end);
   }
   return least;
 }
@@ -318,9 +320,9 @@ void PartitionLeader::measure_lag(Follower& follower, const LocalState& local) {
 // Below min ISR, a replica in the ELR may have acknowledged records only in memory.
 bool PartitionLeader::all_on_disk(const LocalState& local) const {
   if (!local.persisted || !has_min_isr()) return false;
-  return std::ranges::all_of(known_, [&](const KnownReplica& one) {
-    const ReplicaEnds& ends = &one == &known_.front() ? local.ends : one.ends;
-    return !one.in_sync || may_join_isr(ends, local.high_watermark, epoch_start_, true);
+  return std::ranges::all_of(known_, [&](const KnownReplica& replica) {
+    const ReplicaEnds& ends = &replica == &known_.front() ? local.ends : replica.ends;
+    return !replica.in_sync || may_join_isr(ends, local.high_watermark, epoch_start_, true);
   });
 }
 
@@ -329,26 +331,27 @@ void PartitionLeader::maybe_alter_isr(const LocalState& local, Duration lag_max)
   update_deferred_ = local.now < send_at_;
   if (update_deferred_) return;
   // This runs after every append, and seldom finds anything to do.
-  const auto is_settled = [&](const Follower& one) {
-    if (!known(one).in_sync) return one.stream == StreamNumber();
-    return one.behind_since == Instant::never() || local.now - one.behind_since < lag_max;
+  const auto is_settled = [&](const Follower& follower) {
+    if (!known(follower).in_sync) return follower.stream == StreamNumber();
+    return follower.behind_since == Instant::never() || local.now - follower.behind_since < lag_max;
   };
   if ((on_disk_ || !local.persisted) && std::ranges::all_of(followers_, is_settled)) return;
   std::vector<AlterIsrRequest::Member> members{{.id = self_}};
   bool changes = false;
-  for (const Follower& one : followers_) {
-    const KnownReplica& replica = known(one);
-    const bool lags = one.behind_since != Instant::never() && local.now - one.behind_since >= lag_max;
-    const bool may_join =
-        one.stream != StreamNumber() && may_join_isr(replica.ends, local.high_watermark, epoch_start_, local.persisted);
+  for (const Follower& follower : followers_) {
+    const KnownReplica& replica = known(follower);
+    const bool lags = follower.behind_since != Instant::never() && local.now - follower.behind_since >= lag_max;
+    const bool may_join = follower.stream != StreamNumber() &&
+                          may_join_isr(replica.ends, local.high_watermark, epoch_start_, local.persisted);
     const bool wanted = replica.in_sync ? !lags : may_join;
     changes |= wanted != replica.in_sync;
-    if (wanted) members.push_back({.id = one.id, .broker_epoch = replica.in_sync ? -1 : one.broker_epoch});
+    if (wanted) members.push_back({.id = follower.id, .broker_epoch = replica.in_sync ? -1 : follower.broker_epoch});
   }
   const bool on_disk = !on_disk_ && members.size() >= min_isr_ && all_on_disk(local);
   if (!changes && !on_disk) return;
-  for (const Follower& one : followers_) {
-    known(one).in_pending_isr = std::ranges::find(members, one.id, &AlterIsrRequest::Member::id) != members.end();
+  for (const Follower& follower : followers_) {
+    known(follower).in_pending_isr =
+        std::ranges::find(members, follower.id, &AlterIsrRequest::Member::id) != members.end();
   }
   pending_isr_ = {.topic = topic_,
                   .index = index_,
@@ -380,8 +383,8 @@ Instant PartitionLeader::resign(Instant now) {
                   .leader_epoch = leader_epoch_,
                   .partition_epoch = partition_epoch_,
                   .members = {}};
-  for (const Follower& one : followers_) {
-    if (known(one).in_sync) pending_isr_->members.push_back({.id = one.id});
+  for (const Follower& follower : followers_) {
+    if (known(follower).in_sync) pending_isr_->members.push_back({.id = follower.id});
   }
   check_invariants();
   return Instant::never();
@@ -389,20 +392,21 @@ Instant PartitionLeader::resign(Instant now) {
 
 void PartitionLeader::compare_log(BrokerId follower, int64_t broker_epoch, const ReplicationRequest::Partition& request,
                                   const Log& log) {
-  Follower* one = find(follower);
+  Follower* state = find(follower);
   const bool is_full = request.leader_epoch == kNoLeaderEpoch;
-  if (one == nullptr || (request.leader_epoch != leader_epoch_ && !is_full)) return;
+  if (state == nullptr || (request.leader_epoch != leader_epoch_ && !is_full)) return;
   const bool has_more = extends_log({log.log_start(), log.log_end(), log.epochs().at(log.log_end() - 1)},
                                     {request.log_start, request.log_end, request.last_epoch});
   if (has_more && (is_full || !request.is_durable)) return;  // it repeats its request
-  one->broker_epoch = broker_epoch;
-  one->compared_end = has_more ? request.log_end : log.log_end();
+  state->broker_epoch = broker_epoch;
+  state->compared_end = has_more ? request.log_end : log.log_end();
 }
 
 bool PartitionLeader::seek_successor(const Log& log, Awaited awaited) {
-  const auto is_awaited = [&](const Follower& one) {
+  const auto is_awaited = [&](const Follower& follower) {
     if (awaited == Awaited::none) return false;
-    return one.in_isr_or_elr || (!one.compared_end.has_value() && (one.was_electable || awaited == Awaited::all));
+    return follower.in_isr_or_elr ||
+           (!follower.compared_end.has_value() && (follower.was_electable || awaited == Awaited::all));
   };
   if (pending_isr_.has_value() || std::ranges::any_of(followers_, is_awaited)) return true;
   const Follower& longest = *std::ranges::max_element(followers_, {}, &Follower::compared_end);
@@ -436,7 +440,7 @@ void PartitionLeader::on_alter_isr_result(int32_t partition_epoch, AlterIsrResul
 void PartitionLeader::clear_pending_isr() {
   pending_isr_.reset();
   in_flight_ = false;
-  for (KnownReplica& one : known_) one.in_pending_isr = false;
+  for (KnownReplica& replica : known_) replica.in_pending_isr = false;
 }
 
 // That the leader is in the ISR is not among them: the image is input here. The controller asserts it (set_isr()).

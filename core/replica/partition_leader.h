@@ -81,11 +81,11 @@ class PartitionLeader {
   template <class Visit>
   void for_each_lag(const LocalState& local, Visit visit) const {
     for (size_t i = 0; i < followers_.size(); ++i) {
-      const KnownReplica& one = known_[i + 1];
-      const Offset end = std::max(one.ends.log_end, one.in_sync ? local.high_watermark : local.log_start);
+      const KnownReplica& replica = known_[i + 1];
+      const Offset end = std::max(replica.ends.log_end, replica.in_sync ? local.high_watermark : local.log_start);
       const int64_t records = std::max<int64_t>(local.ends.log_end - end, 0);
       const Instant since = records == 0 ? local.now : std::min(followers_[i].behind_since, local.now);
-      visit(followers_[i].id, one.in_sync, records, local.now - since);
+      visit(followers_[i].id, replica.in_sync, records, local.now - since);
     }
   }
 
@@ -115,20 +115,20 @@ class PartitionLeader {
   template <class Wake>
   void wake_followers(const LocalState& local, Wake wake) {
     for (size_t i = 0; i < followers_.size(); ++i) {
-      Follower& one = followers_[i];
+      Follower& follower = followers_[i];
       const bool counts = known_[i + 1].in_sync || known_[i + 1].in_pending_isr;
       const ReplicationWindow window = counts ? ReplicationWindow::in_sync : ReplicationWindow::catching_up;
-      const PendingUpdate update = pending_update(one, local);
-      if (update == PendingUpdate::none || (one.queued_in == window && one.queued_with >= update)) continue;
-      const bool is_new = one.queued_in != window;
-      one.queued_in = window;
-      one.queued_with = update;
-      wake(one.id, window, update, is_new);
+      const PendingUpdate update = pending_update(follower, local);
+      if (update == PendingUpdate::none || (follower.queued_in == window && follower.queued_with >= update)) continue;
+      const bool is_new = follower.queued_in != window;
+      follower.queued_in = window;
+      follower.queued_with = update;
+      wake(follower.id, window, update, is_new);
     }
   }
   [[nodiscard]] bool queued_in(BrokerId follower, ReplicationWindow window) const {
-    return std::ranges::any_of(followers_,
-                               [&](const Follower& one) { return one.id == follower && one.queued_in == window; });
+    return std::ranges::any_of(
+        followers_, [&](const Follower& state) { return state.id == follower && state.queued_in == window; });
   }
   // Notes that the follower has left its queue. wake_followers() may queue it again.
   void dequeue(BrokerId follower);

@@ -557,9 +557,9 @@ TopicSettingsPtr ReplicaManager::settings_of(const TopicImage& topic) {
 
 void ReplicaManager::apply_settings(const MetadataDelta& delta) {
   const bool first = default_settings_ == nullptr;
-  const bool node_changed = std::any_of(delta.configs().begin(), delta.configs().end(), [](const ConfigResource& one) {
-    return one.type == ConfigResource::Type::broker;
-  });
+  const bool node_changed =
+      std::any_of(delta.configs().begin(), delta.configs().end(),
+                  [](const ConfigResource& changed) { return changed.type == ConfigResource::Type::broker; });
   if (first || node_changed) {
     default_settings_ = topic_settings(topic_values(nullptr, *options_.node, options_.profile, sink_), *options_.node);
     settings_.clear();
@@ -712,7 +712,8 @@ void ReplicaManager::set_critical(size_t directory, bool is_critical) {
 }
 
 void ReplicaManager::update_disk_states() {
-  has_full_disks_ = std::ranges::any_of(image_->brokers(), [](const auto& one) { return !one.second->full.empty(); });
+  has_full_disks_ =
+      std::ranges::any_of(image_->brokers(), [](const auto& entry) { return !entry.second->full.empty(); });
   const BrokerImage* self = image_->find_broker(options_.self);
   for (size_t at = 0; at < directories_.size(); ++at) {
     has_full_disks_ |= context_.disks[at] == DiskState::critical;

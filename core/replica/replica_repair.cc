@@ -220,7 +220,7 @@ void ReplicaRepair::continue_salvage(Replica& replica, const PartitionImage& par
     return owner_.replace_log(log, [&] { logs.reopen(name); });
   }
   std::erase_if(salvage.unanswered,
-                [&](const auto& one) { return one.second.empty() || !partition.has_replica(one.first); });
+                [&](const auto& entry) { return entry.second.empty() || !partition.has_replica(entry.first); });
   const bool is_late = context_.now - salvage.began >= kDonorWaitMax;
   if (salvage.unanswered.empty() || (is_late && may_lose)) {
     salvage.job = logs.start(log.number(), std::make_unique<MendJob>(logs.disk, logs.marks, std::move(*salvage.survey),

@@ -64,8 +64,8 @@ bool has_min_isr(std::span<const KnownReplica> replicas, size_t min_isr_size) {
 Offset next_high_watermark(Offset now, std::span<const KnownReplica> replicas, size_t min_isr_size, bool persisted) {
   if (!has_min_isr(replicas, min_isr_size)) return now;
   Offset least(INT64_MAX);
-  for (const KnownReplica& one : replicas) {
-    if (one.in_sync || one.in_pending_isr) least = std::min(least, effective_end(one.ends, persisted));
+  for (const KnownReplica& replica : replicas) {
+    if (replica.in_sync || replica.in_pending_isr) least = std::min(least, effective_end(replica.ends, persisted));
   }
   return least == Offset(INT64_MAX) ? now : std::max(now, least);
 }

@@ -94,8 +94,8 @@ int64_t ReplicationTraffic::work() const {
 
 // What waits in the inbox belongs to the old connection. Its bytes must not count in the windows of the next one.
 void ReplicationTraffic::peer_closed(BrokerId peer) {
-  if (!inbox_.empty()) std::erase_if(inbox_, [&](const Received& one) { return one.from == peer; });
-  std::erase_if(withheld_, [&](const Withheld& one) { return one.leader == peer; });
+  if (!inbox_.empty()) std::erase_if(inbox_, [&](const Received& received) { return received.from == peer; });
+  std::erase_if(withheld_, [&](const Withheld& withheld) { return withheld.leader == peer; });
   std::erase(to_notify_, peer);
   for (Sender& sender : senders_) std::erase(sender.followers, peer);
   peers_.erase(peer);
@@ -127,42 +127,47 @@ bool ReplicationTraffic::handle(BrokerId from, const ReplicationMessage& message
 }
 
 void ReplicationTraffic::handle(BrokerId from, const ReplicationRequest& request,
-                                const ReplicationRequest::Partition& one) {
+                                const ReplicationRequest::Partition& partition) {
   Peer& peer = notify(from);
-  Replica* replica = replicas_.find(one.stream.topic, one.stream.index);
+  Replica* replica = replicas_.find(partition.stream.topic, partition.stream.index);
   if (replica != nullptr && replica->hands_over())
-    replica->as_leader_->compare_log(from, request.broker_epoch, one, replica->log());
+    replica->as_leader_->compare_log(from, request.broker_epoch, partition, replica->log());
   if (replica == nullptr || !replica->ready() || replica->as_leader_ == nullptr) {
-    return peer.responses.partitions.push_back({.stream = one.stream, .epoch_end = {}, .log_start = {}});
+    return peer.responses.partitions.push_back({.stream = partition.stream, .epoch_end = {}, .log_start = {}});
   }
-  peer.responses.partitions.push_back(replica->as_leader_->open(from, request.broker_epoch, one, replica->log()));
+  peer.responses.partitions.push_back(replica->as_leader_->open(from, request.broker_epoch, partition, replica->log()));
   replica->mark_changed();
 }
 
-void ReplicationTraffic::handle(BrokerId from, const ReplicationResponse&, const ReplicationResponse::Partition& one) {
+void ReplicationTraffic::handle(BrokerId from, const ReplicationResponse&,
+                                const ReplicationResponse::Partition& partition) {
   using Verdict = ReplicationResponse::Verdict;
-  if (one.verdict == Verdict::diverged || one.verdict == Verdict::needs_full_truncation) {
+  if (partition.verdict == Verdict::diverged || partition.verdict == Verdict::needs_full_truncation) {
     receive_budget_.spend(kTruncationWork);
   }
-  if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->on_response(from, one);
+  if (Replica* replica = replicas_.find(partition.stream.topic, partition.stream.index))
+    replica->on_response(from, partition);
 }
 
 // The bytes count as received even if their stream has ended, or the leader would wait for them for ever.
 void ReplicationTraffic::handle(BrokerId from, const ReplicationBatches& data,
-                                const ReplicationBatches::Partition& one) {
-  receive_budget_.spend(work_for(one.batches));
-  if (data.window == ReplicationWindow::catching_up && !one.batches.empty() &&
+                                const ReplicationBatches::Partition& partition) {
+  receive_budget_.spend(work_for(partition.batches));
+  if (data.window == ReplicationWindow::catching_up && !partition.batches.empty() &&
       node_.get(settings::kFollowerReplicationThrottledRate) < INT64_MAX) {
     if (withheld_.empty()) follower_throttle_.take(Duration(), kCatchUpBurst, context_.now);
-    withheld_.push_back({.leader = from, .size = one.batches.size()});
+    withheld_.push_back({.leader = from, .size = partition.batches.size()});
   } else {
-    notify(from).progress.received[static_cast<size_t>(data.window)] += one.batches.size();
+    notify(from).progress.received[static_cast<size_t>(data.window)] += partition.batches.size();
   }
-  if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->on_batches(from, one, wall_);
+  if (Replica* replica = replicas_.find(partition.stream.topic, partition.stream.index))
+    replica->on_batches(from, partition, wall_);
 }
 
-void ReplicationTraffic::handle(BrokerId from, const ReplicationProgress&, const ReplicationProgress::Partition& one) {
-  if (Replica* replica = replicas_.find(one.stream.topic, one.stream.index)) replica->on_progress(from, one);
+void ReplicationTraffic::handle(BrokerId from, const ReplicationProgress&,
+                                const ReplicationProgress::Partition& partition) {
+  if (Replica* replica = replicas_.find(partition.stream.topic, partition.stream.index))
+    replica->on_progress(from, partition);
 }
 
 void ReplicationTraffic::on_bytes_received(BrokerId follower, const ReplicationProgress& progress) {

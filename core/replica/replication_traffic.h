@@ -88,10 +88,10 @@ class ReplicationTraffic {
   [[nodiscard]] Instant next_report() const;
   // Returns false if the budget ends before the message does.
   bool handle(BrokerId from, const ReplicationMessage& message, size_t& next);
-  void handle(BrokerId from, const ReplicationRequest& request, const ReplicationRequest::Partition& one);
-  void handle(BrokerId from, const ReplicationResponse& response, const ReplicationResponse::Partition& one);
-  void handle(BrokerId from, const ReplicationBatches& data, const ReplicationBatches::Partition& one);
-  void handle(BrokerId from, const ReplicationProgress& progress, const ReplicationProgress::Partition& one);
+  void handle(BrokerId from, const ReplicationRequest& request, const ReplicationRequest::Partition& partition);
+  void handle(BrokerId from, const ReplicationResponse& response, const ReplicationResponse::Partition& partition);
+  void handle(BrokerId from, const ReplicationBatches& data, const ReplicationBatches::Partition& partition);
+  void handle(BrokerId from, const ReplicationProgress& progress, const ReplicationProgress::Partition& partition);
   void on_bytes_received(BrokerId follower, const ReplicationProgress& progress);
 
   // The peer, to which a request, a response or progress is sent at the end of the turn.

@@ -80,8 +80,9 @@ bool Scrubber::continue_log(LogMaintenance::ReplicaLookup& lookup, Instant now) 
 
   // Retention and compaction may have removed the cursor's segment.
   size_t index = 0;
-  const auto is_behind = [&](const Segment& one) {
-    return one.empty() || one.base() < cursor.base || (one.base() == cursor.base && cursor.position >= one.size());
+  const auto is_behind = [&](const Segment& candidate) {
+    return candidate.empty() || candidate.base() < cursor.base ||
+           (candidate.base() == cursor.base && cursor.position >= candidate.size());
   };
   while (index < log->segment_count() && is_behind(log->segment(index))) ++index;
   if (index == log->segment_count() || log->segment(index).base() >= *cursor.end) return false;

@@ -221,14 +221,15 @@ Result<SaveSequence, SharePartition::Refusal> SharePartition::acknowledge(
   if (!acknowledgements.empty() && acknowledgements.back().end > next_) {
     return Failure(Refusal{ErrorCode::invalid_request, "An acknowledged offset was never delivered."});
   }
-  for (const Acknowledgement& one : acknowledgements) {
-    if (const Refusal refusal = check(session, one); refusal.error != ErrorCode::none) return Failure(refusal);
+  for (const Acknowledgement& acknowledgement : acknowledgements) {
+    if (const Refusal refusal = check(session, acknowledgement); refusal.error != ErrorCode::none)
+      return Failure(refusal);
   }
   SaveSequence save = 0;
-  for (const Acknowledgement& one : acknowledgements) {
-    for (Range& range : isolate(one.first, one.end)) apply(range, one.verdict, now);
+  for (const Acknowledgement& acknowledgement : acknowledgements) {
+    for (Range& range : isolate(acknowledgement.first, acknowledgement.end)) apply(range, acknowledgement.verdict, now);
     // An acknowledgement without effect waits, too: what has finished its records may not be committed yet.
-    if (one.verdict != Verdict::renew) save = request_save();
+    if (acknowledgement.verdict != Verdict::renew) save = request_save();
   }
   coalesce();
   return save;

@@ -48,17 +48,17 @@ class CommitQueue {
   template <class Late>
   void expire(Instant now, Late&& late) {
     if (now < next_deadline()) return;
-    take([&](const Waiting& one) { return one.deadline <= now; }, late);
+    take([&](const Waiting& waiting) { return waiting.deadline <= now; }, late);
   }
 
   // Everything from `end` on is lost. A request that waits for `end` itself has seen nothing of that, and stays.
   template <class Lost>
   void refuse_above(Offset end, Lost&& lost) {
-    take([&](const Waiting& one) { return one.until > end; }, lost);
+    take([&](const Waiting& waiting) { return waiting.until > end; }, lost);
   }
   template <class Which, class Lost>
   void refuse(const Which& which, Lost&& lost) {
-    take([&](const Waiting& one) { return which(one.request); }, lost);
+    take([&](const Waiting& waiting) { return which(waiting.request); }, lost);
   }
   template <class Lost>
   void refuse_all(Lost&& lost) {
@@ -78,12 +78,12 @@ class CommitQueue {
     std::vector<Request> taken;
     std::deque<Waiting> kept;
     earliest_ = Instant::never();
-    for (Waiting& one : waiting_) {
-      if (is_taken(one)) {
-        taken.push_back(std::move(one.request));
+    for (Waiting& waiting : waiting_) {
+      if (is_taken(waiting)) {
+        taken.push_back(std::move(waiting.request));
       } else {
-        earliest_ = std::min(earliest_, one.deadline);
-        kept.push_back(std::move(one));
+        earliest_ = std::min(earliest_, waiting.deadline);
+        kept.push_back(std::move(waiting));
       }
     }
     waiting_ = std::move(kept);

@@ -52,8 +52,8 @@ std::string TransactionState::dump() const {
     text += "previous " + number(previous.value()) + "next " + number(next.value());
     text += "timeout " + number(timeout.ns()) + std::string(name_of(status));
     text += " updated " + number(updated_at.ms()) + "started " + number(started_at.ms()) + "version " + number(version);
-    for (const TopicPartition& one : partitions) {
-      const auto& [topic, index] = one;
+    for (const TopicPartition& partition : partitions) {
+      const auto& [topic, index] = partition;
       text += '"' + topic + "\" " + number(index.value());
     }
     text += '\n';

@@ -47,8 +47,9 @@ struct Layout {
 
   [[nodiscard]] std::vector<size_t> counts(bool of_leaders = false) const {
     std::vector<size_t> all(brokers.size());
-    for (const Partition& one : partitions) {
-      for (size_t slot = 0; slot < (of_leaders ? 1 : one.replicas.size()); ++slot) ++all[size_t(one.replicas[slot])];
+    for (const Partition& partition : partitions) {
+      for (size_t slot = 0; slot < (of_leaders ? 1 : partition.replicas.size()); ++slot)
+        ++all[size_t(partition.replicas[slot])];
     }
     return all;
   }
@@ -81,7 +82,7 @@ TEST(Planner, takes_from_all_topics) {
   layout.add_partitions(200, 1);
   layout.add_brokers(1);
   const std::vector<Move> moves = *plan(layout.brokers, layout.partitions, true);
-  EXPECT_NEAR(static_cast<double>(std::ranges::count_if(moves, [](const Move& one) { return one.partition < 100; })),
+  EXPECT_NEAR(static_cast<double>(std::ranges::count_if(moves, [](const Move& move) { return move.partition < 100; })),
               50, 15);
 }
 

@@ -114,16 +114,16 @@ TEST(Bytes, the_last_thread_to_drop_a_slice_sees_the_writes_of_the_others) {
   };
   Bytes first = Bytes::adopt(&block, 0);
   Bytes second = first;
-  std::thread one([&block, slice = std::move(first)]() mutable {
+  std::thread first_thread([&block, slice = std::move(first)]() mutable {
     block.places[0] = 1;
     slice = Bytes();
   });
-  std::thread two([&block, slice = std::move(second)]() mutable {
+  std::thread second_thread([&block, slice = std::move(second)]() mutable {
     block.places[1] = 2;
     slice = Bytes();
   });
-  one.join();
-  two.join();
+  first_thread.join();
+  second_thread.join();
   EXPECT_EQ(block.total, 3);
 }
 

@@ -104,8 +104,8 @@ std::vector<std::string> trace_to(const Seen<State>& seen, const std::vector<uin
     const size_t before = labels.size();
     steps(here, [&](const auto& what, const State& candidate) {
       if (labels.size() > before) return;
-      const State one = same(candidate);
-      if (std::memcmp(&one, &there, sizeof(State)) != 0) return;
+      const State normalized = same(candidate);
+      if (std::memcmp(&normalized, &there, sizeof(State)) != 0) return;
       labels.push_back(std::string(what));
       next = candidate;
     });

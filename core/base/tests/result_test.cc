@@ -111,8 +111,8 @@ TEST(Result, a_loop_over_a_temporary_result_uses_a_value_that_outlives_it) {
     return Result<std::vector<std::string>, IoError>(std::vector<std::string>(3, "longer than a small string"));
   };
   size_t letters = 0;
-  for (const std::string& one : list().value()) letters += one.size();
-  for (const std::string& one : *list()) letters += one.size();
+  for (const std::string& word : list().value()) letters += word.size();
+  for (const std::string& word : *list()) letters += word.size();
   EXPECT_EQ(letters, 6 * std::string("longer than a small string").size());
   static_assert(std::is_same_v<decltype(list().value()), std::vector<std::string>>);
   static_assert(std::is_same_v<decltype(*list()), std::vector<std::string>>);

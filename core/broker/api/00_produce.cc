@@ -817,8 +817,8 @@ std::span<const LogNumber> ProduceOperation::watch_logs() {
   std::sort(watched_.begin(), watched_.end());
   const std::span<LogNumber> logs = context_->arena().array<LogNumber>(waiting);
   count = 0;
-  for (const WatchedLog& one : watched_) {
-    if (count == 0 || logs[count - 1] != one.log) logs[count++] = one.log;
+  for (const WatchedLog& watched : watched_) {
+    if (count == 0 || logs[count - 1] != watched.log) logs[count++] = watched.log;
   }
   return logs.first(count);
 }

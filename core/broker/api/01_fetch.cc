@@ -396,7 +396,7 @@ bool FetchOperation::recheck(LogNumber log, WaitPolicy wait_policy) {
     }
   } else {
     const auto at = std::lower_bound(watched_.begin(), watched_.end(), log,
-                                     [](const WatchedLog& one, LogNumber number) { return one.log < number; });
+                                     [](const WatchedLog& watched, LogNumber number) { return watched.log < number; });
     if (at != watched_.end() && at->log == log) recheck(items_[at->item]);
   }
   return !awaits_confirmation() && can_complete(wait_policy);

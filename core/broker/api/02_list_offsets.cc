@@ -226,10 +226,10 @@ class OffsetLookup {
 // Kafka refuses partitions that are named twice.
 bool named_twice(const Request& request, const Request::Topic& topic, const Request::Partition& partition) {
   size_t count = 0;
-  for (const Request::Topic& one : request.topics) {
-    if (one.name != topic.name) continue;
+  for (const Request::Topic& requested : request.topics) {
+    if (requested.name != topic.name) continue;
     count += static_cast<size_t>(std::count_if(
-        one.partitions.begin(), one.partitions.end(),
+        requested.partitions.begin(), requested.partitions.end(),
         [&](const Request::Partition& other) { return other.partition_index == partition.partition_index; }));
   }
   return count > 1;

@@ -16,8 +16,8 @@ using Response = wire::ListGroupsResponse;
 char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
 
 bool passes(const wire::Array<wire::String>& filter, std::string_view value) {
-  return filter.empty() || std::any_of(filter.begin(), filter.end(), [&](const wire::String& one) {
-           const std::string_view wanted = one.view();
+  return filter.empty() || std::any_of(filter.begin(), filter.end(), [&](const wire::String& allowed) {
+           const std::string_view wanted = allowed.view();
            return std::equal(wanted.begin(), wanted.end(), value.begin(), value.end(),
                              [](char a, char b) { return lower(a) == lower(b); });
          });
@@ -26,7 +26,7 @@ bool passes(const wire::Array<wire::String>& filter, std::string_view value) {
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
   const std::vector<GroupCoordinators::Access> coordinators = services.groups->all();
   const bool loading =
-      std::any_of(coordinators.begin(), coordinators.end(), [](const auto& one) { return one.loading; });
+      std::any_of(coordinators.begin(), coordinators.end(), [](const auto& shard) { return shard.loading; });
   if (loading && !last_attempt) return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
   wire::Arena& arena = context->arena();
   Response response;

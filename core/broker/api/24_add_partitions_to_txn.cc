@@ -23,12 +23,12 @@ constexpr wire::Version kAbortableErrorMinVersion = 5;
 // Old versions carry one transaction, which is returned in the form of the newer ones.
 std::span<const Request::Transaction> transactions_of(RequestContext& context, const Request& request) {
   if (context.version() >= kBrokerRequestMinVersion) return {request.transactions.begin(), request.transactions.size()};
-  const auto one = context.arena().array<Request::Transaction>(1);
-  one[0].transactional_id = request.v3_and_below_transactional_id;
-  one[0].producer_id = request.v3_and_below_producer_id;
-  one[0].producer_epoch = request.v3_and_below_producer_epoch;
-  one[0].topics = request.v3_and_below_topics;
-  return one;
+  const auto transactions = context.arena().array<Request::Transaction>(1);
+  transactions[0].transactional_id = request.v3_and_below_transactional_id;
+  transactions[0].producer_id = request.v3_and_below_producer_id;
+  transactions[0].producer_epoch = request.v3_and_below_producer_epoch;
+  transactions[0].topics = request.v3_and_below_topics;
+  return transactions;
 }
 
 // The response, shared by the replies for all transactions. It is sent when the last reply is destroyed.
@@ -174,9 +174,10 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
     return context->respond(refusal);
   }
   const auto transactions = transactions_of(*context, request);
-  const bool loading = std::any_of(transactions.begin(), transactions.end(), [&](const Request::Transaction& one) {
-    return auth.quiet().find_transaction(permission_for(from_broker), one.transactional_id.view()).loading;
-  });
+  const bool loading =
+      std::any_of(transactions.begin(), transactions.end(), [&](const Request::Transaction& transaction) {
+        return auth.quiet().find_transaction(permission_for(from_broker), transaction.transactional_id.view()).loading;
+      });
   if (loading && !last_attempt)
     return wait_for_transactions<Request>(services, std::move(context), request, &try_handle);
   const auto shared = std::make_shared<SharedResponse>(std::move(context), transactions);

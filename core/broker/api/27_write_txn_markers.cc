@@ -50,14 +50,14 @@ void handle(Services& services, RequestContextPtr context, const wire::WriteTxnM
   const auto markers = arena.array<Response::Marker>(request.markers.size());
   shared->response.markers = markers;
   for (size_t i = 0; i < markers.size(); ++i) {
-    const Request::Marker& one = request.markers[i];
-    const auto topics = arena.array<Response::Topic>(one.topics.size());
-    markers[i].producer_id = one.producer_id;
+    const Request::Marker& marker = request.markers[i];
+    const auto topics = arena.array<Response::Topic>(marker.topics.size());
+    markers[i].producer_id = marker.producer_id;
     markers[i].topics = topics;
     for (size_t j = 0; j < topics.size(); ++j) {
-      const auto& indexes = one.topics[j].partition_indexes;
+      const auto& indexes = marker.topics[j].partition_indexes;
       const auto partitions = arena.array<Response::Partition>(indexes.size());
-      topics[j].name = one.topics[j].name;
+      topics[j].name = marker.topics[j].name;
       topics[j].partitions = partitions;
       for (size_t k = 0; k < partitions.size(); ++k) {
         partitions[k].partition_index = indexes[k];
@@ -65,13 +65,13 @@ void handle(Services& services, RequestContextPtr context, const wire::WriteTxnM
           partitions[k].error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
           continue;
         }
-        if (one.producer_id < 0 || one.producer_epoch < 0) {  // no producer has such numbers
+        if (marker.producer_id < 0 || marker.producer_epoch < 0) {  // no producer has such numbers
           partitions[k].error_code = static_cast<int16_t>(ErrorCode::invalid_producer_epoch);
           continue;
         }
-        const TopicPartition partition{std::string(one.topics[j].name.view()), PartitionIndex(indexes[k])};
+        const TopicPartition partition{std::string(marker.topics[j].name.view()), PartitionIndex(indexes[k])};
         ++shared->left;
-        services.markers->write(marker_of(one), partition, [shared, result = &partitions[k]](ErrorCode error) {
+        services.markers->write(marker_of(marker), partition, [shared, result = &partitions[k]](ErrorCode error) {
           result->error_code = static_cast<int16_t>(error);
           shared->complete_one();
         });

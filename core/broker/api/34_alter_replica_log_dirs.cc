@@ -11,10 +11,11 @@ namespace {
 
 ErrorCode check_place(const ReplicaManager& replicas, const TopicPartition& partition, std::string_view path) {
   const auto all = replicas.directories();
-  const auto wanted = std::ranges::find_if(all, [&](const auto& one) { return one.logs->disk.name() == path; });
+  const auto wanted =
+      std::ranges::find_if(all, [&](const auto& directory) { return directory.logs->disk.name() == path; });
   if (wanted == all.end()) return ErrorCode::log_dir_not_found;
   if (wanted->logs->has_failed()) return ErrorCode::kafka_storage_error;
-  const auto has_replica = [&](const auto& one) { return one.logs->find(partition) != nullptr; };
+  const auto has_replica = [&](const auto& directory) { return directory.logs->find(partition) != nullptr; };
   if (partition.topic == kMetadataTopic || std::ranges::none_of(all, has_replica))
     return ErrorCode::replica_not_available;
   return has_replica(*wanted) ? ErrorCode::none : ErrorCode::policy_violation;

@@ -115,8 +115,8 @@ class DirectoryListing {
     result.ottla_scrub_left = static_cast<int32_t>(services_->replicas->scrubber(directory).requested_count());
     wire::Arena& arena = context_->arena();
     std::vector<Response::Damage> damage;
-    for (const DamageReport& one : services_->replicas->repair().reports(directory))
-      damage.push_back({arena.copy(one.partition), text(one.state), arena.copy(one.reason)});
+    for (const DamageReport& report : services_->replicas->repair().reports(directory))
+      damage.push_back({arena.copy(report.partition), text(report.state), arena.copy(report.reason)});
     result.ottla_damage = move_to_arena(damage);
   }
 

@@ -14,8 +14,8 @@ using Request = wire::AlterUserScramCredentialsRequest;
 void refuse(RequestContext& context, const Request& request, ErrorCode error, std::string_view why) {
   using Response = wire::AlterUserScramCredentialsResponse;
   std::set<std::string_view> names;
-  for (const auto& one : request.deletions) names.insert(one.name.view());
-  for (const auto& one : request.upsertions) names.insert(one.name.view());
+  for (const auto& deletion : request.deletions) names.insert(deletion.name.view());
+  for (const auto& upsertion : request.upsertions) names.insert(upsertion.name.view());
   const auto users = context.arena().array<Response::User>(names.size());
   size_t count = 0;
   for (const std::string_view name : names) {

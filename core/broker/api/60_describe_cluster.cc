@@ -49,9 +49,9 @@ void add_activity(const Services& services, RequestContext& context, wire::Descr
   using Response = wire::DescribeClusterResponse;
   const auto samples = context.arena().array<Response::Sample>(services.activity->samples().size() + 1);
   size_t count = 0;
-  const auto add_sample = [&](const Activity::Sample& one) {
-    samples[count++] = {one.at.ms(), static_cast<int64_t>(one.bytes_in), static_cast<int64_t>(one.bytes_out),
-                        static_cast<int64_t>(one.records_in)};
+  const auto add_sample = [&](const Activity::Sample& sample) {
+    samples[count++] = {sample.at.ms(), static_cast<int64_t>(sample.bytes_in), static_cast<int64_t>(sample.bytes_out),
+                        static_cast<int64_t>(sample.records_in)};
   };
   std::ranges::for_each(services.activity->samples(), add_sample);
   add_sample(Activity::sample_of(*services.metrics, services.wall));
@@ -60,16 +60,17 @@ void add_activity(const Services& services, RequestContext& context, wire::Descr
   const RequestAuthorizer authorizer(services, context);
   const auto events = context.arena().array<Response::Event>(services.activity->events().size());
   count = 0;
-  for (const Activity::Event& one : services.activity->events()) {
+  for (const Activity::Event& recorded : services.activity->events()) {
     Response::Event& event = events[count++];
-    event.timestamp = one.at.ms();
-    event.kind = Activity::name_of(one.kind);
-    event.node_id = one.node.value();
-    event.partition_count = one.partition_count;
-    if (one.partition_count == 0 || !authorizer.is_describe_authorized(ResourceType::topic, one.example.topic))
+    event.timestamp = recorded.at.ms();
+    event.kind = Activity::name_of(recorded.kind);
+    event.node_id = recorded.node.value();
+    event.partition_count = recorded.partition_count;
+    if (recorded.partition_count == 0 ||
+        !authorizer.is_describe_authorized(ResourceType::topic, recorded.example.topic))
       continue;
-    event.topic = context.arena().copy(one.example.topic);
-    event.partition = one.example.partition.value();
+    event.topic = context.arena().copy(recorded.example.topic);
+    event.partition = recorded.example.partition.value();
   }
   response.ottla_events = events;
 }

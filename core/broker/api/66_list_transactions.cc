@@ -35,7 +35,7 @@ constexpr Pattern::Bounds kBounds{.text_size_max = limits::kPatternSizeMax,
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
   const std::vector<TransactionCoordinators::Access> coordinators = services.transactions->all();
   const bool loading =
-      std::any_of(coordinators.begin(), coordinators.end(), [](const auto& one) { return one.loading; });
+      std::any_of(coordinators.begin(), coordinators.end(), [](const auto& shard) { return shard.loading; });
   if (loading && !last_attempt)
     return wait_for_transactions<Request>(services, std::move(context), request, &try_handle);
   wire::Arena& arena = context->arena();

@@ -107,7 +107,7 @@ class Description : public std::enable_shared_from_this<Description> {
 
   void request_bounds(BrokerId leader, std::span<const Lagging> partitions) {
     EndOffsetsRequest request;
-    for (const Lagging& one : partitions) request.partitions.push_back(one.partition);
+    for (const Lagging& lagging : partitions) request.partitions.push_back(lagging.partition);
     ++steps_left_;
     services_.log_bounds->request(
         leader, std::move(request), [self = shared_from_this(), partitions](const EndOffsetsResponse& bounds) {

@@ -23,7 +23,8 @@ bool takes_tokens(const BrokerListener& listener) {
 }
 
 bool takes_passwords(const BrokerListener& listener) {
-  return std::ranges::any_of(listener.mechanisms, [](const std::string& one) { return one != kBearerMechanism; });
+  return std::ranges::any_of(listener.mechanisms,
+                             [](const std::string& mechanism) { return mechanism != kBearerMechanism; });
 }
 
 std::string scheme_of(std::string_view authorization) {

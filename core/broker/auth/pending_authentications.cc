@@ -25,7 +25,8 @@ std::optional<ConnectionId> PendingAuthentications::evict_one(Instant now) {
 }
 
 PendingAuthentications::Iterator PendingAuthentications::find(ConnectionId connection) {
-  return std::find_if(entries_.begin(), entries_.end(), [&](const Entry& one) { return one.connection == connection; });
+  return std::find_if(entries_.begin(), entries_.end(),
+                      [&](const Entry& entry) { return entry.connection == connection; });
 }
 
 ConnectionId PendingAuthentications::remove(Iterator at) {

@@ -79,7 +79,8 @@ BlockPool::BlockPool() : shared_(std::make_shared<Shared>()) {}
 BlockPool::~BlockPool() { shared_->open.store(false, std::memory_order_relaxed); }
 
 BytesBlock* BlockPool::take(size_t size) {
-  const auto at = std::ranges::find_if(kSizes, [size](size_t one) { return size <= one; });  // most are small
+  const auto at =
+      std::ranges::find_if(kSizes, [size](size_t block_size) { return size <= block_size; });  // most are small
   if (at == kSizes.end()) return BytesBlock::allocate(size);
   const auto size_class = static_cast<size_t>(at - kSizes.begin());
   FreeList& list = shared_->free_lists[size_class];

@@ -250,8 +250,8 @@ void Connections::close_all(std::string_view reason) {
 
 void Connections::revoke_sessions(const std::function<bool(std::string_view user)>& matches) {
   for (Connection* next = oldest_; next != nullptr;) {
-    Connection& one = *std::exchange(next, next->newer_);
-    if (const auto user = one.sasl_user(); user && matches(*user)) one.revoke_session();
+    Connection& connection = *std::exchange(next, next->newer_);
+    if (const auto user = connection.sasl_user(); user && matches(*user)) connection.revoke_session();
   }
 }
 

@@ -149,9 +149,9 @@ std::vector<CoordinatorShard*> CoordinatorShards::serving() {
 
 std::string CoordinatorShards::catch_up(uint64_t round) {
   std::string pending;
-  for (const Access& one : all()) {
-    if (one.loading || (one.coordinator != nullptr && !shards_.at(one.partition).runtime->catch_up(round)))
-      pending = TopicPartition{std::string(options_.topic), one.partition}.text();
+  for (const Access& shard : all()) {
+    if (shard.loading || (shard.coordinator != nullptr && !shards_.at(shard.partition).runtime->catch_up(round)))
+      pending = TopicPartition{std::string(options_.topic), shard.partition}.text();
   }
   return pending;
 }

@@ -50,7 +50,7 @@ GroupCoordinators::Access GroupCoordinators::access(const CoordinatorShards::Acc
 
 std::vector<GroupCoordinators::Access> GroupCoordinators::all() {
   std::vector<Access> found;
-  for (const CoordinatorShards::Access& one : shards_.all()) found.push_back(access(one));
+  for (const CoordinatorShards::Access& shard : shards_.all()) found.push_back(access(shard));
   return found;
 }
 

@@ -57,7 +57,7 @@ TransactionCoordinators::Access TransactionCoordinators::access(const Coordinato
 
 std::vector<TransactionCoordinators::Access> TransactionCoordinators::all() {
   std::vector<Access> found;
-  for (const CoordinatorShards::Access& one : shards_.all()) found.push_back(access(one));
+  for (const CoordinatorShards::Access& shard : shards_.all()) found.push_back(access(shard));
   return found;
 }
 

@@ -186,7 +186,8 @@ void FetchSessions::unwatch(const FetchSession& session, uint32_t slot) {
   const LogNumber log = session.items[slot].log;
   std::vector<Watcher>* watchers = watchers_.find(log);
   if (log == LogNumber(0) || watchers == nullptr) return;
-  std::erase_if(*watchers, [&](const Watcher& one) { return one.session == session.id && one.item == slot; });
+  std::erase_if(*watchers,
+                [&](const Watcher& watcher) { return watcher.session == session.id && watcher.item == slot; });
   if (watchers->empty()) watchers_.erase(log);
 }
 

@@ -29,22 +29,22 @@ AlterIsrResult result_of(ErrorCode error) {
 }  // namespace
 
 void AlterPartitionManager::turn(int64_t broker_epoch) {
-  for (AlterIsrRequest& one : replicas_.take_alter_isr_requests()) waiting_.push_back(std::move(one));
+  for (AlterIsrRequest& proposal : replicas_.take_alter_isr_requests()) waiting_.push_back(std::move(proposal));
   if (waiting_.empty() || in_flight_.size() == kAlterRequestsInFlightMax) return;
   const auto end = waiting_.begin() + static_cast<ptrdiff_t>(std::min(waiting_.size(), kAlteredPerRequestMax));
   std::vector<AlterIsrRequest> proposals(std::move_iterator(waiting_.begin()), std::move_iterator(end));
   waiting_.erase(waiting_.begin(), end);
   AlterPartition request{.id = self_, .epoch = broker_epoch, .partitions = {}};
-  for (const AlterIsrRequest& one : proposals) {
+  for (const AlterIsrRequest& proposal : proposals) {
     std::vector<AlterPartition::Replica> members;
-    for (const AlterIsrRequest::Member& member : one.members) members.push_back({member.id, member.broker_epoch});
-    request.partitions.push_back({.topic = one.topic,
-                                  .index = one.index,
-                                  .leader_epoch = one.leader_epoch,
-                                  .partition_epoch = one.partition_epoch,
+    for (const AlterIsrRequest::Member& member : proposal.members) members.push_back({member.id, member.broker_epoch});
+    request.partitions.push_back({.topic = proposal.topic,
+                                  .index = proposal.index,
+                                  .leader_epoch = proposal.leader_epoch,
+                                  .partition_epoch = proposal.partition_epoch,
                                   .isr = std::move(members),
-                                  .on_disk = one.on_disk,
-                                  .failure = one.failure});
+                                  .on_disk = proposal.on_disk,
+                                  .failure = proposal.failure});
   }
   in_flight_.emplace(controller_.send({.what = std::move(request)}), std::move(proposals));
 }

@@ -50,8 +50,9 @@ void ShareRouter::add_operation(ShareStateRequest::Operation operation, Callback
     wanted.topic = topic->id;
     wanted.partition = coordinating_partition(operation.key.group, topic->partitions.size());
   }
-  const auto open = std::find_if(unsent_.rbegin(), unsent_.rend(), [&](const Request& one) {
-    return one.partition == wanted.partition && one.topic == wanted.topic && one.what.index() == wanted.what.index();
+  const auto open = std::find_if(unsent_.rbegin(), unsent_.rend(), [&](const Request& unsent) {
+    return unsent.partition == wanted.partition && unsent.topic == wanted.topic &&
+           unsent.what.index() == wanted.what.index();
   });
   const bool has_room = open != unsent_.rend() && open->callbacks.size() < limits::kPeerPartitionsMax;
   Request& request = has_room ? *open : unsent_.emplace_back(std::move(wanted));

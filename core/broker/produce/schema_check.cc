@@ -44,8 +44,8 @@ bool SchemaCheck::has_subject(const Part& part, const KnownSchema& schema, std::
     }
     return subject.empty() ? 0 : 1;
   };
-  const auto found =
-      std::ranges::partition_point(schema.subjects, [&](const std::string& one) { return compare(one) < 0; });
+  const auto found = std::ranges::partition_point(schema.subjects,
+                                                  [&](const std::string& candidate) { return compare(candidate) < 0; });
   return found != schema.subjects.end() && compare(*found) == 0;
 }
 

@@ -33,14 +33,14 @@ bool ClientThrottle::select(std::string_view client_id) {
     for (const QuotaType type : {QuotaType::produce, QuotaType::fetch, QuotaType::request, QuotaType::mutation})
       buckets_[static_cast<size_t>(type)] = quotas_.find_bucket(type, {.user = user_, .client_id = client_id_});
   }
-  return std::ranges::any_of(buckets_, [](const auto& one) { return one != nullptr; });
+  return std::ranges::any_of(buckets_, [](const auto& bucket) { return bucket != nullptr; });
 }
 
 void ClientThrottle::on_quotas_changed() {
   select(client_id_);
   Instant paid = quotas_.now();
-  for (const auto& one : buckets_) {
-    if (one != nullptr) paid = std::max(paid, one->tokens.paid_until());
+  for (const auto& bucket : buckets_) {
+    if (bucket != nullptr) paid = std::max(paid, bucket->tokens.paid_until());
   }
   until_ = std::min(until_, paid);
 }

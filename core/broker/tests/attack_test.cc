@@ -118,13 +118,13 @@ class Attacker {
 
  private:
   bool writes(ConnectionId client, const TestBatch& batch) {
-    const SinglePartitionProduce one("orders", 0, make_batch(batch));
-    return only(host_.call<wire::ProduceResponse>(client, one.request, 9)).error_code == 0;
+    const SinglePartitionProduce produce("orders", 0, make_batch(batch));
+    return only(host_.call<wire::ProduceResponse>(client, produce.request, 9)).error_code == 0;
   }
   bool reads(ConnectionId client, int32_t replica_id = -1) {
-    SinglePartitionFetch one("orders", 0, 0);
-    one.request.replica_id = replica_id;
-    return !only(host_.call<wire::FetchResponse>(client, one.request, 11)).records.or_empty().view().empty();
+    SinglePartitionFetch fetch("orders", 0, 0);
+    fetch.request.replica_id = replica_id;
+    return !only(host_.call<wire::FetchResponse>(client, fetch.request, 11)).records.or_empty().view().empty();
   }
   void add_acl(std::string_view principal, AclPermission permission) {
     wire::CreateAclsRequest::Creation acl;

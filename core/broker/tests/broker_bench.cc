@@ -86,9 +86,9 @@ void bench_size(size_t value_size) {
                         }));
     std::string fetch[64];
     for (int i = 0; i < 64; ++i) {
-      SinglePartitionFetch one("t", 0, i);
-      one.partitions[0].partition_max_bytes = 1;  // the first batch, whatever its size
-      fetch[i] = request_frame(one.request, 11);
+      SinglePartitionFetch request("t", 0, i);
+      request.partitions[0].partition_max_bytes = 1;  // the first batch, whatever its size
+      fetch[i] = request_frame(request.request, 11);
     }
     const uint64_t before = world.feed->bytes_out();
     fetched = std::min(fetched, seconds_of([&] {

@@ -65,8 +65,8 @@ TEST(Metrics, count_sync_rounds) {
   const uint64_t before = host.broker().metrics().sync_rounds().count();
   const ConnectionId producer = host.connect();
   for (int i = 0; i < 3; ++i) {
-    const SinglePartitionProduce one("t", 0, make_batch());
-    ASSERT_EQ(only(host.call<wire::ProduceResponse>(producer, one.request, 9)).error_code, 0);
+    const SinglePartitionProduce produce("t", 0, make_batch());
+    ASSERT_EQ(only(host.call<wire::ProduceResponse>(producer, produce.request, 9)).error_code, 0);
   }
   EXPECT_EQ(host.broker().metrics().sync_rounds().count(), before + 3);
 }

@@ -37,8 +37,8 @@ class TurnBudgets : public testing::Test {
     return turns;
   }
   void append(int32_t partition, const std::string& value) {
-    const SinglePartitionProduce one("t", partition, make_batch({.value = value}));
-    host.send(other, one.request, 9);
+    const SinglePartitionProduce produce("t", partition, make_batch({.value = value}));
+    host.send(other, produce.request, 9);
     turns_until_response(other);
     ASSERT_EQ(only(host.receive<wire::ProduceResponse>(other)).error_code, 0);
   }
@@ -166,8 +166,8 @@ TEST_F(TurnBudgets, a_fetch_finds_what_was_appended_while_it_paused) {
     all.request.max_wait_ms = 100'000;
     host.turn();
     host.send(client, all.request, 12);
-    const SinglePartitionProduce one("t", partition, make_batch());
-    host.send(other, one.request, 9);
+    const SinglePartitionProduce produce("t", partition, make_batch());
+    host.send(other, produce.request, 9);
     host.settle();
     ASSERT_TRUE(host.has_response(client)) << in_session;
     const auto& results = host.receive<wire::FetchResponse>(client).responses[0].partitions;
@@ -216,24 +216,24 @@ TEST_F(TurnBudgets, other_requests_about_all_partitions_take_several_turns) {
   wire::ListOffsetsRequest list;
   list.replica_id = -1;
   const auto listed =
-      last_result.operator()<wire::ListOffsetsResponse>(list, [](auto& topic, auto& one, int32_t index) {
+      last_result.operator()<wire::ListOffsetsResponse>(list, [](auto& topic, auto& partition, int32_t index) {
         topic.name = "t";
-        one.partition_index = index;
-        one.timestamp = -1;
+        partition.partition_index = index;
+        partition.timestamp = -1;
       });
   EXPECT_EQ(listed.offset, 1);
   const auto epoch = last_result.operator()<wire::OffsetForLeaderEpochResponse>(
-      wire::OffsetForLeaderEpochRequest(), [](auto& topic, auto& one, int32_t index) {
+      wire::OffsetForLeaderEpochRequest(), [](auto& topic, auto& partition, int32_t index) {
         topic.topic = "t";
-        one.partition = index;
+        partition.partition = index;
       });
   EXPECT_EQ(epoch.end_offset, 1);
-  const auto deleted = last_result.operator()<wire::DeleteRecordsResponse>(wire::DeleteRecordsRequest(),
-                                                                           [](auto& topic, auto& one, int32_t index) {
-                                                                             topic.name = "t";
-                                                                             one.partition_index = index;
-                                                                             one.offset = -1;
-                                                                           });
+  const auto deleted = last_result.operator()<wire::DeleteRecordsResponse>(
+      wire::DeleteRecordsRequest(), [](auto& topic, auto& partition, int32_t index) {
+        topic.name = "t";
+        partition.partition_index = index;
+        partition.offset = -1;
+      });
   EXPECT_EQ(deleted.low_watermark, 1);
 
   wire::DescribeLogDirsRequest directories;

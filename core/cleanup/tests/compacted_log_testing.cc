@@ -104,9 +104,9 @@ std::map<int64_t, std::string> CompactedLog::committed_by_offset(Log& log) {
   std::set<int64_t> left_out;
   for_each_batch(log, [&](const BatchView& batch) {
     if (batch.attributes().control() || !batch.attributes().transactional()) return;
-    for (const AbortedTransaction& one : aborted->aborted) {
-      if (one.producer_id != batch.producer_id()) continue;
-      if (batch.base_offset() < one.first_offset || batch.base_offset() > one.last_offset) continue;
+    for (const AbortedTransaction& transaction : aborted->aborted) {
+      if (transaction.producer_id != batch.producer_id()) continue;
+      if (batch.base_offset() < transaction.first_offset || batch.base_offset() > transaction.last_offset) continue;
       for (Offset at = batch.base_offset(); at < batch.next_offset(); at = at + 1) left_out.insert(at.value());
     }
   });
@@ -114,21 +114,21 @@ std::map<int64_t, std::string> CompactedLog::committed_by_offset(Log& log) {
   return all.values;
 }
 
-void write_transactions(CompactedLog& one) {
+void write_transactions(CompactedLog& compacted) {
   for (int round = 0; round < 6; ++round) {
     const std::string number = std::to_string(round);
-    one.put({"a=" + number, "b=" + number});
-    one.send(1, {"idempotent=" + number, "b=by 1 " + number});
-    one.send(2, {"a=never " + number, "never=" + number}, true);
-    one.send(3, {"c=" + number}, true);
-    for (int i = 0; i < 8; ++i) one.put({"filler=" + number + std::string(60, '.')});
-    one.send(3, {"d=" + number}, true);
-    one.end_transaction(3, true);
-    one.end_transaction(2, false);
+    compacted.put({"a=" + number, "b=" + number});
+    compacted.send(1, {"idempotent=" + number, "b=by 1 " + number});
+    compacted.send(2, {"a=never " + number, "never=" + number}, true);
+    compacted.send(3, {"c=" + number}, true);
+    for (int i = 0; i < 8; ++i) compacted.put({"filler=" + number + std::string(60, '.')});
+    compacted.send(3, {"d=" + number}, true);
+    compacted.end_transaction(3, true);
+    compacted.end_transaction(2, false);
   }
-  ASSERT_TRUE(one.log().roll().ok());
-  one.put({"last=one"});
-  one.world.run_until_idle();
+  ASSERT_TRUE(compacted.log().roll().ok());
+  compacted.put({"last=one"});
+  compacted.world.run_until_idle();
 }
 
 ByKey after_write_transactions() {

@@ -110,7 +110,7 @@ class CompactedLog {
 
 // Writes transactions that end either way, within a segment and across several; idempotent batches; and records without
 // a producer id.
-void write_transactions(CompactedLog& one);
+void write_transactions(CompactedLog& compacted);
 ByKey after_write_transactions();
 
 }  // namespace ottla::log_testing

@@ -223,9 +223,10 @@ FakeLog::Content FakeLog::read(Disk& disk) {
   for (const auto& [base, batch] : batches) {
     if (batch.attributes().control()) continue;
     bool is_aborted = false;
-    for (const CompletedTransaction& one : ended) {
-      is_aborted |= batch.attributes().transactional() && one.aborted && one.producer_id == batch.producer_id() &&
-                    base >= one.first_offset && base < one.last_offset;
+    for (const CompletedTransaction& transaction : ended) {
+      is_aborted |= batch.attributes().transactional() && transaction.aborted &&
+                    transaction.producer_id == batch.producer_id() && base >= transaction.first_offset &&
+                    base < transaction.last_offset;
     }
     RecordIterator records(batch, scratch);
     RecordView record;

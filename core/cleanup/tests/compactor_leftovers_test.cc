@@ -18,36 +18,36 @@ size_t count_segments(LogWorld& world) {
 TEST(CompactorLeftovers, unlinks_originals_when_their_delay_is_over) {
   LogSettings settings = CompactedLog::settings();
   settings.file_delete_delay = Duration::from_s(90);
-  CompactedLog one(1, settings);
-  write_transactions(one);
-  one.merge_up_to(100'000);
-  one.advance_one_minute();
-  const size_t files = count_segments(one.world);
-  one.compact();
-  ASSERT_GT(one.log().pending_deletion_count(), 0U);
-  one.advance_one_minute();
-  EXPECT_EQ(count_segments(one.world), files) << "61 of 90 seconds";
-  one.advance_one_minute();
-  EXPECT_EQ(one.log().pending_deletion_count(), 0U);
-  EXPECT_EQ(count_segments(one.world), one.log().segment_count());
-  EXPECT_EQ(one.committed(), after_write_transactions());
+  CompactedLog compacted(1, settings);
+  write_transactions(compacted);
+  compacted.merge_up_to(100'000);
+  compacted.advance_one_minute();
+  const size_t files = count_segments(compacted.world);
+  compacted.compact();
+  ASSERT_GT(compacted.log().pending_deletion_count(), 0U);
+  compacted.advance_one_minute();
+  EXPECT_EQ(count_segments(compacted.world), files) << "61 of 90 seconds";
+  compacted.advance_one_minute();
+  EXPECT_EQ(compacted.log().pending_deletion_count(), 0U);
+  EXPECT_EQ(count_segments(compacted.world), compacted.log().segment_count());
+  EXPECT_EQ(compacted.committed(), after_write_transactions());
 }
 
 TEST(CompactorLeftovers, a_shutdown_unlinks_originals_before_their_delay_is_over) {
   LogSettings settings = CompactedLog::settings();
   settings.file_delete_delay = Duration::from_s(90);
-  CompactedLog one(1, settings);
-  write_transactions(one);
-  one.merge_up_to(100'000);
-  one.compact();
-  ASSERT_GT(one.log().pending_deletion_count(), 0U);
-  const size_t segments = one.log().segment_count();
-  one.world.restart();
-  EXPECT_TRUE(one.world.directory().started_clean());
-  EXPECT_EQ(count_segments(one.world), segments);
-  EXPECT_EQ(one.committed(), after_write_transactions());
-  EXPECT_EQ(one.log().segment_count(), segments);
-  one.expect_producers_continue();
+  CompactedLog compacted(1, settings);
+  write_transactions(compacted);
+  compacted.merge_up_to(100'000);
+  compacted.compact();
+  ASSERT_GT(compacted.log().pending_deletion_count(), 0U);
+  const size_t segments = compacted.log().segment_count();
+  compacted.world.restart();
+  EXPECT_TRUE(compacted.world.directory().started_clean());
+  EXPECT_EQ(count_segments(compacted.world), segments);
+  EXPECT_EQ(compacted.committed(), after_write_transactions());
+  EXPECT_EQ(compacted.log().segment_count(), segments);
+  compacted.expect_producers_continue();
 }
 
 // Runs `work` again and again, and cuts the power after its first change to the disk, its second, and so on. After each
@@ -58,18 +58,18 @@ int lose_power_everywhere(const LogSettings& settings, Prepare prepare, Work wor
   for (uint64_t seed = 1; seed <= 3; ++seed) {
     for (uint64_t changes = 0;; ++changes) {
       SCOPED_TRACE("seed " + std::to_string(seed) + ", power loss after " + std::to_string(changes));
-      CompactedLog one(1000 * seed + changes, settings);
-      prepare(one);
-      const ByKey before = one.committed();
-      one.world.disk.cut_power_after(changes);
-      work(one);
-      const bool done = one.world.disk.has_power();
-      one.world.crash();
-      EXPECT_EQ(one.committed(), before) << one.world.disk.history();
+      CompactedLog compacted(1000 * seed + changes, settings);
+      prepare(compacted);
+      const ByKey before = compacted.committed();
+      compacted.world.disk.cut_power_after(changes);
+      work(compacted);
+      const bool done = compacted.world.disk.has_power();
+      compacted.world.crash();
+      EXPECT_EQ(compacted.committed(), before) << compacted.world.disk.history();
       // A second crash finds what the first startup left.
-      one.world.crash();
-      EXPECT_EQ(one.committed(), before) << one.world.disk.history();
-      one.expect_producers_continue();
+      compacted.world.crash();
+      EXPECT_EQ(compacted.committed(), before) << compacted.world.disk.history();
+      compacted.expect_producers_continue();
       if (::testing::Test::HasFailure()) return power_losses;
       if (done) break;
       ++power_losses;
@@ -87,18 +87,18 @@ TEST(CompactorLeftovers, loses_nothing_in_a_power_loss_while_a_shutdown_unlinks_
     SCOPED_TRACE(minutes);
     power_losses += lose_power_everywhere(
         settings,
-        [&](CompactedLog& one) {
-          write_transactions(one);
-          one.merge_up_to(4000);
-          for (int i = 0; i < minutes; ++i) one.advance_one_minute();
+        [&](CompactedLog& compacted) {
+          write_transactions(compacted);
+          compacted.merge_up_to(4000);
+          for (int i = 0; i < minutes; ++i) compacted.advance_one_minute();
         },
-        [](CompactedLog& one) {
-          one.compact();
-          if (one.world.disk.has_power()) {
-            EXPECT_GT(one.log().pending_deletion_count(), 3U);
+        [](CompactedLog& compacted) {
+          compacted.compact();
+          if (compacted.world.disk.has_power()) {
+            EXPECT_GT(compacted.log().pending_deletion_count(), 3U);
           }
-          one.world.directory().stop();
-          for (int turn = 0; turn < 100 && !one.world.directory().stopped(); ++turn) one.world.run_jobs();
+          compacted.world.directory().stop();
+          for (int turn = 0; turn < 100 && !compacted.world.directory().stopped(); ++turn) compacted.world.run_jobs();
         });
     if (HasFailure()) return;
   }
@@ -109,19 +109,19 @@ TEST(CompactorLeftovers, loses_nothing_in_a_power_loss_while_a_shutdown_unlinks_
 TEST(Retention, loses_nothing_in_a_power_loss_before_the_log_start_is_checkpointed) {
   LogSettings settings = CompactedLog::settings();
   settings.segment_size_max = 400;
-  const auto write = [](CompactedLog& one) {
+  const auto write = [](CompactedLog& compacted) {
     // Every key is written again above the segments that go.
-    for (int i = 0; i < 40; ++i) one.send(i % 2, {"k" + std::to_string(i % 4) + "=" + std::to_string(i)}, false);
-    one.world.run_until_idle();
-    one.advance_one_minute();
+    for (int i = 0; i < 40; ++i) compacted.send(i % 2, {"k" + std::to_string(i % 4) + "=" + std::to_string(i)}, false);
+    compacted.world.run_until_idle();
+    compacted.advance_one_minute();
   };
-  const auto release_segments = [](CompactedLog& one) {
-    ASSERT_TRUE(one.log().raise_log_start(Offset(31)).ok());
-    EXPECT_GT(one.log().release_below_log_start(one.world.now), 3U);
+  const auto release_segments = [](CompactedLog& compacted) {
+    ASSERT_TRUE(compacted.log().raise_log_start(Offset(31)).ok());
+    EXPECT_GT(compacted.log().release_below_log_start(compacted.world.now), 3U);
     // This unlinks the files, and no checkpoint knows the new log start yet.
-    one.log().seal(one.world.now, false);
-    one.world.run_jobs();
-    one.advance_one_minute();
+    compacted.log().seal(compacted.world.now, false);
+    compacted.world.run_jobs();
+    compacted.advance_one_minute();
   };
   const int power_losses = lose_power_everywhere(settings, write, release_segments);
   std::printf("%d power losses\n", power_losses);

@@ -141,72 +141,72 @@ class CompactorWorld {
 };
 
 TEST(Compactor, compacts_a_log_without_changing_its_values) {
-  CompactorWorld one(1);
-  one.put_many(500, 20);
-  one.run_until_idle();
-  const int64_t size = one.log().size();
-  one.compact();
-  EXPECT_EQ(one.compactor->passes_count(), 1U);
-  EXPECT_LT(one.log().size(), size / 2);
-  EXPECT_EQ(one.newest(), one.model);
-  EXPECT_EQ(one.compactor->compacted_end({"t", PartitionIndex(0)}), one.log().active().base());
+  CompactorWorld world(1);
+  world.put_many(500, 20);
+  world.run_until_idle();
+  const int64_t size = world.log().size();
+  world.compact();
+  EXPECT_EQ(world.compactor->passes_count(), 1U);
+  EXPECT_LT(world.log().size(), size / 2);
+  EXPECT_EQ(world.newest(), world.model);
+  EXPECT_EQ(world.compactor->compacted_end({"t", PartitionIndex(0)}), world.log().active().base());
 }
 
 TEST(Compactor, remembers_compacted_ends_over_a_clean_shutdown_but_not_over_a_crash) {
-  CompactorWorld one(1);
-  one.put_many(500, 20);
-  one.run_until_idle();
-  one.compact();
-  const Offset compacted = one.compactor->compacted_end({"t", PartitionIndex(0)});
+  CompactorWorld world(1);
+  world.put_many(500, 20);
+  world.run_until_idle();
+  world.compact();
+  const Offset compacted = world.compactor->compacted_end({"t", PartitionIndex(0)});
   ASSERT_GT(compacted, Offset(0));
-  one.world.restart();
-  one.begin();
-  EXPECT_EQ(one.compactor->compacted_end({"t", PartitionIndex(0)}), compacted);
-  EXPECT_EQ(one.newest(), one.model);
-  one.world.crash();
-  one.begin();
-  EXPECT_EQ(one.compactor->compacted_end({"t", PartitionIndex(0)}), Offset(0));
-  EXPECT_EQ(one.newest(), one.model);
+  world.world.restart();
+  world.begin();
+  EXPECT_EQ(world.compactor->compacted_end({"t", PartitionIndex(0)}), compacted);
+  EXPECT_EQ(world.newest(), world.model);
+  world.world.crash();
+  world.begin();
+  EXPECT_EQ(world.compactor->compacted_end({"t", PartitionIndex(0)}), Offset(0));
+  EXPECT_EQ(world.newest(), world.model);
 }
 
 // After the crash, the broker shut down cleanly before it had looked at any log. That makes the old checkpoint no
 // better.
 TEST(Compactor, forgets_compacted_ends_over_a_crash_even_if_a_clean_shutdown_follows) {
-  CompactorWorld one(1);
-  one.put_many(500, 20);
-  one.run_until_idle();
-  one.compact();
+  CompactorWorld world(1);
+  world.put_many(500, 20);
+  world.run_until_idle();
+  world.compact();
   const TopicPartition partition{"t", PartitionIndex(0)};
-  ASSERT_GT(one.compactor->compacted_end(partition), Offset(0));
-  one.world.crash();
-  one.world.restart();
-  ASSERT_TRUE(one.world.directory().started_clean());
-  one.begin();
-  EXPECT_EQ(one.compactor->compacted_end(partition), Offset(0));
+  ASSERT_GT(world.compactor->compacted_end(partition), Offset(0));
+  world.world.crash();
+  world.world.restart();
+  ASSERT_TRUE(world.world.directory().started_clean());
+  world.begin();
+  EXPECT_EQ(world.compactor->compacted_end(partition), Offset(0));
 }
 
 // A compacted end that became greater on the disk is worse than none. A tombstone below it is removed when it expires,
 // and if the value that it hides was never removed, that value comes back.
 TEST(Compactor, ignores_a_damaged_checkpoint) {
-  CompactorWorld one(1);
-  one.put_many(500, 20);
-  one.run_until_idle();
-  one.compact();
+  CompactorWorld world(1);
+  world.put_many(500, 20);
+  world.run_until_idle();
+  world.compact();
   const TopicPartition partition{"t", PartitionIndex(0)};
-  const Offset compacted = one.compactor->compacted_end(partition);
+  const Offset compacted = world.compactor->compacted_end(partition);
   ASSERT_GT(compacted, Offset(0));
-  one.world.restart();
+  world.world.restart();
   int cases = 0;
   const auto trusted_after = [&](std::string_view path, const std::string& bytes) {
-    const Bytes intact = read_whole_file(one.world.disk, path, 1 << 20).value();
-    EXPECT_TRUE(replace_file(one.world.disk, path, BytesView::of(bytes)).ok());
-    one.begin();
-    EXPECT_TRUE(replace_file(one.world.disk, path, intact).ok());
+    const Bytes intact = read_whole_file(world.world.disk, path, 1 << 20).value();
+    EXPECT_TRUE(replace_file(world.world.disk, path, BytesView::of(bytes)).ok());
+    world.begin();
+    EXPECT_TRUE(replace_file(world.world.disk, path, intact).ok());
     ++cases;
-    return one.compactor->compacted_end(partition);
+    return world.compactor->compacted_end(partition);
   };
   for (const std::string_view path : {kCleanerFile, kCleanerChecksumFile}) {
-    const std::string intact(read_whole_file(one.world.disk, path, 1 << 20).value().view().text());
+    const std::string intact(read_whole_file(world.world.disk, path, 1 << 20).value().view().text());
     EXPECT_EQ(trusted_after(path, intact), compacted);
     for (size_t at = 0; at < intact.size(); ++at) {
       EXPECT_EQ(trusted_after(path, intact.substr(0, at)), Offset(0));
@@ -217,50 +217,51 @@ TEST(Compactor, ignores_a_damaged_checkpoint) {
       }
     }
     EXPECT_EQ(trusted_after(path, std::string(intact.size(), '\0')), Offset(0));
-    ASSERT_TRUE(one.world.disk.unlink(path).ok());
-    one.begin();
-    EXPECT_EQ(one.compactor->compacted_end(partition), Offset(0));
-    ASSERT_TRUE(replace_file(one.world.disk, path, BytesView::of(intact)).ok());
+    ASSERT_TRUE(world.world.disk.unlink(path).ok());
+    world.begin();
+    EXPECT_EQ(world.compactor->compacted_end(partition), Offset(0));
+    ASSERT_TRUE(replace_file(world.world.disk, path, BytesView::of(intact)).ok());
   }
   std::printf("cleaner-offset-checkpoint and ottla.cleaned: %d cases\n", cases);
 }
 
 TEST(Compactor, drops_its_result_when_the_log_was_truncated_meanwhile) {
-  CompactorWorld one(1);
-  one.put_many(300, 20);
-  one.run_until_idle();
-  const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, one.log().log_end()};
-  one.compactor->tick({&candidate, 1}, one.world.wall, one.world.now);
-  ASSERT_TRUE(one.compactor->compacting());
-  ASSERT_TRUE(one.log().truncate_to(Offset(40)).ok());
-  one.run_until_idle();
-  EXPECT_EQ(one.compactor->passes_count(), 0U);
-  EXPECT_EQ(one.log().log_end(), Offset(40));
-  (void)one.newest();
-  EXPECT_EQ(one.records, 40) << "nothing of it was compacted";
+  CompactorWorld world(1);
+  world.put_many(300, 20);
+  world.run_until_idle();
+  const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, world.log().log_end()};
+  world.compactor->tick({&candidate, 1}, world.world.wall, world.world.now);
+  ASSERT_TRUE(world.compactor->compacting());
+  ASSERT_TRUE(world.log().truncate_to(Offset(40)).ok());
+  world.run_until_idle();
+  EXPECT_EQ(world.compactor->passes_count(), 0U);
+  EXPECT_EQ(world.log().log_end(), Offset(40));
+  (void)world.newest();
+  EXPECT_EQ(world.records, 40) << "nothing of it was compacted";
 }
 
 TEST(Compactor, loses_nothing_in_a_power_loss_at_any_point) {
   int power_losses = 0;
   for (uint64_t seed = 1; seed <= 4; ++seed) {
     for (uint64_t changes = 0;; ++changes) {
-      CompactorWorld one(seed * 1000 + changes);
-      one.put_many(120, 12);
-      one.run_until_idle();
-      one.compact();
-      one.put_many(60, 12);
-      one.run_until_idle();
-      one.world.wall = one.world.wall + Duration::from_s(2);
-      one.world.disk.cut_power_after(changes);
-      one.compact();
-      const bool done = one.world.disk.has_power();
-      one.world.crash();
-      one.begin();
-      ASSERT_EQ(one.newest(), one.model) << "seed " << seed << ", power loss after " << changes << "\n"
-                                         << one.world.lines.text();
-      one.world.wall = one.world.wall + Duration::from_s(2);
-      one.compact();
-      ASSERT_EQ(one.newest(), one.model) << "seed " << seed << ", compacted again after a power loss after " << changes;
+      CompactorWorld world(seed * 1000 + changes);
+      world.put_many(120, 12);
+      world.run_until_idle();
+      world.compact();
+      world.put_many(60, 12);
+      world.run_until_idle();
+      world.world.wall = world.world.wall + Duration::from_s(2);
+      world.world.disk.cut_power_after(changes);
+      world.compact();
+      const bool done = world.world.disk.has_power();
+      world.world.crash();
+      world.begin();
+      ASSERT_EQ(world.newest(), world.model) << "seed " << seed << ", power loss after " << changes << "\n"
+                                             << world.world.lines.text();
+      world.world.wall = world.world.wall + Duration::from_s(2);
+      world.compact();
+      ASSERT_EQ(world.newest(), world.model)
+          << "seed " << seed << ", compacted again after a power loss after " << changes;
       if (done) break;
       ++power_losses;
     }
@@ -273,53 +274,55 @@ TEST(RetentionOfALog, removes_expired_segments_and_their_files) {
   settings.compacts = false;
   settings.deletes = true;
   settings.retention_ms = 5000;
-  CompactorWorld one(1, settings);
-  one.put_many(100, 10);
-  one.run_until_idle();
-  one.world.wall = one.world.wall + Duration::from_s(4);
-  one.put_many(100, 10);
-  one.run_until_idle();
-  const size_t before = one.log().segment_count();
-  one.world.wall = one.world.wall + Duration::from_s(2);
-  const auto released = apply_retention(one.log(), one.log().log_end(), one.world.wall, one.world.now, one.world.marks);
+  CompactorWorld world(1, settings);
+  world.put_many(100, 10);
+  world.run_until_idle();
+  world.world.wall = world.world.wall + Duration::from_s(4);
+  world.put_many(100, 10);
+  world.run_until_idle();
+  const size_t before = world.log().segment_count();
+  world.world.wall = world.world.wall + Duration::from_s(2);
+  const auto released =
+      apply_retention(world.log(), world.log().log_end(), world.world.wall, world.world.now, world.world.marks);
   ASSERT_TRUE(released.ok());
   EXPECT_GT(*released, 1U);
-  EXPECT_EQ(one.log().segment_count(), before - *released);
-  EXPECT_GT(one.log().log_start(), Offset(50));
-  EXPECT_LE(one.log().log_start(), Offset(100));
-  one.compact();
-  EXPECT_EQ(one.log().pending_deletion_count(), 0U);
-  const Offset start = one.log().log_start();
-  one.world.crash();
-  EXPECT_EQ(one.world.ready().log_start(), start);
+  EXPECT_EQ(world.log().segment_count(), before - *released);
+  EXPECT_GT(world.log().log_start(), Offset(50));
+  EXPECT_LE(world.log().log_start(), Offset(100));
+  world.compact();
+  EXPECT_EQ(world.log().pending_deletion_count(), 0U);
+  const Offset start = world.log().log_start();
+  world.world.crash();
+  EXPECT_EQ(world.world.ready().log_start(), start);
 
-  one.world.wall = one.world.wall + Duration::from_s(60);
-  ASSERT_TRUE(apply_retention(one.log(), one.log().log_end(), one.world.wall, one.world.now, one.world.marks).ok());
-  EXPECT_EQ(one.log().log_start(), one.log().log_end()) << "all of it is expired";
-  EXPECT_EQ(one.log().segment_count(), 1U);
-  EXPECT_TRUE(one.log().active().empty());
+  world.world.wall = world.world.wall + Duration::from_s(60);
+  ASSERT_TRUE(
+      apply_retention(world.log(), world.log().log_end(), world.world.wall, world.world.now, world.world.marks).ok());
+  EXPECT_EQ(world.log().log_start(), world.log().log_end()) << "all of it is expired";
+  EXPECT_EQ(world.log().segment_count(), 1U);
+  EXPECT_TRUE(world.log().active().empty());
 }
 
 // log.cleaner.io.max.bytes.per.second
 TEST(CompactorLog, a_pass_pauses_until_its_rate_is_within_the_limit) {
-  CompactorWorld one(1);
-  one.put_many(400, 20);
-  one.run_until_idle();
-  const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, one.log().log_end()};
+  CompactorWorld world(1);
+  world.put_many(400, 20);
+  world.run_until_idle();
+  const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, world.log().log_end()};
   const double rate = 2000;
-  const Instant began = one.world.now;
-  const auto is_done = [&] { return one.compactor->passes_count() > 0; };
+  const Instant began = world.world.now;
+  const auto is_done = [&] { return world.compactor->passes_count() > 0; };
   for (int turn = 0; turn < 10'000 && !is_done(); ++turn) {
-    one.compactor->resume(rate, one.world.now);
-    one.compactor->tick({&candidate, 1}, one.world.wall, one.world.now);
-    one.run_until_idle();
-    if (one.compactor->next_deadline() != Instant::never()) one.world.now = one.compactor->next_deadline();
+    world.compactor->resume(rate, world.world.now);
+    world.compactor->tick({&candidate, 1}, world.world.wall, world.world.now);
+    world.run_until_idle();
+    if (world.compactor->next_deadline() != Instant::never()) world.world.now = world.compactor->next_deadline();
   }
   ASSERT_TRUE(is_done());
   // The pass reads the closed segments at least once.
-  const auto closed_size = static_cast<double>(one.log().segment(0).size());
-  EXPECT_GT(static_cast<double>((one.world.now - began).ms()), closed_size / rate * 1000);
-  EXPECT_EQ(one.newest(), one.model);
+  const auto closed_size = static_cast<double>(world.log().segment(0).size());
+  EXPECT_GT(static_cast<double>((world.world.now - began).ms()), closed_size / rate * 1000);
+  EXPECT_EQ(world.newest(), world.model);
 }
 
 }  // namespace

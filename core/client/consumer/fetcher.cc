@@ -80,15 +80,18 @@ bool Fetcher::is_held(const TopicPartition& partition, Offset position) const {
 }
 
 bool Fetcher::has_buffered() const {
-  return std::ranges::any_of(buffer_, [&](const auto& one) { return !is_held(one.partition, one.position); });
+  return std::ranges::any_of(buffer_,
+                             [&](const auto& fetched) { return !is_held(fetched.partition, fetched.position); });
 }
 
 bool Fetcher::awaits_response() const {
-  return pending_resets_ > 0 || std::ranges::any_of(sessions_, [](const auto& one) { return one.second.in_flight; });
+  return pending_resets_ > 0 ||
+         std::ranges::any_of(sessions_, [](const auto& session) { return session.second.in_flight; });
 }
 
 bool Fetcher::take(CompletedFetch& fetched) {
-  const auto at = std::ranges::find_if(buffer_, [&](const auto& one) { return !is_held(one.partition, one.position); });
+  const auto at = std::ranges::find_if(
+      buffer_, [&](const auto& buffered) { return !is_held(buffered.partition, buffered.position); });
   if (at == buffer_.end()) return false;
   fetched = std::move(*at);
   buffer_.erase(at);
@@ -293,8 +296,8 @@ void Fetcher::on_response(BrokerId broker, const ClientResponse& raw_response, c
         fetched.error = ErrorCode::offset_out_of_range;
         fetched.truncated_to = {Offset(data.diverging_epoch.end_offset), LeaderEpoch(data.diverging_epoch.epoch)};
       }
-      for (const auto& one : data.aborted_transactions.or_empty()) {
-        fetched.aborted.push_back({ProducerId(one.producer_id), Offset(one.first_offset)});
+      for (const auto& transaction : data.aborted_transactions.or_empty()) {
+        fetched.aborted.push_back({ProducerId(transaction.producer_id), Offset(transaction.first_offset)});
       }
       fetched.records = raw_response.frame.slice_of(whole_batches(data.records.or_empty().view()));
       const TopicPartition partition = fetched.partition;
@@ -364,8 +367,8 @@ Offset CompletedFetch::next() const {
 }
 
 bool AbortedBatches::contain(const BatchView& batch) {
-  const auto covers = [&](const FetchedAbortedTransaction& one) {
-    return one.producer == batch.producer_id() && one.first <= batch.base_offset();
+  const auto covers = [&](const FetchedAbortedTransaction& transaction) {
+    return transaction.producer == batch.producer_id() && transaction.first <= batch.base_offset();
   };
   if (left_.empty() || !batch.attributes().transactional()) return false;
   if (batch.attributes().control()) {

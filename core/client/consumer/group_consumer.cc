@@ -183,7 +183,7 @@ bool GroupConsumer::holds(const TopicPartition& partition, uint64_t assignment_i
 
 bool GroupConsumer::reached_all_end_offsets() const {
   return member_state_ == MemberState::joined && member_.has_assignment() && member_.assigned() == owned_partitions() &&
-         std::ranges::all_of(partitions_, [](const auto& one) { return one.second.reached_end; });
+         std::ranges::all_of(partitions_, [](const auto& entry) { return entry.second.reached_end; });
 }
 
 void GroupConsumer::store_offset(const TopicPartition& partition, Offset next) {
@@ -193,9 +193,9 @@ void GroupConsumer::store_offset(const TopicPartition& partition, Offset next) {
   if (at != partitions_.end()) at->second.unacked.ack_below(next);
 }
 
-void GroupConsumer::ack(const TopicPartition& partition, Offset one) {
+void GroupConsumer::ack(const TopicPartition& partition, Offset offset) {
   last_poll_ = network_.now();
-  if (const auto at = partitions_.find(partition); at != partitions_.end()) at->second.unacked.ack(one);
+  if (const auto at = partitions_.find(partition); at != partitions_.end()) at->second.unacked.ack(offset);
 }
 
 std::function<ConsumerGroupMetadata()> GroupConsumer::group_metadata() const {
@@ -249,7 +249,7 @@ void GroupConsumer::check_poll_timeout() {
 
 void GroupConsumer::record_poll_timeout() {
   poll_timeout_ = PollTimeout{};
-  const auto has_unacked = [](const auto& one) { return !one.second.unacked.empty(); };
+  const auto has_unacked = [](const auto& entry) { return !entry.second.unacked.empty(); };
   auto at = partitions_.find(polled_.partition);  // it was polled last, so the caller is probably stuck there
   if (at == partitions_.end() || !has_unacked(*at)) at = std::ranges::find_if(partitions_, has_unacked);
   if (at != partitions_.end()) poll_timeout_ = {at->first, at->second.unacked.committable()};
@@ -261,7 +261,7 @@ void GroupConsumer::record_poll_timeout() {
 // revoked anyway, and their next owner reads some records again.
 bool GroupConsumer::ready_to_revoke(const MemberPartitions& lost) {
   const MemberOffsets left = uncommitted();
-  const bool is_clean = std::ranges::none_of(lost, [&](const auto& one) { return left.contains(one); });
+  const bool is_clean = std::ranges::none_of(lost, [&](const auto& partition) { return left.contains(partition); });
   const bool waits = !lost.empty() && options_.auto_commit && (committing_ || !is_clean);
   if (!waits || (revoke_deadline_ && *revoke_deadline_ <= network_.now())) {
     revoke_deadline_.reset();
@@ -301,13 +301,13 @@ void GroupConsumer::commit_next() {
   // A new group also commits its initial position. But a transaction may commit the first records as soon as the caller
   // has them, and this commit must not rewind that. So no records are delivered while it is in flight, and it is not
   // sent after a delivery.
-  const auto is_start = [&](const auto& one) {
-    const TopicPartitionState& state = partitions_.at(one.first);
-    return state.committed < Offset(0) && one.second.offset == state.start;
+  const auto is_start = [&](const auto& entry) {
+    const TopicPartitionState& state = partitions_.at(entry.first);
+    return state.committed < Offset(0) && entry.second.offset == state.start;
   };
   if (in_flight_commits_.empty()) {
     std::erase_if(offsets,
-                  [&](const auto& one) { return is_start(one) && !partitions_.at(one.first).unacked.empty(); });
+                  [&](const auto& entry) { return is_start(entry) && !partitions_.at(entry.first).unacked.empty(); });
   }
   committing_start_ = std::ranges::any_of(offsets, is_start);
   member_.offsets().commit(offsets, timeout, [this, offsets](ErrorCode error) { committed(offsets, error); });

@@ -105,7 +105,7 @@ class GroupConsumer {
 
   // Acknowledge all records below `next`, or a single one. Both reset the poll timer.
   void store_offset(const TopicPartition& partition, Offset next);
-  void ack(const TopicPartition& partition, Offset one);
+  void ack(const TopicPartition& partition, Offset offset);
   // False if the member was fenced since the last delivery. Other members then get its unacknowledged records.
   [[nodiscard]] bool is_assignment_valid() const { return times_fenced_at_delivery_ == times_fenced_; }
   // The member's incarnation at the last delivery, counted from 1. It rises each time the member is fenced. Records of

@@ -9,9 +9,9 @@ void UnackedRecords::add(std::span<const int64_t> offsets, Offset next) {
   next_ = std::max(next_, next);
 }
 
-void UnackedRecords::ack(Offset one) {
-  if (!std::ranges::binary_search(delivered_, one.value())) return;
-  acked_.insert(one.value());
+void UnackedRecords::ack(Offset offset) {
+  if (!std::ranges::binary_search(delivered_, offset.value())) return;
+  acked_.insert(offset.value());
   drop_acked_prefix();
 }
 

@@ -18,7 +18,7 @@ class UnackedRecords {
   // Records at these offsets were delivered. No other ones lie below `next`.
   void add(std::span<const int64_t> offsets, Offset next);
   // Offsets that were not delivered are ignored: another member may own the partition by now.
-  void ack(Offset one);
+  void ack(Offset offset);
   void ack_below(Offset end);
   // Sets the position. Delivered records below it still need their acknowledgement.
   void seek(Offset next);

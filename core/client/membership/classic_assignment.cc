@@ -77,8 +77,9 @@ std::string_view name_of(ClassicAssignor assignor) {
 }
 
 std::optional<ClassicAssignor> find_classic_assignor(std::string_view name) {
-  for (const auto one : {ClassicAssignor::range, ClassicAssignor::round_robin, ClassicAssignor::cooperative_sticky}) {
-    if (name_of(one) == name) return one;
+  for (const auto assignor :
+       {ClassicAssignor::range, ClassicAssignor::round_robin, ClassicAssignor::cooperative_sticky}) {
+    if (name_of(assignor) == name) return assignor;
   }
   return std::nullopt;
 }
@@ -164,7 +165,8 @@ std::vector<MemberPartitions> assign_partitions(ClassicAssignor assignor,
   const assignor::Assignment assigned = assign(assignor, {.topics = topics, .members = specs});
   std::vector<MemberPartitions> assignments(members.size());
   for (size_t i = 0; i < members.size(); ++i) {
-    for (const assignor::Partition& one : assigned[i]) assignments[i].insert({names[one.topic.value()], one.partition});
+    for (const assignor::Partition& granted : assigned[i])
+      assignments[i].insert({names[granted.topic.value()], granted.partition});
   }
   return assignments;
 }

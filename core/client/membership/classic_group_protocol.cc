@@ -13,7 +13,7 @@ constexpr std::string_view kType = "consumer";
 constexpr int32_t kNoGeneration = -1;
 
 bool is_cooperative(const std::vector<ClassicAssignor>& assignors) {
-  return std::ranges::all_of(assignors, [](auto one) { return one == ClassicAssignor::cooperative_sticky; });
+  return std::ranges::all_of(assignors, [](auto assignor) { return assignor == ClassicAssignor::cooperative_sticky; });
 }
 
 }  // namespace
@@ -217,9 +217,9 @@ void ClassicGroupProtocol::compute_assignment() {
 
 // The leader notices when a topic's partition count changes. It then rejoins, which starts a rebalance.
 bool ClassicGroupProtocol::topics_have_changed() const {
-  return std::ranges::any_of(partition_counts_, [&](const auto& one) {
-    const ClientTopic* known = coordinator_.metadata.find(one.first);
-    return known != nullptr && known->partitions.size() != static_cast<size_t>(one.second);
+  return std::ranges::any_of(partition_counts_, [&](const auto& entry) {
+    const ClientTopic* known = coordinator_.metadata.find(entry.first);
+    return known != nullptr && known->partitions.size() != static_cast<size_t>(entry.second);
   });
 }
 

@@ -30,12 +30,12 @@ void GroupOffsets::tick() {
     due.push_back(std::move(retries_[at]));
     retries_.erase(retries_.begin() + static_cast<std::ptrdiff_t>(at));
   }
-  for (const Retry& one : due) one.run();
+  for (const Retry& retry : due) retry.run();
 }
 
 Instant GroupOffsets::next_deadline() const {
   Instant next = Instant::never();
-  for (const Retry& one : retries_) next = std::min(next, one.at);
+  for (const Retry& retry : retries_) next = std::min(next, retry.at);
   return next;
 }
 
@@ -71,7 +71,7 @@ void GroupOffsets::commit(const MemberOffsets& offsets, Duration timeout, const 
           MemberOffsets still = offsets;
           if (lost != membership_.times_lost) return done(ErrorCode::unknown_member_id);
           // Other members may have committed later offsets in revoked partitions.
-          std::erase_if(still, [this](const auto& one) { return !membership_.owned.contains(one.first); });
+          std::erase_if(still, [this](const auto& entry) { return !membership_.owned.contains(entry.first); });
           if (still.empty()) return done(ErrorCode::unknown_member_id);
           commit(still, deadline - coordinator_.now(), done);
         };

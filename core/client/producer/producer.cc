@@ -455,7 +455,8 @@ bool Producer::send_produce_request(BrokerId broker) {
     part.queue->sent_to = broker;
   }
   if (!expects_response) {
-    for (const SentBatch& one : sent) on_response(*one.queue, one.number, ErrorCode::none, Offset(-1));
+    for (const SentBatch& sent_batch : sent)
+      on_response(*sent_batch.queue, sent_batch.number, ErrorCode::none, Offset(-1));
   }
   return true;
 }

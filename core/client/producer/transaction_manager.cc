@@ -63,16 +63,16 @@ void TransactionManager::send(ClientTarget to, wire::Version highest, Instant de
 
 void TransactionManager::tick() {
   std::vector<Retry> due;
-  const auto is_due = [&](const Retry& one) { return one.at <= network_.now(); };
+  const auto is_due = [&](const Retry& retry) { return retry.at <= network_.now(); };
   std::ranges::copy_if(retries_, std::back_inserter(due), is_due);
   std::erase_if(retries_, is_due);
-  for (const Retry& one : due) one.run();
+  for (const Retry& retry : due) retry.run();
   if (!pending_partitions_.empty() && !is_adding_ && identity_.id != kNoProducer) add_partitions();
 }
 
 Instant TransactionManager::next_deadline() const {
   Instant next = Instant::never();
-  for (const Retry& one : retries_) next = std::min(next, one.at);
+  for (const Retry& retry : retries_) next = std::min(next, retry.at);
   return next;
 }
 
@@ -139,8 +139,8 @@ void TransactionManager::add_partitions() {
       [](const Response& response) {
         // An error about one partition stands for all: nothing of the request was done then.
         for (const auto& topic : response.results_by_topic_v3_and_below) {
-          for (const auto& one : topic.results_by_partition) {
-            const ErrorCode error = error_from_wire(one.partition_error_code);
+          for (const auto& result : topic.results_by_partition) {
+            const ErrorCode error = error_from_wire(result.partition_error_code);
             if (error != ErrorCode::none && error != ErrorCode::operation_not_attempted) return error;
           }
         }
@@ -206,8 +206,8 @@ void TransactionManager::commit_offsets(TransactionOffsets offsets, Instant dead
       },
       [](const Response& response) {
         for (const auto& topic : response.topics) {
-          for (const auto& one : topic.partitions) {
-            if (one.error_code != 0) return error_from_wire(one.error_code);
+          for (const auto& result : topic.partitions) {
+            if (result.error_code != 0) return error_from_wire(result.error_code);
           }
         }
         return ErrorCode::none;

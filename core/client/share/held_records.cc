@@ -5,11 +5,12 @@
 namespace ottla {
 namespace {
 
-void append_merged(std::vector<HeldRecords::Acknowledgement>& all, const HeldRecords::Acknowledgement& one) {
-  if (!all.empty() && all.back().end == one.first && all.back().outcome == one.outcome) {
-    all.back().end = one.end;
+void append_merged(std::vector<HeldRecords::Acknowledgement>& all,
+                   const HeldRecords::Acknowledgement& acknowledgement) {
+  if (!all.empty() && all.back().end == acknowledgement.first && all.back().outcome == acknowledgement.outcome) {
+    all.back().end = acknowledgement.end;
   } else {
-    all.push_back(one);
+    all.push_back(acknowledgement);
   }
 }
 
@@ -49,10 +50,10 @@ bool HeldRecords::contains(Offset offset) const {
 std::vector<HeldRecords::Acknowledgement> HeldRecords::take_acknowledgements() {
   std::ranges::sort(acknowledgements_, {}, &Acknowledgement::first);
   std::vector<Acknowledgement> taken;
-  for (Acknowledgement one : acknowledgements_) {
+  for (Acknowledgement acknowledgement : acknowledgements_) {
     // A record that came again before its acknowledgement left may have two.
-    if (!taken.empty()) one.first = std::max(one.first, taken.back().end);
-    if (one.first < one.end) append_merged(taken, one);
+    if (!taken.empty()) acknowledgement.first = std::max(acknowledgement.first, taken.back().end);
+    if (acknowledgement.first < acknowledgement.end) append_merged(taken, acknowledgement);
   }
   acknowledgements_.clear();
   return taken;

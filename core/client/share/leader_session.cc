@@ -71,9 +71,9 @@ void LeaderSession::send(Request kind, Message& request, Duration wait) {
 bool LeaderSession::can_fetch() { return not_before_ <= network_.now() && can_send(); }
 
 void LeaderSession::fetch(const Partitions& wanted, int32_t count_max, Duration wait) {
-  const bool was_recreated = std::ranges::any_of(wanted, [this](const auto& one) {
-    const auto at = partitions_.find(one.first);
-    return at != partitions_.end() && at->second.topic_id != one.second;
+  const bool was_recreated = std::ranges::any_of(wanted, [this](const auto& entry) {
+    const auto at = partitions_.find(entry.first);
+    return at != partitions_.end() && at->second.topic_id != entry.second;
   });
   if (was_recreated) reset(ErrorCode::unknown_topic_id);
   for (const auto& [name, topic_id] : wanted) partitions_.try_emplace(name, Partition{.topic_id = topic_id});
@@ -170,7 +170,7 @@ void LeaderSession::on_response(const ClientResponse& raw_response) {
 }
 
 LeaderSession::Entry* LeaderSession::find(const TopicId& topic_id, int32_t index) {
-  auto at = std::ranges::find_if(partitions_, [&](const Entry& one) { return one.second.topic_id == topic_id; });
+  auto at = std::ranges::find_if(partitions_, [&](const Entry& entry) { return entry.second.topic_id == topic_id; });
   if (at != partitions_.end()) at = partitions_.find({at->first.topic, PartitionIndex(index)});
   return at == partitions_.end() ? nullptr : &*at;
 }
@@ -270,9 +270,9 @@ Instant LeaderSession::next_deadline() const {
 void LeaderSession::lose_sent(Entry& entry, ErrorCode error) {
   const auto sent = std::exchange(entry.second.sent, {});
   int64_t count = 0;
-  for (const auto& one : sent) {
-    if (one.outcome != HeldRecords::Outcome::renew && one.outcome != HeldRecords::Outcome::gap)
-      count += one.end - one.first;
+  for (const auto& acknowledgement : sent) {
+    if (acknowledgement.outcome != HeldRecords::Outcome::renew && acknowledgement.outcome != HeldRecords::Outcome::gap)
+      count += acknowledgement.end - acknowledgement.first;
   }
   if (count > 0) listener_.on_lost({entry.first, sent.front().first, count, error, error_info(error).description});
 }

@@ -50,7 +50,7 @@ Instant ShareConsumer::next_deadline() const {
 
 bool ShareConsumer::awaits_response() const {
   return coordinator_.pending_responses > 0 ||
-         std::ranges::any_of(sessions_, [](const auto& one) { return one.second.awaits_response(); });
+         std::ranges::any_of(sessions_, [](const auto& session) { return session.second.awaits_response(); });
 }
 
 // --- Fetching
@@ -61,8 +61,9 @@ void ShareConsumer::request(int32_t held_max) {
 }
 
 bool ShareConsumer::is_fetching() const {
-  return std::ranges::any_of(
-      sessions_, [this](const auto& one) { return one.second.is_fetching() && !network_.is_unresponsive(one.first); });
+  return std::ranges::any_of(sessions_, [this](const auto& session) {
+    return session.second.is_fetching() && !network_.is_unresponsive(session.first);
+  });
 }
 
 // The assigned partitions, by their leaders.
@@ -180,15 +181,17 @@ bool ShareConsumer::acknowledge(const TopicPartition& partition, Offset offset, 
 }
 
 bool ShareConsumer::holds(const TopicPartition& partition, Offset offset) const {
-  return std::ranges::any_of(sessions_, [&](const auto& one) { return one.second.holds(partition, offset); });
+  return std::ranges::any_of(sessions_, [&](const auto& session) { return session.second.holds(partition, offset); });
 }
 
 bool ShareConsumer::is_lingering() const {
-  return std::ranges::any_of(sessions_, [](const auto& one) { return one.second.is_lingering(); });
+  return std::ranges::any_of(sessions_, [](const auto& session) { return session.second.is_lingering(); });
 }
 
 void ShareConsumer::complete_commits() {
-  const auto has_settled = [this](const auto& one) { return one.second.has_settled(commits_.front().sequence); };
+  const auto has_settled = [this](const auto& session) {
+    return session.second.has_settled(commits_.front().sequence);
+  };
   while (!commits_.empty() && std::ranges::all_of(sessions_, has_settled)) {
     const Commit commit = std::move(commits_.front());
     commits_.pop_front();

@@ -69,17 +69,17 @@ std::optional<Bytes> FakeGroup::join(const wire::RequestHeader& header, BytesVie
   if (!member.joining && !member.joined) {
     member.joining = preparing_ = true;
     member.protocols.clear();
-    for (const auto& one : request.protocols)
-      member.protocols.emplace_back(one.name.view(), one.metadata.view().text());
+    for (const auto& protocol : request.protocols)
+      member.protocols.emplace_back(protocol.name.view(), protocol.metadata.view().text());
   }
   if (preparing_ && std::ranges::all_of(members_, &Member::joining)) {
     ++generation_;
     preparing_ = false;
     completing_ = true;
     assignor_ = members_.front().protocols.front().first;
-    for (Member& one : members_) {
-      one.joining = false;
-      one.joined = true;
+    for (Member& known : members_) {
+      known.joining = false;
+      known.joined = true;
     }
   }
   if (!member.joined) return std::nullopt;
@@ -111,7 +111,7 @@ std::optional<Bytes> FakeGroup::sync(const wire::RequestHeader& header, BytesVie
   if (response.error_code != 0) return frame_of(response, header);
   for (const auto& assigned : request.assignments) {
     completing_ = false;
-    if (Member* one = find(assigned.member_id.view())) one->assigned = assigned.assignment.view().text();
+    if (Member* known = find(assigned.member_id.view())) known->assigned = assigned.assignment.view().text();
   }
   if (completing_) return std::nullopt;
   response.protocol_type = wire::String("consumer");
@@ -133,7 +133,7 @@ Bytes FakeGroup::leave(const wire::RequestHeader& header, BytesView body) {
   wire::Arena arena;
   const auto request = read_request<wire::LeaveGroupRequest>(header, body, arena);
   for (const auto& member : request.members) {
-    preparing_ |= std::erase_if(members_, [&](const Member& one) { return one.id == member.member_id.view(); }) > 0;
+    preparing_ |= std::erase_if(members_, [&](const Member& known) { return known.id == member.member_id.view(); }) > 0;
   }
   return frame_of(wire::LeaveGroupResponse(), header);
 }
@@ -172,7 +172,7 @@ Bytes FakeGroup::consumer_heartbeat(const wire::RequestHeader& header, BytesView
     response.error_code = number(ErrorCode::unreleased_instance_id);
     return frame_of(response, header);
   }
-  const auto is_it = [&](const Member& one) { return one.id == request.member_id.view(); };
+  const auto is_it = [&](const Member& member) { return member.id == request.member_id.view(); };
   if (request.member_epoch < 0) {
     std::erase_if(members_, is_it);
     return frame_of(response, header);
@@ -196,8 +196,9 @@ Bytes FakeGroup::consumer_heartbeat(const wire::RequestHeader& header, BytesView
     const auto partitions = arena.array<int32_t>(static_cast<size_t>(topics[i].partition_count));
     size_t count = 0;
     for (int32_t p = 0; p < topics[i].partition_count; ++p) {
-      const bool is_free = std::ranges::none_of(
-          members_, [&](Member& one) { return !is_it(one) && std::ranges::count(one.owned[topics[i].id], p) > 0; });
+      const bool is_free = std::ranges::none_of(members_, [&](Member& member) {
+        return !is_it(member) && std::ranges::count(member.owned[topics[i].id], p) > 0;
+      });
       if (is_free && p % static_cast<int32_t>(members_.size()) == turn) partitions[count++] = p;
     }
     given[i].topic_id = topics[i].id;

@@ -137,7 +137,7 @@ class GroupConsumers : public testing::TestWithParam<ProtocolCase> {
   FakeGroup& group() { return *cluster_.broker().group; }
   bool has_committed(Offset offset) {
     return group().committed.size() == kPartitions &&
-           std::ranges::all_of(group().committed, [&](const auto& one) { return one.second == offset; });
+           std::ranges::all_of(group().committed, [&](const auto& entry) { return entry.second == offset; });
   }
 
   FakeCluster cluster_{1};
@@ -147,7 +147,7 @@ class GroupConsumers : public testing::TestWithParam<ProtocolCase> {
 };
 
 INSTANTIATE_TEST_SUITE_P(Protocols, GroupConsumers, testing::ValuesIn(kProtocols),
-                         [](const auto& one) { return std::string(one.param.name); });
+                         [](const auto& info) { return std::string(info.param.name); });
 
 TEST_P(GroupConsumers, read_each_record_once_and_commit_what_is_acknowledged) {
   Member member(cluster_, options());

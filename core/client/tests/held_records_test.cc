@@ -40,10 +40,10 @@ TEST(HeldRecords, behaves_like_a_set_of_offsets_and_acknowledges_each_once) {
     ASSERT_EQ(held.count(), std::ssize(locked));
     for (int64_t offset = 0; offset < 50; ++offset) ASSERT_EQ(held.contains(Offset(offset)), locked.contains(offset));
     if (step % 10 != 0) continue;
-    for (const auto& one : held.take_acknowledgements()) {
-      for (int64_t offset = one.first.value(); offset < one.end.value(); ++offset) {
+    for (const auto& acknowledgement : held.take_acknowledgements()) {
+      for (int64_t offset = acknowledgement.first.value(); offset < acknowledgement.end.value(); ++offset) {
         ASSERT_TRUE(!pending.empty() && pending.begin()->first == offset) << "acknowledgements do not ascend";
-        ASSERT_TRUE(pending.begin()->second.contains(one.outcome));
+        ASSERT_TRUE(pending.begin()->second.contains(acknowledgement.outcome));
         pending.erase(offset);
       }
     }

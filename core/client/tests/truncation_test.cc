@@ -30,7 +30,8 @@ class Truncation : public testing::Test {
   void elect(int64_t end, std::string_view letters) {
     log().epoch = LeaderEpoch(log().epoch.value() + 1);
     log().end = Offset(end);
-    std::erase_if(log().batches, [&](const Bytes& one) { return BatchView::only(one)->base_offset() >= log().end; });
+    std::erase_if(log().batches,
+                  [&](const Bytes& batch) { return BatchView::only(batch)->base_offset() >= log().end; });
     cluster_.client().admin().refresh_metadata();
     write(letters);
   }

@@ -71,8 +71,8 @@ wire::UserScramCredentialRecord credential_record(std::string_view user, ScramMe
 
 ScramResponse alter_scram_credentials(Operation& operation, const ScramRequest& request) {
   std::map<std::string_view, int> changes;  // of each user
-  for (const ScramRequest::Deletion& one : request.deletions) ++changes[one.name.view()];
-  for (const ScramRequest::Upsertion& one : request.upsertions) ++changes[one.name.view()];
+  for (const ScramRequest::Deletion& deletion : request.deletions) ++changes[deletion.name.view()];
+  for (const ScramRequest::Upsertion& upsertion : request.upsertions) ++changes[upsertion.name.view()];
   std::set<std::string_view> handled;
   const auto users = operation.arena.array<ScramResponse::User>(changes.size());
   size_t count = 0;
@@ -88,17 +88,17 @@ ScramResponse alter_scram_credentials(Operation& operation, const ScramRequest& 
     users[count].user = user;
     error.write_to(users[count++], operation);
   };
-  for (const ScramRequest::Deletion& one : request.deletions) {
+  for (const ScramRequest::Deletion& deletion : request.deletions) {
     const auto validate = [&]() -> ApiError {
-      if (ApiError error = check_name(one.name, one.mechanism)) return error;
-      if (find_credential(operation.image, static_cast<ScramMechanism>(one.mechanism), one.name)) return {};
+      if (ApiError error = check_name(deletion.name, deletion.mechanism)) return error;
+      if (find_credential(operation.image, static_cast<ScramMechanism>(deletion.mechanism), deletion.name)) return {};
       return {ErrorCode::resource_not_found, "The user has no such credential."};
     };
-    result(one.name, validate, [&] { remove(operation, one); });
+    result(deletion.name, validate, [&] { remove(operation, deletion); });
   }
-  for (const ScramRequest::Upsertion& one : request.upsertions) {
+  for (const ScramRequest::Upsertion& upsertion : request.upsertions) {
     result(
-        one.name, [&] { return check(one); }, [&] { add(operation, one); });
+        upsertion.name, [&] { return check(upsertion); }, [&] { add(operation, upsertion); });
   }
   ScramResponse response;
   response.results = users;

@@ -96,8 +96,8 @@ bool replace_directories(Operation& operation, ReplicaPlacer& placer, const Live
 // Returns false if nothing changes.
 bool avoid_full_disks(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
-  const auto full = std::ranges::find_if(live, [&](const LiveBroker& one) {
-    return has_full_directory(partition, one) && contains(partition.isr(), one.id);
+  const auto full = std::ranges::find_if(live, [&](const LiveBroker& broker) {
+    return has_full_directory(partition, broker) && contains(partition.isr(), broker.id);
   });
   if (full == live.end()) return false;
   const auto changed =
@@ -113,7 +113,7 @@ void reconcile_partitions(Operation& operation, bool rebalance) {
   ReplicaPlacer placer(operation);
   const auto default_factor = static_cast<size_t>(placer.effective_default_factor(operation.node));
   size_t factor = 0;  // of the topic that is being visited
-  const bool has_full = std::ranges::any_of(live, [](const LiveBroker& one) { return !one.full.empty(); });
+  const bool has_full = std::ranges::any_of(live, [](const LiveBroker& broker) { return !broker.full.empty(); });
   const auto wants = [&](const TopicImage& topic) {
     factor = target_replication_factor(operation, default_factor, topic);
     const bool may_grow = factor > PartitionCounts::kUsualReplicaCount || (factor > 1 && topic.counts.few_replicas > 0);

@@ -35,13 +35,13 @@ class DurabilityPolicyTest : public testing::Test {
     std::vector<Request::Config> configs(changes.size());
     std::vector<Request::Resource> resources(changes.size());
     for (size_t at = 0; at < changes.size(); ++at) {
-      const Change& one = changes[at];
-      configs[at].name = std::string_view(one.name);
-      configs[at].config_operation = one.value ? 0 : 1;
+      const Change& wanted = changes[at];
+      configs[at].name = std::string_view(wanted.name);
+      configs[at].config_operation = wanted.value ? 0 : 1;
       configs[at].value = wire::null;
-      if (one.value) configs[at].value = std::string_view(*one.value);
-      resources[at].resource_type = one.type;
-      resources[at].resource_name = std::string_view(one.resource);
+      if (wanted.value) configs[at].value = std::string_view(*wanted.value);
+      resources[at].resource_type = wanted.type;
+      resources[at].resource_name = std::string_view(wanted.resource);
       resources[at].configs = std::span(&configs[at], 1);
     }
     Request request;

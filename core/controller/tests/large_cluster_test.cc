@@ -70,10 +70,10 @@ void expect_safe_images(const LargeCluster& cluster, const Incarnation& lost = {
   for (const ImagePtr& image : cluster.images) {
     const TopicImage* topic = image->find_topic("t");
     if (topic == nullptr) continue;
-    const BrokerImage& one = *image->find_broker(kOne);
+    const BrokerImage& broker = *image->find_broker(kOne);
     for (const PartitionImage& partition : topic->partitions) {
-      ASSERT_FALSE(one.fenced && contains(partition.isr(), kOne)) << "a fenced broker is in an ISR";
-      ASSERT_FALSE(one.incarnation == lost && contains(partition.elr(), kOne)) << "a lost replica is in an ELR";
+      ASSERT_FALSE(broker.fenced && contains(partition.isr(), kOne)) << "a fenced broker is in an ISR";
+      ASSERT_FALSE(broker.incarnation == lost && contains(partition.elr(), kOne)) << "a lost replica is in an ELR";
     }
   }
 }
@@ -86,7 +86,7 @@ TEST(LargeCluster, a_failover_takes_bounded_turns_and_moves_the_leaders_first) {
     cluster.tick_and_turn();
     ASSERT_LE(cluster.runtime->turn_work(), 2 * kWorkMax);
     const auto in_isr =
-        std::ranges::count_if(cluster.partitions(), [](const auto& one) { return contains(one.isr(), kOne); });
+        std::ranges::count_if(cluster.partitions(), [](const auto& placed) { return contains(placed.isr(), kOne); });
     if (cluster.image().counts().of(kOne).leaders > 0) {
       ASSERT_GT(in_isr, 600);
     }

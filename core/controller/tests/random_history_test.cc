@@ -63,8 +63,8 @@ bool leaders_have_their_replicas(uint64_t seed) {
     (void)cluster.request_and_wait({BrokerHeartbeat{again.id, epoch, cluster.image().end(), false, false}});
 
     bool all_have = true;
-    cluster.image().for_each_topic([&](const TopicImage& one) {
-      const PartitionImage& partition = one.partitions[0];
+    cluster.image().for_each_topic([&](const TopicImage& candidate) {
+      const PartitionImage& partition = candidate.partitions[0];
       if (partition.leader == kNoBroker) return true;
       const auto& directories = cluster.image().find_broker(partition.leader)->directories;
       all_have = std::ranges::find(directories, *partition.directory_of(partition.leader)) != directories.end();

@@ -157,12 +157,12 @@ TEST_F(Partitions, many_requests_together_stay_within_the_limits_of_a_topic_and_
     for (int32_t count = kStep; count <= kMost; count += kStep) ASSERT_EQ(add_partitions(name, count), ErrorCode::none);
     EXPECT_EQ(add_partitions(name, kMost + 1), ErrorCode::policy_violation);
   }
-  wire::CreateTopicsRequest::Topic one;
-  one.name = "c";
-  one.num_partitions = 1;
-  one.replication_factor = 1;
+  wire::CreateTopicsRequest::Topic topic;
+  topic.name = "c";
+  topic.num_partitions = 1;
+  topic.replication_factor = 1;
   wire::CreateTopicsRequest request;
-  request.topics = std::span<const wire::CreateTopicsRequest::Topic>(&one, 1);
+  request.topics = std::span<const wire::CreateTopicsRequest::Topic>(&topic, 1);
   const auto refused = cluster.call<wire::CreateTopicsResponse>(request, 7);
   EXPECT_EQ(static_cast<ErrorCode>(refused.topics[0].error_code), ErrorCode::policy_violation);
   EXPECT_EQ(refused.topics[0].error_message->view(),
@@ -277,8 +277,8 @@ TEST_F(Topics, leaders_are_elected_for_one_partition_for_some_and_for_all) {
       request.topic_partitions = std::span<const wire::ElectLeadersRequest::TopicPartitions>(&topic, 1);
     Indexes elected;
     for (const auto& result : cluster.call<wire::ElectLeadersResponse>(request, 2).replica_election_results) {
-      for (const auto& one : result.partition_result) {
-        if (one.error_code == 0) elected.push_back(one.partition_id);
+      for (const auto& partition : result.partition_result) {
+        if (partition.error_code == 0) elected.push_back(partition.partition_id);
       }
     }
     return elected;

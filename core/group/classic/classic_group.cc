@@ -18,14 +18,15 @@ std::string_view text(ClassicGroupState state) {
 }
 
 std::string_view ClassicMember::metadata(std::string_view protocol) const {
-  for (const Protocol& one : protocols) {
-    if (one.name == protocol) return one.metadata;
+  for (const Protocol& supported : protocols) {
+    if (supported.name == protocol) return supported.metadata;
   }
   return {};
 }
 
 bool ClassicMember::supports_protocol(std::string_view protocol) const {
-  return std::any_of(protocols.begin(), protocols.end(), [&](const Protocol& one) { return one.name == protocol; });
+  return std::any_of(protocols.begin(), protocols.end(),
+                     [&](const Protocol& supported) { return supported.name == protocol; });
 }
 
 ClassicGroup::ClassicGroup(std::string id, const ClassicGroupRecord& group, Instant now) : id_(std::move(id)) {
@@ -56,9 +57,9 @@ ClassicGroup::ClassicGroup(std::string id, const ClassicGroupRecord& group, Inst
 std::optional<ClassicGroup> ClassicGroup::of_members(std::string id, int32_t generation,
                                                      std::vector<ClassicMember> members, Timestamp wall) {
   const auto& offered = members.front().protocols;
-  const bool shared = std::any_of(offered.begin(), offered.end(), [&](const ClassicMember::Protocol& one) {
+  const bool shared = std::any_of(offered.begin(), offered.end(), [&](const ClassicMember::Protocol& protocol) {
     return std::all_of(members.begin(), members.end(),
-                       [&](const ClassicMember& other) { return other.supports_protocol(one.name); });
+                       [&](const ClassicMember& other) { return other.supports_protocol(protocol.name); });
   });
   if (!shared) return std::nullopt;
   ClassicGroup group(std::move(id));
@@ -98,9 +99,9 @@ bool ClassicGroup::supports_protocols(std::string_view type,
                                       const wire::Array<wire::JoinGroupRequest::Protocol>& offered) const {
   if (members.empty()) return !type.empty() && !offered.empty();
   if (protocol_type != type) return false;
-  return std::any_of(offered.begin(), offered.end(), [&](const wire::JoinGroupRequest::Protocol& one) {
+  return std::any_of(offered.begin(), offered.end(), [&](const wire::JoinGroupRequest::Protocol& protocol) {
     return std::all_of(members.begin(), members.end(),
-                       [&](const auto& entry) { return entry.second.supports_protocol(one.name.view()); });
+                       [&](const auto& entry) { return entry.second.supports_protocol(protocol.name.view()); });
   });
 }
 

@@ -37,14 +37,14 @@ void ClassicGroups::describe(const ClassicGroup& group, wire::Arena& arena, wire
   const auto members = arena.array<wire::DescribeGroupsResponse::Member>(group.members.size());
   size_t at = 0;
   for (const auto& [id, member] : group.members) {
-    auto& one = members[at++];
-    one.member_id = std::string_view(id);
-    if (member.instance) one.group_instance_id = wire::String(std::string_view(*member.instance));
-    one.client_id = std::string_view(member.client_id);
-    one.client_host = std::string_view(member.client_host);
+    auto& stored = members[at++];
+    stored.member_id = std::string_view(id);
+    if (member.instance) stored.group_instance_id = wire::String(std::string_view(*member.instance));
+    stored.client_id = std::string_view(member.client_id);
+    stored.client_host = std::string_view(member.client_host);
     if (!stable) continue;
-    one.member_metadata = BytesView::of(member.metadata(*group.protocol));
-    one.member_assignment = BytesView::of(member.assignment);
+    stored.member_metadata = BytesView::of(member.metadata(*group.protocol));
+    stored.member_assignment = BytesView::of(member.assignment);
   }
   out.members = members;
 }

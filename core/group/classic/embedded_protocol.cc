@@ -70,9 +70,9 @@ std::string write_assignment(const Partitions& partitions, int16_t version, cons
     if (const TopicImage* topic = image.find_topic(partitions[start].topic)) {
       const auto indexes = arena.array<int32_t>(end - start);
       for (size_t i = start; i < end; ++i) indexes[i - start] = partitions[i].partition.value();
-      auto& one = topics.emplace_back();
-      one.topic = std::string_view(topic->name);
-      one.partitions = indexes;
+      auto& entry = topics.emplace_back();
+      entry.topic = std::string_view(topic->name);
+      entry.partitions = indexes;
     }
     start = end;
   }

@@ -82,7 +82,7 @@ bool ConsumerGroups::supports_protocols(std::string_view group, const wire::Join
       if (!member.classic || key.member == request.member_id.view()) return true;
       const auto& protocols = member.classic->protocols;
       all = std::any_of(protocols.begin(), protocols.end(),
-                        [&](const auto& one) { return one.name == offered.name.view(); });
+                        [&](const auto& protocol) { return protocol.name == offered.name.view(); });
       return all;
     });
     return all;

@@ -127,7 +127,7 @@ bool ConsumerGroups::resolve_patterns(Update& update, bool topics_changed,
                                       std::map<std::string, Matches>& matches) const {
   std::set<std::string> used = patterns_in_use(update.group, update.stored_id());
   if (update.member.pattern) used.insert(*update.member.pattern);
-  std::erase_if(matches, [&](const auto& one) { return !used.contains(one.first); });
+  std::erase_if(matches, [&](const auto& entry) { return !used.contains(entry.first); });
   bool changed = false;
   for (const std::string& pattern : used) {
     const PatternKeyView key(update.group, pattern);
@@ -195,7 +195,8 @@ void ConsumerGroups::drop_unused_patterns(CoordinatorRecords& records, std::stri
 std::set<std::string_view> ConsumerGroups::subscribed(const Update& update) const {
   std::set<std::string_view> topics;
   for (const auto& [pattern, found] : update.patterns) topics.insert(found.begin(), found.end());
-  for (const Assignee& one : assignees(update)) topics.insert(one.member.topics.begin(), one.member.topics.end());
+  for (const Assignee& assignee : assignees(update))
+    topics.insert(assignee.member.topics.begin(), assignee.member.topics.end());
   return topics;
 }
 
@@ -241,16 +242,18 @@ void ConsumerGroups::describe(std::string_view group, wire::Arena& arena,
                               wire::ConsumerGroupDescribeResponse::Group& out) const {
   using Description = wire::ConsumerGroupDescribeResponse;
   const auto with_names = [&](const Partitions& partitions) {
-    return partition_lists<Description::TopicPartitions>(partitions, arena, [&](auto& one, const auto&) {
-      if (const TopicImage* topic = context_.image->find_topic(one.topic_id)) one.topic_name = arena.copy(topic->name);
+    return partition_lists<Description::TopicPartitions>(partitions, arena, [&](auto& list, const auto&) {
+      if (const TopicImage* topic = context_.image->find_topic(list.topic_id))
+        list.topic_name = arena.copy(topic->name);
     });
   };
   std::string_view assignor = context_.settings.consumer_assignors.front();
-  const auto describe_member = [&](Description::Member& one, const MemberKeyView& key, const ConsumerMember& member) {
-    write_consumer_member(one, member, arena);
-    one.assignment.topic_partitions = with_names(assignment_of(key).assigned);
-    one.target_assignment.topic_partitions = with_names(target_of(key));
-    one.member_type = member.classic ? 0 : 1;
+  const auto describe_member = [&](Description::Member& described, const MemberKeyView& key,
+                                   const ConsumerMember& member) {
+    write_consumer_member(described, member, arena);
+    described.assignment.topic_partitions = with_names(assignment_of(key).assigned);
+    described.target_assignment.topic_partitions = with_names(target_of(key));
+    described.member_type = member.classic ? 0 : 1;
     if (member.assignor) assignor = *member.assignor;
   };
   if (describe_group<Description>(group, arena, out, describe_member)) out.assignor_name = assignor;

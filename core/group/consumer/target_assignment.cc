@@ -60,7 +60,8 @@ class AssignorInput {
     std::vector<Partitions> assignments;
     for (const auto& partitions : given) {
       Partitions& mine = assignments.emplace_back();
-      for (const assignor::Partition& one : partitions) mine.push_back({images_[one.topic.value()]->id, one.partition});
+      for (const assignor::Partition& partition : partitions)
+        mine.push_back({images_[partition.topic.value()]->id, partition.partition});
       std::sort(mine.begin(), mine.end());
     }
     return assignments;

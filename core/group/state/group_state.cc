@@ -248,10 +248,10 @@ struct RecordReplay {
 
 bool GroupState::replay_reconciling(const wire::RecordEnvelope& key, const ReplayedRecord& record, wire::Arena& arena) {
   using namespace wire;
-  const RecordReplay one{key, record, arena};
-  return one.into_any_of(consumers) || one.into_any_of(streams) ||
-         one.into<ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue>(consumer_patterns) ||
-         one.into<StreamsGroupTopologyKey, StreamsGroupTopologyValue>(topologies);
+  const RecordReplay replay{key, record, arena};
+  return replay.into_any_of(consumers) || replay.into_any_of(streams) ||
+         replay.into<ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue>(consumer_patterns) ||
+         replay.into<StreamsGroupTopologyKey, StreamsGroupTopologyValue>(topologies);
 }
 
 // --- The state as text. Every struct is taken apart by a structured binding, so this does not compile when a struct

@@ -241,8 +241,8 @@ std::vector<Tasks> StreamsGroups::assign(const MemberUpdate& update, const Strea
                                          const SoftState& soft) const {
   const Topology& topology = *soft.topology;
   std::vector<assignor::TaskMember> members;
-  for (const Assignee& one : assignees(update))
-    members.push_back({one.member.process, tasks_for_assignor(one.target, topology)});
+  for (const Assignee& assignee : assignees(update))
+    members.push_back({assignee.member.process, tasks_for_assignor(assignee.target, topology)});
   if (!group.is_ready() || group.is_delayed()) return std::vector<Tasks>(members.size());
   std::vector<assignor::Subtopology> parts;
   for (size_t i = 0; i < topology.subtopologies.size(); ++i)
@@ -312,8 +312,8 @@ void StreamsGroups::send_response(const Request& request, const MemberUpdate& up
     response.heartbeat_interval_ms =
         static_cast<int32_t>(timeouts(update.group, update.member).heartbeat_interval.ms());
   wire::Array<Response::Status> status;
-  fill_array(status, statuses(update, soft), arena, [&](Response::Status& out, const StreamsStatus& one) {
-    out = {static_cast<int8_t>(one.code), arena.copy(one.detail)};
+  fill_array(status, statuses(update, soft), arena, [&](Response::Status& out, const StreamsStatus& reported) {
+    out = {static_cast<int8_t>(reported.code), arena.copy(reported.detail)};
   });
   response.status = status;
   // A member that has missed a response reports its tasks in the next request.
@@ -406,10 +406,11 @@ std::string_view StreamsGroups::state(std::string_view group) const {
 void StreamsGroups::describe(std::string_view group, wire::Arena& arena,
                              wire::StreamsGroupDescribeResponse::Group& out) const {
   using Description = wire::StreamsGroupDescribeResponse;
-  const auto describe_member = [&](Description::Member& one, const MemberKeyView& key, const StreamsMember& member) {
-    write_streams_member(one, member, arena);
-    write_tasks<Description::TaskIds>(one.assignment, assignment_of(key).assigned, arena);
-    write_tasks<Description::TaskIds>(one.target_assignment, target_of(key), arena);
+  const auto describe_member = [&](Description::Member& described, const MemberKeyView& key,
+                                   const StreamsMember& member) {
+    write_streams_member(described, member, arena);
+    write_tasks<Description::TaskIds>(described.assignment, assignment_of(key).assigned, arena);
+    write_tasks<Description::TaskIds>(described.target_assignment, target_of(key), arena);
   };
   if (!describe_group<Description>(group, arena, out, describe_member)) return;
   out.assignor_name = wire::String("sticky");

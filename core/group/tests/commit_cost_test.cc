@@ -30,10 +30,10 @@ constexpr uint64_t kAllocationsMax = 20;
 TEST(CommitCost, a_turn_of_commits_is_one_batch_and_few_allocations) {
   constexpr int kCommits = 1'000;
   GroupFixture fixture;
-  wire::OffsetCommitRequest::Partition one;
+  wire::OffsetCommitRequest::Partition partition;
   wire::OffsetCommitRequest::Topic topic;
   topic.name = std::string_view(kTopicA);
-  topic.partitions = std::span(&one, 1);
+  topic.partitions = std::span(&partition, 1);
   wire::OffsetCommitRequest request;
   request.group_id = "g";
   request.generation_id_or_member_epoch = -1;
@@ -41,8 +41,8 @@ TEST(CommitCost, a_turn_of_commits_is_one_batch_and_few_allocations) {
   const auto turn = [&] {
     for (int i = 0; i < kCommits; ++i) {
       wire::Arena arena;
-      one.partition_index = i % 4;
-      ++one.committed_offset;
+      partition.partition_index = i % 4;
+      ++partition.committed_offset;
       fixture.groups().commit_offsets(request, std::make_unique<NullReply>(arena));
     }
   };

@@ -71,12 +71,13 @@ TEST(ConsumerGroup, a_second_member_has_its_assignment_within_a_second) {
     b.join();
     Scheduled both[] = {{&a, start + Duration::from_ms(phase_ms)}, {&b, start + Duration::from_ms(b.interval_ms())}};
     while (b.owned().size() < 2 && fixture.now - start < Duration::from_s(3)) {
-      for (Scheduled& one : both) {
-        if (fixture.now < one.due) continue;
-        const Partitions had = one.member->owned();
-        one.member->heartbeat();
-        one.due =
-            fixture.now + (one.member->owned() == had ? Duration::from_ms(one.member->interval_ms()) : Duration());
+      for (Scheduled& scheduled : both) {
+        if (fixture.now < scheduled.due) continue;
+        const Partitions had = scheduled.member->owned();
+        scheduled.member->heartbeat();
+        scheduled.due =
+            fixture.now +
+            (scheduled.member->owned() == had ? Duration::from_ms(scheduled.member->interval_ms()) : Duration());
       }
       if (b.owned().size() < 2) fixture.advance_time(Duration::from_ms(50));
     }
@@ -94,7 +95,7 @@ TEST(ConsumerGroup, partitions_of_members_that_leave_or_time_out_go_to_the_other
   b.join();
   c.join();
   for (int i = 0; i < 4; ++i) {
-    for (Consumer* one : {&a, &b, &c}) one->heartbeat();
+    for (Consumer* consumer : {&a, &b, &c}) consumer->heartbeat();
   }
   expect_no_shared_partitions({&a, &b, &c});
   EXPECT_EQ(a.owned().size() + b.owned().size() + c.owned().size(), 4U);
@@ -157,7 +158,7 @@ TEST(ConsumerGroup, a_commit_with_an_older_epoch_counts_only_for_partitions_that
   a.join();
   const Member first = a.as_member();
   b.join();
-  for (Consumer* one : {&a, &a, &b}) one->heartbeat();
+  for (Consumer* consumer : {&a, &a, &b}) consumer->heartbeat();
   const int32_t kept = a.owned().at(0).partition.value();
   const int32_t moved = b.owned().at(0).partition.value();
   b.leave();
@@ -185,12 +186,12 @@ TEST(ConsumerGroup, an_administrator_removes_static_and_dynamic_members) {
   Consumer a(fixture, "a", {kTopicA}, "one");
   Consumer b(fixture, "b", {kTopicA});
   Consumer c(fixture, "c", {kTopicA});
-  for (Consumer* one : {&a, &b, &c}) one->join();
+  for (Consumer* consumer : {&a, &b, &c}) consumer->join();
   a.leave(kStaticLeaveEpoch);
   const auto removal = fixture.leave("g", {{"c", "one"}, {"", "one"}, {"b", {}}, {"", "two"}, {"", {}}});
   std::vector<ErrorCode> errors;
-  for (const auto& one : removal->read<wire::LeaveGroupResponse>().members)
-    errors.push_back(error_from_wire(one.error_code));
+  for (const auto& member : removal->read<wire::LeaveGroupResponse>().members)
+    errors.push_back(error_from_wire(member.error_code));
   EXPECT_EQ(errors, (std::vector{ErrorCode::fenced_instance_id, ErrorCode::none, ErrorCode::none,
                                  ErrorCode::unknown_member_id, ErrorCode::unknown_member_id}));
   EXPECT_EQ(b.heartbeat(), ErrorCode::unknown_member_id);
@@ -339,18 +340,18 @@ TEST(ConsumerGroup, random_histories_never_give_a_partition_two_owners_and_settl
       }
       expect_one_owner();
       if (step % 10 == 9) {
-        for (Consumer* one : alive) EXPECT_EQ(one->heartbeat(), ErrorCode::none);
+        for (Consumer* consumer : alive) EXPECT_EQ(consumer->heartbeat(), ErrorCode::none);
       }
       if (testing::Test::HasFailure()) return;
     }
     if (alive.empty()) continue;
     for (int i = 0; i < 12; ++i) {
       fixture.advance_time(Duration::from_s(8));
-      for (Consumer* one : alive) EXPECT_EQ(one->heartbeat(), ErrorCode::none);
+      for (Consumer* consumer : alive) EXPECT_EQ(consumer->heartbeat(), ErrorCode::none);
       expect_one_owner();
     }
     size_t owned = 0;
-    for (const Consumer* one : alive) owned += one->owned().size();
+    for (const Consumer* consumer : alive) owned += consumer->owned().size();
     EXPECT_TRUE(owned == 4 || owned == 8) << owned;
     EXPECT_EQ(fixture.groups().consumers().state("g"), "Stable");
     fixture.expect_replay_matches_at_every_batch();

@@ -127,9 +127,9 @@ ExchangePtr GroupFixture::consumer_heartbeat(const ConsumerHeartbeat& fields) {
   if (fields.owned) {
     indexes.reserve(fields.owned->size());
     topics.reserve(fields.owned->size());
-    for (const AssignedPartition& one : *fields.owned) {
-      indexes.push_back(one.partition.value());
-      topics.push_back({one.topic, std::span(&indexes.back(), 1)});
+    for (const AssignedPartition& partition : *fields.owned) {
+      indexes.push_back(partition.partition.value());
+      topics.push_back({partition.topic, std::span(&indexes.back(), 1)});
     }
     made.topic_partitions = wire::Array<Made::TopicPartitions>(topics);
   }
@@ -145,9 +145,9 @@ ExchangePtr GroupFixture::leave(const std::string& group,
   made.group_id = std::string_view(group);
   std::vector<wire::LeaveGroupRequest::Member> leaving;
   for (const auto& [id, instance] : members) {
-    auto& one = leaving.emplace_back();
-    one.member_id = std::string_view(id);
-    one.group_instance_id = nullable(instance);
+    auto& identity = leaving.emplace_back();
+    identity.member_id = std::string_view(id);
+    identity.group_instance_id = nullable(instance);
   }
   made.members = leaving;
   DecodedRequest<wire::LeaveGroupRequest> sent(made, 5);
@@ -207,9 +207,9 @@ std::string subscription_to(const std::vector<std::string>& topics, const Partit
   std::vector<int32_t> indexes;
   std::vector<wire::ConsumerProtocolSubscription::TopicPartitions> claims;
   indexes.reserve(owned.size());
-  for (const AssignedPartition& one : owned) {
-    indexes.push_back(one.partition.value());
-    claims.push_back({std::string_view(image.find_topic(one.topic)->name), std::span(&indexes.back(), 1)});
+  for (const AssignedPartition& partition : owned) {
+    indexes.push_back(partition.partition.value());
+    claims.push_back({std::string_view(image.find_topic(partition.topic)->name), std::span(&indexes.back(), 1)});
   }
   wire::ConsumerProtocolSubscription subscription;
   subscription.topics = names;

@@ -88,8 +88,9 @@ class ClassicConsumer {
 template <class Members>
 void expect_no_shared_partitions(const Members& members) {
   std::set<AssignedPartition> seen;
-  for (const auto* one : members) {
-    for (const AssignedPartition& partition : one->owned()) EXPECT_TRUE(seen.insert(partition).second) << "two owners";
+  for (const auto* member : members) {
+    for (const AssignedPartition& partition : member->owned())
+      EXPECT_TRUE(seen.insert(partition).second) << "two owners";
   }
 }
 inline void expect_no_shared_partitions(std::initializer_list<const Consumer*> members) {

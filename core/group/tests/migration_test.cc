@@ -13,21 +13,21 @@ void run_until_stable(GroupFixture& fixture, const std::vector<ClassicConsumer*>
                       const std::vector<Consumer*>& consumers, int rounds = 12) {
   for (int i = 0; i < rounds; ++i) {
     fixture.advance_time(Duration::from_ms(500));
-    for (ClassicConsumer* one : classic) one->step();
-    for (Consumer* one : consumers) EXPECT_EQ(one->heartbeat(), ErrorCode::none);
+    for (ClassicConsumer* classic_member : classic) classic_member->step();
+    for (Consumer* consumer : consumers) EXPECT_EQ(consumer->heartbeat(), ErrorCode::none);
   }
 }
 
 size_t owned_by_all(const std::vector<ClassicConsumer*>& classic, const std::vector<Consumer*>& consumers) {
   std::set<AssignedPartition> all;
   size_t count = 0;
-  for (const ClassicConsumer* one : classic) {
-    all.insert(one->owned().begin(), one->owned().end());
-    count += one->owned().size();
+  for (const ClassicConsumer* classic_member : classic) {
+    all.insert(classic_member->owned().begin(), classic_member->owned().end());
+    count += classic_member->owned().size();
   }
-  for (const Consumer* one : consumers) {
-    all.insert(one->owned().begin(), one->owned().end());
-    count += one->owned().size();
+  for (const Consumer* consumer : consumers) {
+    all.insert(consumer->owned().begin(), consumer->owned().end());
+    count += consumer->owned().size();
   }
   EXPECT_EQ(all.size(), count) << "two owners";
   return count;
@@ -45,7 +45,7 @@ TEST_P(Migration, one_request_removes_members_of_both_protocols_before_the_downg
   c.join();
   run_until_stable(fixture, {&b, &c}, {&a});
   const auto removal = fixture.leave("g", {{"a", {}}, {b.as_member().id, {}}});
-  for (const auto& one : removal->read<wire::LeaveGroupResponse>().members) EXPECT_EQ(one.error_code, 0);
+  for (const auto& member : removal->read<wire::LeaveGroupResponse>().members) EXPECT_EQ(member.error_code, 0);
   EXPECT_EQ(fixture.groups().list()[0].type, "Classic");
   run_until_stable(fixture, {&c}, {});
   EXPECT_EQ(c.owned().size(), 4U);
@@ -279,17 +279,17 @@ TEST(Migrating, random_histories_never_give_a_partition_two_owners_and_settle_in
     std::vector<ClassicConsumer*> classic;
     std::string type;
     int names = 0;
-    const auto heartbeat = [&](Consumer& one) {
-      if (const ErrorCode error = one.heartbeat(); error != ErrorCode::none) {
+    const auto heartbeat = [&](Consumer& consumer) {
+      if (const ErrorCode error = consumer.heartbeat(); error != ErrorCode::none) {
         EXPECT_TRUE(error == ErrorCode::unknown_member_id || error == ErrorCode::fenced_member_epoch ||
                     error == ErrorCode::group_id_not_found)
             << error_name(error);
-        EXPECT_EQ(one.join(), ErrorCode::none);
+        EXPECT_EQ(consumer.join(), ErrorCode::none);
       }
     };
     const auto everyone = [&] {
-      for (Consumer* one : consumers) heartbeat(*one);
-      for (ClassicConsumer* one : classic) one->step();
+      for (Consumer* consumer : consumers) heartbeat(*consumer);
+      for (ClassicConsumer* classic_member : classic) classic_member->step();
     };
     for (int step = 0; step < 150; ++step) {
       switch (prng.below(12)) {

@@ -5,13 +5,13 @@ namespace ottla::group_testing {
 
 ExchangePtr GroupFixture::commit_offset(const Member& member, const std::string& topic, int32_t partition,
                                         int64_t offset, wire::Version version, const std::string& metadata) {
-  wire::OffsetCommitRequest::Partition one;
-  one.partition_index = partition;
-  one.committed_offset = offset;
-  one.committed_metadata = wire::String(std::string_view(metadata));
+  wire::OffsetCommitRequest::Partition requested;
+  requested.partition_index = partition;
+  requested.committed_offset = offset;
+  requested.committed_metadata = wire::String(std::string_view(metadata));
   wire::OffsetCommitRequest::Topic of;
   of.name = std::string_view(topic);
-  of.partitions = std::span(&one, 1);
+  of.partitions = std::span(&requested, 1);
   wire::OffsetCommitRequest made;
   made.group_id = std::string_view(member.group);
   made.member_id = std::string_view(member.id);
@@ -25,12 +25,12 @@ ExchangePtr GroupFixture::commit_offset(const Member& member, const std::string&
 
 ExchangePtr GroupFixture::commit_in_transaction(int64_t producer, const Member& member, const std::string& topic,
                                                 int32_t partition, int64_t offset) {
-  wire::TxnOffsetCommitRequest::Partition one;
-  one.partition_index = partition;
-  one.committed_offset = offset;
+  wire::TxnOffsetCommitRequest::Partition requested;
+  requested.partition_index = partition;
+  requested.committed_offset = offset;
   wire::TxnOffsetCommitRequest::Topic of;
   of.name = std::string_view(topic);
-  of.partitions = std::span(&one, 1);
+  of.partitions = std::span(&requested, 1);
   wire::TxnOffsetCommitRequest made;
   made.transactional_id = "t";
   made.group_id = std::string_view(member.group);
@@ -66,19 +66,19 @@ std::optional<int64_t> GroupFixture::fetch_offset(const std::string& group, cons
   wire::Arena arena;
   wire::OffsetFetchResponse::Group response;
   groups().fetch_offsets(sent, require_stable, arena, response);
-  const auto& one = response.topics[0].partitions[0];
-  if (error_from_wire(one.error_code) == ErrorCode::unstable_offset_commit) return kUnstable;
-  EXPECT_EQ(one.error_code, 0);
-  if (one.committed_offset == -1) return std::nullopt;
-  return one.committed_offset;
+  const auto& result = response.topics[0].partitions[0];
+  if (error_from_wire(result.error_code) == ErrorCode::unstable_offset_commit) return kUnstable;
+  EXPECT_EQ(result.error_code, 0);
+  if (result.committed_offset == -1) return std::nullopt;
+  return result.committed_offset;
 }
 
 ExchangePtr GroupFixture::delete_offset(const std::string& group, const std::string& topic, int32_t partition) {
-  wire::OffsetDeleteRequest::Partition one;
-  one.partition_index = partition;
+  wire::OffsetDeleteRequest::Partition requested;
+  requested.partition_index = partition;
   wire::OffsetDeleteRequest::Topic of;
   of.name = std::string_view(topic);
-  of.partitions = std::span(&one, 1);
+  of.partitions = std::span(&requested, 1);
   wire::OffsetDeleteRequest made;
   made.group_id = std::string_view(group);
   made.topics = std::span(&of, 1);

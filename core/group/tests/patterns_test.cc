@@ -11,7 +11,7 @@ using metadata_testing::cluster_of;
 
 std::set<TopicId> topics_of(const Consumer& consumer) {
   std::set<TopicId> topics;
-  for (const AssignedPartition& one : consumer.owned()) topics.insert(one.topic);
+  for (const AssignedPartition& partition : consumer.owned()) topics.insert(partition.topic);
   return topics;
 }
 

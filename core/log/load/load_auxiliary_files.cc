@@ -84,9 +84,10 @@ IoResult<std::optional<LeaderEpochs>> read_epochs(const PartitionDirectory& dire
 IoResult<std::unique_ptr<SegmentIndexes>> read_active_indexes(const PartitionDirectory& directory,
                                                               const PartitionCheckpoint& stop,
                                                               const SideFileContent& side_file) {
-  const auto summary = std::find_if(
-      side_file.segments.begin(), side_file.segments.end(),
-      [&](const SegmentSummary& one) { return one.base == stop.active_base && one.size == stop.active_size; });
+  const auto summary =
+      std::find_if(side_file.segments.begin(), side_file.segments.end(), [&](const SegmentSummary& segment) {
+        return segment.base == stop.active_base && segment.size == stop.active_size;
+      });
   if (summary == side_file.segments.end()) return std::unique_ptr<SegmentIndexes>();
   return read_indexes(directory.disk, directory.marks, directory.name, *summary);
 }

@@ -149,8 +149,9 @@ void truncate_auxiliary_state(const PartitionFiles& files, Offset newest_snapsho
   // A segment that was read gets new index files, and they are not those that the side file describes.
   const size_t forgotten = std::erase_if(side_file.segments, [&](const SegmentSummary& summary) {
     if (summary.end > log.log_end) return true;
-    const auto kept = std::find_if(log.segments.begin(), log.segments.end(),
-                                   [&](const LoadedSegment& one) { return one.content.base() == summary.base; });
+    const auto kept = std::find_if(log.segments.begin(), log.segments.end(), [&](const LoadedSegment& segment) {
+      return segment.content.base() == summary.base;
+    });
     return kept == log.segments.end() || !kept->sealed;
   });
   const bool windows_too = side_file.windows_offset > log.log_end;
@@ -191,7 +192,7 @@ IoResult<> apply(const FileOperation& change, const PartitionDirectory& director
                  const std::vector<OpenSegment>& open) {
   const auto file = [&]() -> File& {
     const auto found =
-        std::find_if(open.begin(), open.end(), [&](const OpenSegment& one) { return one.base == change.at; });
+        std::find_if(open.begin(), open.end(), [&](const OpenSegment& segment) { return segment.base == change.at; });
     OTTLA_ASSERT(found != open.end(), change.at);
     return *found->file;
   };

@@ -54,8 +54,9 @@ LoadResult<> finish_swap(Offset base, const PartitionDirectory& directory, Parti
   // gone.
   OTTLA_TRY_DONE(directory.sync());
   OTTLA_TRY_DONE(directory.disk.rename(swap, log));
-  std::erase_if(files.segments, [&](const SegmentFile& one) {
-    return one.base == base || (one.base > base && one.base < end);  // an empty file ends at its base
+  std::erase_if(files.segments, [&](const SegmentFile& segment_file) {
+    return segment_file.base == base ||
+           (segment_file.base > base && segment_file.base < end);  // an empty file ends at its base
   });
   files.segments.push_back({.base = base, .replaced = true});
   files.compacted.push_back({.base = base, .end = end});
@@ -74,7 +75,7 @@ LoadResult<> resolve_replacement_note(Offset base, const PartitionDirectory& dir
   const std::string log = directory.path(base, kLogSuffix);
   const std::string note_path = directory.path(base, kReplacementNoteSuffix);
   const auto segment = std::find_if(files.segments.begin(), files.segments.end(),
-                                    [&](const SegmentFile& one) { return one.base == base; });
+                                    [&](const SegmentFile& segment_file) { return segment_file.base == base; });
   if (segment == files.segments.end()) {
     // The segment is gone and its note was left. It must go too, because another segment may have this base one day.
     OTTLA_TRY_DONE(unlink_if_exists(directory.disk, note_path));
@@ -100,14 +101,16 @@ LoadResult<> resolve_replacement_note(Offset base, const PartitionDirectory& dir
     directory.marks.hit(Mark::damage_below_recovery_point);
     return Failure(Damage{log + " matches neither the compacted segment nor the original"});
   }
-  const auto is_original = [&](const SegmentFile& one) { return one.base > base && one.base < found->end; };
+  const auto is_original = [&](const SegmentFile& segment_file) {
+    return segment_file.base > base && segment_file.base < found->end;
+  };
   // A process that was killed may have left the new file's name in the cache alone. If a power loss took that name when
   // the originals are gone, their records would be lost.
   if (std::any_of(files.segments.begin(), files.segments.end(), is_original)) OTTLA_TRY_DONE(directory.sync());
-  for (const SegmentFile& one : files.segments) {
-    if (!is_original(one)) continue;
+  for (const SegmentFile& segment_file : files.segments) {
+    if (!is_original(segment_file)) continue;
     directory.marks.hit(Mark::original_left_behind);
-    OTTLA_TRY_DONE(unlink_segment(directory.disk, directory.name, one.base));
+    OTTLA_TRY_DONE(unlink_segment(directory.disk, directory.name, segment_file.base));
   }
   std::erase_if(files.segments, is_original);
   files.compacted.push_back({.base = base, .end = found->end});

@@ -128,7 +128,8 @@ LoadJob::Next LoadJob::start_empty_at(Offset start) {
     // deleted. If a crash came then, an original that is still there would count again.
     const auto& current = input_.known->segments;
     std::stable_partition(bases.begin(), bases.end(), [&](Offset base) {
-      return std::none_of(current.begin(), current.end(), [&](const SegmentSummary& one) { return one.base == base; });
+      return std::none_of(current.begin(), current.end(),
+                          [&](const SegmentSummary& summary) { return summary.base == base; });
     });
   }
   const bool is_log_end = input_.restart_at == input_.trusted_end;

@@ -20,7 +20,8 @@ void LoadPlan::read_from(Offset offset) {
 void LoadPlan::choose_snapshots(const std::vector<Offset>& in_directory) {
   Offset newest = std::min(trusted_end, truncate_to.value_or(trusted_end));
   // The aborted index of a segment that is read comes from the replay of all its batches, so the replay starts there.
-  const auto first_read = std::find_if(segments.begin(), segments.end(), [](const auto& one) { return one.read; });
+  const auto first_read =
+      std::find_if(segments.begin(), segments.end(), [](const auto& segment) { return segment.read; });
   if (first_read != segments.end()) newest = std::min(newest, first_read->base);
   // If producer state started from a snapshot inside a segment, the segment would have to be read for the batches
   // behind it.

@@ -74,7 +74,7 @@ FileOperations changes_after_truncation(const LoadPlan& plan, const PartitionFil
   }
 
   // The oldest segment is removed first, and each removal is durable before the next, so a crash leaves no gap.
-  for (const Offset one : dropped) changes.push_back({.kind = Kind::unlink_segment, .at = one});
+  for (const Offset dropped_base : dropped) changes.push_back({.kind = Kind::unlink_segment, .at = dropped_base});
   log.epochs_unsaved_from = std::min(log.epochs_unsaved_from.value_or(end), end);
   truncate_auxiliary_state(files, end, read, changes);
   if (truncation.rewrite && !log.topic_id.is_zero()) {

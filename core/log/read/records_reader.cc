@@ -9,8 +9,8 @@ namespace ottla {
 LogResult<std::optional<ReplicatedLog::Records>> RecordsReader::read(Log& log, Offset offset, Offset end,
                                                                      size_t size_max) {
   using Records = ReplicatedLog::Records;
-  const auto pending =
-      std::find_if(cold_.begin(), cold_.end(), [&](const PendingRead& one) { return one.offset == offset; });
+  const auto pending = std::find_if(cold_.begin(), cold_.end(),
+                                    [&](const PendingRead& cold_read) { return cold_read.offset == offset; });
   const bool was_cold = pending != cold_.end();
   if (was_cold && pending->job.has_value()) return std::optional<Records>();
   const ReadRequest request{

@@ -74,15 +74,15 @@ class TracedProducer {
     waiting_[appended_++] = {&log, appended->last_offset + 1};
   }
   void acknowledge() {
-    for (auto one = waiting_.begin(); one != waiting_.end();) {
-      const auto& [log, end] = one->second;
+    for (auto job = waiting_.begin(); job != waiting_.end();) {
+      const auto& [log, end] = job->second;
       if (log->durable_end() < end) {
-        ++one;
+        ++job;
         continue;
       }
-      const std::string line = "acknowledged " + std::to_string(one->first);
+      const std::string line = "acknowledged " + std::to_string(job->first);
       ASSERT_EQ(::write(null_.number(), line.data(), line.size()), static_cast<ssize_t>(line.size()));
-      one = waiting_.erase(one);
+      job = waiting_.erase(job);
     }
   }
 
@@ -147,7 +147,7 @@ class Trace {
   [[nodiscard]] size_t acknowledged_count() const { return acknowledged_count_; }
   [[nodiscard]] size_t file_count() const {
     std::map<std::string, int> files;
-    for (const Write& one : writes_) ++files[one.path];
+    for (const Write& write : writes_) ++files[write.path];
     return files.size();
   }
 

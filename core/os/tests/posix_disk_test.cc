@@ -338,13 +338,13 @@ TEST_F(PosixDiskTest, read_cached_does_not_wait_for_the_device) {
 }
 
 TEST_F(PosixDiskTest, a_write_beyond_the_end_asserts_even_if_another_file_object_grew_it) {
-  const FilePtr one = create("a", "abc");
-  const FilePtr other = open("a", Access::read_write);
-  write(*other, 3, "def");
-  write(*one, 6, "ghi");
+  const FilePtr first = create("a", "abc");
+  const FilePtr second = open("a", Access::read_write);
+  write(*second, 3, "def");
+  write(*first, 6, "ghi");
   EXPECT_EQ(content("a"), "abcdefghi");
-  EXPECT_DEATH((void)other->write(10, BytesView::of("x")), "size_seen_=9");
-  EXPECT_DEATH((void)other->truncate(10), "size_now=9");
+  EXPECT_DEATH((void)second->write(10, BytesView::of("x")), "size_seen_=9");
+  EXPECT_DEATH((void)second->truncate(10), "size_now=9");
 }
 
 }  // namespace

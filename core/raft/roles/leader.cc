@@ -417,7 +417,8 @@ std::vector<QuorumNode> Leader::nodes() const {
                            .log_end = has_responded ? replica.synced_end : Offset(-1),
                            .last_contact = replica.last_contact_wall_time,
                            .last_caught_up = replica.last_caught_up_wall_time};
-    const auto at = std::ranges::find_if(nodes, [&](const QuorumNode& one) { return one.node.id >= known.node.id; });
+    const auto at =
+        std::ranges::find_if(nodes, [&](const QuorumNode& listed) { return listed.node.id >= known.node.id; });
     if (known.is_voter) {
       *at = known;
     } else {
@@ -464,7 +465,8 @@ VoterChange Leader::remove_voter(const Voter& voter) {
     // One of the removed nodes has to be forgotten. A node that is down is probably gone for good, while a running one
     // would be promoted again.
     const Voter* down = std::find_if(next.removed.begin(), next.removed.end(), [&](const Voter& node) {
-      return std::ranges::none_of(replicas_, [&](const auto& one) { return one.node == node && is_streaming(one); });
+      return std::ranges::none_of(replicas_,
+                                  [&](const auto& replica) { return replica.node == node && is_streaming(replica); });
     });
     next.removed.remove((down == next.removed.end() ? next.removed.begin() : down)->id);
   }
@@ -475,7 +477,9 @@ VoterChange Leader::remove_voter(const Voter& voter) {
 // --- Leadership transfer
 
 void Leader::resign() {
-  const auto is_successor = [&](const ReplicaState& one) { return is_streaming(one) && voters().has(one.node); };
+  const auto is_successor = [&](const ReplicaState& replica) {
+    return is_streaming(replica) && voters().has(replica.node);
+  };
   if (is_resigning() || std::ranges::none_of(replicas_, is_successor)) return;
   resigning_until_ = context_.now + kTransferTimeout;
 }

@@ -105,7 +105,7 @@ inline const VoterSet& voters(Bits bits) {
 
 inline Bits bits(const VoterSet& set) {
   Bits bits;
-  for (const Voter& one : set) bits = bits.with(one.id.value(), one.directory.bytes[1]);
+  for (const Voter& voter : set) bits = bits.with(voter.id.value(), voter.directory.bytes[1]);
   return bits;
 }
 

@@ -111,18 +111,18 @@ std::vector<BadBatch> bad_headers() {
 
 // These errors are in the records, so they are tried with every codec.
 std::vector<BadBatch> bad_records() {
-  const std::string one = RawRecord().encode();
+  const std::string record = RawRecord().encode();
   const std::string overflowing = "\xff\xff\xff\xff\x7f";
   RawRecord wrong_delta;
   wrong_delta.offset_delta = 1;
   std::vector<BadBatch> bad_batches = {
-      {BatchErrorKind::records_missing, with_body(one, 2), {}, 1},
-      {BatchErrorKind::bytes_after_records, with_body(one + one)},
-      {BatchErrorKind::bytes_after_records, with_body(one + '\0')},
+      {BatchErrorKind::records_missing, with_body(record, 2), {}, 1},
+      {BatchErrorKind::bytes_after_records, with_body(record + record)},
+      {BatchErrorKind::bytes_after_records, with_body(record + '\0')},
       {BatchErrorKind::records_missing, with_record([](RawRecord& r) { r.length = 100; }), {}, 0},
       {BatchErrorKind::records_missing, with_record([](RawRecord& r) { r.length = 1'000'000; }), {}, 0},
       {BatchErrorKind::records_missing, with_body("\x80\x80\x80", 1), {}, 0},
-      {BatchErrorKind::varint_overflow, with_body(overflowing + one), {}, 0},
+      {BatchErrorKind::varint_overflow, with_body(overflowing + record), {}, 0},
       {BatchErrorKind::negative_size, with_record([](RawRecord& r) { r.length = -1; }), {}, 0},
       {BatchErrorKind::negative_size, with_record([](RawRecord& r) { r.key_size = -2; }), {}, 0},
       {BatchErrorKind::negative_size, with_record([](RawRecord& r) { r.value_size = -2; }), {}, 0},
@@ -155,7 +155,7 @@ std::vector<BadBatch> bad_records() {
       {BatchErrorKind::record_length_mismatch, with_record([](RawRecord& r) { r.headers = "x"; }), {}, 0},
       {BatchErrorKind::record_attributes, with_record([](RawRecord& r) { r.attributes = 1; }), {}, 0},
       {BatchErrorKind::offset_delta_mismatch, with_body(wrong_delta.encode()), {}, 0},
-      {BatchErrorKind::offset_delta_mismatch, with_body(one + one, 2), {}, 1},
+      {BatchErrorKind::offset_delta_mismatch, with_body(record + record, 2), {}, 1},
       {BatchErrorKind::varint_overflow, with_record([](RawRecord& r) { r.key_size = int64_t{1} << 40; }), {}, 0},
       {BatchErrorKind::timestamp_overflow,
        with_record([](RawRecord& r) { r.timestamp_delta = std::numeric_limits<int64_t>::max(); }),

@@ -19,7 +19,7 @@ bool covers(const JsonValue* actual, const JsonValue& expected) {
                                                     [](const auto& a, const auto& b) { return covers(&a, b); });
   }
   return std::ranges::all_of(expected.members(),
-                             [&](const auto& one) { return covers(actual->find(one.name), one.value); });
+                             [&](const auto& member) { return covers(actual->find(member.name), member.value); });
 }
 
 // Each line is "METHOD TARGET BODY => EXPECTED", with ' for ". A body that is no object is a schema's text. EXPECTED is

@@ -67,15 +67,16 @@ struct FailureModel {
          [](State& next) { next.addition = next.leader; });
     if (now.controller == kChangesMax) return;
     static constexpr BrokerId kBoth[] = {kLeader, kFollower};
-    emit("it lags", changed(now, [](LeaderAndIsr& one) { set_isr(one, std::span(kBoth).first(1)); }));
-    emit("a new epoch begins", changed(now, [](LeaderAndIsr& one) { lead(one, kLeader); }));
+    emit("it lags", changed(now, [](LeaderAndIsr& partition) { set_isr(partition, std::span(kBoth).first(1)); }));
+    emit("a new epoch begins", changed(now, [](LeaderAndIsr& partition) { lead(partition, kLeader); }));
     // A third replica joins the ISR, which clears the ELR.
-    emit("the ISR is large enough", changed(now, [](LeaderAndIsr& one) { update_min_isr(one, 1); }));
+    emit("the ISR is large enough", changed(now, [](LeaderAndIsr& partition) { update_min_isr(partition, 1); }));
     if (now.addition == now.controller)
-      emit("it is added", changed(now, [](LeaderAndIsr& one) { set_isr(one, kBoth); }));
+      emit("it is added", changed(now, [](LeaderAndIsr& partition) { set_isr(partition, kBoth); }));
     if (now.report == now.images[now.controller].leader_epoch)
-      emit("its report arrives",
-           changed(now, [](LeaderAndIsr& one) { on_follower_failure(one, kFollower, ReplicaFailure::damaged); }));
+      emit("its report arrives", changed(now, [](LeaderAndIsr& partition) {
+             on_follower_failure(partition, kFollower, ReplicaFailure::damaged);
+           }));
   }
 
   static const char* broken(const State& state) {

@@ -89,7 +89,8 @@ TEST(LogMaintenance, compacts_and_remembers_how_far) {
   }
   const auto keys = [&] {
     const Values values = world.values("t");
-    return std::count_if(values.begin(), values.end(), [](const auto& one) { return one.second.starts_with("k0="); });
+    return std::count_if(values.begin(), values.end(),
+                         [](const auto& entry) { return entry.second.starts_with("k0="); });
   };
   EXPECT_EQ(keys(), 10);
   for (int i = 0; i < 4; ++i) {

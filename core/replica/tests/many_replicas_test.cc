@@ -24,7 +24,7 @@ struct ShortTurnsWorld : ReplicaWorld {
   }
   size_t directories_named(std::string_view suffix) {
     return std::ranges::count_if(disk().list("").value(),
-                                 [&](const DirectoryEntry& one) { return one.name.ends_with(suffix); });
+                                 [&](const DirectoryEntry& entry) { return entry.name.ends_with(suffix); });
   }
 };
 

@@ -69,11 +69,11 @@ State renamed(const State& s, const Names& to) {
     broker.outdated = set(broker.outdated);
   }
   for (int v = 0; v <= next.latest; ++v) {
-    Partition& one = next.versions[v];
-    one.leader = static_cast<uint8_t>(to[one.leader]);
-    one.in_sync = set(one.in_sync);
-    one.in_elr = set(one.in_elr);
-    one.assigned = set(one.assigned);
+    Partition& version = next.versions[v];
+    version.leader = static_cast<uint8_t>(to[version.leader]);
+    version.in_sync = set(version.in_sync);
+    version.in_elr = set(version.in_elr);
+    version.assigned = set(version.assigned);
   }
   next.request.in_sync = set(next.request.in_sync);
   next.request.outdated = set(next.request.outdated);
@@ -89,10 +89,11 @@ State canonical(const State& s) {
   static constexpr Names kNames[] = {{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}};
   uint64_t keys[kBrokers] = {};
   for (int b = 0; b < kBrokers; ++b) {
-    const Broker& one = s.brokers[b];
-    std::memcpy(&keys[b], one.log, sizeof one.log);
-    keys[b] = keys[b] << 8 | one.synced_end << 6 | one.high_watermark << 4 | one.incarnation << 2 | one.follows;
-    keys[b] = keys[b] << 8 | one.image << 4 | (latest(s).leader == b) << 1 | has(latest(s).in_sync, b);
+    const Broker& broker = s.brokers[b];
+    std::memcpy(&keys[b], broker.log, sizeof broker.log);
+    keys[b] =
+        keys[b] << 8 | broker.synced_end << 6 | broker.high_watermark << 4 | broker.incarnation << 2 | broker.follows;
+    keys[b] = keys[b] << 8 | broker.image << 4 | (latest(s).leader == b) << 1 | has(latest(s).in_sync, b);
   }
   State least = s;
   bool found = false;

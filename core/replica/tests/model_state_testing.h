@@ -88,7 +88,7 @@ inline bool is_leader(const State& s, int b) {
 // --- The model in the types of the rules
 
 inline int log_end(const ModelLog& log) {
-  return static_cast<int>(std::find_if(log, log + kRecordsMax, [](Record one) { return one.id == 0; }) - log);
+  return static_cast<int>(std::find_if(log, log + kRecordsMax, [](Record record) { return record.id == 0; }) - log);
 }
 
 // As LeaderEpochs::end_of(). There is no epoch 0 in a log.
@@ -146,9 +146,9 @@ inline Partition after(const Partition& before, Set alive, int first, auto chang
   Partition after = before;
   after.in_sync = after.in_elr = 0;
   for (const ReplicaStatus& replica : state.replicas) {
-    const Set one = only(replica.broker.value() - 1);
-    after.in_sync |= replica.in_sync ? one : 0;
-    after.in_elr |= replica.in_elr ? one : 0;
+    const Set broker_bit = only(replica.broker.value() - 1);
+    after.in_sync |= replica.in_sync ? broker_bit : 0;
+    after.in_elr |= replica.in_elr ? broker_bit : 0;
   }
   after.has_leader = state.leader != kNoBroker;
   after.leader = static_cast<uint8_t>((after.has_leader ? state.leader : state.last_leader).value() - 1);
@@ -160,10 +160,10 @@ inline Partition after(const Partition& before, Set alive, int first, auto chang
 inline std::span<const BrokerId> members(Set set) {
   static const auto kSets = [] {
     std::array<std::array<BrokerId, kBrokers>, kAllBrokers + 1> sets;
-    for (int one = 0; one <= kAllBrokers; ++one) {
+    for (int bits = 0; bits <= kAllBrokers; ++bits) {
       size_t count = 0;
       for (int b = 0; b < kBrokers; ++b) {
-        if (has(static_cast<Set>(one), b)) sets[one][count++] = id(b);
+        if (has(static_cast<Set>(bits), b)) sets[bits][count++] = id(b);
       }
     }
     return sets;

@@ -67,7 +67,7 @@ class PartitionLeaderTest : public testing::Test {
     leader_.maybe_alter_isr(own(), kLagMax);
     std::vector<int32_t> ids;
     if (const auto request = leader_.take_request(now_)) {
-      for (const AlterIsrRequest::Member& one : request->members) ids.push_back(one.id.value());
+      for (const AlterIsrRequest::Member& member : request->members) ids.push_back(member.id.value());
       reported_on_disk_ = request->on_disk;
     }
     return ids;

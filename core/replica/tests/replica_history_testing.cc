@@ -134,7 +134,7 @@ class History {
   void remove(const std::string& name) {
     trace_ += " -" + name;
     world_.delete_topic(name);
-    std::erase_if(model_, [&](const auto& one) { return one.first.first == name; });
+    std::erase_if(model_, [&](const auto& entry) { return entry.first.first == name; });
   }
 
   Replica* usable(const PartitionKey& key) {

@@ -54,7 +54,7 @@ void ReplicaWorld::end_process() {
 bool ReplicaWorld::start() {
   end_process();
   DataDirectoryOptions directories;
-  for (const auto& one : disks) directories.disks.push_back(one.get());
+  for (const auto& disk : disks) directories.disks.push_back(disk.get());
   directories.node = options_.id;
   directories.logs.turn_work_max = options_.turn_work_max;
   auto opened = open_data_directories(directories, jobs, lines, marks, entropy_, now);
@@ -64,7 +64,8 @@ bool ReplicaWorld::start() {
   }
   open_ = std::move(*opened);
   std::vector<ReplicaManager::Directory> owned;
-  for (const OpenDirectory& one : open_.directories) owned.push_back({.logs = one.logs.get(), .id = one.id});
+  for (const OpenDirectory& directory : open_.directories)
+    owned.push_back({.logs = directory.logs.get(), .id = directory.id});
   replicas_ = std::make_unique<ReplicaManager>(
       ReplicaManager::Options{.self = options_.id,
                               .node = &node,
@@ -82,7 +83,7 @@ void ReplicaWorld::kill() { start(); }
 
 void ReplicaWorld::crash() {
   end_process();
-  for (const auto& one : disks) one->crash();
+  for (const auto& disk : disks) disk->crash();
   start();
 }
 

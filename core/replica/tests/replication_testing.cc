@@ -158,8 +158,8 @@ bool ReplicationWorld::lose_disk(size_t broker) {
   return true;
 }
 
-void ReplicationWorld::drop_link(size_t one, size_t other) {
-  for (const auto& [from, to] : {std::pair(one, other), std::pair(other, one)}) {
+void ReplicationWorld::drop_link(size_t first, size_t second) {
+  for (const auto& [from, to] : {std::pair(first, second), std::pair(second, first)}) {
     links_[{from, to}].clear();
     if (brokers_[to].is_up) brokers_[to].world->replicas().peer_closed(id(from));
   }
@@ -226,16 +226,16 @@ void ReplicationWorld::send_messages(size_t broker) {
   ReplicaManager& replicas = brokers_[broker].world->replicas();
   std::vector<ReplicationEnvelope> outgoing;
   replicas.drain_messages(outgoing);
-  for (ReplicationEnvelope& one : outgoing) {
-    const size_t to = place(one.to);
+  for (ReplicationEnvelope& envelope : outgoing) {
+    const size_t to = place(envelope.to);
     if (!brokers_[to].is_up) {
-      replicas.peer_closed(one.to);
+      replicas.peer_closed(envelope.to);
       continue;
     }
     auto& queue = links_[{broker, to}];
     Instant arrives = now_ + delay();
     if (!queue.empty()) arrives = std::max(arrives, queue.back().arrives);
-    queue.push_back({arrives, std::move(one.message)});
+    queue.push_back({arrives, std::move(envelope.message)});
   }
   for (AlterIsrRequest& request : replicas.take_alter_isr_requests()) {
     alter_isr_calls_.push_back({.arrives = now_ + delay(),
@@ -320,7 +320,7 @@ void ReplicationWorld::forget_recovered_brokers() {
 
 AlterIsrResult ReplicationWorld::alter_isr(BrokerId leader, const AlterIsrRequest& request) {
   std::vector<AlterPartition::Replica> members;
-  for (const AlterIsrRequest::Member& one : request.members) members.push_back({one.id, one.broker_epoch});
+  for (const AlterIsrRequest::Member& member : request.members) members.push_back({member.id, member.broker_epoch});
   AlterPartition alter{.id = leader, .epoch = latest_->find_broker(leader)->epoch, .partitions = {}};
   alter.partitions.push_back({.topic = request.topic,
                               .index = request.index,

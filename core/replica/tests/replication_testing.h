@@ -47,7 +47,7 @@ class ReplicationWorld {
   bool lose_disk(size_t broker);
   bool change_durability();
   void start(size_t broker);
-  void drop_link(size_t one, size_t other);
+  void drop_link(size_t first, size_t second);
   void fence_live_broker(size_t broker);  // the controller fences it, though it is alive
   void damage_log(size_t broker);
 

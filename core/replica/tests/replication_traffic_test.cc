@@ -32,7 +32,7 @@ class ReplicationTrafficTest : public testing::Test {
     std::vector<ReplicationEnvelope> sent;
     world.replicas().drain_messages(sent);
     std::vector<ReplicationMessage> messages;
-    for (ReplicationEnvelope& one : sent) messages.push_back(std::move(one.message));
+    for (ReplicationEnvelope& envelope : sent) messages.push_back(std::move(envelope.message));
     return messages;
   }
   // Those of one kind.
@@ -40,8 +40,8 @@ class ReplicationTrafficTest : public testing::Test {
   std::vector<typename Message::Partition> sent() {
     std::vector<typename Message::Partition> all;
     for (const ReplicationMessage& message : turn()) {
-      const auto* one = std::get_if<Message>(&message);
-      if (one != nullptr) all.insert(all.end(), one->partitions.begin(), one->partitions.end());
+      const auto* typed = std::get_if<Message>(&message);
+      if (typed != nullptr) all.insert(all.end(), typed->partitions.begin(), typed->partitions.end());
     }
     return all;
   }
@@ -203,9 +203,9 @@ TEST_F(ReplicationTrafficTest, survives_offsets_that_cannot_be) {
     world.pass(Duration::from_s(1));
     const auto messages_sent = sent<ReplicationRequest>();
     ASSERT_EQ(messages_sent.size(), 1U);
-    const ReplicationResponse::Partition one{
+    const ReplicationResponse::Partition response{
         .stream = messages_sent.front().stream, .verdict = verdict, .epoch_end = {}, .log_start = start};
-    world.replicas().receive(kOther, ReplicationResponse{.partitions = {one}});
+    world.replicas().receive(kOther, ReplicationResponse{.partitions = {response}});
     world.settle();
     if (verdict != ReplicationResponse::Verdict::accepted) return;
     BytesBuffer changed;
@@ -232,9 +232,9 @@ TEST_F(ReplicationTrafficTest, backs_off_while_the_leader_is_not_ready) {
   size_t requests = 0;
   for (int step = 0; step < 1000; ++step) {
     world.pass(Duration::from_ms(10));
-    for (const ReplicationRequest::Partition& one : sent<ReplicationRequest>()) {
+    for (const ReplicationRequest::Partition& request : sent<ReplicationRequest>()) {
       ++requests;
-      const ReplicationResponse::Partition no{.stream = one.stream, .epoch_end = {}, .log_start = {}};
+      const ReplicationResponse::Partition no{.stream = request.stream, .epoch_end = {}, .log_start = {}};
       world.replicas().receive(kOther, ReplicationResponse{.partitions = {no}});
     }
   }
@@ -393,7 +393,7 @@ class ShortTurns : public ReplicationTrafficTest {
       auto in_turn = sent<Message>();
       EXPECT_LE(in_turn.size(), kPartitionsInTurnMax);
       if constexpr (std::is_same_v<Message, ReplicationBatches>) {
-        std::erase_if(in_turn, [](const auto& one) { return one.batches.empty(); });  // only a high watermark
+        std::erase_if(in_turn, [](const auto& chunk) { return chunk.batches.empty(); });  // only a high watermark
       }
       count += in_turn.size();
       if (world.replicas().next_deadline() > world.now) return count;

@@ -38,16 +38,16 @@ std::string BrokerView::full_disk_of(const Replica& leader) const {
 
 const GroupCoordinator* BrokerView::groups() const {
   if (!broker_.ready()) return nullptr;
-  for (const auto& one : parts_of(broker_).groups->all()) {
-    if (one.coordinator != nullptr) return one.coordinator;
+  for (const auto& shard : parts_of(broker_).groups->all()) {
+    if (shard.coordinator != nullptr) return shard.coordinator;
   }
   return nullptr;
 }
 
 const TransactionCoordinator* BrokerView::transactions() const {
   if (!broker_.ready()) return nullptr;
-  for (const auto& one : parts_of(broker_).transactions->all()) {
-    if (one.coordinator != nullptr) return one.coordinator;
+  for (const auto& shard : parts_of(broker_).transactions->all()) {
+    if (shard.coordinator != nullptr) return shard.coordinator;
   }
   return nullptr;
 }

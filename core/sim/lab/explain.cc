@@ -160,7 +160,7 @@ std::string explain_member(LabWorld& world, const LabMember& member, const Group
   std::vector<TopicPartition> own;
   const std::vector<TopicPartition> all = group.partitions();
   std::ranges::copy_if(all, std::back_inserter(own),
-                       [&](const TopicPartition& one) { return has_partition(*member.consumer(), one); });
+                       [&](const TopicPartition& partition) { return has_partition(*member.consumer(), partition); });
   if (own.empty()) {
     const size_t members = group.members().size();
     if (members > all.size()) {
@@ -172,9 +172,9 @@ std::string explain_member(LabWorld& world, const LabMember& member, const Group
   std::string text = name + " has read all available records of";
   for (size_t i = 0; i < own.size(); ++i) text += (i == 0 ? " " : i + 1 == own.size() ? " and " : ", ") + own[i].text();
   text += ".";
-  for (const TopicPartition& one : own) {
-    const PartitionImage& image = *world.image()->find_topic(one.topic)->find(one.partition);
-    text += " " + explain_partition(world, one, image);
+  for (const TopicPartition& partition : own) {
+    const PartitionImage& image = *world.image()->find_topic(partition.topic)->find(partition.partition);
+    text += " " + explain_partition(world, partition, image);
   }
   return text;
 }

@@ -42,13 +42,13 @@ std::vector<std::string> GroupHistory::members() const {
   const GroupCoordinator* group = coordinator();
   if (group == nullptr) return found;
   group->hard_state().consumers.members.for_each_from(MemberKeyView(group_, ""),
-                                                      [&](const MemberKey& key, const auto& one) {
-                                                        if (key.group == group_) found.push_back(one.client_id);
+                                                      [&](const MemberKey& key, const auto& member) {
+                                                        if (key.group == group_) found.push_back(member.client_id);
                                                         return key.group == group_;
                                                       });
   const ClassicGroup* classic = group->classic_group(group_);
   if (classic == nullptr) return found;
-  for (const auto& [id, one] : classic->members) found.push_back(one.client_id);
+  for (const auto& [id, member] : classic->members) found.push_back(member.client_id);
   return found;
 }
 

@@ -140,10 +140,10 @@ BrokerId Lab::node(Step& step) {
 }
 
 std::pair<BrokerId, BrokerId> Lab::link(Step& step) {
-  const BrokerId one = node(step);
-  const BrokerId other = node(step);
-  if (one == other) step.reject("expects two nodes, not node " + std::to_string(one.value()) + " twice");
-  return {one, other};
+  const BrokerId first = node(step);
+  const BrokerId second = node(step);
+  if (first == second) step.reject("expects two nodes, not node " + std::to_string(first.value()) + " twice");
+  return {first, second};
 }
 
 TopicPartition Lab::partition(Step& step) {
@@ -166,7 +166,7 @@ LabWriter* Lab::writer(Step& step) {
 }
 
 LabMember* Lab::member(std::string_view name) {
-  const auto found = std::ranges::find_if(members_, [&](const auto& one) { return one->name() == name; });
+  const auto found = std::ranges::find_if(members_, [&](const auto& member) { return member->name() == name; });
   return found == members_.end() ? nullptr : found->get();
 }
 
@@ -239,8 +239,8 @@ LabResult<std::string> Lab::create_topic(Step& step) {
     if (!outcome->has_value()) return false;
     if ((*outcome)->error != ErrorCode::none) return true;
     const TopicImage* image = world_.image()->find_topic(name);
-    return image != nullptr && std::ranges::all_of(image->partitions, [](const PartitionImage& one) {
-             return one.leader != kNoBroker && one.isr().size() == one.replicas().size();
+    return image != nullptr && std::ranges::all_of(image->partitions, [](const PartitionImage& partition) {
+             return partition.leader != kNoBroker && partition.isr().size() == partition.replicas().size();
            });
   });
   if (outcome->has_value() && (*outcome)->error != ErrorCode::none) {
@@ -284,7 +284,7 @@ LabMember::Membership Lab::membership(Step& step) {
 }
 
 std::string Lab::next_name(const std::string& group) {
-  const auto is_in_group = [&](const auto& one) { return one->membership().group == group; };
+  const auto is_in_group = [&](const auto& member) { return member->membership().group == group; };
   return group + "-" + std::to_string(std::ranges::count_if(members_, is_in_group) + 1);
 }
 
@@ -406,9 +406,9 @@ LabResult<std::string> Lab::restart(Step& step) { return change(step, LabWorld::
 LabResult<std::string> Lab::resume(Step& step) { return change(step, LabWorld::NodeState::running); }
 
 LabResult<std::string> Lab::cut(Step& step, bool is_cut) {
-  const auto [one, other] = link(step);
+  const auto [first, second] = link(step);
   OTTLA_TRY_DONE(record_step(step));
-  world_.cut(one, other, is_cut);
+  world_.cut(first, second, is_cut);
   return std::string();
 }
 
@@ -421,10 +421,10 @@ LabResult<std::string> Lab::slow(Step& step) {
 }
 
 LabResult<std::string> Lab::latency(Step& step) {
-  const auto [one, other] = link(step);
+  const auto [first, second] = link(step);
   const Duration added = step.ms_word();
   OTTLA_TRY_DONE(record_step(step));
-  world_.world().links().set_latency(one, other, added);
+  world_.world().links().set_latency(first, second, added);
   return std::string();
 }
 
@@ -581,9 +581,9 @@ BrokerId Lab::serving_node(const TopicPartition& partition) {
   electable.insert(electable.end(), image.elr().begin(), image.elr().end());
   BrokerId best = image.replicas().front();
   size_t most = 0;
-  for (const BrokerId one : electable) {
-    const size_t count = read_stored_log(world_.machine(one), partition).size();
-    if (count > most) best = one;
+  for (const BrokerId candidate : electable) {
+    const size_t count = read_stored_log(world_.machine(candidate), partition).size();
+    if (count > most) best = candidate;
     most = std::max(most, count);
   }
   return best;
@@ -616,8 +616,8 @@ LabResult<Table> Lab::lost(Step& step) {
                {"acknowledged_ms", Kind::decimal}});
   for (const TopicPartition& partition : where) {
     std::set<std::string> stored_values;
-    for (StoredRecord& one : read_stored_log(world_.machine(serving_node(partition)), partition)) {
-      stored_values.insert(std::move(one.value));
+    for (StoredRecord& stored : read_stored_log(world_.machine(serving_node(partition)), partition)) {
+      stored_values.insert(std::move(stored.value));
     }
     for (const LabWriter& writer : writers_) {
       for (size_t i = 0; i < writer.records().size(); ++i) {
@@ -645,10 +645,10 @@ LabResult<Table> Lab::duplicates(Step& step) {
                {"first_offset", Kind::integer}});
   for (const TopicPartition& partition : where) {
     std::map<std::string, Offset> first;
-    for (const StoredRecord& one : read_stored_log(world_.machine(serving_node(partition)), partition)) {
-      if (one.kind != StoredRecord::Kind::record || one.status == StoredRecord::Status::aborted) continue;
-      const auto [before, is_new] = first.emplace(one.value, one.offset);
-      if (!is_new) table.add(one.value, partition.topic, partition.partition, one.offset, before->second);
+    for (const StoredRecord& record : read_stored_log(world_.machine(serving_node(partition)), partition)) {
+      if (record.kind != StoredRecord::Kind::record || record.status == StoredRecord::Status::aborted) continue;
+      const auto [before, is_new] = first.emplace(record.value, record.offset);
+      if (!is_new) table.add(record.value, partition.topic, partition.partition, record.offset, before->second);
     }
   }
   return table;
@@ -657,7 +657,7 @@ LabResult<Table> Lab::duplicates(Step& step) {
 LabResult<Table> Lab::steps(Step& step) {
   OTTLA_TRY_DONE(step.end());
   Table table({{"ms", Kind::decimal}, {"step", Kind::text}});
-  for (const RecordedStep& one : recorded_steps_) table.add(ms_of(one.at), one.line);
+  for (const RecordedStep& recorded : recorded_steps_) table.add(ms_of(recorded.at), recorded.line);
   return table;
 }
 
@@ -671,7 +671,7 @@ LabResult<std::string> Lab::run_workload(Step& step) {
   const RunFunction run_workload = find_workload(workload.name);
   if (run_workload == nullptr) {
     std::vector<std::string> names;
-    for (const Workload& one : all_workloads()) names.emplace_back(one.name);
+    for (const Workload& known : all_workloads()) names.emplace_back(known.name);
     step.reject("there is no workload " + workload.name + "; there is " + join_list(names));
   }
   OTTLA_TRY_DONE(step.end());

@@ -32,8 +32,8 @@ std::vector<LabMember::ProcessedRecord> LabMember::records_of(const CompletedFet
 Table LabMember::handled() const {
   using Kind = Table::Kind;
   Table table({{"ms", Kind::decimal}, {"record", Kind::text}, {"partition", Kind::integer}, {"offset", Kind::integer}});
-  for (const ProcessedRecord& one : processed_)
-    table.add(ms_of(one.at), one.value, one.partition.partition, one.offset);
+  for (const ProcessedRecord& record : processed_)
+    table.add(ms_of(record.at), record.value, record.partition.partition, record.offset);
   return table;
 }
 

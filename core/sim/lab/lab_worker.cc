@@ -63,8 +63,8 @@ void LabWorker::kill_before(std::string_view step) {
 }
 
 bool LabWorker::has_zombie() const {
-  return std::ranges::any_of(processes_,
-                             [this](const Process& one) { return !one.is_finished && &one != &processes_.back(); });
+  return std::ranges::any_of(
+      processes_, [this](const Process& process) { return !process.is_finished && &process != &processes_.back(); });
 }
 
 void LabWorker::leave() {
@@ -129,9 +129,9 @@ void LabWorker::read(Process& process) {
   while (waiting.empty()) {
     if (!process.consumer->poll(taken)) return;
     std::vector<int64_t> offsets;
-    for (ProcessedRecord& one : records_of(taken.fetched, scratch_)) {
-      offsets.push_back(one.offset.value());
-      waiting.push_back(std::move(one));
+    for (ProcessedRecord& record : records_of(taken.fetched, scratch_)) {
+      offsets.push_back(record.offset.value());
+      waiting.push_back(std::move(record));
     }
     if (!process.consumer->deliver(offsets)) waiting.clear();
   }
@@ -148,14 +148,14 @@ void LabWorker::write(Process& process) {
     if (!process.producer->is_ready()) return;  // it looks again when the coordinator has responded
     (void)process.producer->begin_transaction();
   }
-  for (ProcessedRecord& one : process.pending) {
-    one.at = world_.now();
-    processed_.push_back(one);
-    const std::string text = "invoice for " + one.value;
-    const auto index = static_cast<int32_t>(one.offset.value() % options_.partition_count);
-    const ErrorCode error =
-        process.producer->append({options_.target, PartitionIndex(index)},
-                                 {.timestamp = SimWallClock().at(Instant() + one.at), .value = BytesView::of(text)}, 0);
+  for (ProcessedRecord& record : process.pending) {
+    record.at = world_.now();
+    processed_.push_back(record);
+    const std::string text = "invoice for " + record.value;
+    const auto index = static_cast<int32_t>(record.offset.value() % options_.partition_count);
+    const ErrorCode error = process.producer->append(
+        {options_.target, PartitionIndex(index)},
+        {.timestamp = SimWallClock().at(Instant() + record.at), .value = BytesView::of(text)}, 0);
     OTTLA_ASSERT(error == ErrorCode::none);
     ++process.unacknowledged;
   }

@@ -76,16 +76,16 @@ bool LabWorld::wait(const std::function<bool()>& done) {
 }
 
 LabResult<> LabWorld::change(BrokerId node, NodeState next) {
-  Node& one = nodes_[index(node)];
+  Node& state = nodes_[index(node)];
   SimMachine& host = machine(node);
   const auto reject = [&](const char* why) {
     return Failure(LabError{ErrorCode::invalid_state, "node " + std::to_string(node.value()) + " " + why});
   };
-  const bool is_dead = one.state == NodeState::killed || one.state == NodeState::lost_power;
+  const bool is_dead = state.state == NodeState::killed || state.state == NodeState::lost_power;
   switch (next) {
     case NodeState::running:
-      if (one.state == NodeState::running) return reject("runs already");
-      if (one.state == NodeState::paused) {
+      if (state.state == NodeState::running) return reject("runs already");
+      if (state.state == NodeState::paused) {
         host.resume();
       } else if (!host.start()) {
         return Failure(LabError{ErrorCode::invalid_state, "the node does not start: " + host.start_error()});
@@ -93,7 +93,7 @@ LabResult<> LabWorld::change(BrokerId node, NodeState next) {
       break;
     case NodeState::paused:
       if (is_dead) return reject("does not run, so it cannot be paused; restart it first");
-      if (one.state == next) return reject("is paused already");
+      if (state.state == next) return reject("is paused already");
       host.pause(kUntilResumed);
       break;
     case NodeState::killed:
@@ -106,19 +106,19 @@ LabResult<> LabWorld::change(BrokerId node, NodeState next) {
       for (SimClient& client : world_.clients()) client.drop_connections_to(host);
       break;
   }
-  one = {.state = next, .since = now()};
+  state = {.state = next, .since = now()};
   return {};
 }
 
-void LabWorld::cut(BrokerId one, BrokerId other, bool is_cut) {
+void LabWorld::cut(BrokerId first, BrokerId second, bool is_cut) {
   if (is_cut) {
-    cuts_.insert(std::minmax(one, other));
-    world_.links().cut(one, other);
-    world_.links().cut(other, one);
+    cuts_.insert(std::minmax(first, second));
+    world_.links().cut(first, second);
+    world_.links().cut(second, first);
   } else {
-    cuts_.erase(std::minmax(one, other));
-    world_.links().heal(one, other);
-    world_.links().heal(other, one);
+    cuts_.erase(std::minmax(first, second));
+    world_.links().heal(first, second);
+    world_.links().heal(second, first);
   }
 }
 
@@ -154,8 +154,8 @@ const PartitionImage* LabWorld::find(Step& step, const TopicPartition& partition
   std::vector<std::string> names;
   const TopicImage* topic = image()->find_topic(partition.topic);
   if (topic == nullptr) {
-    image()->for_each_topic([&](const TopicImage& one) {
-      if (!one.name.starts_with("__")) names.push_back(one.name);
+    image()->for_each_topic([&](const TopicImage& candidate) {
+      if (!candidate.name.starts_with("__")) names.push_back(candidate.name);
       return true;
     });
     step.reject("there is no topic " + partition.topic + "; " +

@@ -50,8 +50,10 @@ class LabWorld {
   [[nodiscard]] Duration since(BrokerId node) const { return nodes_[index(node)].since; }
   SimMachine& machine(BrokerId node) { return world_.machine(index(node)); }
   LabResult<> change(BrokerId node, NodeState state);
-  void cut(BrokerId one, BrokerId other, bool is_cut);
-  [[nodiscard]] bool is_cut(BrokerId one, BrokerId other) const { return cuts_.contains(std::minmax(one, other)); }
+  void cut(BrokerId first, BrokerId second, bool is_cut);
+  [[nodiscard]] bool is_cut(BrokerId first, BrokerId second) const {
+    return cuts_.contains(std::minmax(first, second));
+  }
   // "node 2, which was killed": what is wrong with a node, as a part of a sentence. Only its name if nothing is.
   [[nodiscard]] std::string describe(BrokerId node) const;
 

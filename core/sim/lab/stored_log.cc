@@ -70,12 +70,12 @@ Table table_of(const std::vector<StoredRecord>& records) {
                {"producer", Kind::integer},
                {"producer_epoch", Kind::integer},
                {"state", Kind::text}});
-  for (const StoredRecord& one : records) {
-    const bool has_producer = one.producer != kNoProducer;
-    table.add(one.offset, text(one.kind),
-              one.kind == StoredRecord::Kind::record ? std::optional(one.value) : std::nullopt,
-              has_producer ? std::optional(one.producer.value()) : std::nullopt,
-              has_producer ? std::optional<int64_t>(one.epoch.value()) : std::nullopt, text(one.status));
+  for (const StoredRecord& record : records) {
+    const bool has_producer = record.producer != kNoProducer;
+    table.add(record.offset, text(record.kind),
+              record.kind == StoredRecord::Kind::record ? std::optional(record.value) : std::nullopt,
+              has_producer ? std::optional(record.producer.value()) : std::nullopt,
+              has_producer ? std::optional<int64_t>(record.epoch.value()) : std::nullopt, text(record.status));
   }
   return table;
 }

@@ -21,7 +21,7 @@ void Counters::set(const std::vector<std::pair<std::string, int>>& values, Outco
   if (const ErrorCode error = writer_.write(records, of); error != ErrorCode::none) return reply->refuse(error);
   writer_.respond(std::move(reply));
   for (const auto& [name, value] : values) {
-    for (ReplyPtr& one : waiting_[name]) writer_.respond(std::move(one));
+    for (ReplyPtr& waiting : waiting_[name]) writer_.respond(std::move(waiting));
     waiting_.erase(name);
   }
 }

@@ -103,10 +103,10 @@ TEST(CoordinatorRuntime, a_full_batch_that_is_refused_in_the_middle_of_an_operat
   fixture.lead();
   Outcome outcome[5];
   fixture.log.fail_next_append(LogError::no_space);
-  for (Outcome& one : outcome) fixture.counters().set({{std::string(300, 'n'), 1}}, one);
+  for (Outcome& result : outcome) fixture.counters().set({{std::string(300, 'n'), 1}}, result);
   fixture.runtime.flush();
-  for (Outcome& one : outcome) EXPECT_EQ(one.refused + one.sent, 1);
-  for (Outcome& one : outcome) EXPECT_EQ(one.error, ErrorCode::coordinator_not_available);
+  for (Outcome& result : outcome) EXPECT_EQ(result.refused + result.sent, 1);
+  for (Outcome& result : outcome) EXPECT_EQ(result.error, ErrorCode::coordinator_not_available);
   EXPECT_EQ(fixture.counters().newest(), Plain());
 }
 

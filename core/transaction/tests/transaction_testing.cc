@@ -59,7 +59,7 @@ void TestMarkers::take(const TransactionMarkers& markers, MarkerReply& reply) {
 }
 
 void TestMarkers::take_waiting() {
-  for (Waiting& one : std::exchange(waiting_, {})) take(one.markers, *one.reply);
+  for (Waiting& waiting : std::exchange(waiting_, {})) take(waiting.markers, *waiting.reply);
 }
 
 void TestMarkers::drop_waiting() { waiting_.clear(); }

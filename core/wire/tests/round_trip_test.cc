@@ -78,16 +78,16 @@ TEST(RoundTrip, equal_notices_any_single_field_that_differs) {
   size_t seen = 0;
   for_each_version([&](const Message& message, Version version) {
     Arena arena;
-    AnyMessage one(message);
-    AnyMessage other(message);
-    random_message(message, version, prng, arena, one.get());
-    random_message(message, version, prng, arena, other.get());
+    AnyMessage first(message);
+    AnyMessage second(message);
+    random_message(message, version, prng, arena, first.get());
+    random_message(message, version, prng, arena, second.get());
     for (const Field& field : message.schema->all()) {
-      if (equal_member(field, one.get(), other.get())) continue;
+      if (equal_member(field, first.get(), second.get())) continue;
       ++seen;
-      ASSERT_FALSE(equal(*message.schema, one.get(), other.get())) << message.name() << " " << field.name;
+      ASSERT_FALSE(equal(*message.schema, first.get(), second.get())) << message.name() << " " << field.name;
     }
-    ASSERT_TRUE(equal(*message.schema, one.get(), one.get()));
+    ASSERT_TRUE(equal(*message.schema, first.get(), first.get()));
   });
   EXPECT_GT(seen, 1000U);
 }

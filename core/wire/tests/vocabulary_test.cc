@@ -55,8 +55,8 @@ TEST(Vocabulary, versions_are_inclusive_on_both_ends) {
 
 TEST(VocabularyDeathTest, asserts_on_the_value_of_null_and_on_an_index_past_the_end) {
   EXPECT_DEATH((void)*Nullable<String>(), "is_null");
-  const std::vector<int32_t> one{1};
-  EXPECT_DEATH((void)Array<int32_t>(one)[1], "at=1 count=1");
+  const std::vector<int32_t> numbers{1};
+  EXPECT_DEATH((void)Array<int32_t>(numbers)[1], "at=1 count=1");
   EXPECT_DEATH((void)Records::external(5).view(), "is_external");
 }
 

@@ -61,10 +61,10 @@ TEST_F(LogDirs, list_every_partition_and_the_free_space) {
 
 TEST_F(LogDirs, list_the_requested_partitions_once) {
   make_topics({"a", "b", "c"});
-  const int32_t one[] = {1};
+  const int32_t partition_1[] = {1};
   const int32_t some[] = {7, 0, -1, 0};
   const Request::Topic topics[] = {
-      {"c", one}, {"a", some}, {"unknown", one}, {"c", some}, {"__cluster_metadata", some}};
+      {"c", partition_1}, {"a", some}, {"unknown", partition_1}, {"c", some}, {"__cluster_metadata", some}};
   Request request;
   request.topics = topics;
   EXPECT_EQ(text_of(call<Request, Response>(request, 5)), "a:0 c:0:1");

@@ -20,9 +20,9 @@ class Offsets : public testing::Test {
     client = host.connect();
   }
   void produce(int64_t timestamp_ms, int count = 1) {
-    const SinglePartitionProduce one("t", 0,
-                                     make_batch({.count = count, .timestamp = Timestamp::from_ms(timestamp_ms)}));
-    ASSERT_EQ(only(host.call<ProduceResponse>(client, one.request, 9)).error_code, 0);
+    const SinglePartitionProduce single("t", 0,
+                                        make_batch({.count = count, .timestamp = Timestamp::from_ms(timestamp_ms)}));
+    ASSERT_EQ(only(host.call<ProduceResponse>(client, single.request, 9)).error_code, 0);
   }
   void send_request(int64_t timestamp, wire::Version version = 11, int32_t count = 1) {
     std::vector<wire::ListOffsetsRequest::Partition> partitions(1);
@@ -184,9 +184,9 @@ TEST_F(Offsets, are_returned_for_the_ends_of_leader_epochs) {
 }
 
 TEST_F(Offsets, of_producers_are_described) {
-  const SinglePartitionProduce one("t", 0,
-                                   make_batch({.count = 3, .producer = ProducerId(5), .epoch = ProducerEpoch(2)}));
-  host.call<ProduceResponse>(client, one.request, 9);
+  const SinglePartitionProduce produce("t", 0,
+                                       make_batch({.count = 3, .producer = ProducerId(5), .epoch = ProducerEpoch(2)}));
+  host.call<ProduceResponse>(client, produce.request, 9);
   std::vector<int32_t> indexes = {0, 4};
   std::vector<wire::DescribeProducersRequest::Topic> topics(1);
   topics[0].name = "t";

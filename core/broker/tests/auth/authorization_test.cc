@@ -78,12 +78,12 @@ class AuthorizationTest : public testing::Test {
   }
   ErrorCode commit(std::string_view group, std::string_view topic) {
     wire::OffsetCommitRequest::Partition partition;
-    wire::OffsetCommitRequest::Topic one;
-    one.name = topic;
-    one.partitions = std::span(&partition, 1);
+    wire::OffsetCommitRequest::Topic requested;
+    requested.name = topic;
+    requested.partitions = std::span(&partition, 1);
     wire::OffsetCommitRequest request;
     request.group_id = group;
-    request.topics = std::span(&one, 1);
+    request.topics = std::span(&requested, 1);
     return code(host.call<wire::OffsetCommitResponse>(alice, request, 8).topics[0].partitions[0].error_code);
   }
   // The first such request makes the topic of the offsets.
@@ -103,10 +103,10 @@ class AuthorizationTest : public testing::Test {
     return names;
   }
   ErrorCode metadata(std::string_view topic) {
-    wire::MetadataRequest::Topic one;
-    one.name = topic;
+    wire::MetadataRequest::Topic requested;
+    requested.name = topic;
     wire::MetadataRequest request;
-    request.topics = wire::Array<wire::MetadataRequest::Topic>(std::span(&one, 1));
+    request.topics = wire::Array<wire::MetadataRequest::Topic>(std::span(&requested, 1));
     request.allow_auto_topic_creation = true;
     return code(host.call<wire::MetadataResponse>(alice, request, 9).topics[0].error_code);
   }
@@ -387,11 +387,11 @@ TEST(Authorization, allows_everything_without_an_authorizer) {
 TEST(SecureCluster, enforces_acls_regardless_of_the_settings) {
   BrokerHost host;
   const auto may_create = [&](std::string_view topic, const Principal& as) {
-    wire::CreateTopicsRequest::Topic one;
-    one.name = topic;
-    one.num_partitions = one.replication_factor = 1;
+    wire::CreateTopicsRequest::Topic requested;
+    requested.name = topic;
+    requested.num_partitions = requested.replication_factor = 1;
     wire::CreateTopicsRequest request;
-    request.topics = std::span(&one, 1);
+    request.topics = std::span(&requested, 1);
     request.timeout_ms = 1000;
     const auto client = host.connect(ListenerId(0), as);
     return error_from_wire(host.call<wire::CreateTopicsResponse>(client, request, 7).topics[0].error_code);

@@ -27,22 +27,22 @@ class SaslAuthenticatorTest : public testing::Test {
   ErrorCode set_password(std::string_view user, std::string_view password, int32_t iterations = kScramIterationsMin) {
     const std::string salt = "salt";
     const Digest salted = pbkdf2(Sha2::sha512, BytesView::of(password), BytesView::of(salt), iterations);
-    Alter::Upsertion one;
-    one.name = user;
-    one.mechanism = static_cast<int8_t>(ScramMechanism::sha512);
-    one.iterations = iterations;
-    one.salt = wire::Bytes(BytesView::of(salt));
-    one.salted_password = wire::Bytes(salted.view());
+    Alter::Upsertion upsertion;
+    upsertion.name = user;
+    upsertion.mechanism = static_cast<int8_t>(ScramMechanism::sha512);
+    upsertion.iterations = iterations;
+    upsertion.salt = wire::Bytes(BytesView::of(salt));
+    upsertion.salted_password = wire::Bytes(salted.view());
     Alter request;
-    request.upsertions = std::span(&one, 1);
+    request.upsertions = std::span(&upsertion, 1);
     return change(request);
   }
   ErrorCode remove(std::string_view user) {
-    Alter::Deletion one;
-    one.name = user;
-    one.mechanism = static_cast<int8_t>(ScramMechanism::sha512);
+    Alter::Deletion deletion;
+    deletion.name = user;
+    deletion.mechanism = static_cast<int8_t>(ScramMechanism::sha512);
     Alter request;
-    request.deletions = std::span(&one, 1);
+    request.deletions = std::span(&deletion, 1);
     return change(request);
   }
   ErrorCode change(const Alter& request) {
@@ -174,7 +174,7 @@ TEST_F(SaslAuthenticatorTest, closes_connections_that_do_not_authenticate) {
   EXPECT_TRUE(host.closed(slow));
   EXPECT_FALSE(host.closed(known));
   std::vector<ConnectionId> many(limits::kPendingAuthenticationsMax);
-  for (ConnectionId& one : many) one = connect();
+  for (ConnectionId& connection : many) connection = connect();
   host.settle();
   EXPECT_FALSE(host.closed(many[many.size() / 2]));
   EXPECT_EQ(authenticate(connect(), "alice", "pencil"), ErrorCode::none)
@@ -238,7 +238,7 @@ TEST_F(SaslAuthenticatorTest, remembers_a_plain_password_until_it_changes) {
 TEST_F(SaslAuthenticatorTest, checks_one_password_at_a_time_and_lets_addresses_take_turns) {
   host.jobs_run = false;
   std::vector<ConnectionId> many(10);
-  for (ConnectionId& one : many) one = offer_password("alice", "guess");
+  for (ConnectionId& connection : many) connection = offer_password("alice", "guess");
   host.client_address = "10.0.0.2";
   const ConnectionId alice = offer_password("alice", "pencil");
   host.disconnect(many.front());  // while its check runs

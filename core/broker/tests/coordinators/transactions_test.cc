@@ -80,13 +80,13 @@ class TransactionRequests : public testing::Test {
     request.v3_and_below_producer_id = producer.id;
     request.v3_and_below_producer_epoch = producer.epoch;
     request.v3_and_below_topics = topics;
-    Request::Transaction one;
-    one.transactional_id = id;
-    one.producer_id = producer.id;
-    one.producer_epoch = producer.epoch;
-    one.verify_only = verify_only;
-    one.topics = topics;
-    if (version >= 4) request.transactions = std::span(&one, 1);
+    Request::Transaction transaction;
+    transaction.transactional_id = id;
+    transaction.producer_id = producer.id;
+    transaction.producer_epoch = producer.epoch;
+    transaction.verify_only = verify_only;
+    transaction.topics = topics;
+    if (version >= 4) request.transactions = std::span(&transaction, 1);
     const auto& response = host.call<wire::AddPartitionsToTxnResponse>(client, request, version);
     EXPECT_EQ(response.error_code, 0);
     std::vector<int16_t> codes;
@@ -125,8 +125,8 @@ class TransactionRequests : public testing::Test {
   std::vector<std::pair<std::string, std::string>> list(const wire::ListTransactionsRequest& request = {},
                                                         wire::Version version = 1) {
     std::vector<std::pair<std::string, std::string>> listed;
-    for (const auto& one : host.call<wire::ListTransactionsResponse>(client, request, version).transaction_states) {
-      listed.emplace_back(one.transactional_id.view(), one.transaction_state.view());
+    for (const auto& state : host.call<wire::ListTransactionsResponse>(client, request, version).transaction_states) {
+      listed.emplace_back(state.transactional_id.view(), state.transaction_state.view());
     }
     return listed;
   }

@@ -62,14 +62,14 @@ ProducerIdAndEpoch TransactionHost::init(const std::string& id) {
 
 ErrorCode TransactionHost::add(const std::string& id, const ProducerIdAndEpoch& producer, const std::string& topic,
                                const std::vector<int32_t>& indexes) {
-  wire::AddPartitionsToTxnRequest::Topic one;
-  one.name = std::string_view(topic);
-  one.partitions = indexes;
+  wire::AddPartitionsToTxnRequest::Topic requested;
+  requested.name = std::string_view(topic);
+  requested.partitions = indexes;
   wire::AddPartitionsToTxnRequest request;
   request.v3_and_below_transactional_id = std::string_view(id);
   request.v3_and_below_producer_id = producer.producer.value();
   request.v3_and_below_producer_epoch = producer.epoch.value();
-  request.v3_and_below_topics = std::span(&one, 1);
+  request.v3_and_below_topics = std::span(&requested, 1);
   const auto& response = call<wire::AddPartitionsToTxnResponse>(client, request, 3);
   return error_from_wire(response.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code);
 }
@@ -100,14 +100,14 @@ ErrorCode TransactionHost::end(const std::string& id, ProducerIdAndEpoch& produc
 }
 
 ErrorCode TransactionHost::produce(const Produced& what) {
-  SinglePartitionProduce one(what.topic, 0,
-                             make_batch({.value = what.value,
-                                         .producer = what.producer.producer,
-                                         .epoch = what.producer.epoch,
-                                         .sequence = what.sequence,
-                                         .transactional = true}));
-  one.request.transactional_id = wire::String(std::string_view(what.id));
-  return error_from_wire(only(call_and_wait<wire::ProduceResponse>(one.request, what.version)).error_code);
+  SinglePartitionProduce produce(what.topic, 0,
+                                 make_batch({.value = what.value,
+                                             .producer = what.producer.producer,
+                                             .epoch = what.producer.epoch,
+                                             .sequence = what.sequence,
+                                             .transactional = true}));
+  produce.request.transactional_id = wire::String(std::string_view(what.id));
+  return error_from_wire(only(call_and_wait<wire::ProduceResponse>(produce.request, what.version)).error_code);
 }
 
 void TransactionHost::send_marker(const MarkerSpec& what) {
@@ -153,8 +153,8 @@ std::vector<std::string> TransactionHost::read(const std::string& topic, bool co
     const BatchView batch = BatchView::first_of(rest).value();
     rest = rest.from(batch.size());
     for (size_t i = 0; committed && response.aborted_transactions && i < response.aborted_transactions->size(); ++i) {
-      const auto& one = (*response.aborted_transactions)[i];
-      if (one.first_offset == batch.base_offset().value()) aborted.insert(one.producer_id);
+      const auto& transaction = (*response.aborted_transactions)[i];
+      if (transaction.first_offset == batch.base_offset().value()) aborted.insert(transaction.producer_id);
     }
     RecordIterator records(batch, scratch);
     RecordView record;
@@ -192,11 +192,11 @@ std::optional<int64_t> TransactionHost::offset_of(const std::string& group, bool
   wire::OffsetFetchRequest::Topic topic;
   topic.name = "a";
   topic.partition_indexes = std::span(&index, 1);
-  wire::OffsetFetchRequest::Group one;
-  one.group_id = std::string_view(group);
-  one.topics = wire::Array<wire::OffsetFetchRequest::Topic>(std::span(&topic, 1));
+  wire::OffsetFetchRequest::Group requested;
+  requested.group_id = std::string_view(group);
+  requested.topics = wire::Array<wire::OffsetFetchRequest::Topic>(std::span(&topic, 1));
   wire::OffsetFetchRequest request;
-  request.groups = std::span(&one, 1);
+  request.groups = std::span(&requested, 1);
   request.require_stable = require_stable;
   const auto& response = call<wire::OffsetFetchResponse>(client, request, 8).groups[0];
   EXPECT_EQ(response.error_code, 0);

@@ -178,14 +178,14 @@ TEST_F(Sessions, notice_a_topic_that_is_created_later) {
 TEST_F(Sessions, are_bounded_and_further_clients_fetch_without_one) {
   BrokerHost small(BrokerHost::Settings{{"max.incremental.fetch.session.cache.slots", "2"}});
   small.create_topic("t", 1);
-  const ConnectionId one = small.connect();
+  const ConnectionId connection = small.connect();
   MultiPartitionFetch all("t", {{0, 0}});
   all.request.session_epoch = 0;
-  EXPECT_NE(small.call<FetchResponse>(one, all.request, 12).session_id, 0);
-  EXPECT_NE(small.call<FetchResponse>(one, all.request, 12).session_id, 0);
-  EXPECT_EQ(small.call<FetchResponse>(one, all.request, 12).session_id, 0);
+  EXPECT_NE(small.call<FetchResponse>(connection, all.request, 12).session_id, 0);
+  EXPECT_NE(small.call<FetchResponse>(connection, all.request, 12).session_id, 0);
+  EXPECT_EQ(small.call<FetchResponse>(connection, all.request, 12).session_id, 0);
   small.pass(Duration::from_s(121));
-  EXPECT_NE(small.call<FetchResponse>(one, all.request, 12).session_id, 0);
+  EXPECT_NE(small.call<FetchResponse>(connection, all.request, 12).session_id, 0);
 }
 
 // A broker that looked and parked in different turns would miss a record in between. Fetches and appends come in
@@ -199,10 +199,10 @@ TEST_F(Sessions, never_miss_a_record_while_a_fetch_waits) {
     many.request.session_epoch = epoch;
     many.request.max_wait_ms = 100'000;
     const bool before = epoch % 3 == 0;
-    const SinglePartitionProduce one("t", 0, make_batch());
-    if (before) host.send(producer, one.request, 9);
+    const SinglePartitionProduce produce("t", 0, make_batch());
+    if (before) host.send(producer, produce.request, 9);
     host.send(client, many.request, 12);
-    if (!before) host.send(producer, one.request, 9);
+    if (!before) host.send(producer, produce.request, 9);
     host.settle();
     host.receive<ProduceResponse>(producer);
     ASSERT_TRUE(host.has_response(client)) << epoch;

@@ -58,9 +58,9 @@ TEST_F(Fetch, is_answered_without_records_after_its_maximal_wait) {
 }
 
 TEST_F(Fetch, waits_for_its_minimal_size) {
-  SinglePartitionFetch one("t", 0, 0);
-  one.request.min_bytes = 140;
-  host.send(client, one.request, 12);
+  SinglePartitionFetch fetch("t", 0, 0);
+  fetch.request.min_bytes = 140;
+  host.send(client, fetch.request, 12);
   host.settle();
   produce("1");
   EXPECT_FALSE(host.has_response(client));
@@ -129,14 +129,14 @@ TEST_F(Fetch, reports_where_the_log_diverges_from_what_the_reader_has) {
   producer = host.connect();
   client = host.connect();
   produce("b");
-  SinglePartitionFetch one("t", 0, 2);
-  one.partitions[0].last_fetched_epoch = epoch;
+  SinglePartitionFetch single("t", 0, 2);
+  single.partitions[0].last_fetched_epoch = epoch;
   // A session repeats it until the reader moves.
   for (const int32_t session_epoch : {-1, 0, 1, 2}) {
-    one.request.session_epoch = session_epoch;
-    if (session_epoch > 0) one.request.topics = {};
-    const auto& response = fetch(one.request);
-    one.request.session_id = response.session_id;
+    single.request.session_epoch = session_epoch;
+    if (session_epoch > 0) single.request.topics = {};
+    const auto& response = fetch(single.request);
+    single.request.session_id = response.session_id;
     EXPECT_EQ(only(response).diverging_epoch.epoch, epoch);
     EXPECT_EQ(only(response).diverging_epoch.end_offset, 1);
   }
@@ -148,9 +148,9 @@ TEST_F(Fetch, checks_records_of_an_earlier_process_in_a_job) {
   host.start();
   client = host.connect();
   host.jobs_run = false;
-  SinglePartitionFetch one("t", 0, 0);
-  one.request.max_wait_ms = 0;
-  host.send(client, one.request, 12);
+  SinglePartitionFetch fetch("t", 0, 0);
+  fetch.request.max_wait_ms = 0;
+  host.send(client, fetch.request, 12);
   host.turn();
   EXPECT_FALSE(host.has_response(client));
   host.jobs_run = true;
@@ -169,9 +169,9 @@ TEST_F(Fetch, reports_a_disk_that_does_not_give_the_records) {
   end.request.max_wait_ms = 0;
   host.call<FetchResponse>(client, end.request, 12);  // the log is loaded
   host.disk().faults().add({.operation = IoOperation::read, .permanent = true, .path_contains = "t-0/"});
-  SinglePartitionFetch one("t", 0, 0);
-  one.request.max_wait_ms = 30'000;
-  host.send(client, one.request, 12);
+  SinglePartitionFetch fetch("t", 0, 0);
+  fetch.request.max_wait_ms = 30'000;
+  host.send(client, fetch.request, 12);
   host.settle();
   ASSERT_TRUE(host.has_response(client));
   EXPECT_EQ(only(host.receive<FetchResponse>(client)).error_code, code(ErrorCode::kafka_storage_error));
@@ -179,9 +179,9 @@ TEST_F(Fetch, reports_a_disk_that_does_not_give_the_records) {
 }
 
 TEST_F(Fetch, is_dropped_when_its_client_goes) {
-  SinglePartitionFetch one("t", 0, 0);
-  one.request.max_wait_ms = INT32_MAX;
-  host.send(client, one.request, 12);
+  SinglePartitionFetch single("t", 0, 0);
+  single.request.max_wait_ms = INT32_MAX;
+  host.send(client, single.request, 12);
   host.settle();
   host.disconnect(client);
   host.pass(Duration::from_s(6));

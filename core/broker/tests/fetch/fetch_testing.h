@@ -19,8 +19,8 @@ class FetchTest : public testing::Test {
     client = host.connect();
   }
   void produce(const std::string& value, int32_t partition = 0, const std::string& topic = "t") {
-    const SinglePartitionProduce one(topic, partition, make_batch({.value = value}));
-    ASSERT_EQ(only(host.call<wire::ProduceResponse>(producer, one.request, 9)).error_code, 0);
+    const SinglePartitionProduce write(topic, partition, make_batch({.value = value}));
+    ASSERT_EQ(only(host.call<wire::ProduceResponse>(producer, write.request, 9)).error_code, 0);
   }
   const wire::FetchResponse& fetch(const wire::FetchRequest& request, wire::Version version = 12) {
     return host.call<wire::FetchResponse>(client, request, version);

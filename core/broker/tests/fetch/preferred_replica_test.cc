@@ -12,10 +12,10 @@ namespace {
 class PreferredReplica : public testing::Test {
  protected:
   const wire::FetchResponse::Partition& fetch(const std::string& topic, const std::string& rack, int64_t offset = 0) {
-    SinglePartitionFetch one(topic, 0, offset);
-    one.request.rack_id = std::string_view(rack);
-    one.request.max_wait_ms = 0;
-    return only(host.call<wire::FetchResponse>(host.client, one.request, 12));
+    SinglePartitionFetch single(topic, 0, offset);
+    single.request.rack_id = std::string_view(rack);
+    single.request.max_wait_ms = 0;
+    return only(host.call<wire::FetchResponse>(host.client, single.request, 12));
   }
 
   // Node 2 begins to follow node 1, with a replica that has these records.
@@ -71,9 +71,9 @@ TEST_F(PreferredReplica, is_named_again_to_a_consumer_that_comes_back) {
 TEST_F(PreferredReplica, is_named_only_for_records_that_it_has) {
   host.create_on("t", {1, 2});
   for (int i = 0; i < 3; ++i) {
-    SinglePartitionProduce one("t", 0, make_batch({.value = "a"}));
-    one.request.acks = 1;
-    ASSERT_EQ(only(host.call<wire::ProduceResponse>(host.client, one.request, 9)).error_code, 0);
+    SinglePartitionProduce produce("t", 0, make_batch({.value = "a"}));
+    produce.request.acks = 1;
+    ASSERT_EQ(only(host.call<wire::ProduceResponse>(host.client, produce.request, 9)).error_code, 0);
   }
   follow("t", 2, 3);
   EXPECT_EQ(fetch("t", "there", 1).preferred_read_replica, -1);

@@ -28,8 +28,8 @@ class WaitingCost : public testing::TestWithParam<bool> {
   }
 
   void append(int32_t partition) {
-    const SinglePartitionProduce one("t", partition, make_batch());
-    ASSERT_EQ(only(host.call<wire::ProduceResponse>(producer, one.request, 9)).error_code, 0);
+    const SinglePartitionProduce produce("t", partition, make_batch());
+    ASSERT_EQ(only(host.call<wire::ProduceResponse>(producer, produce.request, 9)).error_code, 0);
   }
 
   BrokerHost host;
@@ -67,7 +67,7 @@ TEST_P(WaitingCost, does_not_grow_with_the_partitions_of_a_fetch) {
 }
 
 INSTANTIATE_TEST_SUITE_P(, WaitingCost, testing::Bool(),
-                         [](const auto& one) { return one.param ? "in_a_session" : "without_a_session"; });
+                         [](const auto& info) { return info.param ? "in_a_session" : "without_a_session"; });
 
 }  // namespace
 }  // namespace ottla::waiting_cost_test

@@ -45,9 +45,10 @@ class Isr : public testing::Test {
     for (const PeerMessage& message : host.take_messages()) {
       const auto* batches = std::get_if<ReplicationBatches>(std::get_if<ReplicationMessage>(&message.what));
       if (batches == nullptr) continue;
-      const ReplicationBatches::Partition& one = batches->partitions.front();
-      const ReplicationProgress::Partition has{
-          .stream = one.stream, .ends = {one.start, one.start}, .leadership_check = one.leadership_check};
+      const ReplicationBatches::Partition& partition = batches->partitions.front();
+      const ReplicationProgress::Partition has{.stream = partition.stream,
+                                               .ends = {partition.start, partition.start},
+                                               .leadership_check = partition.leadership_check};
       host.send_to_broker({.what = ReplicationMessage{ReplicationProgress{.partitions = {has}, .received = {}}}});
     }
   }

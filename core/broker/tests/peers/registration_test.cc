@@ -72,9 +72,9 @@ class RegistrationTest : public testing::Test {
   Instant now_ = Instant() + Duration::from_s(1);
   static constexpr Duration kRegistrationTimeout = Duration::from_s(60);
   static RegisterBroker broker() {
-    RegisterBroker one;
-    one.directories = {Uuid{{1}}};
-    return one;
+    RegisterBroker registration;
+    registration.directories = {Uuid{{1}}};
+    return registration;
   }
   Registration registration_{
       broker(), {.heartbeat_interval = kInterval, .registration_timeout = kRegistrationTimeout}, controller_, sink_};

@@ -155,13 +155,13 @@ class CoordinatorElsewhere : public testing::Test {
     host.create_on_peer("__transaction_state");
   }
   void send(wire::Version version, int32_t sequence = 0) {
-    SinglePartitionProduce one(
+    SinglePartitionProduce produce(
         "a", 0,
         make_batch(
             {.producer = producer.producer, .epoch = producer.epoch, .sequence = sequence, .transactional = true}));
-    one.request.transactional_id = wire::String(std::string_view(id));
-    one.request.timeout_ms = 30'000;
-    host.send(host.client, one.request, version);
+    produce.request.transactional_id = wire::String(std::string_view(id));
+    produce.request.timeout_ms = 30'000;
+    host.send(host.client, produce.request, version);
   }
   ErrorCode produce_error() {
     return error_from_wire(only(host.receive<wire::ProduceResponse>(host.client)).error_code);

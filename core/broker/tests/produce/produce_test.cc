@@ -26,8 +26,8 @@ class Produce : public testing::Test {
   }
   const ProduceResponse::Partition& produce(const std::string& batch, wire::Version version = 9,
                                             const std::string& topic = "t", int16_t acks = -1) {
-    const SinglePartitionProduce one(topic, 0, batch, acks);
-    return only(host.call<ProduceResponse>(client, one.request, version));
+    const SinglePartitionProduce single(topic, 0, batch, acks);
+    return only(host.call<ProduceResponse>(client, single.request, version));
   }
   std::vector<std::pair<int64_t, std::string>> fetched(const std::string& topic = "t") {
     SinglePartitionFetch fetch(topic, 0, 0);
@@ -271,9 +271,9 @@ TEST_F(Produce, times_out_when_the_disk_does_not_sync_in_time) {
 
 TEST_F(Produce, with_acks_1_ignores_the_timeout_for_replication) {
   host.jobs_run = false;
-  SinglePartitionProduce one("t", 0, make_batch(), 1);
-  one.request.timeout_ms = 0;
-  host.send(client, one.request, 9);
+  SinglePartitionProduce produce("t", 0, make_batch(), 1);
+  produce.request.timeout_ms = 0;
+  host.send(client, produce.request, 9);
   host.turn();
   host.pass(Duration::from_ms(1001));
   EXPECT_FALSE(host.has_response(client));

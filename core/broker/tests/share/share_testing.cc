@@ -64,23 +64,24 @@ void ShareHost::append(const TestBatch& batch, int32_t partition) {
 void ShareHost::delete_records(int64_t end) {
   using Request = wire::DeleteRecordsRequest;
   const Request::Partition partition{0, end};
-  const Request::Topic one{topic.c_str(), std::span(&partition, 1)};
-  const auto& response = call_and_wait<wire::DeleteRecordsResponse>(Request{std::span(&one, 1), 1000}, 2);
+  const Request::Topic requested{topic.c_str(), std::span(&partition, 1)};
+  const auto& response = call_and_wait<wire::DeleteRecordsResponse>(Request{std::span(&requested, 1), 1000}, 2);
   EXPECT_EQ(response.topics[0].partitions[0].low_watermark, end);
 }
 
 void ShareHost::reset_to(int64_t offset) {
   using Request = wire::AlterShareGroupOffsetsRequest;
   const Request::Partition partition{0, offset};
-  const Request::Topic one{topic.c_str(), std::span(&partition, 1)};
-  EXPECT_EQ(call_and_wait<wire::AlterShareGroupOffsetsResponse>(Request{"g", std::span(&one, 1)}, 0).error_code, 0);
+  const Request::Topic requested{topic.c_str(), std::span(&partition, 1)};
+  EXPECT_EQ(call_and_wait<wire::AlterShareGroupOffsetsResponse>(Request{"g", std::span(&requested, 1)}, 0).error_code,
+            0);
 }
 
 const wire::DescribeShareGroupOffsetsResponse::Partition& ShareHost::progress() {
   using Request = wire::DescribeShareGroupOffsetsRequest;
   const int32_t partition = 0;
-  const Request::Topic one{topic.c_str(), std::span(&partition, 1)};
-  const Request::Group group{"g", std::span(&one, 1)};
+  const Request::Topic requested{topic.c_str(), std::span(&partition, 1)};
+  const Request::Group group{"g", std::span(&requested, 1)};
   const auto& response = call_and_wait<wire::DescribeShareGroupOffsetsResponse>(Request{std::span(&group, 1)}, 1);
   return response.groups[0].topics[0].partitions[0];
 }

@@ -228,11 +228,11 @@ class OldFiles : public FaultFiles {
       DiskImage all = image;
       for (const FileKind& kind : kKinds) {
         if (kind.suffix == kLogSuffix) continue;
-        DiskImage one = image;
+        DiskImage with_old_kind = image;
         for (const std::string& path : past_[age].paths(kind.prefix, kind.suffix)) {
-          all.files[path] = one.files[path] = past_[age].files.at(path);
+          all.files[path] = with_old_kind.files[path] = past_[age].files.at(path);
         }
-        expect_whole(one, std::string(kind.name) + " of moment " + std::to_string(age));
+        expect_whole(with_old_kind, std::string(kind.name) + " of moment " + std::to_string(age));
       }
       expect_whole(all, "all files of moment " + std::to_string(age));
     }

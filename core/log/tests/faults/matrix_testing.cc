@@ -122,8 +122,9 @@ std::optional<LogView> LogView::of(LogWorld& world, Log& log, const std::vector<
 std::string describe(const LogView& view) {
   std::string text = "[" + std::to_string(view.log_start.value()) + ", " + std::to_string(view.log_end.value()) +
                      ") stable to " + std::to_string(view.last_stable_offset.value()) + ", aborted";
-  for (const AbortedTransaction& one : view.aborted) {
-    text += " " + std::to_string(one.first_offset.value()) + "-" + std::to_string(one.last_offset.value());
+  for (const AbortedTransaction& transaction : view.aborted) {
+    text +=
+        " " + std::to_string(transaction.first_offset.value()) + "-" + std::to_string(transaction.last_offset.value());
   }
   text += ", epochs";
   for (const EpochStart& line : view.epochs) {
@@ -272,8 +273,9 @@ Found RecordedLog::start_on(const DiskImage& image) {
   Log& log = again.load();
   std::optional<LogView> view;
   if (log.state() == LogState::ready) {
-    const auto batch_record = std::find_if(batch_records_.begin(), batch_records_.end(),
-                                           [&](const BatchRecord& one) { return one.view.log_end == log.log_end(); });
+    const auto batch_record =
+        std::find_if(batch_records_.begin(), batch_records_.end(),
+                     [&](const BatchRecord& record) { return record.view.log_end == log.log_end(); });
     EXPECT_NE(batch_record, batch_records_.end()) << "ends at " << log.log_end().value() << ", inside a batch";
     if (batch_record == batch_records_.end()) return {Found::served, log.log_end(), ""};
     view = LogView::of(again, log, batch_record->times);

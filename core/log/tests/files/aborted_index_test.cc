@@ -79,9 +79,9 @@ TEST(AbortedIndex, rejects_impossible_entries) {
   const auto decode = [](const std::vector<AbortedTransaction>& entries) {
     std::string bytes;
     for (const AbortedTransaction& entry : entries) {
-      AbortedIndex one;
-      one.append(entry);
-      bytes += encoded(one);
+      AbortedIndex single;
+      single.append(entry);
+      bytes += encoded(single);
     }
     return error_of(AbortedIndex::decode(kAbortedBase, Offset(2000), BytesView::of(bytes)));
   };

@@ -20,8 +20,8 @@ using NotedFile = ReplacementNote::File;
 ChunkChecksums one_chunk() { return ChunkChecksums::of({{100, 0xdeadbeef}}); }
 
 TEST(ReplacementNote, has_these_bytes) {
-  const ReplacementNote one{.files = {NotedFile::of(one_chunk(), 100, Offset(42))}};
-  const std::string bytes = written(one);
+  const ReplacementNote note{.files = {NotedFile::of(one_chunk(), 100, Offset(42))}};
+  const std::string bytes = written(note);
   EXPECT_EQ(hex_encode(BytesView::of(bytes)),
             "6f74726d"
             "ef726cf0"
@@ -30,7 +30,7 @@ TEST(ReplacementNote, has_these_bytes) {
             "000000000000002a"
             "0000000000000064"
             "f92fef8a");
-  EXPECT_EQ(*decode_replacement_note(BytesView::of(bytes)), one);
+  EXPECT_EQ(*decode_replacement_note(BytesView::of(bytes)), note);
   EXPECT_NE(bytes.size() % 8, 0U) << "Kafka is to mistake it for a damaged index";
 }
 

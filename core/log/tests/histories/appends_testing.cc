@@ -211,9 +211,9 @@ void HistoryRun::append_replicated(Log& log, const Operation& operation) {
     if ((operation.b + left) % 4 == 0 && !ahead.producers[id].unknown) {
       sequence(batch, id, ahead.producers[id].epoch, ahead.producers[id].next_sequence());
     }
-    const Bytes one = build(batch, batch.base);
-    if (static_cast<int64_t>(one.size()) > settings_.segment_size_max) break;
-    all.append(one);
+    const Bytes bytes = build(batch, batch.base);
+    if (static_cast<int64_t>(bytes.size()) > settings_.segment_size_max) break;
+    all.append(bytes);
     ahead.append(batch);
     batches.push_back(std::move(batch));
   }

@@ -123,13 +123,14 @@ std::string CompactionOracle::compare(const ModelBatch& written, const BatchView
   }
   auto next = now->begin();
   for (size_t record = 0; record < before->size(); ++record) {
-    const StoredRecord& one = (*before)[record];
-    if (next != now->end() && next->offset == one.offset) {
-      if (next->text != one.text) return "compaction changed the record at " + std::to_string(one.offset.value());
+    const StoredRecord& original = (*before)[record];
+    if (next != now->end() && next->offset == original.offset) {
+      if (next->text != original.text)
+        return "compaction changed the record at " + std::to_string(original.offset.value());
       left.push_back(record);
       ++next;
     } else if (is_marker ? !is_due(written.first_timestamp) : !(*this)(written, record)) {
-      return "compaction removed the record at " + std::to_string(one.offset.value()) + why_not(written, record);
+      return "compaction removed the record at " + std::to_string(original.offset.value()) + why_not(written, record);
     }
   }
   return next == now->end() ? "" : "compaction made up a record" + at;

@@ -99,7 +99,7 @@ Offset LogModel::min_truncation_end(Offset offset) const {
   const Offset end = boundary(offset);
   if (end < log_start) return Offset(0);  // everything is removed
   const auto kept =
-      std::find_if(batches.rbegin(), batches.rend(), [&](const ModelBatch& one) { return one.last < end; });
+      std::find_if(batches.rbegin(), batches.rend(), [&](const ModelBatch& batch) { return batch.last < end; });
   if (kept != batches.rend()) return kept->last + 1;
   return std::min(log_start, end);
 }
@@ -177,9 +177,9 @@ std::string compare_aborted(const std::vector<AbortedTransaction>& aborted, cons
           batch.base < model.log_start) {
         continue;
       }
-      const bool reported = std::any_of(aborted.begin(), aborted.end(), [&](const AbortedTransaction& one) {
-        return one.producer_id == transaction.producer && one.first_offset <= batch.base &&
-               one.last_offset >= batch.base;
+      const bool reported = std::any_of(aborted.begin(), aborted.end(), [&](const AbortedTransaction& listed) {
+        return listed.producer_id == transaction.producer && listed.first_offset <= batch.base &&
+               listed.last_offset >= batch.base;
       });
       if (reported != transaction.aborted && has_data(batch.base)) {
         return "the transaction with data at " + number(batch.base) + " is " +

@@ -118,8 +118,9 @@ std::optional<std::vector<ModelBatch>> HistoryRun::match(const std::vector<std::
     std::string wrong = written == nullptr ? "the batch at " + number(base) + " was never written there" : "";
     if (written != nullptr && !verbatim) wrong = is_removable.compare(*written, batch, left);
     if (!wrong.empty()) {
-      const auto failed = std::find_if(model_.indeterminate.begin(), model_.indeterminate.end(),
-                                       [&](const ModelBatch& one) { return one.base == base && one.bytes == bytes; });
+      const auto failed =
+          std::find_if(model_.indeterminate.begin(), model_.indeterminate.end(),
+                       [&](const ModelBatch& candidate) { return candidate.base == base && candidate.bytes == bytes; });
       if (failed == model_.indeterminate.end()) return violate(wrong), std::nullopt;
       written = &*failed;
     } else if (verbatim) {

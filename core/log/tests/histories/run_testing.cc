@@ -111,7 +111,7 @@ Log* HistoryRun::ready_log() {
 
 void HistoryRun::completed(JobId id, JobResult result) {
   const auto search =
-      std::find_if(searches_.begin(), searches_.end(), [&](const Search& one) { return one.job == id; });
+      std::find_if(searches_.begin(), searches_.end(), [&](const Search& running) { return running.job == id; });
   if (search != searches_.end()) {
     check_found(*search, *result);
     searches_.erase(search);

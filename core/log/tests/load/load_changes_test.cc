@@ -37,7 +37,7 @@ LoadState read_log(std::string_view segments) {
   LoadState read;
   read.log.topic_id = {.bytes = {1}};
   const std::vector<NotedSegment> all = noted(segments);
-  for (const NotedSegment& one : all) read.log.add({.content = content_of(one)}, false);
+  for (const NotedSegment& segment : all) read.log.add({.content = content_of(segment)}, false);
   read.unsynced = {Offset(all.back().base)};  // the others were taken as they are recorded
   return read;
 }
@@ -92,9 +92,9 @@ TEST(LoadChanges, of_a_truncation) {
         listed(changes_after_truncation(plan, files, {.served_end = row.served, .rewrite = row.rewrite}, marks, read)),
         row.changes);
     std::string log;
-    for (const LoadedSegment& one : read.log.segments) {
+    for (const LoadedSegment& segment : read.log.segments) {
       if (!log.empty()) log += " ";
-      log += std::to_string(one.content.base().value()) + ".." + std::to_string(one.content.end().value());
+      log += std::to_string(segment.content.base().value()) + ".." + std::to_string(segment.content.end().value());
     }
     EXPECT_EQ(log, row.log);
     EXPECT_EQ(read.log.segments.size(), read.log.kept.size());

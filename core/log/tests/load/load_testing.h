@@ -54,9 +54,10 @@ inline std::vector<NotedSegment> noted(std::string_view text) {
 inline PartitionFiles directory_of(std::string_view segments, std::vector<Offset> snapshots = {}) {
   PartitionFiles files;
   files.snapshots = std::move(snapshots);
-  for (const NotedSegment& one : noted(segments)) {
-    files.segments.push_back(
-        {.base = Offset(one.base), .size = (one.end - one.base + one.more) * kBatchSize, .replaced = one.replaced});
+  for (const NotedSegment& segment : noted(segments)) {
+    files.segments.push_back({.base = Offset(segment.base),
+                              .size = (segment.end - segment.base + segment.more) * kBatchSize,
+                              .replaced = segment.replaced});
   }
   return files;
 }
@@ -78,7 +79,7 @@ inline SegmentContent content_of(const NotedSegment& segment) {
 
 inline std::vector<SegmentSummary> summaries_of(std::string_view segments) {
   std::vector<SegmentSummary> summaries;
-  for (const NotedSegment& one : noted(segments)) summaries.push_back(content_of(one).summary());
+  for (const NotedSegment& segment : noted(segments)) summaries.push_back(content_of(segment).summary());
   return summaries;
 }
 

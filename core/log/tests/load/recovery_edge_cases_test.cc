@@ -244,21 +244,21 @@ TEST(RecoveryEdgeCases, a_damaged_replacement_note_beside_originals_is_damage) {
       SCOPED_TRACE(std::to_string(size) + (has_side_file ? " with" : " without"));
       LogSettings settings = CompactedLog::settings();
       settings.file_delete_delay = Duration::from_s(90);
-      CompactedLog one(1, settings);
-      for (int i = 0; i < 60; ++i) one.put({"k" + std::to_string(i / 10) + "=" + std::to_string(i)});
-      ASSERT_TRUE(one.log().roll().ok());
-      one.world.run_until_idle();
-      one.merge_up_to(100'000);
-      one.advance_one_minute();
-      one.compact();
-      ASSERT_GT(one.log().pending_deletion_count(), 0U);
-      one.world.kill();
+      CompactedLog compacted(1, settings);
+      for (int i = 0; i < 60; ++i) compacted.put({"k" + std::to_string(i / 10) + "=" + std::to_string(i)});
+      ASSERT_TRUE(compacted.log().roll().ok());
+      compacted.world.run_until_idle();
+      compacted.merge_up_to(100'000);
+      compacted.advance_one_minute();
+      compacted.compact();
+      ASSERT_GT(compacted.log().pending_deletion_count(), 0U);
+      compacted.world.kill();
       const std::string note = "t-0/" + offset_file_name(Offset(0), kReplacementNoteSuffix);
-      ASSERT_TRUE(one.world.disk.open(note, Access::read_write).value()->truncate(size).ok());
+      ASSERT_TRUE(compacted.world.disk.open(note, Access::read_write).value()->truncate(size).ok());
       if (!has_side_file) {
-        ASSERT_TRUE(one.world.disk.unlink("t-0/" + std::string(kSideFile)).ok());
+        ASSERT_TRUE(compacted.world.disk.unlink("t-0/" + std::string(kSideFile)).ok());
       }
-      EXPECT_EQ(text(one.world.load().state()), "quarantined");
+      EXPECT_EQ(text(compacted.world.load().state()), "quarantined");
     }
   }
 }
@@ -271,31 +271,31 @@ TEST(RecoveryEdgeCases, a_compacted_segment_that_is_active_again_does_not_contra
     SCOPED_TRACE(changes);
     LogSettings settings = CompactedLog::settings();
     settings.segment_size_max = 4'000;
-    CompactedLog one(changes + 1, settings);
-    for (int i = 0; i < 12; ++i) one.put({"k=" + std::to_string(i)});
-    one.world.run_until_idle();
-    one.world.directory().write_checkpoints();
-    one.world.run_jobs();
-    const int64_t size = one.log().active().size();
-    ASSERT_TRUE(one.log().roll().ok());
-    one.put({"k=last"});
-    one.put({"other=1"});
-    one.world.run_until_idle();
-    one.compact();
-    ASSERT_LT(one.log().segment(0).size(), size);
-    one.log().seal(one.world.now, false);
-    one.world.run_jobs();
-    one.world.disk.cut_power_after(changes);
-    if (one.log().truncate_to(Offset(12)).ok()) one.world.run_until_idle();
-    if (one.world.disk.has_power()) (void)one.world.try_append(one.log(), {"k=after the cut"}).ok();
-    one.world.run_until_idle();
-    if (one.world.disk.has_power()) one.world.directory().write_checkpoints();
-    one.world.run_jobs();
-    const bool done = one.world.disk.has_power();
+    CompactedLog compacted(changes + 1, settings);
+    for (int i = 0; i < 12; ++i) compacted.put({"k=" + std::to_string(i)});
+    compacted.world.run_until_idle();
+    compacted.world.directory().write_checkpoints();
+    compacted.world.run_jobs();
+    const int64_t size = compacted.log().active().size();
+    ASSERT_TRUE(compacted.log().roll().ok());
+    compacted.put({"k=last"});
+    compacted.put({"other=1"});
+    compacted.world.run_until_idle();
+    compacted.compact();
+    ASSERT_LT(compacted.log().segment(0).size(), size);
+    compacted.log().seal(compacted.world.now, false);
+    compacted.world.run_jobs();
+    compacted.world.disk.cut_power_after(changes);
+    if (compacted.log().truncate_to(Offset(12)).ok()) compacted.world.run_until_idle();
+    if (compacted.world.disk.has_power()) (void)compacted.world.try_append(compacted.log(), {"k=after the cut"}).ok();
+    compacted.world.run_until_idle();
+    if (compacted.world.disk.has_power()) compacted.world.directory().write_checkpoints();
+    compacted.world.run_jobs();
+    const bool done = compacted.world.disk.has_power();
     for (int crash = 0; crash < 2; ++crash) {
-      one.world.crash();
-      ASSERT_EQ(text(one.ready().state()), "ready");
-      const ByKey values = one.committed();
+      compacted.world.crash();
+      ASSERT_EQ(text(compacted.ready().state()), "ready");
+      const ByKey values = compacted.committed();
       ASSERT_TRUE(values.contains("k"));
       EXPECT_TRUE(values.at("k") == "last" || values.at("k") == "11" || values.at("k") == "after the cut");
       if (done) {

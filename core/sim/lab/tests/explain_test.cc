@@ -61,11 +61,12 @@ class Explain : public LabTest {
     if (std::regex_search(explanation, found, std::regex("^The high watermark is at ([0-9]+)(.*)$"))) {
       const int64_t watermark = std::stoll(found[1]);
       const std::string why = found[2];
-      const auto leader =
-          std::ranges::find_if(all, [](const auto& one) { return one.second.role == "leader" && one.second.in_isr; });
+      const auto leader = std::ranges::find_if(
+          all, [](const auto& entry) { return entry.second.role == "leader" && entry.second.in_isr; });
       EXPECT_TRUE(leader != all.end());
-      EXPECT_TRUE(std::ranges::any_of(
-          all, [&](const auto& one) { return one.second.role == "leader" && one.second.high_watermark == watermark; }));
+      EXPECT_TRUE(std::ranges::any_of(all, [&](const auto& entry) {
+        return entry.second.role == "leader" && entry.second.high_watermark == watermark;
+      }));
       if (why.starts_with(", the end of the log")) {
         for (const auto& [id, node] : all) EXPECT_TRUE(!node.in_isr || node.end >= watermark) << id;
         return "everything";

@@ -39,8 +39,8 @@ TEST_F(LabGroup, assigns_partitions_and_waits_for_the_session_timeout_of_a_dead_
   EXPECT_EQ(column(table("history group=billing"), "lag").integers.back(), 0);
   execute("kill billing-1");
   execute("run 100");
-  const std::string one = execute("explain group=billing");
-  EXPECT_NE(one.find("its session of 1000 ms times out"), std::string::npos) << one;
+  const std::string explanation = execute("explain group=billing");
+  EXPECT_NE(explanation.find("its session of 1000 ms times out"), std::string::npos) << explanation;
   execute("run 3000");
   const std::string rest = execute("explain group=billing");
   EXPECT_EQ(rest.find("billing-1"), std::string::npos) << rest;

@@ -36,7 +36,8 @@ class LabTest : public testing::Test {
   }
 
   static const Table::Column& column(const Table& table, std::string_view name) {
-    const auto found = std::ranges::find_if(table.columns(), [&](const auto& one) { return one.name == name; });
+    const auto found =
+        std::ranges::find_if(table.columns(), [&](const auto& candidate) { return candidate.name == name; });
     OTTLA_ASSERT(found != table.columns().end());
     return *found;
   }
@@ -47,12 +48,12 @@ class LabTest : public testing::Test {
   // Equal tables give equal texts.
   static std::string text(const Table& table) {
     std::string all;
-    for (const Table::Column& one : table.columns()) {
-      all += std::string(one.name) + ":" + one.text;
-      for (const int64_t value : one.integers) all += " " + std::to_string(value);
-      for (const double value : one.decimals) all += " " + std::to_string(value);
-      for (const uint8_t value : one.booleans) all += value != 0 ? "y" : "n";
-      for (const uint8_t value : one.is_set) all += value != 0 ? "." : "-";
+    for (const Table::Column& column : table.columns()) {
+      all += std::string(column.name) + ":" + column.text;
+      for (const int64_t value : column.integers) all += " " + std::to_string(value);
+      for (const double value : column.decimals) all += " " + std::to_string(value);
+      for (const uint8_t value : column.booleans) all += value != 0 ? "y" : "n";
+      for (const uint8_t value : column.is_set) all += value != 0 ? "." : "-";
     }
     return all;
   }

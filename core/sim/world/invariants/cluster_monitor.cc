@@ -102,10 +102,11 @@ std::string ClusterMonitor::unhealthy_partition(const MetadataImage& image) {
   std::string missing;
   image.for_each_topic([&](const TopicImage& topic) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
-      const PartitionImage& one = topic.partitions[i];
-      const bool reassigns = !one.adding().empty() || !one.removing().empty();
-      if (one.leader != kNoBroker && one.isr().size() == one.replicas().size() && !reassigns) continue;
-      missing = text(topic.name, i, one);
+      const PartitionImage& partition = topic.partitions[i];
+      const bool reassigns = !partition.adding().empty() || !partition.removing().empty();
+      if (partition.leader != kNoBroker && partition.isr().size() == partition.replicas().size() && !reassigns)
+        continue;
+      missing = text(topic.name, i, partition);
       return false;
     }
     return true;
@@ -175,9 +176,10 @@ void ClusterMonitor::forget_recovered_nodes() {
 
 bool ClusterMonitor::has_last_complete_replica(size_t node) const {
   const BrokerId id = world_.machine(node).options().node;
-  const auto depends_on_node = [id](const PartitionImage& one) {
-    if (!one.on_disk || one.replicas().size() == 1 || one.isr().size() + one.elr().size() != 1) return false;
-    return (one.isr().empty() ? one.elr() : one.isr()).front() == id;
+  const auto depends_on_node = [id](const PartitionImage& partition) {
+    if (!partition.on_disk || partition.replicas().size() == 1 || partition.isr().size() + partition.elr().size() != 1)
+      return false;
+    return (partition.isr().empty() ? partition.elr() : partition.isr()).front() == id;
   };
   bool found = false;
   if (newest_ == nullptr) return false;

@@ -10,7 +10,7 @@ void GroupInvariants::assigned(const std::string& group, const TopicPartition& p
   Progress& progress = partitions_[key];
   // The new owner may have lost its own membership since the coordinator sent the assignment; then an overlap proves
   // nothing.
-  const auto is_member = [&](const std::string& one) { return members_[{group, one}] > now; };
+  const auto is_member = [&](const std::string& member_id) { return members_[{group, member_id}] > now; };
   for (const std::string& other : progress.owners) {
     if (other != owner && is_member(other) && is_member(owner))
       invariants_.report_violation(text(key) + " has two owners: " + owner + " was given what " + other + " has");

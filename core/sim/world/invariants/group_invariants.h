@@ -60,8 +60,9 @@ class GroupInvariants {
   // The member joins such a group again. The coordinator may give it any of its earlier epochs before the member gets
   // the response.
   void may_reuse_epochs(const std::string& group, const std::string& member) {
-    std::erase_if(stale_, [&](const MemberIdentity& one) { return one.group == group && one.member == member; });
-    std::erase_if(in_generations_, [&](const MemberIdentity& one) { return one.group == group; });
+    std::erase_if(stale_,
+                  [&](const MemberIdentity& identity) { return identity.group == group && identity.member == member; });
+    std::erase_if(in_generations_, [&](const MemberIdentity& identity) { return identity.group == group; });
     generations_.erase(group);
   }
   [[nodiscard]] bool is_stale(const MemberIdentity& identity) const;

@@ -7,8 +7,8 @@ namespace {
 
 std::string moment_text(Instant at) { return std::to_string((at - Instant()).ms()) + " ms"; }
 
-std::string delivery_text(const ShareInvariants::Acquisition& one) {
-  return "delivery " + std::to_string(one.count) + " at " + moment_text(one.fetch.ended);
+std::string delivery_text(const ShareInvariants::Acquisition& acquisition) {
+  return "delivery " + std::to_string(acquisition.count) + " at " + moment_text(acquisition.fetch.ended);
 }
 
 }  // namespace
@@ -82,30 +82,30 @@ void ShareInvariants::check_history() {
           count("offsets delivered again with another record");
         continue;
       }
-      for (const AcquisitionNumber one : history.attempts) {
-        for (const AcquisitionNumber other : history.attempts) {
-          if (one != other) check_pair(partition, attempts_[one], attempts_[other]);
+      for (const AcquisitionNumber first : history.attempts) {
+        for (const AcquisitionNumber second : history.attempts) {
+          if (first != second) check_pair(partition, attempts_[first], attempts_[second]);
         }
       }
     }
   }
 }
 
-void ShareInvariants::check_pair(const Partition& partition, const Attempt& one, const Attempt& other) {
+void ShareInvariants::check_pair(const Partition& partition, const Attempt& first, const Attempt& second) {
   const auto may_separate = [&](const Reset& reset) {
-    return reset.start <= one.offset && std::min(one.fetch.sent, other.fetch.sent) <= reset.attempts.ended &&
-           reset.attempts.sent <= std::max(one.fetch.ended, other.fetch.ended);
+    return reset.start <= first.offset && std::min(first.fetch.sent, second.fetch.sent) <= reset.attempts.ended &&
+           reset.attempts.sent <= std::max(first.fetch.ended, second.fetch.ended);
   };
   if (std::ranges::any_of(partition.resets, may_separate)) return;
-  if (one.finished <= other.fetch.sent) {
-    return report(
-        one.partition, one.offset,
-        "it was confirmed as finished at " + moment_text(one.finished) + ", and came again in " + delivery_text(other));
+  if (first.finished <= second.fetch.sent) {
+    return report(first.partition, first.offset,
+                  "it was confirmed as finished at " + moment_text(first.finished) + ", and came again in " +
+                      delivery_text(second));
   }
-  if (one.count < other.count) return check_redelivery(one, other);
-  if (one.count == other.count || one.fetch.ended <= other.fetch.sent) {
-    report(one.partition, one.offset,
-           "its delivery count does not rise: " + delivery_text(one) + ", " + delivery_text(other));
+  if (first.count < second.count) return check_redelivery(first, second);
+  if (first.count == second.count || first.fetch.ended <= second.fetch.sent) {
+    report(first.partition, first.offset,
+           "its delivery count does not rise: " + delivery_text(first) + ", " + delivery_text(second));
   }
 }
 
@@ -163,8 +163,8 @@ void ShareInvariants::check_finished(const TopicPartition& name, Offset offset, 
 
 void ShareInvariants::check_letters(const TopicPartition& name, Offset offset, RecordNumber record) {
   const History& history = partitions_[name].offsets[offset];
-  const bool may_be_rejected =
-      std::ranges::any_of(history.attempts, [&](AcquisitionNumber one) { return attempts_[one].may_be_rejected; });
+  const bool may_be_rejected = std::ranges::any_of(
+      history.attempts, [&](AcquisitionNumber attempt) { return attempts_[attempt].may_be_rejected; });
   for (const DeadLetter& letter : history.letters) {
     if (letter.is_rejected ? !may_be_rejected : letter.count != rules_.delivery_limit)
       report(name, offset, "its dead letter names a wrong cause");

@@ -118,7 +118,7 @@ class ShareInvariants {
   };
 
   [[nodiscard]] bool is_rewritten(const Partition& partition, Offset offset) const;
-  void check_pair(const Partition& partition, const Attempt& one, const Attempt& other);
+  void check_pair(const Partition& partition, const Attempt& first, const Attempt& second);
   void check_redelivery(const Attempt& first, const Attempt& second);
   void check_finished(const TopicPartition& name, Offset offset, RecordNumber record);
   void check_letters(const TopicPartition& name, Offset offset, RecordNumber record);

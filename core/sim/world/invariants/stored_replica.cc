@@ -61,12 +61,12 @@ Offset first_difference(const std::vector<StoredReplica>& replicas, Offset start
     if (!replica.empty()) start = std::max(start, replica.begin()->first);
   }
   for (const StoredReplica& replica : replicas) {
-    auto one = replicas.front().lower_bound(start);
-    auto other = replica.lower_bound(start);
-    for (; one != replicas.front().end() && one->first < end; ++one, ++other) {
-      if (other == replica.end() || *other != *one) return one->first;
+    auto expected = replicas.front().lower_bound(start);
+    auto actual = replica.lower_bound(start);
+    for (; expected != replicas.front().end() && expected->first < end; ++expected, ++actual) {
+      if (actual == replica.end() || *actual != *expected) return expected->first;
     }
-    if (other != replica.end() && other->first < end) return other->first;
+    if (actual != replica.end() && actual->first < end) return actual->first;
   }
   return Offset(-1);
 }

@@ -22,9 +22,10 @@ std::string text(const ControllerRequest& request) {
     std::string operator()(const AllocateProducerIds&) { return "AllocateProducerIds"; }
     std::string operator()(const AlterPartition& m) {
       std::string text = "AlterPartition: new ISR";
-      for (const AlterPartition::Partition& one : m.partitions) {
-        text += " of " + std::to_string(one.index.value()) + ", epoch " + std::to_string(one.partition_epoch) + ":";
-        for (const AlterPartition::Replica& replica : one.isr) text += " " + std::to_string(replica.id.value());
+      for (const AlterPartition::Partition& partition : m.partitions) {
+        text += " of " + std::to_string(partition.index.value()) + ", epoch " +
+                std::to_string(partition.partition_epoch) + ":";
+        for (const AlterPartition::Replica& replica : partition.isr) text += " " + std::to_string(replica.id.value());
       }
       return text;
     }
@@ -62,9 +63,10 @@ std::string text_of_stream(const ReplicationStream& stream) {
 
 std::string text(const ReplicationRequest& message) {
   std::string text = "replication request:";
-  for (const ReplicationRequest::Partition& one : message.partitions) {
-    text += " " + text_of_stream(one.stream) + " from " + std::to_string(one.log_end.value()) + " of epoch " +
-            std::to_string(one.last_epoch.value()) + " in " + std::to_string(one.leader_epoch.value());
+  for (const ReplicationRequest::Partition& partition : message.partitions) {
+    text += " " + text_of_stream(partition.stream) + " from " + std::to_string(partition.log_end.value()) +
+            " of epoch " + std::to_string(partition.last_epoch.value()) + " in " +
+            std::to_string(partition.leader_epoch.value());
   }
   return text;
 }
@@ -72,18 +74,19 @@ std::string text(const ReplicationRequest& message) {
 std::string text(const ReplicationResponse& message) {
   constexpr const char* kVerdicts[] = {"continues at", "diverges at", "is reset to", "must wait at", "is behind"};
   std::string text = "replication response:";
-  for (const ReplicationResponse::Partition& one : message.partitions) {
-    text += " " + text_of_stream(one.stream) + " " + kVerdicts[static_cast<size_t>(one.verdict)] + " " +
-            std::to_string(one.epoch_end.end_offset.value());
+  for (const ReplicationResponse::Partition& partition : message.partitions) {
+    text += " " + text_of_stream(partition.stream) + " " + kVerdicts[static_cast<size_t>(partition.verdict)] + " " +
+            std::to_string(partition.epoch_end.end_offset.value());
   }
   return text;
 }
 
 std::string text(const ReplicationBatches& message) {
   std::string text = message.window == ReplicationWindow::in_sync ? "batches" : "catch-up batches";
-  for (const ReplicationBatches::Partition& one : message.partitions) {
-    text += " " + text_of_stream(one.stream) + " at " + std::to_string(one.start.value()) + ": " +
-            std::to_string(one.batches.size()) + " bytes, committed " + std::to_string(one.high_watermark.value());
+  for (const ReplicationBatches::Partition& partition : message.partitions) {
+    text += " " + text_of_stream(partition.stream) + " at " + std::to_string(partition.start.value()) + ": " +
+            std::to_string(partition.batches.size()) + " bytes, committed " +
+            std::to_string(partition.high_watermark.value());
   }
   return text;
 }
@@ -95,9 +98,9 @@ std::string text(const RepairMessage& message) {
 
 std::string text(const ReplicationProgress& message) {
   std::string text = "replication progress:";
-  for (const ReplicationProgress::Partition& one : message.partitions) {
-    text += " " + text_of_stream(one.stream) + " up to " + std::to_string(one.ends.log_end.value()) + ", synced " +
-            std::to_string(one.ends.synced_end.value());
+  for (const ReplicationProgress::Partition& partition : message.partitions) {
+    text += " " + text_of_stream(partition.stream) + " up to " + std::to_string(partition.ends.log_end.value()) +
+            ", synced " + std::to_string(partition.ends.synced_end.value());
   }
   return text;
 }
@@ -119,7 +122,7 @@ std::string text(const RegistryResponse& response) {
 std::string text_of(const PeerMessage& message) {
   if (const auto* payload = std::get_if<QuorumMessage>(&message.what)) return ottla::text_of(*payload);
   if (const auto* payload = std::get_if<ReplicationMessage>(&message.what)) {
-    return std::visit([](const auto& one) { return text(one); }, *payload);
+    return std::visit([](const auto& alternative) { return text(alternative); }, *payload);
   }
   const std::string number = "(" + std::to_string(message.correlation_id) + ") ";
   if (const auto* request = std::get_if<ControllerRequest>(&message.what)) return number + text(*request);
@@ -138,11 +141,12 @@ std::string text_of(const PeerMessage& message) {
 
 }  // namespace
 
-SimLinks::NodePair& SimLinks::pair_of(BrokerId one, BrokerId other) {
-  OTTLA_ASSERT(one != other && machines_.contains(one) && machines_.contains(other), one.value(), other.value());
-  NodePair& pair = pairs_[std::minmax(one, other)];
-  pair.ends[0].node = std::min(one, other);
-  pair.ends[1].node = std::max(one, other);
+SimLinks::NodePair& SimLinks::pair_of(BrokerId first, BrokerId second) {
+  OTTLA_ASSERT(first != second && machines_.contains(first) && machines_.contains(second), first.value(),
+               second.value());
+  NodePair& pair = pairs_[std::minmax(first, second)];
+  pair.ends[0].node = std::min(first, second);
+  pair.ends[1].node = std::max(first, second);
   return pair;
 }
 
@@ -321,9 +325,9 @@ void SimLinks::delay(BrokerId from, BrokerId to, Duration duration) {
   end.delayed_until = std::max(end.delayed_until, clock_.now() + duration);
 }
 
-void SimLinks::set_latency(BrokerId one, BrokerId other, Duration added) {
-  trace_.record(one, other, "the link has " + std::to_string(added.us()) + " us of added latency");
-  pair_of(one, other).added_latency = added;
+void SimLinks::set_latency(BrokerId first, BrokerId second, Duration added) {
+  trace_.record(first, second, "the link has " + std::to_string(added.us()) + " us of added latency");
+  pair_of(first, second).added_latency = added;
 }
 
 void SimLinks::refuse(BrokerId node, bool refuses) {
@@ -338,9 +342,9 @@ void SimLinks::heal_all() {
   refusing_.clear();
 }
 
-void SimLinks::drop(BrokerId one, BrokerId other) {
-  trace_.record(one, other, "the link is dropped");
-  NodePair& pair = pair_of(one, other);
+void SimLinks::drop(BrokerId first, BrokerId second) {
+  trace_.record(first, second, "the link is dropped");
+  NodePair& pair = pair_of(first, second);
   for (Endpoint& end : pair.ends) {
     if (end.link != 0) close(pair, end, true);
   }

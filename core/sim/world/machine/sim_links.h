@@ -45,8 +45,8 @@ class SimLinks {
   void heal(BrokerId from, BrokerId to);
   void delay(BrokerId from, BrokerId to, Duration duration);
   // Each message between the two takes so much longer from now on, in both directions.
-  void set_latency(BrokerId one, BrokerId other, Duration added);
-  void drop(BrokerId one, BrokerId other);
+  void set_latency(BrokerId first, BrokerId second, Duration added);
+  void drop(BrokerId first, BrokerId second);
   void refuse(BrokerId node, bool refuses);
   void heal_all();
   // One message in so many takes a hundred times as long; 0: none does.
@@ -85,7 +85,7 @@ class SimLinks {
     Endpoint& other(const Endpoint& end) { return &end == ends.data() ? ends[1] : ends[0]; }
   };
 
-  NodePair& pair_of(BrokerId one, BrokerId other);
+  NodePair& pair_of(BrokerId first, BrokerId second);
   static Endpoint& end_of(NodePair& pair, BrokerId node) {
     return pair.ends[0].node == node ? pair.ends[0] : pair.ends[1];
   }

@@ -255,7 +255,7 @@ void SimMachine::reschedule_turn() {
 
 bool SimMachine::is_idle() const {
   return jobs_.running_count() == 0 && completed_.empty() && !turn_event_.has_value() &&
-         std::ranges::all_of(connections_, [](const auto& one) { return one.second.outputs.empty(); });
+         std::ranges::all_of(connections_, [](const auto& entry) { return entry.second.outputs.empty(); });
 }
 
 void SimMachine::turn() {

@@ -149,11 +149,11 @@ TEST_F(ThreeNodes, add_and_remove_voters_on_request) {
           const auto& quorum = response.topics[0].partitions[0];
           voters.clear();
           observers.clear();
-          for (const auto& one : quorum.current_voters) {
-            voters.push_back({BrokerId(one.replica_id), one.replica_directory_id});
+          for (const auto& current_voter : quorum.current_voters) {
+            voters.push_back({BrokerId(current_voter.replica_id), current_voter.replica_directory_id});
           }
-          for (const auto& one : quorum.observers) {
-            observers.push_back({BrokerId(one.replica_id), one.replica_directory_id});
+          for (const auto& observer : quorum.observers) {
+            observers.push_back({BrokerId(observer.replica_id), observer.replica_directory_id});
           }
         });
     client.wakeup();

@@ -75,12 +75,12 @@ TEST_F(GroupInvariantsTest, know_which_identities_are_stale) {
   groups.record_generation({"g", "b", 4});
   std::set<std::string> over;
   for (int i = 0; i < 20; ++i) {
-    if (const auto one = groups.pick_stale(prng)) over.insert(one->member);
+    if (const auto stale = groups.pick_stale(prng)) over.insert(stale->member);
   }
   EXPECT_EQ(over, (std::set<std::string>{"a"}));
   groups.mark_stale({"g", "c", 1});
   for (int i = 0; i < 30; ++i) {
-    if (const auto one = groups.pick_stale(prng)) over.insert(one->member);
+    if (const auto stale = groups.pick_stale(prng)) over.insert(stale->member);
   }
   EXPECT_EQ(over, (std::set<std::string>{"a", "c"}));
   EXPECT_TRUE(groups.is_stale({"g", "a", 3}));

@@ -38,7 +38,7 @@ struct OverloadCase {
   size_t thread_count;
   size_t files_open_max;
 };
-void PrintTo(const OverloadCase& one, std::ostream* out) { *out << one.name; }
+void PrintTo(const OverloadCase& overload_case, std::ostream* out) { *out << overload_case.name; }
 
 // Sends one request after the other, and keeps the longest time until one was acknowledged.
 class CommitProbe {

@@ -74,8 +74,8 @@ class Repair : public testing::Test {
   size_t leader() { return static_cast<size_t>(partition().leader.value()) - 1; }
   int32_t replica_count(int32_t id) { return image().counts().of(BrokerId(id)).replicas; }
   bool is_in_sync() {
-    return std::ranges::all_of(image().find_topic("t")->partitions, [](const PartitionImage& one) {
-      return one.isr().size() == one.replicas().size() && !one.is_reassigning();
+    return std::ranges::all_of(image().find_topic("t")->partitions, [](const PartitionImage& partition) {
+      return partition.isr().size() == partition.replicas().size() && !partition.is_reassigning();
     });
   }
   size_t logged(std::string_view text) {
@@ -85,8 +85,8 @@ class Repair : public testing::Test {
   }
   size_t count_files(size_t node, std::string_view part) {
     const auto entries = machine(node).disk().list("");
-    return std::ranges::count_if(*entries,
-                                 [&](const DirectoryEntry& one) { return one.name.find(part) != std::string::npos; });
+    return std::ranges::count_if(
+        *entries, [&](const DirectoryEntry& entry) { return entry.name.find(part) != std::string::npos; });
   }
   // The first pages are then on the medium, and are not written again.
   void write_some_pages() {
@@ -187,8 +187,8 @@ TEST_F(Repair, stores_a_missed_deletion_without_delay) {
   const auto file = read_whole_file(late.disk(), kDirectoryCheckpointFile, 1 << 20);
   ASSERT_TRUE(file.ok()) << "deleted records are back";
   const auto stored = decode_directory_checkpoint(file->view()).value().partitions;
-  EXPECT_TRUE(std::ranges::any_of(stored, [&](const PartitionCheckpoint& one) {
-    return one.partition == partitions_[0] && one.log_start == Offset(10);
+  EXPECT_TRUE(std::ranges::any_of(stored, [&](const PartitionCheckpoint& checkpoint) {
+    return checkpoint.partition == partitions_[0] && checkpoint.log_start == Offset(10);
   })) << "deleted records are back";
 }
 
@@ -339,7 +339,8 @@ TEST_F(Repair, reports_the_loss_and_serves_the_rest_if_all_replicas_are_damaged_
     EXPECT_EQ(count_files(0, kLossReportPrefix) + count_files(1, kLossReportPrefix) + count_files(2, kLossReportPrefix),
               1U);
     const StoredReplica now = read_stored_replica(machine(0), partitions_[0]);
-    EXPECT_EQ(std::ranges::count_if(batches, [&](const auto& one) { return now.at(one.first) != one.second; }), 1);
+    EXPECT_EQ(std::ranges::count_if(batches, [&](const auto& entry) { return now.at(entry.first) != entry.second; }),
+              1);
     const PartitionContents after = read(partitions_[0]);
     EXPECT_EQ(after.end, before.end);
     EXPECT_LT(after.content.size(), before.content.size());
@@ -435,8 +436,9 @@ TEST_F(Repair, rebuilds_the_replicas_of_a_node_that_dies_while_a_move_needs_it) 
   ASSERT_TRUE(machine(4).start());
   std::optional<int32_t> kept;
   ASSERT_TRUE(until([&] {
-    for (const PartitionImage& one : image().find_topic("t")->partitions) {
-      if (!one.adding().empty()) kept = one.replicas()[one.replicas()[0] == one.adding()[0] ? 1 : 0].value();
+    for (const PartitionImage& partition : image().find_topic("t")->partitions) {
+      if (!partition.adding().empty())
+        kept = partition.replicas()[partition.replicas()[0] == partition.adding()[0] ? 1 : 0].value();
     }
     return kept.has_value();
   }));

@@ -59,9 +59,10 @@ TEST(ShareSimulation, violates_no_invariant_in_any_seed) {
   const uint64_t count = from_environment("OTTLA_SEEDS", kShareSeeds);
   RunOutcome all;
   for (uint64_t seed = first; seed < first + count; ++seed) {
-    const RunOutcome one = run_share_seed(seed);
-    ASSERT_EQ(one.violation, "") << "To repeat it: " << share_profile_of(seed).command(seed) << "\n" << one.diagnostics;
-    all.add(one);
+    const RunOutcome outcome = run_share_seed(seed);
+    ASSERT_EQ(outcome.violation, "") << "To repeat it: " << share_profile_of(seed).command(seed) << "\n"
+                                     << outcome.diagnostics;
+    all.add(outcome);
   }
   std::printf("%lu runs: %s\n", static_cast<unsigned long>(count), all.text().c_str());
   if (count < kShareSeeds) return;

@@ -70,12 +70,12 @@ TEST(Simulation, violates_no_invariant_in_any_seed) {
         .machine_count = profile.machine_count, .replication_factor = profile.replication_factor, .trace = trace};
     if (only_disks && !has_rolling_disk_replacement(seed, options)) continue;
     ++run_count;
-    const RunOutcome one = profile.run(seed, options);
+    const RunOutcome outcome = profile.run(seed, options);
     SCOPED_TRACE("To repeat it: " + profile.command(seed) + "\nor in Python: " + profile.python(seed));
-    EXPECT_EQ(one.violation, "") << "The last log lines and disk operations:\n" << one.diagnostics;
-    EXPECT_GE(one.operations, 500U);
-    EXPECT_GE(one.faults(), 2U);
-    all.add(one);
+    EXPECT_EQ(outcome.violation, "") << "The last log lines and disk operations:\n" << outcome.diagnostics;
+    EXPECT_GE(outcome.operations, 500U);
+    EXPECT_GE(outcome.faults(), 2U);
+    all.add(outcome);
   }
   std::printf("%lu runs: %s\n", static_cast<unsigned long>(run_count), all.text().c_str());
   if (count < kCoverageSeeds || only_disks || HasFailure()) return;
@@ -95,12 +95,12 @@ TEST(Simulation, violates_no_invariant_of_the_schema_registry) {
   for (uint64_t seed = first; seed < first + from_environment("OTTLA_SCHEMA_SEEDS", 24); ++seed) {
     const RunProfile& profile = kSchemaProfiles[seed % std::size(kSchemaProfiles)];
     const RunOptions options{.machine_count = profile.machine_count, .replication_factor = profile.replication_factor};
-    const RunOutcome one = profile.run(seed, options);
-    ASSERT_EQ(one.violation, "") << "To repeat it: " << profile.command(seed) << "\n" << one.diagnostics;
+    const RunOutcome outcome = profile.run(seed, options);
+    ASSERT_EQ(outcome.violation, "") << "To repeat it: " << profile.command(seed) << "\n" << outcome.diagnostics;
     if (seed < first + 2) {
-      EXPECT_EQ(one.trace_hash, profile.run(seed, options).trace_hash) << profile.command(seed);
+      EXPECT_EQ(outcome.trace_hash, profile.run(seed, options).trace_hash) << profile.command(seed);
     }
-    all.add(one);
+    all.add(outcome);
   }
   std::printf("%s\n", all.text().c_str());
   for (const char* what : {"hard deletions of schemas", "incompatible schemas", "partitions of schemas compacted",

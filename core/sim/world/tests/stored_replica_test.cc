@@ -12,8 +12,8 @@ StoredReplica replica_of(const std::map<int64_t, uint32_t>& batches) {
   return replica;
 }
 
-int64_t difference(const std::map<int64_t, uint32_t>& one, const std::map<int64_t, uint32_t>& other) {
-  return first_difference({replica_of(one), replica_of(one), replica_of(other)}, Offset(0), Offset(10)).value();
+int64_t difference(const std::map<int64_t, uint32_t>& left, const std::map<int64_t, uint32_t>& right) {
+  return first_difference({replica_of(left), replica_of(left), replica_of(right)}, Offset(0), Offset(10)).value();
 }
 
 TEST(StoredReplica, differs_from_the_first_batch_that_another_replica_lacks) {

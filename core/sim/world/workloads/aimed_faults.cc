@@ -67,7 +67,8 @@ bool AimedFaults::on_arrival(BrokerId from, BrokerId to, const PeerMessage& mess
 
 void AimedFaults::fail_over_twice(const PartitionImage& partition) {
   const BrokerId leader = partition.leader;
-  const BrokerId follower = *std::ranges::find_if(partition.replicas(), [&](BrokerId one) { return one != leader; });
+  const BrokerId follower =
+      *std::ranges::find_if(partition.replicas(), [&](BrokerId replica) { return replica != leader; });
   const Duration lag = Duration::from_ms(prng_.between(10, 100));
   world_.links().delay(leader, follower, lag + Duration::from_us(1));
   world_.clock().after(lag, [this, leader, follower] {
@@ -82,7 +83,7 @@ void AimedFaults::fail_over_unseen(const PartitionImage& partition) {
   SimMachine& leader = machine_of(partition.leader);
   const BrokerId controller = leader.running() ? leader.broker().quorum().leader : kNoBroker;
   const auto follower = std::ranges::find_if(
-      partition.replicas(), [&](BrokerId one) { return one != partition.leader && one != controller; });
+      partition.replicas(), [&](BrokerId replica) { return replica != partition.leader && replica != controller; });
   if (controller != kNoBroker && controller != partition.leader && follower != partition.replicas().end()) {
     ++counts_["failovers that a follower misses"];
     world_.links().delay(controller, *follower, Duration::from_ms(prng_.between(500, 3'000)));
@@ -121,10 +122,10 @@ std::optional<AimedFaults::Aim> AimedFaults::aim_of(BrokerId from, BrokerId to, 
 // A partition's first epoch begins without an election.
 bool AimedFaults::begins_leader_epoch(const ReplicationRequest& request) {
   bool begins = false;
-  for (const ReplicationRequest::Partition& one : request.partitions) {
-    LeaderEpoch& newest = leader_epochs_.try_emplace({one.stream.topic, one.stream.index}, 0).first->second;
-    begins |= one.leader_epoch > newest;
-    newest = std::max(newest, one.leader_epoch);
+  for (const ReplicationRequest::Partition& partition : request.partitions) {
+    LeaderEpoch& newest = leader_epochs_.try_emplace({partition.stream.topic, partition.stream.index}, 0).first->second;
+    begins |= partition.leader_epoch > newest;
+    newest = std::max(newest, partition.leader_epoch);
   }
   return begins;
 }

@@ -73,13 +73,13 @@ DrainClient::Moves DrainClient::plan(const MetadataImage& image) {
   }
   std::vector<TopicPartition> names;
   std::vector<balance::Partition> partitions;
-  for_each_partition_of(image, [&](const TopicPartition& name, const PartitionImage& one) {
+  for_each_partition_of(image, [&](const TopicPartition& name, const PartitionImage& state) {
     names.push_back(name);
     balance::Partition& partition = partitions.emplace_back();
-    for (const BrokerId id : one.replicas()) {
-      if (contains(one.removing(), id)) continue;
+    for (const BrokerId id : state.replicas()) {
+      if (contains(state.removing(), id)) continue;
       partition.replicas.push_back(id.value());
-      if (!contains(one.isr(), id)) partition.lagging.push_back(id.value());
+      if (!contains(state.isr(), id)) partition.lagging.push_back(id.value());
     }
   });
   Moves moves;

@@ -55,7 +55,7 @@ GroupClient::GroupClient(World& world, Invariants& invariants, ProcessedRecords&
 
 void GroupClient::act() {
   if (!churn()) return;
-  const bool has_pending = std::ranges::any_of(work_, [](const auto& one) { return !one.second.pending.empty(); });
+  const bool has_pending = std::ranges::any_of(work_, [](const auto& entry) { return !entry.second.pending.empty(); });
   if (has_pending && prng_.chance(9, 10)) {
     work();
   } else {

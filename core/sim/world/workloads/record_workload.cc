@@ -100,7 +100,7 @@ void RecordWorkload::begin() {
     // A sole replica may be reassigned to a machine that has just lost power. The checker cannot know which records a
     // `replicated` topic loses then.
     if (options_.replication_factor == 1)
-      std::erase_if(reassignable, [](const auto& one) { return one.topic == kReplicated; });
+      std::erase_if(reassignable, [](const auto& candidate) { return candidate.topic == kReplicated; });
     reassigner_.emplace(world_, invariants_, std::move(reassignable), static_cast<size_t>(options_.replication_factor));
   }
   if (log_cleanup_) {

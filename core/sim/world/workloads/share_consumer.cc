@@ -83,12 +83,12 @@ void RawShareConsumer::begin_call(const ClientTopic& topic) {
 // All are of one session, because one stale acknowledgement makes the broker refuse the others.
 RawShareConsumer::HeldRecords RawShareConsumer::take_due(HeldRecords& held) {
   HeldRecords due;
-  for (const auto& [offset, one] : held) {
-    if (one.due > clock_.now() || (!due.empty() && due.begin()->second.session != one.session)) continue;
-    due.emplace(offset, one);
-    call_->renews |= one.ack == Ack::renew;
+  for (const auto& [offset, record] : held) {
+    if (record.due > clock_.now() || (!due.empty() && due.begin()->second.session != record.session)) continue;
+    due.emplace(offset, record);
+    call_->renews |= record.ack == Ack::renew;
   }
-  for (const auto& [offset, one] : due) held.erase(offset);
+  for (const auto& [offset, record] : due) held.erase(offset);
   return due;
 }
 
@@ -143,7 +143,7 @@ std::span<Batch> RawShareConsumer::batches_of(const HeldRecords& records, wire::
 void RawShareConsumer::fill_limits(wire::ShareFetchRequest& request) {
   request.max_bytes = 0;
   if (call_->renews || call_->epoch == -1) return;
-  const bool holds_records = std::ranges::any_of(held_, [](const auto& one) { return !one.second.empty(); });
+  const bool holds_records = std::ranges::any_of(held_, [](const auto& entry) { return !entry.second.empty(); });
   call_->records_max = 1 << prng_.below(7);
   call_->is_exact = prng_.chance(1, 2);
   request.max_wait_ms = prng_.chance(1, 8) ? 0 : static_cast<int32_t>(prng_.between(1, holds_records ? 300 : 800));
@@ -166,27 +166,28 @@ void RawShareConsumer::advance_session(ErrorCode error) {
 }
 
 void RawShareConsumer::read(const wire::ShareAcknowledgeResponse::Topic& topic) {
-  for (const auto& one : topic.partitions) settle(one.partition_index, error_from_wire(one.error_code));
+  for (const auto& partition : topic.partitions)
+    settle(partition.partition_index, error_from_wire(partition.error_code));
 }
 
 void RawShareConsumer::read(const wire::ShareFetchResponse::Topic& topic) {
   const int16_t limit = shares_.rules().delivery_limit;
   int64_t count = 0;
   bool has_last_attempt = false;
-  for (const auto& one : topic.partitions) {
-    settle(one.partition_index, error_from_wire(one.acknowledge_error_code));
-    for (const auto& range : one.acquired_records) {
+  for (const auto& result : topic.partitions) {
+    settle(result.partition_index, error_from_wire(result.acknowledge_error_code));
+    for (const auto& range : result.acquired_records) {
       count += range.last_offset - range.first_offset + 1;
       has_last_attempt |= range.delivery_count == limit;
     }
-    hold(one);
-    const ErrorCode error = error_from_wire(one.error_code);
+    hold(result);
+    const ErrorCode error = error_from_wire(result.error_code);
     if (error == ErrorCode::none) continue;
     if (!is_share_fetch_error(error)) invariants_.report_violation("a fetch got " + std::string(error_name(error)));
-    shares_.fetch_failed(partition(one.partition_index), clock_.now());
+    shares_.fetch_failed(partition(result.partition_index), clock_.now());
     client_.client().metadata().refresh();
     not_before_ = clock_.now() + kShareRetryPause / prng_.between(1, 4);
-    if (!call_->partitions.contains(one.partition_index)) epoch_ = 0;  // the next session is without it
+    if (!call_->partitions.contains(result.partition_index)) epoch_ = 0;  // the next session is without it
   }
   if (count > call_->records_max && (call_->is_exact || call_->records_max == 0))
     invariants_.report_violation(name_ + " got more records than it had requested");

@@ -328,7 +328,9 @@ Invariants::Content ShareWorkload::read_jobs(const TopicPartition& partition) {
 void ShareWorkload::read_letters(const TopicPartition& partition) {
   DecompressionScratch scratch;
   const auto read = [&](const CompletedFetch& fetched) {
-    if (!for_each_record(fetched, scratch, [&](const BatchView&, const RecordView& one) { read_letter(one); }).ok())
+    if (!for_each_record(fetched, scratch, [&](const BatchView&, const RecordView& record) {
+           read_letter(record);
+         }).ok())
       invariants_.report_violation("a batch of dead letters is malformed");
   };
   const std::string error = fetch_all(world_, client_, partition, kWaitMax, false, read).error;

@@ -521,10 +521,12 @@ void SimulationRun::record_losses(size_t node) {
     return is_cluster() && monitor_.tolerates_losses(partition);
   };
   const Invariants::PartitionFilter is_on_node = on(node);
-  invariants_.process_was_killed(world_.clock().now(),
-                                 [&](const TopicPartition& one) { return is_on_node(one) && is_tolerated(one); });
-  invariants_.power_was_cut(world_.clock().now(),
-                            [&](const TopicPartition& one) { return is_on_node(one) && !is_tolerated(one); });
+  invariants_.process_was_killed(world_.clock().now(), [&](const TopicPartition& candidate) {
+    return is_on_node(candidate) && is_tolerated(candidate);
+  });
+  invariants_.power_was_cut(world_.clock().now(), [&](const TopicPartition& candidate) {
+    return is_on_node(candidate) && !is_tolerated(candidate);
+  });
 }
 
 void SimulationRun::kill(size_t node) {
@@ -765,7 +767,7 @@ void SimulationRun::force_quorum_recovery() {
     if (const auto plan = plan_quorum_recovery(machine.disk()); plan.ok()) plans.emplace(node, *plan);
   }
   const auto newest = std::ranges::max_element(
-      plans, {}, [](const auto& one) { return std::pair(one.second.log_epoch, one.second.log_end); });
+      plans, {}, [](const auto& entry) { return std::pair(entry.second.log_epoch, entry.second.log_end); });
   if (newest == plans.end()) return invariants_.report_violation("no node can recover the quorum");
   const auto& [survivor, plan] = *newest;
   if (!plan.is_needed) return;

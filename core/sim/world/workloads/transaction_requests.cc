@@ -4,11 +4,11 @@ namespace ottla::sim {
 
 void TransactionRequestFields::fill(wire::ProduceRequest& request, wire::Arena& arena) const {
   const auto topic = arena.array<wire::ProduceRequest::Topic>(1);
-  const auto one = arena.array<wire::ProduceRequest::Partition>(1);
-  one[0].index = partition.partition.value();
-  one[0].records = wire::Records(BytesView::of(batch));
+  const auto partitions = arena.array<wire::ProduceRequest::Partition>(1);
+  partitions[0].index = partition.partition.value();
+  partitions[0].records = wire::Records(BytesView::of(batch));
   topic[0].name = std::string_view(partition.topic);
-  topic[0].partition_data = one;
+  topic[0].partition_data = partitions;
   request.topic_data = topic;
   if (!id.empty()) request.transactional_id = wire::String(std::string_view(id));
   request.acks = -1;
@@ -17,10 +17,10 @@ void TransactionRequestFields::fill(wire::ProduceRequest& request, wire::Arena& 
 
 void TransactionRequestFields::fill(wire::AddPartitionsToTxnRequest& request, wire::Arena& arena) const {
   const auto topic = arena.array<wire::AddPartitionsToTxnRequest::Topic>(1);
-  const auto one = arena.array<int32_t>(1);
-  one[0] = partition.partition.value();
+  const auto partitions = arena.array<int32_t>(1);
+  partitions[0] = partition.partition.value();
   topic[0].name = std::string_view(partition.topic);
-  topic[0].partitions = one;
+  topic[0].partitions = partitions;
   request.v3_and_below_topics = topic;
   request.v3_and_below_transactional_id = std::string_view(id);
   request.v3_and_below_producer_id = producer.producer.value();
@@ -36,11 +36,11 @@ void TransactionRequestFields::fill(wire::AddOffsetsToTxnRequest& request, wire:
 
 void TransactionRequestFields::fill(wire::TxnOffsetCommitRequest& request, wire::Arena& arena) const {
   const auto topic = arena.array<wire::TxnOffsetCommitRequest::Topic>(1);
-  const auto one = arena.array<wire::TxnOffsetCommitRequest::Partition>(1);
-  one[0].partition_index = partition.partition.value();
-  one[0].committed_offset = offset.value();
+  const auto partitions = arena.array<wire::TxnOffsetCommitRequest::Partition>(1);
+  partitions[0].partition_index = partition.partition.value();
+  partitions[0].committed_offset = offset.value();
   topic[0].name = std::string_view(partition.topic);
-  topic[0].partitions = one;
+  topic[0].partitions = partitions;
   request.topics = topic;
   request.transactional_id = std::string_view(id);
   request.group_id = std::string_view(group);
