@@ -104,7 +104,7 @@ DiskUsage read_usage(peer::DiskUsage::Reader from) {
 
 // A kind of a later release counts as the worst known kind for a broker that still has its disk.
 ShutdownKind read_shutdown_kind(peer::ShutdownKind kind) {
-  static_assert(static_cast<int>(ShutdownKind::killed) == static_cast<int>(peer::ShutdownKind::KILLED));
+  static_assert(static_cast<int>(ShutdownKind::log_intact) == static_cast<int>(peer::ShutdownKind::LOG_INTACT));
   static_assert(static_cast<int>(ShutdownKind::disk_lost) == static_cast<int>(peer::ShutdownKind::DISK_LOST));
   return kind <= peer::ShutdownKind::DISK_LOST ? static_cast<ShutdownKind>(kind) : ShutdownKind::power_lost;
 }

@@ -372,7 +372,7 @@ struct Replica {
 
 enum ShutdownKind @0xeed4304050cbf78e {
   # How a broker's previous process has ended.
-  killed @0;     # or it has stopped. The system has all that the process wrote
+  logIntact @0;  # it shut down cleanly or was killed. The system has all that the process wrote
   powerLost @1;  # only what was synced is certain
   diskLost @2;
 }

@@ -281,8 +281,8 @@ ShutdownKind Broker::Parts::last_shutdown() const {
   };
   if (file_contains(kPowerLossMarker)) return ShutdownKind::power_lost;
   const auto is_clean = [](const OpenDirectory& directory) { return directory.logs->started_clean(); };
-  if (std::ranges::all_of(directories->directories, is_clean)) return ShutdownKind::killed;
-  if (!options.boot_id.empty() && file_contains(options.boot_id)) return ShutdownKind::killed;
+  if (std::ranges::all_of(directories->directories, is_clean)) return ShutdownKind::log_intact;
+  if (!options.boot_id.empty() && file_contains(options.boot_id)) return ShutdownKind::log_intact;
   if (const auto done = replace_file(disk, kBootFile, BytesView::of(kPowerLossMarker)); !done.ok()) {
     options.sink->warn("could not note that records may be lost", {{"error", describe(done.error(), kBootFile)}});
   }

@@ -48,7 +48,7 @@ std::optional<PartitionChange> change_single(const PartitionImage& partition, Pa
 // the replica, a power loss counts as a lost disk.
 ShutdownKind effective_shutdown(const PartitionImage& partition, const PartitionEvent& event) {
   const bool is_reliable =
-      partition.has_assigned_directory(event.broker.id) || event.last_shutdown == ShutdownKind::killed;
+      partition.has_assigned_directory(event.broker.id) || event.last_shutdown == ShutdownKind::log_intact;
   return is_reliable && has_replica_directory(partition, event.broker) ? event.last_shutdown : ShutdownKind::disk_lost;
 }
 

@@ -130,7 +130,7 @@ void remove_from_isr(LeaderAndIsr& partition, BrokerId broker) {
 // would be enough to need unclean recovery.
 void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind last) {
   remove_from_isr(partition, broker);
-  const bool is_complete = last == ShutdownKind::killed || (last == ShutdownKind::power_lost && partition.on_disk);
+  const bool is_complete = last == ShutdownKind::log_intact || (last == ShutdownKind::power_lost && partition.on_disk);
   if (ReplicaStatus* replica = find_replica(partition, broker)) replica->in_elr &= is_complete;
 }
 
@@ -138,7 +138,7 @@ void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind la
 void on_follower_failure(LeaderAndIsr& partition, BrokerId broker, ReplicaFailure failure) {
   OTTLA_ASSERT(partition.leader != kNoBroker && partition.leader != broker, partition.leader);
   on_broker_restart(partition, broker,
-                    failure == ReplicaFailure::damaged ? ShutdownKind::disk_lost : ShutdownKind::killed);
+                    failure == ReplicaFailure::damaged ? ShutdownKind::disk_lost : ShutdownKind::log_intact);
   partition.new_epoch = true;  // for a failed follower
 }
 

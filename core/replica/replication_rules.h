@@ -115,7 +115,7 @@ struct LeaderAndIsr {
 
 // How the previous incarnation of a broker ended.
 enum class ShutdownKind : uint8_t {
-  killed,      // or it shut down cleanly. The kernel has all that the process wrote
+  log_intact,  // it shut down cleanly or was killed. The kernel has all that the process wrote
   power_lost,  // only what was synced is certain
   disk_lost,
 };

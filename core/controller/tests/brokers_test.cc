@@ -357,7 +357,7 @@ TEST_F(Brokers, that_are_back_lead_although_another_one_stays_away) {
   std::map<int32_t, int64_t> epochs;
   for (const int32_t id : {1, 2}) {
     RegisterBroker again = TestCluster::registration(id, 99);
-    again.last_shutdown = ShutdownKind::killed;
+    again.last_shutdown = ShutdownKind::log_intact;
     epochs[id] = register_as(again);
   }
   for (int step = 0; step < 10; ++step) {

@@ -174,9 +174,9 @@ TEST(PartitionChange, keeps_a_replica_in_the_elr_after_a_power_loss_if_it_is_on_
   };
   EXPECT_EQ(becomes(true, ShutdownKind::power_lost, 12), "ISR 1, ELR 2");
   EXPECT_EQ(becomes(false, ShutdownKind::power_lost, 12), "ISR 1");
-  EXPECT_EQ(becomes(false, ShutdownKind::killed, 12), "ISR 1, ELR 2");
+  EXPECT_EQ(becomes(false, ShutdownKind::log_intact, 12), "ISR 1, ELR 2");
   EXPECT_EQ(becomes(true, ShutdownKind::power_lost, 22), "ISR 1") << "it has another disk";
-  EXPECT_EQ(becomes(true, ShutdownKind::killed, 22), "ISR 1");
+  EXPECT_EQ(becomes(true, ShutdownKind::log_intact, 22), "ISR 1");
 }
 
 // The only replica waits for its broker, and stays in the ISR. That holds during a reassignment, too, until the new one

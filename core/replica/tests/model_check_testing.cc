@@ -296,7 +296,7 @@ class World {
   }
 
   void start(int b) {
-    constexpr ShutdownKind kEnds[] = {ShutdownKind::killed, ShutdownKind::killed, ShutdownKind::power_lost,
+    constexpr ShutdownKind kEnds[] = {ShutdownKind::log_intact, ShutdownKind::log_intact, ShutdownKind::power_lost,
                                       ShutdownKind::disk_lost};
     const ShutdownKind last = kEnds[now_.brokers[b].incarnation];
     const Partition next = changed([&](auto& state) { on_broker_restart(state, id(b), last); });

@@ -120,7 +120,7 @@ void ReplicationWorld::end(size_t broker) {
 }
 
 void ReplicationWorld::kill(size_t broker) {
-  brokers_[broker].last_shutdown = ShutdownKind::killed;
+  brokers_[broker].last_shutdown = ShutdownKind::log_intact;
   end(broker);
 }
 

@@ -77,7 +77,7 @@ class ReplicationWorld {
   struct Broker {
     std::unique_ptr<ReplicaWorld> world;
     bool is_up = false;
-    ShutdownKind last_shutdown = ShutdownKind::killed;
+    ShutdownKind last_shutdown = ShutdownKind::log_intact;
     int64_t epoch = -1;
     uint8_t incarnation = 0;
     Uuid directory{};
