@@ -77,8 +77,8 @@ struct BrokerOptions {
   std::optional<std::vector<BrokerId>> voters;
   std::optional<std::string> cluster_id;   // of new directories, if the nodes have agreed on one
   bool joined = false;                     // for new directories
-  Offset recovery{0};                      // for new directories: that of the cluster which the node joins
-  std::optional<Incarnation> incarnation;  // by which other nodes know this process already
+  Offset recovery{0};                      // for new directories: the recovery id of the cluster that is joined
+  std::optional<Incarnation> incarnation;  // set if other nodes know this process already
   // Identifies the machine's current boot. The page cache keeps what a killed process wrote until the next one. Empty:
   // not known, and a process that was killed counts as a power loss.
   std::string boot_id;
@@ -87,8 +87,8 @@ struct BrokerOptions {
   // tell that a user is unknown. Empty: a random one.
   std::string sasl_secret;
   bool has_secure_links = false;  // the host authenticates peers as nodes of this cluster
-  // Bytes of metadata that one message carries to another node. Tests make it small, so that a node may have only a
-  // part.
+  // Bytes of metadata that one message carries to another node. Tests make it small, so that a node may have received
+  // only a part of the new records.
   size_t metadata_append_size_max = 256 * limits::kKiB;
   // ottla.replication.window.bytes. Tests make it smaller than that allows, so that partitions wait for their turns.
   size_t replication_window_size = 4 * limits::kMiB;
@@ -153,17 +153,17 @@ class Broker {
   void registry_request(HttpCallId id, HttpRequest request, ListenerId listener, const ClientAddress& address);
 
   // --- Monitoring
-  // Checks that an HTTP client authenticates as those of the listener do, and may describe the cluster. `done` gets
-  // nothing if so, and otherwise the refusal. It is called at once or from completed(), unless the result is dropped
-  // before. A turn must follow.
+  // Checks that an HTTP client authenticates as those of the listener do, and may describe the cluster. `done` gets the
+  // HTTP response that refuses the client, or nothing if the client is allowed. It is called at once or from
+  // completed(). Dropping the returned handle cancels the call. A turn must follow.
   [[nodiscard]] std::shared_ptr<void> authorize_scrape(const HttpRequest& request, ListenerId listener,
                                                        const ClientAddress& address,
                                                        std::function<void(std::optional<HttpResponse>)> done);
   [[nodiscard]] Readiness readiness() const;
 
   // --- Other nodes (core/broker/peers/peer_message.h)
-  // A link to this process of the node is open, whichever side has opened it. The host takes no link from a second
-  // process while it still reaches the first.
+  // A link to this process of the node is open, whichever side has opened it. The host accepts no link from a second
+  // process of that node while it still reaches the first.
   void peer_opened(BrokerId peer, const Incarnation& incarnation);
   // The link has ended, or none could be opened. Messages in flight are lost.
   void peer_closed(BrokerId peer, PeerCloseReason loss);
@@ -171,12 +171,14 @@ class Broker {
   // The id of the forced recovery (quorum_recovery.h) that this node belongs to; 0 if there was none. The host opens a
   // link only to a node with the same one.
   [[nodiscard]] Offset recovery() const;
-  // A node that has a later recovery, and knows the leader of its quorum, has refused a link. The broker fails.
+  // Reports that a peer has refused a link because it belongs to a later forced recovery, whose quorum has a leader.
+  // The broker fails.
   void superseded_by(BrokerId peer, Offset later_recovery);
 
   // --- Faults that a test asks for. No request leads to these calls.
   void force_leader(const ForcedElection& election);  // as in ControllerRuntime
-  ErrorCode force_rebalance(std::string_view group);  // as in GroupCoordinator, or why this broker is not that now
+  // As in GroupCoordinator. It also fails if this broker cannot serve as the group's coordinator now.
+  ErrorCode force_rebalance(std::string_view group);
 
   void completed(JobId id, JobResult result);
 
@@ -213,8 +215,8 @@ class Broker {
 
   // Serves clients until others lead its partitions. Then it begins no new requests, completes those that were begun,
   // and syncs and checkpoints everything. Each step takes `drain` at most. The host goes on with its turns until
-  // stopped(). If all nodes of the cluster stop, nobody can take over what this one leads, and it does not ask for
-  // that.
+  // stopped(). With Stop::whole_cluster no node can take over its partitions, so the broker skips the controlled
+  // shutdown.
   enum class Stop : uint8_t { one_node, whole_cluster };
   void stop(Duration drain, Stop what = Stop::one_node);
   [[nodiscard]] bool stopped() const;

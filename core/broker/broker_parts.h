@@ -29,7 +29,8 @@
 
 namespace ottla {
 
-// Has the boot_id of the machine at the broker's last registration, or a marker that records may have been lost since.
+// This file holds the machine's boot_id as of the broker's last registration. Or it holds kPowerLossMarker, which means
+// that records may have been lost since.
 inline constexpr std::string_view kBootFile = "ottla.boot";
 inline constexpr std::string_view kPowerLossMarker = "lost power";
 
@@ -64,11 +65,12 @@ struct Broker::Parts final : RequestSink, Services {
   void write_boot_id();
   void collect_messages(std::vector<PeerEnvelope>& messages);
   void continue_shutdown();
-  // The controller knows that this broker shuts down, or there is none.
+  // Whether the controlled shutdown is over or was skipped, or the quorum has lost its majority.
   [[nodiscard]] bool may_stop() const;
   // No other broker is left that could take over.
   [[nodiscard]] bool is_last() const;
-  // If this node is the controller, another one takes over. Returns false as long as that takes.
+  // Resigns if this node is the controller and another voter can take over. Returns false while it waits for the
+  // successor.
   [[nodiscard]] bool has_resigned();
   // All requests that were begun are answered and the responses sent.
   [[nodiscard]] bool drained() const;

@@ -15,7 +15,7 @@
 
 namespace ottla {
 
-// After that the client retries, perhaps at another broker.
+// How long a request waits for the confirmation. After that the client retries, perhaps at another broker.
 inline constexpr Duration kConfirmationWait = Duration::from_s(5);
 
 struct LeadershipProbe {

@@ -11,8 +11,8 @@ namespace ottla {
 // Makes the values in `node` with the sources dynamic_default_broker and dynamic_broker equal to the image's. A setting
 // that this release does not know is logged and left out. Returns whether anything changed.
 //
-// Whoever writes a cluster-wide setting (core/replica/durability_policy.h) into the file of one node only gets a
-// warning that it has no effect there.
+// A cluster-wide setting (core/replica/durability_policy.h) has no effect in the file of one node, and causes a
+// warning.
 bool apply_broker_settings(SettingValues& node, const MetadataImage& image, BrokerId self, LogSink& sink);
 
 }  // namespace ottla

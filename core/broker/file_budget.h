@@ -1,4 +1,4 @@
-// Divides the files that a broker may keep open (BrokerOptions::files_open_max) among those who open them.
+// Divides the files that a broker may keep open (BrokerOptions::files_open_max) among reads, loads and file pools.
 #pragma once
 
 #include <algorithm>

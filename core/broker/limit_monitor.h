@@ -1,5 +1,5 @@
-// The sink of all modules of a broker. It counts their reports of limits (core/model/limit_report.h), and passes on one
-// a minute for each limit, with the count. All other lines go to the host's sink unchanged.
+// The sink of all modules of a broker. It counts their reports of limits (core/model/limit_report.h), and logs one
+// report a minute for each limit, with the count. All other lines go to the host's sink unchanged.
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,5 @@
-// The large topics of Metadata responses, encoded. A response refers to these bytes, so the clients of a large cluster
-// cost the loop little, and share the memory.
+// Caches the encoded bytes of the large topics in Metadata responses. A response refers to these bytes, so the clients
+// of a large cluster cost the loop little, and share the memory.
 //
 // The bytes of a topic depend on its image, on the version of the API, on the client's listener, and on the brokers'
 // registrations and liveness. An entry is found only while all of these are the same. Whether a client may see the
@@ -44,7 +44,7 @@ class MetadataCache {
 
   explicit MetadataCache(size_t size_max = limits::kMetadataCacheSizeMax) : size_max_(size_max) {}
 
-  // The view is for this image and this moment. It lives as long as the cache.
+  // Returns a view that is correct for this image at this time. The object lives as long as the cache.
   View& view(int16_t version, ListenerId listener, const MetadataImage& image, const NodeLiveness& liveness,
              Instant now);
   // If the cache is full, the other views are emptied. If that is not enough, the topic is not kept.

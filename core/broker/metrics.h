@@ -32,7 +32,7 @@ class Histogram {
   void add(Duration took);
   [[nodiscard]] uint64_t count() const { return count_; }
   [[nodiscard]] int64_t sum_ns() const { return sum_ns_; }
-  // How many took at most kBoundsUs[at]; `at` may be one beyond the last, which has no bound.
+  // Returns how many durations were at most kBoundsUs[at]; `at` may be one beyond the last, which has no bound.
   [[nodiscard]] uint64_t at_most(size_t at) const;
 
  private:
@@ -75,7 +75,7 @@ class Metrics {
   void count_errors(int16_t api_key, std::span<const int16_t> codes) {
     for (const int16_t code : codes) ++errors_[{api_key, code}];
   }
-  // A fetch was answered. It came, or last waited for records, at `since`.
+  // A fetch was answered. `since` is when it arrived, or when it last waited for records.
   void fetch_served(Instant since) { served_fetches_.push_back(since); }
   // The host has begun to send the turn's responses.
   void turn_ended(Instant now);

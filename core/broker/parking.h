@@ -60,8 +60,8 @@ class Parked {
 
   enum class Wake : uint8_t { advanced, deadline, completed, stopping };
   virtual ~Parked() = default;
-  // `log` is the one that advanced. True: the request is answered, or parked again, and this object goes. On `deadline`
-  // and `stopping` it must return true.
+  // `log` is the one that advanced. Returns true if the request is answered or parked again, and this object is then
+  // destroyed. On `deadline` and `stopping` it must return true.
   virtual bool wake(Wake why, LogNumber log) = 0;
   // Whether it only reads. Such a request is answered as soon as the broker begins to stop.
   [[nodiscard]] virtual bool is_read_only() const { return false; }
@@ -83,7 +83,7 @@ class Parking {
   virtual ParkedId send_to_controller(ControllerRequest request, std::unique_ptr<Parked> parked, Instant deadline) = 0;
   // Waits for a job to end. The job's owner takes the result afterwards, so job_ended() may only look at it.
   virtual ParkedId await_job(JobId job, std::unique_ptr<Parked> parked, Instant deadline) = 0;
-  // Wakes one that is parked, if it still is.
+  // Wakes the request if it is still parked.
   virtual void wake(ParkedId id, Parked::Wake why) = 0;
   // The same with Wake::advanced, in a later turn. A request that has used up the budget continues this way.
   virtual void wake_later(ParkedId id, LogNumber log = LogNumber(0)) = 0;

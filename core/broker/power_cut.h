@@ -24,13 +24,13 @@ struct UnsyncedTail {
   std::vector<Offset> segments{};  // the bases of those that hold them
 };
 
-// Those of one data directory.
+// The unsynced tails of one data directory.
 struct UnsyncedTails {
   std::string directory;
   std::vector<UnsyncedTail> tails{};
 };
 
-// It looks at every log. One that is not ready has none, because a load syncs what it finds.
+// Visits every log. A log that is not ready has no unsynced tail, because a load syncs what it finds.
 [[nodiscard]] UnsyncedTails find_unsynced_tails(LogDirectory& logs);
 
 // Removes the tails, and the next broker on this disk knows that records may be lost. Call it for a node's first

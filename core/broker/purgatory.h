@@ -90,7 +90,7 @@ class Purgatory final : public Parking {
 
   ParkedId add(std::unique_ptr<Parked> parked, Instant deadline);
   [[nodiscard]] Entry* find(ParkedId id);
-  // Calls `wake` with what is parked there; frees the slot when it is done.
+  // Calls `wake` with the parked request, and frees its slot if the request is done.
   template <class Wake>
   void wake_with(ParkedId id, Wake&& wake);
   void free(ParkedId id);

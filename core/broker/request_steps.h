@@ -81,7 +81,7 @@ class PartitionSteps {
     if (partition_ == 0) ++topic_;
     return run;
   }
-  // It logs a denial once for each topic.
+  // Returns an authorizer that logs a denial only once for each topic.
   [[nodiscard]] RequestAuthorizer authorizer_for(const Run& run) const {
     const RequestAuthorizer auth(services_, *context_);
     return run.begin == 0 ? auth : auth.quiet();

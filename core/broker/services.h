@@ -63,7 +63,7 @@ struct Services {
   }
   // A topic's settings, which fall back to the node's. Valid until the image or the node's settings change.
   [[nodiscard]] const SettingValues& topic_settings(const TopicImage& topic) const;
-  // The settings that every batch needs, parsed once. Valid for as long.
+  // The settings that every batch needs, parsed once. They are valid as long as the result of topic_settings().
   [[nodiscard]] const TopicLogConfig& topic_log_config(const TopicImage& topic) const;
 
   const BrokerId self;

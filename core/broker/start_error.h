@@ -13,7 +13,7 @@ struct StartError {
   ErrorCode code = ErrorCode::disk_failed;  // for the program that embeds it
 };
 
-// The code by which a program that embeds the node knows a disk's error.
+// Maps a disk's error to the error code for a program that embeds the node.
 ErrorCode code_of(const IoError& error);
 
 }  // namespace ottla

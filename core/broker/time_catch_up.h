@@ -30,7 +30,7 @@ class TimeCatchUp {
   TimeCatchUp(Services& services, const TimeAdvances& advances) : services_(services), advances_(advances) {}
 
   void apply(const MetadataDelta& delta);
-  // Only while the broker is ready.
+  // Call it only while the broker is ready.
   void tick();
   [[nodiscard]] Instant next_deadline() const;
 

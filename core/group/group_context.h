@@ -33,7 +33,8 @@ struct GroupContext {
   Entropy* entropy = nullptr;
   LogSink* sink = nullptr;
   const TimeAdvances* time_advances = nullptr;  // only in a test cluster
-  // The topics that were created in images that end after `created_after`, each with that end, the oldest first.
+  // The topics that were created after the metadata offset `created_after`, the oldest first. Each comes with the end
+  // offset of the image that created it.
   std::deque<std::pair<Offset, std::string>> created_topics = {};
   Offset created_after{0};
   uint64_t rebalance_count = 0;  // generations of classic groups, and epochs of the others

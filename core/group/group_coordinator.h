@@ -98,8 +98,8 @@ class GroupCoordinator final : public CoordinatorShard {
   // In the order of their ids.
   [[nodiscard]] std::vector<ListedGroup> list() const;
 
-  // The reply is sent when the deletion is committed. After an error the reply is still the caller's, and the group is
-  // still there, perhaps without some of its offsets.
+  // The reply is sent when the deletion is committed. After an error the caller still owns the reply. The group then
+  // still exists, but may have lost some of its offsets.
   ErrorCode delete_group(std::string_view group, ReplyPtr& reply);
 
   [[nodiscard]] const GroupState& hard_state() const { return hard_state_; }

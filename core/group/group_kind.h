@@ -56,9 +56,9 @@ class GroupKind {
   virtual void list(std::vector<ListedGroup>& groups) const = 0;
 
   // --- One group, which must be of this kind
-  // It has no members.
+  // Whether the group has no members.
   [[nodiscard]] virtual bool is_empty(std::string_view group) const = 0;
-  // It may be removed without a request, once it has no offsets.
+  // Whether the group may be removed without a request, once it has no offsets.
   [[nodiscard]] virtual bool may_expire(std::string_view group) const { return is_empty(group); }
   // Removes an empty group with all its records, except committed offsets. The error is the writer's.
   virtual ErrorCode remove(std::string_view group) = 0;
@@ -78,9 +78,10 @@ class GroupKind {
   [[nodiscard]] virtual OffsetUsage offset_usage(std::string_view /*group*/) const { return {}; }
 
   // --- Soft state
-  // Rebuilds it from the hard state: after a load, and after a rollback.
+  // Rebuilds the soft state from the hard state: after a load, and after a rollback.
   virtual void on_loaded(Instant now, Timestamp wall) = 0;
-  // Refuses the requests that wait in it: before that rebuild, and when the coordinator ends.
+  // Refuses the requests that wait in the soft state. It is called before that rebuild, and when the coordinator is
+  // unloaded.
   virtual void fail_pending_requests(ErrorCode /*reason*/) {}
   virtual void tick(Instant now, Timestamp wall) = 0;
   [[nodiscard]] virtual Instant next_deadline() const = 0;

@@ -55,7 +55,8 @@ struct Committer {
   using PartitionCondition = std::function<bool(const TopicImage& topic, PartitionIndex partition)>;
   std::function<bool(const PartitionCondition&)> all_partitions;
 
-  // It is not a member. Such a client assigns its partitions manually, or is a producer that does not know the member.
+  // Whether the client is not a member of the group. Such a client assigns its partitions manually, or is a producer
+  // that does not know the member.
   [[nodiscard]] bool is_standalone() const { return generation < 0 && member.empty() && !instance; }
   // Older versions get illegal_generation where newer ones get group_id_not_found or stale_member_epoch.
   [[nodiscard]] bool supports_newer_errors() const { return version >= (in_transaction ? 6 : 9); }

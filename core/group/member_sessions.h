@@ -14,7 +14,7 @@ class MemberSessions {
  public:
   // Starts the session, or extends it.
   void renew(const MemberKeyView& member, Instant expires);
-  // A rebalance timeout ends a session in spite of heartbeats. One that runs already keeps its deadline.
+  // A rebalance timeout ends a session in spite of heartbeats. A timeout that is running already keeps its deadline.
   void start_rebalance_timeout(const MemberKeyView& member, Instant deadline);
   void cancel_rebalance_timeout(const MemberKeyView& member);
   void erase(const MemberKeyView& member);

@@ -64,7 +64,8 @@ class ReconcilingGroups : public GroupKind {
   void list(std::vector<ListedGroup>& groups) const override;
   [[nodiscard]] bool is_empty(std::string_view group) const override { return !has_members(state_.members, group); }
   ErrorCode remove(std::string_view group) override;
-  // The assignor would move nothing. So each member revokes all its units, and then gets its target again.
+  // A new epoch alone would not change the assignment. So each member revokes all its units, and then gets its target
+  // again.
   ErrorCode force_rebalance(std::string_view group) override;
   // An older member epoch is accepted for partitions that the member has had ever since. A commit can be under way
   // while a heartbeat brings the next epoch, and refusing it would abort the member's transaction.
@@ -114,17 +115,18 @@ class ReconcilingGroups : public GroupKind {
   [[nodiscard]] static GroupError validate_heartbeat(const Request& request);
   // Checks that a member that does not join belongs to the group.
   [[nodiscard]] GroupError check_membership(const Request& request) const;
-  // The last step for a negative member epoch.
+  // Handles a heartbeat with a negative member epoch, by which a member leaves. No further step follows.
   void leave(const Request& request, GroupReplyPtr reply);
   // Loads the member, checks its epoch against `update.owned`, and applies the fields that both protocols have.
   [[nodiscard]] GroupError begin_update(const Request& request, const GroupClient& client, MemberUpdate& update) const;
-  // When `update.member` is complete.
+  // Adds the member's records to the update. Call it when `update.member` is complete.
   void add_member_records(MemberUpdate& update) const;
   void bump_group_epoch(MemberUpdate& update, Group group);
   [[nodiscard]] bool needs_target(const MemberUpdate& update) const {
     return update.group_epoch > target_epoch(update.group);
   }
-  // The members after the update, whose own member is the last. set_targets() takes a target for each of them.
+  // Returns the group's members as they are after the update. The updated member is the last. set_targets() takes a
+  // target for each of them.
   [[nodiscard]] std::vector<Assignee> assignees(const MemberUpdate& update) const;
   void set_targets(MemberUpdate& update, std::vector<Units> targets) const;
   // Reconciles the member's assignment, writes all records, and renews the session. The error is the writer's.
@@ -161,7 +163,8 @@ class ReconcilingGroups : public GroupKind {
   }
 
   // --- Parts of the steps
-  // Fills an update that has its ids. False: the member is new, and the group is full.
+  // Loads the member's state into an update whose ids are set. Returns false if the member is new and the group is
+  // full.
   [[nodiscard]] bool load_member(MemberUpdate& update) const;
   [[nodiscard]] const std::string* static_member(std::string_view group, std::string_view instance) const;
   [[nodiscard]] GroupError check_instance(const MemberKeyView& key, const wire::Nullable<wire::String>& instance) const;
@@ -181,7 +184,8 @@ class ReconcilingGroups : public GroupKind {
   // The units among `wanted` that `member` cannot have while `other` has `held`.
   [[nodiscard]] virtual Units conflicts(const Member& member, const Units& wanted, const Member& other,
                                         const Units& held) const = 0;
-  // The units that turn into these without being revoked. A member keeps them until then.
+  // Returns the units that can become the given ones without being revoked, as a standby task becomes an active one. A
+  // member keeps them until then.
   [[nodiscard]] virtual Units precursors(const Units&) const { return {}; }
   // Finds the unit that reads a partition. The result is valid until the group changes.
   using UnitFinder = std::function<typename State::Unit(const TopicImage& topic, PartitionIndex partition)>;

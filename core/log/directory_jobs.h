@@ -74,7 +74,7 @@ class CheckpointJob final : public Job {
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
-  // Without its entries, and with their memory.
+  // Returns the checkpoint so that its memory can be reused. The job has cleared its entries.
   [[nodiscard]] DirectoryCheckpoint take_checkpoint() { return std::move(checkpoint_); }
 
  private:
@@ -98,11 +98,11 @@ class DeleteDirectoriesJob final : public Job {
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
-  // A text for each failure.
+  // Returns a message for each failure.
   [[nodiscard]] const std::vector<std::string>& errors() const { return errors_; }
 
  private:
-  // False when the directory is gone.
+  // Deletes a part of the directory. Returns false when the directory is gone.
   IoResult<bool> delete_more(const std::string& directory);
 
   Disk& disk_;

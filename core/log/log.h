@@ -82,15 +82,15 @@ class Log {
   [[nodiscard]] const LogSettings& settings() const { return *settings_; }
   void set_settings(LogSettingsPtr settings);
   [[nodiscard]] std::string directory() const { return partition_.text(); }
-  // The topic id that a dormant log must turn out to have, as read from its directory. Another one is damage when it
-  // loads. If the directory's checkpoint described another topic, the log discards that entry.
+  // Sets the topic id that a dormant log is expected to have. If the load finds another id in the partition directory,
+  // that counts as damage. If the directory's checkpoint described another topic, the log discards that entry.
   void expect_topic(const TopicId& topic_id);
 
   [[nodiscard]] LogState state() const { return state_; }
   // A human-readable reason why the log is quarantined or offline.
   [[nodiscard]] const std::string& failure_reason() const { return failure_reason_; }
-  // Whether its recovery has truncated it at a wrong batch above the recovery point. That was a torn write, or damage
-  // that has taken committed records. It holds until set_complete() or the end of the process.
+  // Whether recovery has truncated the log at an invalid batch above the recovery point. The cause was a torn write, or
+  // damage that has destroyed committed records. The flag stays set until set_complete() or the end of the process.
   [[nodiscard]] bool may_lack_records() const { return may_lack_records_; }
   void set_complete() { may_lack_records_ = false; }
   // False while a log that was not shut down cleanly has yet to be loaded: log_end() and size() mean nothing then.
@@ -109,7 +109,7 @@ class Log {
   // Begins to load a dormant log. The host runs a few loads at a time, and those with `request` before those with
   // `background`. A load that still waits takes the higher priority. In any other state nothing happens.
   void load(JobPriority priority = JobPriority::request);
-  // The host has room for the load that it did not admit before.
+  // The host calls this when it has room for a load that it did not admit before.
   void resume_load();
   // Truncates everything at and above `end`; nothing happens at or above log_end. A batch that holds `end` in its
   // middle is removed whole, and the log then ends at its base. The log is loading until the truncation is done, and
@@ -130,7 +130,7 @@ class Log {
   // Appends the first of these batches with one write, and returns how many. It stops before a batch that is refused,
   // is a duplicate or needs a new segment, and appends none if the write fails. append_as_leader() deals with those.
   size_t append_together(std::span<const LeaderAppend> appends, std::span<AppendedBatch> appended);
-  // Whether `size` more bytes need no new segment. `last` is among them.
+  // Whether batches of `size` bytes in total fit into the active segment without a roll. `last` is the last of them.
   [[nodiscard]] bool has_room(int64_t size, const LeaderAppend& last) const;
   using BatchHeader = std::array<uint8_t, batch_format::kHeaderSize>;
   // The header with which a leader stores a well-formed batch at `first`.
@@ -152,12 +152,13 @@ class Log {
   [[nodiscard]] LogResult<AbortedRead> aborted_in(Offset start, Offset end);
   // Searches for the first record at or after `timestamp`. The job's result is an OffsetForTime (offset_for_time.h).
   LogResult<JobId> start_offset_for_time(Timestamp timestamp, Offset end);
-  // Likewise the record with the latest timestamp below `end`; of several, the first.
+  // Searches for the record with the largest timestamp below `end`. If several have it, the job finds the first.
   LogResult<JobId> start_latest_record(Offset end);
 
   // --- Epochs
 
-  // This node leads or follows in `epoch` from the log end on. Noted even if nothing is ever appended in it.
+  // Records that the leader epoch `epoch` starts at the log end. Leaders and followers do so even if nothing is ever
+  // appended in the epoch.
   LogResult<> begin_epoch(LeaderEpoch epoch);
   [[nodiscard]] const LeaderEpochs& epochs() const { return epochs_; }
   [[nodiscard]] EpochEnd epoch_end(LeaderEpoch epoch) const { return epochs().end_of(epoch, log_end_); }
@@ -179,27 +180,27 @@ class Log {
     high_watermark_ = high_watermark;
     producers_.remove_replicated_transactions(high_watermark);
   }
-  // The latest value passed to advance_high_watermark(). After a restart it is that of the last checkpoint. A
-  // truncation may have left less.
+  // The latest value passed to advance_high_watermark(). After a restart it is that of the last checkpoint. The result
+  // is capped at the log end, which a truncation may have lowered.
   [[nodiscard]] Offset last_high_watermark() const { return std::min(high_watermark_, log_end_); }
   void expire_producers(Timestamp now);
 
   // --- Durability (log_sync.cc)
 
-  // No sync round has taken some of the log's bytes or names yet.
+  // Whether the log has unsynced bytes or file names that no sync round has taken yet.
   [[nodiscard]] bool dirty() const { return sync_.dirty(); }
-  // A round takes everything, the bytes and names of closed segments, or names alone.
+  // The scope of a sync round is the whole log, the bytes and file names of closed segments, or only the file names.
   enum class SyncScope : uint8_t { all, closed, names };
   [[nodiscard]] bool has_unsynced(SyncScope what) const;
   // Not to be called while syncing().
   [[nodiscard]] SyncItem sync_item(SyncScope what = SyncScope::all);
   [[nodiscard]] bool syncing() const { return sync_.is_running(); }
-  // The item's syncs succeeded or failed.
+  // Applies the result of the item's syncs.
   void synced(const SyncItem& item, bool succeeded);
   // The entry for a checkpoint. Everything below its recovery point is synced, with all that derives from it.
   [[nodiscard]] PartitionCheckpoint checkpoint() const;
-  // The recovery point that the checkpoints on the disk may have. Set when they begin to be written, and when all of
-  // them are.
+  // Sets the highest recovery point that the checkpoints on the disk may have. The directory calls this before it
+  // writes them, and again afterwards if they have lowered the recovery point.
   void checkpointed(Offset recovery_point) { pending_load_.checkpointed(recovery_point); }
   [[nodiscard]] Offset checkpointed_recovery_point() const { return pending_load_.checkpointed(); }
   // The checkpoints were written again, as LogHost::lower_recovery_point() requested.
@@ -208,8 +209,8 @@ class Log {
   // --- The files beside closed segments: indexes, snapshot, side file, epochs (log_sync.cc, seal_job.h)
 
   // Writes what is missing beside closed segments, and unlinks files that left the log and are due. At a shutdown
-  // (`all`) also what belongs to the active segment, with a snapshot at the log end. No job when there is nothing to
-  // do, or not now.
+  // (`all`) also what belongs to the active segment, with a snapshot at the log end. Starts no job if there is nothing
+  // to do, or if the log cannot be sealed now.
   std::optional<JobId> seal(Instant now, bool all);
   // The same for a caller that starts the job itself, and reports it with on_seal_started().
   std::unique_ptr<SealJob> make_seal(Instant now, bool all);
@@ -221,12 +222,14 @@ class Log {
   [[nodiscard]] const Segment& segment(size_t index) const { return *segments_[index]; }
   [[nodiscard]] const Segment& active() const { return *segments_.back(); }
   [[nodiscard]] uint64_t generation() const { return generation_; }
-  // What tests have added to the ages of its records (time_advances.h). Null: nothing.
+  // Returns the time that tests have added to the ages of the log's records (time_advances.h), or null if they have
+  // added none.
   [[nodiscard]] const RecordAges* record_ages() const {
     const TimeAdvances* advances = host_.time_advances;
     return advances == nullptr || advances->count() == 0 ? nullptr : advances->find({topic_id_, partition_.partition});
   }
-  // The same for one record. It may be too much while the log is dormant, and too little below the log start.
+  // Returns the time that tests have added to the age of one record. The result may be too high while the log is
+  // dormant, and too low for an offset below the log start.
   [[nodiscard]] Duration added_age(Offset offset) const;
 
   // Drops the segments that lie whole below the log start, and returns how many. A seal unlinks their files,
@@ -291,7 +294,8 @@ class Log {
     const RecordAges* ages = record_ages();
     return ages != nullptr && ages->at(batch) != added_age(log_end_ - 1);
   }
-  // Why the active segment, which is not empty, takes no `size` more bytes. Nothing if it does.
+  // Returns why the log must roll before it appends `size` bytes, or nothing if it need not. The active segment must
+  // not be empty.
   [[nodiscard]] std::optional<Mark> roll_reason(int64_t size, Timestamp largest, Timestamp now) const;
   LogResult<> maybe_roll(int64_t size, Offset first_offset, Offset last_offset, Timestamp largest, Timestamp now);
   LogResult<> roll_for_offset_gap(Offset first_offset, Offset last_offset);
@@ -354,10 +358,12 @@ class Log {
   PendingSeal pending_seal_;
   SegmentDeletionQueue deletions_;
 
-  bool has_auxiliary_files_ = false;  // perhaps; false: the directory has only segments and partition.metadata
-  bool append_failing_ = false;       // the last write failed
+  // False means that the directory has only segments and partition.metadata. True means that it may have more.
+  bool has_auxiliary_files_ = false;
+  bool append_failing_ = false;                              // the last write failed
   std::shared_ptr<std::atomic<bool>> compaction_cancelled_;  // set while a compaction pass runs; true: it should end
-  // A scrub has found this in a segment that was not synced. It counts when a sync has covered `end` without an error.
+  // A scrub has found this damage in an unsynced segment. The log is quarantined for it once a sync up to `end` has
+  // succeeded.
   struct SuspectedDamage {
     std::string what;
     Offset end;

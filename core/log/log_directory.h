@@ -41,7 +41,8 @@ struct LogDirectoryOptions {
   size_t files_open_max = 512;  // in the pool
   size_t loads_max = 16;        // of each priority, at one time
   int64_t turn_work_max = kTurnWorkDefault;
-  // From so many logs on, small ones are not sealed, and a start syncs the whole disk once instead of each log.
+  // A directory with at least this many logs does not seal the small ones. Its startup syncs the whole disk once
+  // instead of each log.
   size_t many_logs_min = 1024;
   Duration checkpoint_interval = Duration::from_s(60);
   Duration expiry_interval = Duration::from_s(600);  // of producers
@@ -52,7 +53,8 @@ struct LogDirectoryOptions {
 
   size_t sync_all_above = 256;  // with so many files in a round, sync_all() is cheaper than one sync each
   LogNumber first_number{1};    // each directory of a broker has a range of its own
-  LogSettingsPtr settings = std::make_shared<const LogSettings>();  // of a log until it gets its topic's
+  // A log uses these settings until it gets those of its topic.
+  LogSettingsPtr settings = std::make_shared<const LogSettings>();
 };
 
 // Something happened to this log that the directory's owner may react to. The log itself shows what.
@@ -101,17 +103,18 @@ class LogDirectory final : public LogHost {
   // As mark_stray(), under a name that depends only on the partition and its topic id. If an earlier log has that name,
   // this one is deleted instead: it holds only what was copied since.
   LogResult<> set_aside_damaged(const TopicPartition& partition, const TopicId& topic_id);
-  // The name of that folder, if there is one.
+  // Returns the name of the folder that set_aside_damaged() has made, if there is one.
   [[nodiscard]] std::optional<std::string> find_damaged(const TopicPartition& partition, const TopicId& topic_id) const;
   // Renames that folder, so that only an operator deletes it: the epoch replaces the start of the id in its name.
   std::optional<std::string> keep_damaged(const TopicPartition& partition, const TopicId& topic_id, LeaderEpoch epoch);
-  // The folders of both kinds, the newest first. An operator may have deleted some.
+  // Lists the folders that set_aside_damaged() and keep_damaged() have made, the newest first. An operator may have
+  // deleted some.
   [[nodiscard]] std::vector<std::string> list_damaged(const TopicPartition& partition, const TopicId& topic_id) const;
   void delete_damaged(const TopicPartition& partition, const TopicId& topic_id);
   // Puts a dormant log in the place of a quarantined one whose files were repaired. No job of it may be running.
   void reopen(const TopicPartition& partition);
   [[nodiscard]] bool has_jobs(const Log& log) const { return holders_.find(log.number()) != nullptr; }
-  // The files that report lost records (salvage.h), as the start has found them.
+  // Returns the loss reports (salvage.h) that were found at startup, once.
   std::vector<std::string> take_loss_reports() { return std::exchange(loss_reports_, {}); }
   // The disk has failed. All logs go offline, and nothing is written any more.
   void fail();
@@ -129,7 +132,7 @@ class LogDirectory final : public LogHost {
   void sync();
   // Begins the rounds that are due. To be called after a turn's appends.
   void sync_due();
-  // How long the last round over `persisted` logs took, once after it has ended.
+  // Returns the duration of the last `metadata` or `persisted` sync round, once.
   std::optional<Duration> take_round_time() { return rounds_.take_round_time(); }
   [[nodiscard]] bool syncing() const { return rounds_.running(); }
   [[nodiscard]] int64_t turn_work() const { return turn_work_; }  // since the last tick, as in turn_budget.h
@@ -173,7 +176,7 @@ class LogDirectory final : public LogHost {
   IoResult<> read_offsets(std::string_view file, Offset CheckpointedLogState::*field, Origins& origins);
   IoResult<> add_dormant(Origins& origins);
   IoResult<> remove_clean_shutdown_file();
-  // Where a walk over all logs has come to. Empty: none is under way.
+  // The position of a walk over all logs. It is empty if no walk is under way.
   using Walk = std::optional<TopicPartition>;
   // Visits this turn's share of the logs, or fewer if `visit(log)` returns false.
   template <class Visit>
@@ -242,7 +245,8 @@ class LogDirectory final : public LogHost {
   std::optional<JobId> checkpoint_job_;
   bool checkpoint_again_ = false;
   std::vector<std::pair<LogNumber, Offset>> checkpointing_;  // the recovery points that are being lowered
-  // Logs that are gone, and that the checkpoints on the disk may name. They do until one that began later is written.
+  // The checkpoints on the disk may still list a removed log. That ends when a checkpoint that began after the removal
+  // is written.
   struct RemovedLog {
     TopicId topic_id;
     uint64_t checkpoint = 0;  // the last one that may name it

@@ -50,9 +50,9 @@ class LogHost {
   bool has_many_logs = false;
   // The whole disk was synced after the start. So the first load of a log need not sync what it finds.
   bool is_start_synced = false;
-  // Disk::sync_all_failure_count(), as it was before any write that happens now.
+  // A value of Disk::sync_all_failure_count() that was read earlier than any write that happens now.
   uint64_t sync_all_failures = 0;
-  // Bytes in slices that are copies in memory (ReadRequest::is_kept).
+  // The total size of the slices that refer to copies in memory instead of files (ReadRequest::is_kept).
   const std::shared_ptr<std::atomic<int64_t>> copied_size = std::make_shared<std::atomic<int64_t>>(0);
 
   [[nodiscard]] virtual Log* find(LogNumber number) = 0;

@@ -23,7 +23,7 @@ std::string_view text(LogState state);
 
 // A producer's or coordinator's batch, checked (check_append) and not yet placed.
 struct LeaderAppend {
-  Bytes batch;  // one, as it was sent; kept in memory while it is unsynced
+  Bytes batch;  // a single batch, as it was sent; kept in memory while it is unsynced
   LeaderEpoch epoch = kNoLeaderEpoch;
   BatchOrigin origin = BatchOrigin::client;
   VerificationGuard guard{0};
@@ -79,7 +79,7 @@ struct SyncItem {
   Offset end;
   std::vector<Offset> bases;  // of the segments among the files
   std::vector<FilePtr> files;
-  std::string directory;          // to be synced, because names in it are not durable yet; empty: they are
+  std::string directory;          // to be synced; empty if the file names in it are durable already
   bool directory_is_new = false;  // the partition directory's own name must be synced too
   ClosedFiles closed;
 };

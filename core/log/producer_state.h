@@ -11,9 +11,10 @@
 //
 // Producers without an open transaction are idle. They are ordered by their last batch in the log, and are forgotten
 // only in that order: when a new producer exceeds the bound on their number, and when they expire. Replicas expire
-// producers at different moments, but each has only lost a beginning of the same order. So no replica forgets at the
-// bound what another one would keep, and the same holds after a reload or a truncation. A client's new producer is
-// rejected only if the open transactions alone fill the bound. Replication and recovery are never rejected.
+// producers at different moments, but each has only dropped a prefix of the same order. So the bound never makes a
+// replica forget a producer that another replica would keep, and the same holds after a reload or a truncation. A
+// client's new producer is rejected only if the open transactions alone fill the bound. Replication and recovery are
+// never rejected.
 #pragma once
 
 #include <array>
@@ -47,7 +48,7 @@ struct ProducerBatch {
   Offset last_offset;
   Timestamp timestamp = Timestamp::none();  // the largest in the batch
   bool transactional = false;
-  bool control = false;  // no data, but a marker; compaction may have taken that
+  bool control = false;  // a control batch; compaction may have removed its marker
   struct Marker {
     bool commit = false;
     int32_t coordinator_epoch = 0;
@@ -137,7 +138,8 @@ class ProducerState {
   // The last stable offset once `ended` is done. An aborted index stores it beside the abort.
   [[nodiscard]] Offset last_stable_after(const CompletedTransaction& ended) const;
 
-  // What tests have added to the age of a producer's last batch. `data` is its offset, unless it is a marker.
+  // Returns the time that tests have added to the age of a producer's last batch. `data` is the batch's offset, and is
+  // empty for a marker.
   using AddedAge = std::function<Duration(std::optional<Offset> data, Timestamp stamped)>;
   // Forgets idle producers whose last batch is `expiration` old, up to the first one whose batch is younger. Returns
   // how many.
@@ -174,9 +176,9 @@ class ProducerState {
   // Skips producers whose last batch is another one than in `bytes`, and returns false when there were any. Changes
   // nothing when it fails.
   FormatResult<bool> restore_windows(BytesView bytes);
-  // This state was read from files after a truncation, and `before` is the one from before it. Takes the windows'
-  // earlier batches from there. The files may have only each producer's last batch before a snapshot, and a producer
-  // sends up to a whole window again.
+  // Copies the earlier batches of each producer's window from `before`, the state before a truncation. This state was
+  // read from files after that truncation. The files may have only each producer's last batch before a snapshot, and a
+  // producer sends up to a whole window again.
   void merge_windows(const ProducerState& before);
 
  private:

@@ -1,8 +1,8 @@
 // A log that several nodes agree on, as the state machines built on it see it. Raft implements it for the metadata log,
 // and a replica for every other partition; the state machine runtime uses it. Neither side knows the other.
 //
-// Ends, each at or below the one before: log_end, durable_end, committed_end, and last_stable_offset, where
-// readers of committed transactions stop. Records below committed_end never change.
+// The ends are ordered: log_end >= durable_end >= committed_end >= last_stable_offset. Readers of committed
+// transactions stop at the last of these. Records below committed_end never change.
 //
 // Everything happens on one loop. Notifications come in the implementation's own turn, never during a call of the
 // consumer.

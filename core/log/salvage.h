@@ -25,7 +25,7 @@
 
 namespace ottla {
 
-// Its first line is "<partition> <first offset> <last offset>".
+// The first line of a loss report is "<partition> <first offset> <last offset>".
 inline constexpr std::string_view kLossReportPrefix = "ottla.lost.";
 
 struct OffsetRange {
@@ -44,7 +44,7 @@ struct DamagedLog {
   std::string directory;
   TopicId topic_id;
   Offset log_start;
-  Offset trusted_end;   // it had all offsets below
+  Offset trusted_end;   // the log had all offsets below this one
   LeaderEpochs epochs;  // empty: unknown
   bool is_compacted = false;
 };
@@ -58,7 +58,7 @@ struct LogSurvey {
   };
   DamagedLog log;
   std::vector<Segment> segments{};  // those with gaps
-  // Another replica has no damage in these. What it lacks there, compaction has removed.
+  // Another replica has no damage in these ranges. If it lacks an offset there, compaction has removed that record.
   std::vector<OffsetRange> complete{};
 
   // Whether a batch of another replica is one that this log has lost.
@@ -114,16 +114,17 @@ class ExtractJob final : public SalvageJob {
   // `directories` are of one partition: its log, and an earlier one that was set aside.
   ExtractJob(Disk& disk, Marks& marks, std::vector<std::string> directories, OffsetRange wanted);
   [[nodiscard]] std::string_view name() const override { return kName; }
-  // All that the directories have from the start of the range up to end(), which is lower than its end if that is much.
+  // Returns the intact batches from the start of the wanted range up to end(). If the range holds too many bytes, end()
+  // is below the range's end.
   [[nodiscard]] Bytes batches() const;
   [[nodiscard]] Offset end() const { return wanted_.end; }
-  // Whether one of the directories reaches over that range, and has no damage in it.
+  // Whether one of the directories covers the range up to end(), and has no damage in it.
   [[nodiscard]] bool is_complete() const { return is_complete_; }
 
  private:
   LoadResult<Step> advance() override;
 
-  std::vector<std::string> directories_;      // that are left, the next one last
+  std::vector<std::string> directories_;      // still to be read, in reverse order
   std::vector<LogSurvey::Segment> segments_;  // the same
   OffsetRange wanted_;
   std::map<Offset, Bytes> found_;

@@ -73,8 +73,8 @@ class ClusterView {
 
 wire::Array<int32_t> to_broker_ids(std::span<const BrokerId> brokers, wire::Arena& arena);
 
-// Moves the first of each value to the front, in their order, and returns these. So a client that names something twice
-// gets one response.
+// Removes duplicates in place, keeps the order of first occurrence, and returns the distinct values. So a client that
+// names something twice gets one response.
 template <class T>
 std::span<T> distinct(std::span<T> values, wire::Arena& arena) {
   if (values.size() < 2) return values;

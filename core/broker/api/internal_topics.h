@@ -43,7 +43,7 @@ class DelayedTopicCreation final : public Parked {
   RetryHandler<M> retry_;
 };
 
-// Has the topic created, and then begins the request again for the last time, even if that failed.
+// Asks the controller to create the topic. Then retries the request one last time, even if the creation failed.
 template <class M>
 void create_internal_topic(Services& services, std::string_view topic, RequestContextPtr context, const M& request,
                            RetryHandler<M> again) {

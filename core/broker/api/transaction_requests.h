@@ -56,7 +56,8 @@ void wait_for_transactions(Services& services, RequestContextPtr context, const 
       std::make_unique<DelayedUntilLoaded<M>>(services, std::move(context), request, again), deadline, {}));
 }
 
-// The coordinator of the id. There is none if the request was answered or waits for it; `context` is empty then.
+// Finds the coordinator of the transactional id. If none can serve now, the request is answered or parked, and
+// `context` is empty afterwards.
 template <class M>
 TransactionCoordinators::Access find_transaction_coordinator(Services& services, std::string_view id,
                                                              RequestContextPtr& context, const M& request,

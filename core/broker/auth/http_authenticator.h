@@ -28,10 +28,10 @@ class HttpAuthenticator {
   // The services outlive this object.
   explicit HttpAuthenticator(Services& services) : services_(services) {}
 
-  // Calls `done` once: at once, and then the result is null, or when a job has checked the password.
+  // Calls `done` exactly once, either at once or when a job has checked the password. Returns null in the first case.
   [[nodiscard]] Pending authenticate(const HttpRequest& request, ListenerId listener, const ClientAddress& address,
                                      std::function<void(Outcome)> done);
-  // Whether that would check the signature of a token, which takes long.
+  // Whether authenticate() would check the signature of a token, which is slow.
   [[nodiscard]] static bool has_token(const HttpRequest& request);
 
   // The status 401, with the schemes that the listener takes. `error` makes the body.

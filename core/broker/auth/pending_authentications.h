@@ -23,7 +23,7 @@ class PendingAuthentications {
   void add(ConnectionId connection, const std::string& address, Instant now);
   // Does nothing for a connection that is not here.
   void erase(ConnectionId connection);
-  // Removes and returns a connection that has to be closed, because it is late or one too many.
+  // Removes and returns a connection that has to be closed, because its deadline has passed or the limit is exceeded.
   std::optional<ConnectionId> evict_one(Instant now);
 
   [[nodiscard]] Instant next_deadline() const {

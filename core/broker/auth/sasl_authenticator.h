@@ -40,7 +40,7 @@ class SaslAuthenticator : public std::enable_shared_from_this<SaslAuthenticator>
     reply_ = std::move(reply);
     checks_->add(address_, weak_from_this());
   }
-  // The client's next message must wait as long.
+  // Whether a reply is outstanding. The client's next message must wait until it is sent.
   [[nodiscard]] bool waits() const { return reply_ != nullptr; }
   // For PasswordVerifier.
   std::function<std::string()> take_work() { return std::move(work_); }

@@ -99,7 +99,8 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
               std::vector<ResponseGap>& gaps);
   bool charge_request(const RequestContext& context);  // false: it has closed the connection
   OutgoingResponse charge_response(const RequestContext& context, const OutgoingResponse& response);
-  // Mutes the connection until then, in place of an earlier throttle. A time that has come unmutes it.
+  // Mutes the connection until `end`, which replaces an earlier throttle. If `end` is not in the future, the connection
+  // is unmuted.
   void throttle_until(Instant end);
   void release_completed();
   // Hands the responses to the host: the bytes in pieces, with the slices of files between them.
@@ -112,7 +113,8 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   void update_reading();
   // Adds a change of reading_ to the effects.
   void report_reading(Effects& effects);
-  // The SASL user, also while it is only claimed. Nothing if the listener has no SASL.
+  // Returns the SASL user, even if the client has only claimed the name and not yet proved it. Nothing if the listener
+  // has no SASL.
   [[nodiscard]] std::optional<std::string_view> sasl_user() const;
   void touch();
   void count_receive_buffer();

@@ -31,7 +31,8 @@ class RequestSink {
   // Null: the API is not served.
   [[nodiscard]] virtual const SupportedApi* find(int16_t key) const = 0;
   virtual void begin(const SupportedApi& api, RequestContextPtr context) = 0;
-  // A response has these error codes. Or its handler has encoded its body, which may have some.
+  // Reports the error codes of a response. If the handler has encoded the body itself, `body` is given instead, and may
+  // contain errors.
   virtual void on_errors(RequestContext&, std::span<const int16_t> /*codes*/, std::span<const Bytes> /*body*/) {}
 };
 
@@ -75,9 +76,10 @@ class Connections {
   [[nodiscard]] bool is_running() const { return running_; }
   // Goes on with connections that were blocked by earlier requests. True if a request was begun.
   bool run();
-  // Goes on with connections that found the budget used up: one request of each in turn, until it is used up again.
+  // Resumes the connections that wait for the turn's budget. They begin one request each, round-robin, until the budget
+  // is used up again.
   void admit_waiting();
-  // The turn's outputs, closes and changes of reading.
+  // Adds the turn's outputs, closed connections and changes of reading to `effects`.
   void collect(Effects& effects);
   void close_all(std::string_view reason);
   // Ends the connections of these users, also those that are still authenticating.

@@ -151,7 +151,8 @@ class RequestPool {
 
   // `start.header` and `start.body` are views into `start.frame`.
   RequestContextPtr take(Start start);
-  // The same from the frame alone, for tests of handlers. Null if the header is malformed or names an unknown API.
+  // Makes a request from the frame alone, for tests of handlers. Null if the header is malformed or names an unknown
+  // API.
   RequestContextPtr take(std::shared_ptr<RequestOwner> owner, Bytes frame, Instant received);
   [[nodiscard]] size_t out() const { return out_; }
 
@@ -177,7 +178,7 @@ class ResponseEncoder {
   // response, for example because a string is too long for it; then nothing was appended.
   bool encode(const RequestContext& context, const OutgoingResponse& response, BytesBuffer& out,
               std::vector<ResponseGap>& gaps);
-  // Those of the last response, unless its body was encoded already.
+  // Returns the error codes of the last response, unless its body was encoded already.
   [[nodiscard]] std::span<const int16_t> error_codes() const { return error_codes_; }
 
  private:

@@ -22,7 +22,7 @@
 
 namespace ottla {
 
-// The same as Kafka's, since clients and tools compute it too.
+// Maps a key to its coordinator's partition with Kafka's formula, since clients and tools compute it too.
 PartitionIndex coordinating_partition(std::string_view key, size_t partition_count);
 
 class CoordinatorShards {
@@ -95,7 +95,7 @@ class CoordinatorShards {
   Access access(const TopicImage& topic, PartitionIndex index);
   Shard* shard(const TopicImage& topic, PartitionIndex index);
   [[nodiscard]] bool is_empty(const TopicImage& topic, PartitionIndex index) const;
-  // Null if there is none, or if its replica has gone. It is dropped then.
+  // Returns null if there is no such shard. A shard whose replica is gone is dropped, and the result is null too.
   Shard* find_shard(PartitionIndex index);
   void drop_gone();
   void activate(PartitionIndex index, Shard& shard);

@@ -26,7 +26,7 @@ class ProducerIdManager {
   // Requests a block from the controller, unless a request is in flight.
   void request_block(Services& services);
 
-  // Begins the request again when a block has come. If none could be had, that is the last attempt.
+  // Retries the request when a block has arrived. If the broker could not get one, that retry is the last attempt.
   template <class M>
   void wait(Services& services, RequestContextPtr context, const M& request, RetryHandler<M> again) {
     const Instant deadline = context->received() + kProducerIdWaitMax;

@@ -42,9 +42,9 @@ void check_transaction(Services& services, TransactionCheck check, TransactionCh
 // The same, if the coordinator is on this node. Otherwise the response is an error.
 void check_transaction_locally(Services& services, TransactionCheck check, TransactionCheckCallback checked);
 
-// The error for one partition, checked against the partition's producer state. A coordinator that was
-// replaced may take a transaction for open that the next one has ended. If this partition has that end already, the
-// result is void: nobody would ever end what is written after it.
+// The error for one partition, checked against the partition's producer state. A deposed coordinator may report a
+// transaction as open although its successor has ended it. If this partition has the marker already, the result is
+// invalid: nobody would ever end what is written after it.
 ErrorCode effective_error(const TransactionCheckResult& result, size_t partition, const ProducerState& producers,
                           ProducerId producer);
 

@@ -43,8 +43,8 @@ struct FetchRead {
   bool refused = false;  // an error, or another replica to read from, which is returned at once
 };
 
-// What one attempt at a response needs beside the request's arena. The broker has one, which every fetch uses in its
-// turn.
+// Scratch memory for building one Fetch response, in addition to the request's arena. The broker has one, which all
+// fetches reuse.
 struct FetchScratch {
   std::vector<FileSlice> slices;  // the records of the partitions that returned some, in order
   wire::Arena aborted;            // their lists of aborted transactions
@@ -55,7 +55,8 @@ struct FetchScratch {
   }
 };
 
-// Takes what it reads off the limits. The list of aborted transactions lies in the scratch.
+// Reads one partition, and subtracts the bytes from `limits`. The list of aborted transactions is stored in the
+// FetchScratch.
 FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& limits);
 
 }  // namespace ottla

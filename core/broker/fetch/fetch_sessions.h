@@ -129,7 +129,7 @@ class FetchSessions {
   FetchSessions(size_t sessions_max, Parking& parking, Entropy& entropy, LogSink& sink)
       : sessions_max_(sessions_max), parking_(parking), entropy_(entropy), sink_(sink) {}
 
-  // With all the items, as the first response left them. Null: the cache is full.
+  // Creates a session with the items in their state after the first response. Returns null if the cache is full.
   FetchSession* create(std::span<const FetchPartition> items, bool by_id, Instant now);
   FetchSession* find(int32_t id);
   void remove(int32_t id);
@@ -141,7 +141,7 @@ class FetchSessions {
   void watch(FetchSession& session, FetchPartition& item, LogNumber log);
 
   void on_log_advanced(LogNumber log);
-  // Partitions that were found nowhere may be there now.
+  // Call it when partitions were added. Those that a session has not found so far may exist now.
   void partitions_added();
 
   [[nodiscard]] size_t count() const { return sessions_.size(); }

@@ -22,7 +22,8 @@
 
 namespace ottla {
 
-// When a partition's end offset was first seen at some of its values. It forgets the least telling ones.
+// Keeps samples of a partition's end offset, each with the time when it was first seen. When it is full, it drops the
+// sample whose loss causes the smallest relative error in the ages.
 class EndOffsetHistory {
  public:
   static constexpr size_t kSamplesMax = 32;  // over a week, neighbours then differ in age by about half
@@ -31,7 +32,7 @@ class EndOffsetHistory {
   [[nodiscard]] std::optional<Offset> end() const {
     return samples_.empty() ? std::nullopt : std::optional(samples_.back().end);
   }
-  // For how long the record at this offset has existed at least; 0 if it does not exist yet.
+  // Returns a lower bound for the age of the record at this offset, or 0 if it does not exist yet.
   [[nodiscard]] Duration age_of(Offset offset, Instant now) const;
   // Nobody will ask for the ages of records below this offset.
   void forget_below(Offset offset);

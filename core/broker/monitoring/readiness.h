@@ -16,7 +16,7 @@ namespace ottla {
 
 enum class Readiness : uint8_t { starting, awaits_vote, catching_up, ready, stopping };
 
-// For the response to a probe, which anybody may read. So it names no topic and no node.
+// Returns the text for the response to a readiness probe. Anybody may read that, so it names no topic and no node.
 std::string_view text(Readiness readiness);
 
 // Finds out when each replica of a broker has been in the ISR since its start. A replica does not count while its
@@ -24,7 +24,8 @@ std::string_view text(Readiness readiness);
 class InitialCatchUp {
  public:
   // The image must have the broker's registration, which has taken it out of the ISRs. The first call looks at all
-  // partitions of topics that are not settled. A later one looks only at those that it finds done, and at one more.
+  // partitions of topics that are not settled. Each call then removes partitions that have caught up from that list,
+  // and stops at the first one that has not.
   bool is_done(const MetadataImage& image, BrokerId self);
 
  private:

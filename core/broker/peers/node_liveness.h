@@ -25,7 +25,7 @@ class NodeLiveness {
     Lost& lost = lost_[node];
     if (!lost.suspected_until) lost.suspected_until = now + kDetectionMax;  // the loss may be reported again
   }
-  // Also when the node's next process has opened a link already.
+  // Records that a process has exited. Call it even if the node's next process has opened a link already.
   void process_exited(BrokerId node, const Incarnation& process, Instant now) {
     Lost& lost = lost_[node];
     lost.ended = process;
@@ -43,7 +43,7 @@ class NodeLiveness {
  private:
   struct Lost {
     Incarnation ended;                       // the process that has ended; zero: it may be alive
-    std::optional<Instant> suspected_until;  // by then it is known what has happened; nothing: there is a link
+    std::optional<Instant> suspected_until;  // when it will be known whether the node is alive; empty: it has a link
     Instant awaited_until;                   // by then the partitions of `ended` have new leaders
     [[nodiscard]] bool is_suspected(Instant now) const { return suspected_until && now < *suspected_until; }
   };

@@ -26,7 +26,7 @@
 
 namespace ottla {
 
-// A transaction's coordinator has the leader of these partitions write its markers.
+// A transaction's coordinator asks the leader of these partitions to write the markers.
 struct WriteMarkersRequest {
   TransactionMarkers markers;
   std::vector<LeaderEpoch> leader_epochs;  // of each partition; a leader in another epoch refuses
@@ -69,7 +69,7 @@ struct PeerEnvelope {
 
 enum class PeerCloseReason : uint8_t {
   link,     // the link has ended; the process may be alive
-  process,  // and it takes no new one, so it has ended too, as far as one can tell
+  process,  // the link has ended and the peer accepts no new one, so its process has probably ended
 };
 
 }  // namespace ottla

@@ -1,7 +1,7 @@
 // Makes a broker part of its cluster. It registers with the controller at its start, and stays fenced until its own
-// image has the registration, and until it votes if it is going to. From then on it sends a heartbeat every
-// broker.heartbeat.interval.ms. A message that fails is repeated. Before the broker stops, it requests a controlled
-// shutdown from the controller, which gives its partitions to other leaders.
+// image has the registration, and until it is a voter, if it is going to become one. From then on it sends a heartbeat
+// every broker.heartbeat.interval.ms. A message that fails is repeated. Before the broker stops, it requests a
+// controlled shutdown from the controller, which gives its partitions to other leaders.
 //
 // Two nodes may have been given one id. The second is refused as long as the first sends heartbeats, and gives up after
 // a time. If it came while the first was away, it replaces the first. A replaced broker never registers again, or the
@@ -31,7 +31,8 @@ class Registration {
       : broker_(std::move(broker)), times_(times), controller_(controller), sink_(sink) {}
 
   void tick(Instant now);
-  // A message that is due already waits for the controller or the image, and these cause turns of their own.
+  // An overdue message sets no deadline. It waits for the controller or the image, and a change of either causes a
+  // turn.
   [[nodiscard]] Instant next_deadline() const {
     const bool waits = in_flight_.has_value() || may_stop_ || !error_.empty() || next_ <= now_;
     return std::min(waits ? Instant::never() : next_, has_warned_ ? Instant::never() : warn_at_);
@@ -46,7 +47,7 @@ class Registration {
   void set_directories(std::vector<Uuid> directories, std::vector<Uuid> full);
   // The next request does not wait for the heartbeat interval, even if another one is in flight now.
   void hurry() { is_hurried_ = true; }
-  // The next heartbeat has it, and the first one to each new controller.
+  // Sets the disk usage. It is sent with the next heartbeat, and with the first heartbeat to each new controller.
   void set_usage(DiskUsage usage) { usage_ = std::move(usage), is_usage_sent_ = false; }
   // False: the response is for another sender.
   bool on_response(const ControllerReply& reply);
@@ -65,7 +66,8 @@ class Registration {
   void begin_controlled_shutdown();
   // The broker stops without notifying the controller.
   void skip_controlled_shutdown() { may_stop_ = true; }
-  // The controller has agreed, or cannot write that it does. Nothing more is sent.
+  // Whether the controller has agreed to the shutdown, cannot write its agreement, or need not be asked. Nothing more
+  // is sent.
   [[nodiscard]] bool may_stop() const { return may_stop_; }
 
  private:
@@ -92,7 +94,7 @@ class Registration {
   Instant now_;
   Instant next_;  // when the next message is due
   std::optional<ControllerRequestId> in_flight_;
-  Instant warn_at_ = Instant::never();  // that there is no controller
+  Instant warn_at_ = Instant::never();  // when to warn that there is no controller
   bool has_warned_ = false;
   Instant give_up_at_ = Instant::never();
   std::string error_;

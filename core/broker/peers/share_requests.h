@@ -9,7 +9,8 @@ namespace ottla {
 
 struct Services;
 
-// It is called once, perhaps before the function returns. The request is not used after that call, or after the return.
+// The responder is called once, perhaps before serve_share_request() returns. The request is not used after that call,
+// or after the return.
 using ShareResponder = std::function<void(ShareResponse)>;
 
 // Responds when the loads and saves are committed.

@@ -4,7 +4,8 @@
 // single-node cluster.
 //
 // Below transactions v2 a producer keeps its epoch from one transaction to the next. If a request for a marker were
-// read when its transaction is complete, it would end half of the next one. So none may be left by then:
+// read when its transaction is complete, it would end half of the next one. So no such request may be in flight by
+// then:
 //
 //   * A request for markers ends when it was answered, or when its link is gone. The coordinator never gives up
 //     waiting.

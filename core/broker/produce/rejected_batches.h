@@ -52,7 +52,8 @@ class RejectedBatches {
     const auto [known, is_new] = batches_.try_emplace(key, now);
     if (!is_new && (known->sequence == now.sequence || !is_next(log, batch, *known))) *known = now;
   }
-  // Why the batch has to wait for one that was refused. Nothing: it is checked on its own.
+  // Returns the error of the earlier refused batch that this one has to wait for. Returns nothing if the batch can be
+  // checked on its own.
   [[nodiscard]] std::optional<ErrorCode> pending_error(const Log& log, const BatchView& batch) const {
     if (count() == 0 || batch.producer_id() == kNoProducer) return std::nullopt;
     const Refused* known = batches_.find(key_of(log, batch));

@@ -56,7 +56,7 @@ class SchemaCheck final : public RecordObserver {
     std::vector<SchemaViolation> violations{};
     std::vector<SchemaKey> needed{};  // not empty: the violations mean nothing until these are looked up
   };
-  // `is_current`: the known schemas are those that an earlier call for this batch has needed.
+  // `is_current` means that the schemas which an earlier call for this batch needed have been looked up.
   Result<Findings, BatchError> inspect(const BatchView& batch, DecompressionScratch& scratch, bool is_current);
 
  private:

@@ -39,7 +39,7 @@ class SchemaLookup {
 
   Services& services_;
   std::shared_ptr<const KnownSchemas> cached_ = std::make_shared<KnownSchemas>();
-  uint64_t generation_ = 0;  // of the view from which the cache is
+  uint64_t generation_ = 0;  // of the view from which the cache was filled
 };
 
 }  // namespace ottla

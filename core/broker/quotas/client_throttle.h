@@ -20,7 +20,7 @@ namespace ottla {
 
 class ClientThrottle {
  public:
-  // It is above the default delivery.timeout.ms: a producer with such a debt has failed already.
+  // This bound is above the default delivery.timeout.ms: a producer with such a debt has failed already.
   static constexpr Duration kDebtMax = Duration::from_s(300);
 
   // The manager and the user's name outlive this object.

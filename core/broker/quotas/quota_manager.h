@@ -43,7 +43,8 @@ struct QuotaBucket {
 
 class QuotaManager {
  public:
-  // What becomes of a new connection. It waits first, also if it is refused, so that its client cannot retry at once.
+  // The decision about a new connection. Even a refused connection waits first, so that its client cannot retry at
+  // once.
   struct Admission {
     Duration delay{};
     bool is_refused = false;
@@ -54,7 +55,7 @@ class QuotaManager {
   void tick(Instant now) { now_ = now; }
   void apply(const MetadataDelta& delta);
   [[nodiscard]] bool has_quotas() const { return image_ != nullptr; }
-  // It changes with the quotas. Then the holder of a bucket must look it up again.
+  // The generation changes with the quotas. The holder of a bucket must then look the bucket up again.
   [[nodiscard]] uint64_t generation() const { return generation_; }
 
   // Null if no quota of this type applies to the client.

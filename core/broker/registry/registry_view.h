@@ -21,12 +21,12 @@ class RegistryView {
   RegistryView(Services& services, const SchemaParser& parser, RegistryRouter& router, int64_t turn_work_max);
   ~RegistryView();
 
-  // It may lack recent changes, and is empty until the view has caught up once. Valid until the next turn(). Only its
-  // cache of parsed schemas may be changed.
+  // The state may lack recent changes, and is empty until the view has caught up once. Valid until the next turn().
+  // Only its cache of parsed schemas may be changed.
   registry::State& state();
   // Null until the view has had all records once.
   [[nodiscard]] const registry::State* loaded_state() const;
-  // It rises whenever the state changes or is replaced.
+  // The generation rises whenever the state changes or is replaced.
   [[nodiscard]] uint64_t generation() const { return generation_; }
 
   // Calls back once, in turn(). True: the state has everything that was acknowledged before this call. False: there was
@@ -53,7 +53,7 @@ class RegistryView {
  private:
   struct Contents;
   struct Waiter {
-    uint64_t attempt = 0;  // the first one that began after it
+    uint64_t attempt = 0;  // the first attempt that begins after this wait
     Instant since;
     std::function<void(bool)> callback;
   };

@@ -49,7 +49,7 @@ class DeadLetterJob final : public Job {
   [[nodiscard]] const Bytes& batch() const { return batch_; }
   // The records that have a letter in the batch.
   [[nodiscard]] const std::vector<UnfinishedRange>& offsets() const { return offsets_; }
-  // Why there are none.
+  // Explains why the batch has no letters.
   [[nodiscard]] std::string problem(const std::string& topic) const;
 
  private:

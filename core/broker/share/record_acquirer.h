@@ -1,8 +1,9 @@
 // Acquires the records of one share-partition from its log, and finds the bytes that carry them.
 //
 // It walks over batch headers from the lowest available offset on. Markers, aborted batches and offsets that compaction
-// has removed are finished without delivery. The bytes are one slice of the log. If less than a quarter of that is
-// acquired, they are batches of only those records instead, and the last source batch stays unpacked for the next fetch.
+// has removed are finished without delivery. The bytes are one slice of the log. If less than a quarter of that slice
+// is acquired, new batches are built of only the acquired records. The last source batch then stays unpacked for the
+// next fetch.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
 // A ShareFetch or a ShareAcknowledge in progress. It acknowledges, then acquires or waits for records, and responds when
-// the saves that cover both are committed. What it waits for owns it.
+// the saves that cover both are committed. The operation is owned by whatever it waits for.
 #pragma once
 
 #include <map>
@@ -41,7 +41,7 @@ class ShareOperation : public ShareWaiter, public std::enable_shared_from_this<S
   void finish();
 
   bool refuse(ErrorCode error, std::string_view message);
-  // Why this client cannot use the partition here, if so.
+  // Returns an error if this client cannot use the partition at this broker.
   [[nodiscard]] ErrorCode check_access(const ShareTopicPartition& id) const;
   void await_save(Part& part, SharePartitionLeader& leader, SaveSequence save);
   virtual void on_save_failed() {}

@@ -48,9 +48,10 @@ class SharePartitionLeader {
   void unsubscribe(const ShareWaitSlot& slot) { std::erase(slots_, &slot); }
   // Acquires nothing while the state loads. The errors are those that a ShareFetch may have for a partition.
   Result<Acquisition, ErrorCode> acquire(ShareFetchLimits& limits, TurnBudget& budget);
-  // Whether the latest acquire() found nothing only because the state, the disk or a run of skipped offsets takes time.
+  // Whether the latest acquire() found nothing only because work is under way: loading the state, reading from the
+  // disk, or skipping a long run of offsets.
   [[nodiscard]] bool is_busy() const { return is_busy_; }
-  // The state, for a change; null if it is not loaded. A poll follows.
+  // Returns the state so that the caller can change it, and requests a poll. Returns null if the state is not loaded.
   SharePartition* change();
   [[nodiscard]] const SharePartition* state() const { return state_.has_value() ? &*state_ : nullptr; }
   // Rises when the state is dropped.
@@ -74,7 +75,7 @@ class SharePartitionLeader {
   // Wraps a callback, which then runs only if the state has not been dropped meanwhile. A poll follows.
   template <class Callback>
   auto guarded(Callback callback);
-  // The same, and it counts among the node's dead letters in flight until it is called.
+  // As guarded(). The callback also counts as one of the node's dead-letter writes in flight until it is called.
   template <class Callback>
   auto counted(Callback callback);
   Result<Replica*, ErrorCode> refresh();

@@ -25,7 +25,7 @@ struct ShareSession {
   bool has_ended = false;
   ShareSettings settings;
   Partitions fetched;
-  Partitions forgotten;             // but it may still have locks there
+  Partitions forgotten;             // no longer fetched, but the session may still hold locks in them
   ShareTopicPartition last_served;  // the next fetch begins after it
   ShareWaitSlot waiting;
   ParkedId parked{0};  // the fetch that waits

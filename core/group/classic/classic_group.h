@@ -48,9 +48,9 @@ struct ClassicMember {
 class ClassicGroup {
  public:
   explicit ClassicGroup(std::string id) : id_(std::move(id)) {}
-  // From its record. Every member's session starts at `now`.
+  // Rebuilds a group from its record. Every member's session starts at `now`.
   ClassicGroup(std::string id, const ClassicGroupRecord& group, Instant now);
-  // A stable group of type "consumer". Nothing: the members have no protocol in common.
+  // Makes a stable group of the protocol type "consumer". Returns nothing if the members have no protocol in common.
   static std::optional<ClassicGroup> of_members(std::string id, int32_t generation, std::vector<ClassicMember> members,
                                                 Timestamp wall);
 
@@ -78,7 +78,7 @@ class ClassicGroup {
 
   [[nodiscard]] ClassicMember* find(std::string_view member);
   [[nodiscard]] bool is_leader(std::string_view member) const { return leader == member; }
-  // none, unknown_member_id, fenced_instance_id.
+  // Returns none, unknown_member_id or fenced_instance_id.
   [[nodiscard]] ErrorCode check_member(std::string_view member, const wire::Nullable<wire::String>& instance) const;
 
   // --- Subscriptions. They are known only for the protocol type "consumer".
@@ -119,7 +119,8 @@ class ClassicGroup {
   std::string id_;
 };
 
-// The topics of a "consumer" member's subscription, which every version begins with. Nothing: it cannot be read.
+// Reads the topics of a "consumer" member's subscription. Every version of the format begins with them. Returns nothing
+// if the bytes are malformed.
 std::optional<std::vector<std::string>> subscribed_topics(std::string_view subscription);
 
 }  // namespace ottla

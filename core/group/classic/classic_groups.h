@@ -52,7 +52,7 @@ class ClassicGroups final : public GroupKind {
   [[nodiscard]] bool has(std::string_view group) const override { return find(group) != nullptr; }
   void list(std::vector<ListedGroup>& groups) const override;
   [[nodiscard]] bool is_empty(std::string_view group) const override;
-  // Not while a client that was given a member id has yet to join with it.
+  // A group does not expire while a client that was given a member id has yet to join with it.
   [[nodiscard]] bool may_expire(std::string_view group) const override;
   ErrorCode remove(std::string_view group) override;
   ErrorCode force_rebalance(std::string_view group) override;

@@ -68,7 +68,7 @@ class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
     std::optional<Offset> topics_changed;  // GroupContext::topics_changed when they were found
     std::vector<std::string> topics;
   };
-  // Of a group with members.
+  // The soft state of a group that has members.
   struct SoftState {
     std::optional<Offset> topics_changed;    // when its subscriptions were last compared with the topics
     std::map<std::string, Matches> matches;  // by expression

@@ -48,7 +48,8 @@ class CommittedOffsets {
   // These three write in batches. False: a batch could not be written, and the rest is still there.
   bool remove_group(std::string_view group) { return remove_all(hard_state_.offset_keys(group)); }
   bool remove_topics(const std::set<std::string, std::less<>>& topics);
-  // Checks some offsets of one group, beginning at `from`. That moves on: to the next group when this one is done.
+  // Checks some offsets of one group from `from` on, and removes the expired ones. Advances `from` to the next
+  // unchecked offset, or to the next group when this one is done.
   bool expire(OffsetKey& from, const OffsetUsage& use, Timestamp wall);
 
   // Offsets in open transactions count too.

@@ -51,7 +51,7 @@ class ShareOffsets {
   const GroupContext& context_;
   CoordinatorWriter& writer_;
   const ShareState& hard_state_;
-  CoordinatorRecords records_;  // of store(), which keeps their memory
+  CoordinatorRecords records_;  // a buffer that store() reuses
   Instant cleanup_at_ = Instant::never();
   SharePartitionKey cleanup_from_{};
 };

@@ -43,7 +43,7 @@ struct OffsetKey {
 };
 // Sorts before all keys of the group, and after those of the groups before it.
 inline OffsetKey first_key_of(std::string group) { return {std::move(group), {}, PartitionIndex(INT32_MIN)}; }
-// The same for the next possible id of a group.
+// Sorts after all keys of the group, and before those of the groups after it.
 inline OffsetKey first_key_after(const std::string& group) { return first_key_of(group + '\0'); }
 
 struct OffsetKeyView {
@@ -128,8 +128,8 @@ struct GroupState {
   // Whether the group has any offset, pending ones included. `committed`: considers only committed records.
   [[nodiscard]] bool has_offsets(std::string_view group, bool committed = false) const;
   [[nodiscard]] bool has_pending(std::string_view group) const;
-  // Every key with a committed or a pending offset, of one group or in some topics: a tombstone would change something
-  // there.
+  // These return the keys that have a committed or a pending offset, for one group or for some topics. Deleting the
+  // offsets takes a tombstone for each of these keys.
   [[nodiscard]] std::vector<OffsetKey> offset_keys(std::string_view group) const;
   [[nodiscard]] std::vector<OffsetKey> offset_keys_in(const std::set<std::string, std::less<>>& topics) const;
   // The first group at or after `from` that has a committed offset or a record of its own.

@@ -111,7 +111,8 @@ struct CurrentAssignment {
   std::vector<Unit> revoking;                                    // to be revoked before the member gets the next epoch
   std::vector<std::pair<Unit, int32_t>> assignment_epochs = {};  // of the units in both lists, ascending
 
-  // The member epoch since which the member has had the unit without a break. Where none is known, its current one.
+  // Returns the member epoch since which the member has owned the unit continuously. Returns the current member epoch
+  // if that is unknown.
   [[nodiscard]] int32_t assignment_epoch(const Unit& unit) const {
     const auto found = std::ranges::lower_bound(assignment_epochs, unit, {}, &std::pair<Unit, int32_t>::first);
     return found != assignment_epochs.end() && found->first == unit ? found->second : epoch;

@@ -57,7 +57,7 @@ struct ShareState {
 
   // Null if there is none at or after `from`.
   [[nodiscard]] const SharePartitionKey* first_partition_from(const SharePartitionKeyView& from) const;
-  // The topics, and the partitions of one, in which the group has state.
+  // These list the topics in which the group has state, and the partitions of one such topic.
   [[nodiscard]] std::vector<TopicId> topics_of(std::string_view group) const;
   [[nodiscard]] std::vector<PartitionIndex> partitions_of(std::string_view group, const TopicId& topic) const;
 

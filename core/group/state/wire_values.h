@@ -177,7 +177,7 @@ Topology read_topology(const In& in) {
   return topology;
 }
 
-// With `configured`, internal topics have its partition counts.
+// If `configured` is given, the internal topics get their partition counts from it.
 template <class Out>
 wire::Array<Out> subtopology_list(const Topology& topology, wire::Arena& arena,
                                   const ConfiguredTopology* configured = nullptr) {

@@ -47,7 +47,7 @@ class StreamsGroups final : public ReconcilingGroups<StreamsProtocol> {
   void on_loaded(Instant now, Timestamp wall) override;
 
  private:
-  // Of a group with members.
+  // The soft state of a group that has members.
   struct SoftState {
     TopologyPtr topology;
     std::optional<Offset> topics_changed;  // GroupContext::topics_changed when the next two were computed
@@ -57,7 +57,8 @@ class StreamsGroups final : public ReconcilingGroups<StreamsProtocol> {
     Instant delayed_until;
     Instant next_creation;
     std::string creation_refusal;
-    // Any change tells members to take the endpoints again. It begins at random, so it differs after a load.
+    // A change of this counter tells members to take the endpoints again. It starts at a random value, so that it
+    // differs after a load.
     uint32_t endpoint_changes = 0;
     std::optional<std::string> shutdown_requester;
   };

@@ -29,7 +29,7 @@ struct StreamsTopic {
 };
 
 struct Subtopology {
-  // Inputs that need the same partition count, by their places in the lists of the same names.
+  // Inputs that need the same partition count. Each is an index into the subtopology's list of the same name.
   struct Copartition {
     std::vector<int16_t> sources;
     std::vector<int16_t> repartition_sources;

@@ -15,7 +15,7 @@
 
 namespace ottla {
 
-// The number from 0 to `last` that `text` is, in its shortest decimal form. Nothing for any other text.
+// Parses a number from 0 to `last` in its shortest decimal form. Returns nothing for any other text.
 std::optional<int64_t> read_decimal(std::string_view text, int64_t last = INT64_MAX);
 void append_decimal(BytesBuffer& out, int64_t number);
 void append_text(BytesBuffer& out, std::string_view text);

@@ -80,8 +80,8 @@ FormatResult<std::vector<OffsetCheckpointLine>> decode_offset_checkpoint(BytesVi
 
 // --- ottla.cleaned: the checksum of cleaner-offset-checkpoint
 //
-// An offset there that became greater by damage is worse than none. Tombstones below it would be removed before the
-// values that they hide.
+// An offset in that file that damage has raised is worse than a missing one. Tombstones below it would be removed
+// before the values that they hide.
 
 void encode_cleaner_checksum(BytesView cleaner_checkpoint, BytesBuffer& out);
 FormatResult<uint32_t> decode_cleaner_checksum(BytesView bytes);

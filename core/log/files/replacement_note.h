@@ -1,9 +1,9 @@
-// The replacement note, "<base>.index.swap": compaction leaves it beside a segment whose file it replaces by one that
-// stands for several. While the note is there, the segment's file is either the new one or the one before. The note
-// describes both, so recovery can tell which it found and whether it is whole.
+// The replacement note, "<base>.index.swap": compaction writes it beside a segment before it replaces the segment's
+// file by one that merges several segments. While the note exists, the segment's file is either the new one or the
+// previous one. The note describes both, so recovery can tell which it found and whether it is whole.
 //
-// Originals that the file stands for may still lie in the partition directory. They must not count again: they may hold
-// a value whose tombstone is gone. The same holds for the file before, where an earlier pass made it.
+// The original segments may still be in the partition directory. Recovery must not load them again: they may hold a
+// value whose tombstone is gone. The same holds for the originals of the previous file, if an earlier pass made it.
 #pragma once
 
 #include <string_view>
@@ -21,7 +21,7 @@ inline constexpr std::string_view kReplacementNoteMagic = "otrm";
 struct ReplacementNote {
   // A file that may have the segment's name.
   struct File {
-    Offset end;  // of the offsets that it stands for: the base of the segment that follows
+    Offset end;  // of the offsets that it covers: the base of the next segment
     int64_t size = 0;
     uint32_t chunks_crc = 0;  // over the ends and checksums of all its chunks
 

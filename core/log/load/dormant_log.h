@@ -14,7 +14,7 @@ struct DormantLog {
   enum class Cause : uint8_t {
     unclean_shutdown,  // the log may extend beyond what is known here
     clean_shutdown,    // everything here is exact
-    unload,            // the same, and this process has been running all the time
+    unload,            // everything here is exact, and this process has unloaded the log
   };
 
   // As found at the startup of a data directory.

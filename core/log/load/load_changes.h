@@ -1,6 +1,6 @@
-// Once the batches are read, a load changes the partition directory: it removes what does not count, and makes durable
-// what counts. Pure functions write the changes down as a list, and apply() makes them one by one. The order of the
-// list matters, because a crash between any two changes must leave a directory that recovery understands.
+// Once the batches are read, a load changes the partition directory: it removes what does not belong to the log, and
+// makes the rest durable. Pure functions write the changes down as a list, and apply() makes them one by one. The order
+// of the list matters, because a crash between any two changes must leave a directory that recovery understands.
 // load_changes_test.cc has tables of such lists.
 #pragma once
 
@@ -42,16 +42,16 @@ using FileOperations = std::vector<FileOperation>;
 struct LoadState {
   LoadedLog log;
   std::vector<Offset> unsynced;              // segments that were read, and may be in the page cache alone
-  std::optional<SideFileContent> side_file;  // a plan points into it, and is over once this is changed
+  std::optional<SideFileContent> side_file;  // a plan points into it, so a change invalidates the plan
 };
 
-// Recovery: the log ends inside a file that continues, or before files that follow.
+// Lists the changes after a recovery. The log may end in the middle of a file, or before later segment files.
 FileOperations changes_after_recovery(const LoadPlan& plan, const PartitionFiles& files, Offset log_start, Marks& marks,
                                       LoadState& read);
 
 struct Truncation {
   int64_t served_end = 0;  // readers have slices of the last segment's file up to here
-  bool rewrite = false;    // a sync failed, so that no file is trusted beyond what was synced before
+  bool rewrite = false;    // a sync failed, so only bytes that were synced earlier are trusted
 };
 FileOperations changes_after_truncation(const LoadPlan& plan, const PartitionFiles& files, const Truncation& truncation,
                                         Marks& marks, LoadState& read);

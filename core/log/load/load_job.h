@@ -61,7 +61,7 @@ class LoadJob final : public Job {
     Offset log_start;
     Offset trusted_end;  // below, everything is synced
     std::optional<PartitionCheckpoint> exact;
-    bool is_reload = false;                // exact, and no other process was here since it was written
+    bool is_reload = false;                // `exact` is set, and no other process has had the directory since
     std::optional<SyncedPosition> synced;  // where the last checkpoint has the trusted end in the active segment
     std::optional<Known> known;            // nothing: recovery
     std::optional<Offset> truncate_to;     // of a known log
@@ -76,8 +76,8 @@ class LoadJob final : public Job {
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
 
-  // At most one of the two is set: the disk failed, or the partition is to be quarantined. If neither is, output()
-  // counts.
+  // At most one of the two is set: the disk failed, or the partition is to be quarantined. If neither is, output() is
+  // valid.
   [[nodiscard]] std::optional<IoError> error() const;
   [[nodiscard]] std::optional<std::string> damage() const;
 
@@ -115,7 +115,7 @@ class LoadJob final : public Job {
   std::unique_ptr<LogReplay> replay_;
   LoadState read_;
   std::vector<OpenSegment> open_;
-  FileOperations changes_;  // still to be made, the next one last
+  FileOperations changes_;  // still to be made, in reverse order
   std::optional<LoadError> error_;
 };
 

@@ -41,7 +41,7 @@ struct SegmentFile {
   bool replaced = false;
 };
 
-// The offsets that one file of compaction stands for.
+// The range of offsets that one compacted file covers.
 struct CompactedRange {
   Offset base;
   Offset end;
@@ -66,7 +66,7 @@ struct CheckpointedOffsets {
   Offset log_start;
   Offset trusted_end;                        // the recovery point: everything below was synced
   std::optional<PartitionCheckpoint> exact;  // after a clean shutdown
-  bool is_reload = false;                    // exact, and no other process was here since it was written
+  bool is_reload = false;                    // `exact` is set, and no other process has had the directory since
   std::optional<SyncedPosition> synced;      // where the recovery point stands in the segment that was active
 };
 
@@ -86,14 +86,14 @@ struct LoadPlan {
   std::vector<Offset> dropped;           // segments that are deleted whole, the oldest first
   Offset trusted_end;                    // everything below was synced: something missing or wrong there is damage
   Offset log_start;                      // of the checkpoint
-  std::optional<Offset> truncate_to;     // only for a truncation: a batch that reaches it does not count
+  std::optional<Offset> truncate_to;     // only for a truncation: a batch that reaches it is dropped
   bool exact = false;                    // the shutdown was clean, and the files are as it left them
   bool exceeds_checkpoint = false;       // the checkpoint claims a clean shutdown, and the files extend beyond its end
   bool has_side_file = false;
   std::optional<SyncedPosition> synced;
 
   LeaderEpochs epochs;                        // the lines that are trusted
-  std::optional<Offset> epochs_unsaved_from;  // from here on the epochs' file differs from them
+  std::optional<Offset> epochs_unsaved_from;  // the epochs' file differs from `epochs` from this offset on
 
   // Producer state starts from the first of these snapshots that is whole, and batches from there on are replayed.
   std::vector<Offset> snapshots;

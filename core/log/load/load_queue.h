@@ -1,6 +1,6 @@
-// Lets a few LoadJobs of a data directory run at a time, because each one holds files open. The other logs wait here as
-// numbers. Loads that a request waits for have places of their own, so that a start with thousands of replicas does not
-// delay them.
+// Lets a few LoadJobs of a data directory run at a time, because each one holds files open. The queue keeps the numbers
+// of the logs that wait. Loads that a request waits for have a separate limit, so that a start with thousands of
+// replicas does not delay them.
 #pragma once
 
 #include <array>

@@ -38,11 +38,11 @@ struct LoadedLog {
   Offset log_start;
   Offset log_end;
   std::vector<LoadedSegment> segments;  // the last is the active one
-  std::vector<bool> kept;               // of a known segment: nothing about it changed, so what the loop has stays
+  std::vector<bool> kept;               // for each segment: it is unchanged, so the log keeps its Segment object
   LeaderEpochs epochs;
   std::optional<Offset> epochs_unsaved_from;
   ProducerState producers;
-  // The producers' windows in the side file, and the offset of their snapshot, where that has a file.
+  // The offset of a producer snapshot, and its windows from the side file. Set only if the snapshot's file exists.
   std::optional<std::pair<Offset, Bytes>> windows;
 
   // For the log lines of a recovery.
@@ -63,7 +63,7 @@ struct OpenSegment {
   FilePtr file;
 };
 
-// A batch that begins above the end of the one before it, and thereby reaches over the trusted end.
+// A batch that begins after a gap in the offsets, and extends beyond the trusted end because of that gap.
 struct OffsetJump {
   Offset end;             // of that batch
   bool fits_gap = false;  // without the jump, it would end exactly at the trusted end
@@ -73,11 +73,11 @@ class LogReplay final : private SegmentScan::Visitor {
  public:
   static constexpr size_t kOpenMax = 2;  // files that were read and wait for their sync
 
-  // `plan` outlives the replay. `producers` are as they were at their map_end, where the plan has the reading begin.
+  // `plan` outlives the replay. `producers` is the state at its map_end, which is where the plan begins to read.
   LogReplay(const PartitionDirectory& directory, const LoadPlan& plan, LogSettingsPtr settings, ProducerState producers,
             std::unique_ptr<SegmentIndexes> active_indexes);
 
-  // The next MiB or so. False when the log has ended.
+  // Replays about one MiB. Returns false when the log has ended.
   LoadResult<bool> step();
 
   [[nodiscard]] LoadedLog take_log() { return std::move(log_); }

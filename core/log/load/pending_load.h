@@ -42,8 +42,8 @@ class PendingLoad {
   // unknown.
   explicit PendingLoad(Offset checkpointed) : checkpointed_(checkpointed) {}
 
-  // `recovery_point_max`: above it, nothing that was synced before counts after the truncation. None if nothing is
-  // truncated.
+  // `recovery_point_max` is the highest recovery point that is still valid after the truncation. It is empty if nothing
+  // is truncated.
   void plan(const PlannedLoad& plan, std::optional<Offset> recovery_point_max) {
     OTTLA_ASSERT(!job_.has_value());
     plan_ = plan;
@@ -51,7 +51,7 @@ class PendingLoad {
     recovery_point_max_ = recovery_point_max;
   }
   [[nodiscard]] const PlannedLoad& plan() const { return plan_; }
-  // Planned, and its job has not begun.
+  // Whether a load is planned and its job has not begun.
   [[nodiscard]] bool is_planned() const { return planned_; }
   [[nodiscard]] bool is_running() const { return job_.has_value(); }
 
@@ -87,8 +87,7 @@ class PendingLoad {
 
   // --- Checkpoints
 
-  // The recovery point that the checkpoints on the disk may have. Set when they begin to be written, and when all of
-  // them are.
+  // Sets the highest recovery point that the checkpoints on the disk may have. See Log::checkpointed().
   void checkpointed(Offset recovery_point) { checkpointed_ = recovery_point; }
   [[nodiscard]] Offset checkpointed() const { return checkpointed_; }
   [[nodiscard]] bool waits_for_checkpoints() const {

@@ -1,5 +1,5 @@
-// Steps through a file from batch header to batch header, reading a few KiB at a time. With it the loop finds the exact
-// place near which a sparse index points. The bytes were verified before.
+// Steps through a file from batch header to batch header, reading a few KiB at a time. The loop uses it to get from an
+// entry of the sparse index to the exact position of a batch. The bytes were verified before.
 #pragma once
 
 #include <array>

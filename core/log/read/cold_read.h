@@ -50,10 +50,10 @@ class ColdRead final : public Job {
   [[nodiscard]] uint64_t generation() const { return input_.generation; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
   [[nodiscard]] const std::optional<std::string>& damage() const { return damage_; }
-  // In the first chunk that it has not verified.
+  // Returns a position in the first chunk that the job has not verified.
   [[nodiscard]] int64_t position() const { return position_; }
   [[nodiscard]] const std::vector<std::pair<int64_t, int64_t>>& verified() const { return verified_; }
-  // Null if they were in memory.
+  // Returns the indexes that the job has read or rebuilt, or null if they were in memory already.
   [[nodiscard]] std::unique_ptr<SegmentIndexes> take_indexes() { return std::move(indexes_); }
   [[nodiscard]] bool rebuilt() const { return rebuilt_; }
 

@@ -17,7 +17,7 @@ namespace ottla {
 
 enum class TimestampSearch : uint8_t {
   first,   // at or after the timestamp
-  latest,  // the first with the largest timestamp; the search's own is one that some record has, or 0
+  latest,  // the first with the largest timestamp; the given timestamp is a lower bound for that
 };
 
 class OffsetForTime final : public Job {

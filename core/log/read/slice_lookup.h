@@ -1,5 +1,5 @@
-// Finds which bytes of a segment serve a read: the sparse offset index comes near, and a walk over batch headers does
-// the rest. Only bytes that this process wrote or checked are looked at.
+// Finds which bytes of a segment serve a read: the sparse offset index gives a position nearby, and a walk over batch
+// headers finds the exact one. Only bytes that this process wrote or checked are looked at.
 #pragma once
 
 #include <cstdint>

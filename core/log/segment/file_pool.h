@@ -83,7 +83,7 @@ class FilePool {
   // Whether somebody may keep this file beyond the present call. Then lend() must follow, once the file is open.
   [[nodiscard]] bool can_lend(const PooledFile& file);
   void lend(PooledFile& file);
-  // Notices a few lent files that were let go. Call it once in each turn.
+  // Checks a few lent files, and takes back those that their holders have released. Call it once in each turn.
   void tick();
 
   [[nodiscard]] size_t open_max() const { return open_max_; }
@@ -99,7 +99,7 @@ class FilePool {
   void unlink(PooledFile& file);
   void shrink();
   [[nodiscard]] size_t lent_max() const { return std::max<size_t>(1, open_max_ / 4); }
-  // Removes the entry if only the pool has its file. The last entry takes its place.
+  // Removes an entry of lent_ if no slice or job holds its file any more. The last entry takes its place.
   bool take_back(size_t index);
 
   struct Lent {
@@ -112,9 +112,9 @@ class FilePool {
   size_t open_count_ = 0;
   size_t pinned_count_ = 0;
   std::vector<Lent> lent_;
-  size_t lingering_count_ = 0;    // of lent_, without an owner
+  size_t lingering_count_ = 0;    // lent files that the pool has closed
   size_t next_lent_ = 0;          // where tick() continues
-  bool all_lent_ = false;         // a search for files that were let go has failed in this turn
+  bool all_lent_ = false;         // a search in this turn has found no released file
   PooledFile* newest_ = nullptr;  // of the files that are open and not pinned
   PooledFile* oldest_ = nullptr;
 };

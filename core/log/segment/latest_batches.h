@@ -15,7 +15,7 @@ class LatestBatches {
  public:
   static constexpr size_t kCount = 16;
 
-  // `segment` is the segment's base. Nothing in a segment is further from it than 32 bits can say.
+  // `segment` is the segment's base. Relative offsets and positions in a segment fit into 32 bits.
   void add(Offset segment, Offset base, Offset last, int64_t position) {
     const Entry entry{.base = static_cast<uint32_t>(base - segment),
                       .last = static_cast<uint32_t>(last - segment),
@@ -28,8 +28,8 @@ class LatestBatches {
     }
   }
 
-  // Where the batch lies that holds `offset`, or the first after it. Nothing if that is not among the latest, or there
-  // is none.
+  // Returns the position of the batch that holds `offset`, or of the first batch after it. Returns nothing if there is
+  // no such batch among the latest ones.
   [[nodiscard]] std::optional<int64_t> find(Offset segment, Offset offset) const {
     const Entry* found = nullptr;
     for (size_t i = entries_.size(); i > 0; --i) {

@@ -64,9 +64,10 @@ class Segment {
     sealed_ = false;
   }
 
-  // Where the batch lies that holds `offset`, or the first after it, if this process wrote it lately.
+  // Returns the position of the batch that holds `offset`, or of the first batch after it. Only batches that this
+  // process wrote recently are found.
   [[nodiscard]] std::optional<int64_t> find_latest(Offset offset) const { return latest_.find(base(), offset); }
-  // The ranges of both sets begin and end between two batches.
+  // The verified and the resident ranges begin and end at batch boundaries.
   [[nodiscard]] const ByteRanges& verified() const { return verified_; }
   [[nodiscard]] const ByteRanges& resident() const { return resident_; }
   void verify(int64_t start, int64_t end) {

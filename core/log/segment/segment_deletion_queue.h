@@ -1,9 +1,9 @@
 // Segments that were removed from a log and whose files await deletion: retention released them, or compaction replaced
 // them. A seal unlinks them when they are due, after the side file has stopped listing them.
 //
-// The files of a segment that left unsynced are kept open here: recovery treats everything after a torn file as lost,
-// so the next sync round covers them too. A seal that unlinks such a file closes it in its job, because that is when
-// the system frees its memory; a sync that comes meanwhile still gets it.
+// The queue keeps the file of a removed segment open if it has unsynced bytes: recovery treats everything after a torn
+// file as lost, so the next sync round covers them too. A seal that unlinks such a file closes it in its job, because
+// that is when the system frees its memory; a sync that comes meanwhile still gets it.
 #pragma once
 
 #include <cstddef>
@@ -21,9 +21,9 @@ class SegmentDeletionQueue {
   // `unsynced`: its file, where that has bytes which were never synced.
   void add(Offset base, Instant due, FilePtr unsynced);
   [[nodiscard]] size_t count() const { return segments_.size(); }
-  // When the first may be unlinked; never() when there is none.
+  // Returns when the first segment may be unlinked, or never() if the queue is empty.
   [[nodiscard]] Instant due() const { return segments_.empty() ? Instant::never() : segments_.front().due; }
-  // Whether there is one inside (after, end) that `except` does not list.
+  // Whether a queued segment has a base in (after, end) that `except` does not list.
   [[nodiscard]] bool any_between(Offset after, Offset end, const std::vector<Offset>& except) const;
 
   // Moves the unsynced files to `files`, for a sync.
@@ -31,8 +31,8 @@ class SegmentDeletionQueue {
   // Closes the unsynced files, because no sync will come any more.
   void close();
 
-  // A seal begins to unlink those that are due, or all. They are taken in the order in which they left, because what
-  // compaction put in the place of others must go after those.
+  // A seal unlinks the segments that are due, or all of them. It takes them in the order of their removal from the log,
+  // because a compacted segment must be unlinked after the segments that it replaced.
   struct ToUnlink {
     std::vector<Offset> bases;
     std::vector<FilePtr> to_close;  // the unsynced files among them

@@ -26,7 +26,7 @@ class PendingSeal {
   void epochs_changed(Offset offset);
   // The recovery point must stay at or below this: recovery trusts the file up to there.
   [[nodiscard]] std::optional<Offset> epochs_from() const { return epochs_from_; }
-  // The file has `written` now, with every line that starts below `end`.
+  // The epochs' file now contains `written`, which has every epoch that starts below `end`.
   void epochs_written(const LeaderEpochs& current, BytesView written, Offset end);
 
   // --- The newest producer snapshot. `windows` (what producers sent before their last batches) also goes into every

@@ -52,11 +52,11 @@ class SealJob final : public Job {
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
 
   // --- For SealAllJob: the same in parts, without syncs
-  static constexpr size_t kSyncCount = 8;  // about, for a whole seal
+  static constexpr size_t kSyncCount = 8;  // the approximate number of syncs in one seal
   IoResult<> write_all();
   IoResult<> rename_auxiliary_files();
   IoResult<> rename_side_file();
-  // Then step() only has to unlink files. Few logs have any.
+  // After this call step() only unlinks files. Few logs have files to unlink.
   void skip_to_unlinking() { phase_ = Phase::unlinking; }
   [[nodiscard]] bool unlinks() const { return !input_.to_unlink.empty() || !input_.notes_to_unlink.empty(); }
   void fail(IoError error) { error_ = error; }

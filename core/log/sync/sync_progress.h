@@ -6,7 +6,7 @@
 //
 // A new partition directory and its metadata file are synced by the first round. Until then the log should not begin a
 // second segment: if a power loss lost the first one's name and kept the second's, recovery would mistake the second's
-// base for the log start, and miss nothing.
+// base for the log start, and would not notice the loss.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ class SyncProgress {
  public:
   explicit SyncProgress(Offset end) : end_(end) {}
 
-  // Everything below is on the disk.
+  // Returns the synced end. All offsets below it are on the disk.
   [[nodiscard]] Offset end() const { return end_; }
   // Nothing is dirty, and the disk has everything up to `end`: a load has synced it. The batches in memory stay until
   // they are written again or dropped.
@@ -38,7 +38,7 @@ class SyncProgress {
     bytes_dirty_ = true;
   }
   [[nodiscard]] uint64_t sync_all_failures() const { return sync_all_failures_; }
-  // True once between two rounds.
+  // Notes that a flush is requested. Returns false if one was requested since the last round over all bytes began.
   bool take_flush() { return !std::exchange(flush_requested_, true); }
   void names_changed() { names_dirty_ = true; }
   // Keeps the metadata file open if `may_pin`.

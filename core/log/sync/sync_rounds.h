@@ -8,7 +8,7 @@
 //   lazy       logs that are not persisted: closed segments some time after they closed, all bytes at each checkpoint,
 //              and as flush.ms and flush.messages say
 //
-// A round has at most `logs_max` logs, so that its end is a short turn. More logs take more rounds.
+// A round has at most `logs_max` logs, so that the turn that applies its results is short. More logs take more rounds.
 #pragma once
 
 #include <array>
@@ -52,7 +52,7 @@ class SyncRounds {
 
   [[nodiscard]] bool running() const;
   [[nodiscard]] Instant next_deadline(Instant now) const;
-  // How long the last round took that somebody waited for, once after it has ended.
+  // Returns the duration of the last `metadata` or `persisted` round, once.
   std::optional<Duration> take_round_time() { return std::exchange(round_time_, std::nullopt); }
 
  private:
