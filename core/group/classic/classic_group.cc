@@ -57,9 +57,9 @@ ClassicGroup::ClassicGroup(std::string id, const ClassicGroupRecord& group, Inst
 std::optional<ClassicGroup> ClassicGroup::of_members(std::string id, int32_t generation,
                                                      std::vector<ClassicMember> members, Timestamp wall) {
   const auto& offered = members.front().protocols;
-  const bool shared = std::any_of(offered.begin(), offered.end(), [&](const ClassicMember::Protocol& protocol) {
+  const bool shared = std::any_of(offered.begin(), offered.end(), [&](const ClassicMember::Protocol& candidate) {
     return std::all_of(members.begin(), members.end(),
-                       [&](const ClassicMember& other) { return other.supports_protocol(protocol.name); });
+                       [&](const ClassicMember& other) { return other.supports_protocol(candidate.name); });
   });
   if (!shared) return std::nullopt;
   ClassicGroup group(std::move(id));
@@ -99,9 +99,9 @@ bool ClassicGroup::supports_protocols(std::string_view type,
                                       const wire::Array<wire::JoinGroupRequest::Protocol>& offered) const {
   if (members.empty()) return !type.empty() && !offered.empty();
   if (protocol_type != type) return false;
-  return std::any_of(offered.begin(), offered.end(), [&](const wire::JoinGroupRequest::Protocol& protocol) {
+  return std::any_of(offered.begin(), offered.end(), [&](const wire::JoinGroupRequest::Protocol& candidate) {
     return std::all_of(members.begin(), members.end(),
-                       [&](const auto& entry) { return entry.second.supports_protocol(protocol.name.view()); });
+                       [&](const auto& entry) { return entry.second.supports_protocol(candidate.name.view()); });
   });
 }
 
