@@ -64,8 +64,8 @@ bool has_min_isr(std::span<const KnownReplica> replicas, size_t min_isr_size) {
 Offset next_high_watermark(Offset now, std::span<const KnownReplica> replicas, size_t min_isr_size, bool persisted) {
   if (!has_min_isr(replicas, min_isr_size)) return now;
   Offset least(INT64_MAX);
-  for (const KnownReplica& one : replicas) {
-    if (one.in_sync || one.in_pending_isr) least = std::min(least, effective_end(one.ends, persisted));
+  for (const KnownReplica& replica : replicas) {
+    if (replica.in_sync || replica.in_pending_isr) least = std::min(least, effective_end(replica.ends, persisted));
   }
   return least == Offset(INT64_MAX) ? now : std::max(now, least);
 }
@@ -130,7 +130,7 @@ void remove_from_isr(LeaderAndIsr& partition, BrokerId broker) {
 // would be enough to need unclean recovery.
 void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind last) {
   remove_from_isr(partition, broker);
-  const bool is_complete = last == ShutdownKind::killed || (last == ShutdownKind::power_lost && partition.on_disk);
+  const bool is_complete = last == ShutdownKind::log_intact || (last == ShutdownKind::power_lost && partition.on_disk);
   if (ReplicaStatus* replica = find_replica(partition, broker)) replica->in_elr &= is_complete;
 }
 
@@ -138,7 +138,7 @@ void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind la
 void on_follower_failure(LeaderAndIsr& partition, BrokerId broker, ReplicaFailure failure) {
   OTTLA_ASSERT(partition.leader != kNoBroker && partition.leader != broker, partition.leader);
   on_broker_restart(partition, broker,
-                    failure == ReplicaFailure::damaged ? ShutdownKind::disk_lost : ShutdownKind::killed);
+                    failure == ReplicaFailure::damaged ? ShutdownKind::disk_lost : ShutdownKind::log_intact);
   partition.new_epoch = true;  // for a failed follower
 }
 

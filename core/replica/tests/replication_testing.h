@@ -47,7 +47,7 @@ class ReplicationWorld {
   bool lose_disk(size_t broker);
   bool change_durability();
   void start(size_t broker);
-  void drop_link(size_t one, size_t other);
+  void drop_link(size_t first, size_t second);
   void fence_live_broker(size_t broker);  // the controller fences it, though it is alive
   void damage_log(size_t broker);
 
@@ -77,7 +77,7 @@ class ReplicationWorld {
   struct Broker {
     std::unique_ptr<ReplicaWorld> world;
     bool is_up = false;
-    ShutdownKind last_shutdown = ShutdownKind::killed;
+    ShutdownKind last_shutdown = ShutdownKind::log_intact;
     int64_t epoch = -1;
     uint8_t incarnation = 0;
     Uuid directory{};
