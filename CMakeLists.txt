@@ -56,6 +56,15 @@ if(OTTLA_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
 
+# OTTLA_CONDA is the conda environment of the compiler, if it has one. All files look for their libraries there, also after they
+# are installed, and so does the dlopen() of OpenSSL. Portable wheels take only the compiler from conda.
+get_filename_component(OTTLA_CONDA "${CMAKE_CXX_COMPILER}/../.." ABSOLUTE)
+if(EXISTS "${OTTLA_CONDA}/conda-meta" AND NOT CMAKE_CROSSCOMPILING)
+  add_link_options("LINKER:-rpath,${OTTLA_CONDA}/lib")
+else()
+  set(OTTLA_CONDA "")
+endif()
+
 if(OTTLA_BUILT)
   include(.cmake/python.cmake)
   return()
@@ -64,7 +73,6 @@ endif()
 include(.cmake/packages.cmake)
 include(.cmake/llhttp.cmake)
 if(OTTLA_TESTS)
-  find_package(GTest REQUIRED)
   add_library(ottla_test_main INTERFACE)
   target_link_libraries(ottla_test_main INTERFACE GTest::gmock_main GTest::gtest rapidcheck nlohmann_json::nlohmann_json Threads::Threads)
 endif()

@@ -7,6 +7,5 @@ function(ottla_bench_program name)
   set_target_properties(bench_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bench")
 endfunction()
 
-find_library(OTTLA_rdkafka rdkafka REQUIRED)
 ottla_bench_program(floor)
-ottla_bench_program(load CLI11::CLI11 "${OTTLA_rdkafka}")
+ottla_bench_program(load CLI11::CLI11 rdkafka)

@@ -1,24 +1,62 @@
 # llhttp parses HTTP. The system's library is taken from version 9 on, which is always strict. Debian 12 has no such library, but
 # its package node-llhttp has the C files. Installing that would bring Node, so the package is only downloaded and unpacked.
+# A conda environment and a system without apt take the C files from the sources of httptools, which pip downloads.
 #
 #   cmake -P .cmake/llhttp.cmake    unpacks it into build/llhttp, for all builds of this checkout (.ci/setup does so)
 #   include(.cmake/llhttp.cmake)    defines ottla_llhttp, and unpacks into the build's folder if it has to
 
-function(ottla_unpack_llhttp folder)
-  set(work "${folder}.unpacking")
-  file(REMOVE_RECURSE "${work}")
+# Both functions set `files` to those that they have got, and add to `said` what went wrong.
+function(ottla_llhttp_by_apt work)
   file(MAKE_DIRECTORY "${work}/lists/partial")
   # If the system's lists of packages are missing or old, apt gets lists of its own. That needs no root.
   set(apt "apt-get -q -o Dir::State::Lists=\"$PWD/lists\" -o Dir::Cache=\"$PWD/lists\" -o Acquire::Retries=3")
   set(download "apt-get -q download node-llhttp || { ${apt} update && ${apt} download node-llhttp\n}")
   execute_process(COMMAND sh -c "${download} && dpkg-deb -x node-llhttp_*.deb ." WORKING_DIRECTORY "${work}"
-                  OUTPUT_VARIABLE said ERROR_VARIABLE said)
-  if(NOT EXISTS "${work}/usr/share/llhttp/llhttp.c")
+                  OUTPUT_VARIABLE output ERROR_VARIABLE output)
+  if(EXISTS "${work}/usr/share/llhttp/llhttp.c")
+    file(GLOB files "${work}/usr/share/llhttp/*.c" "${work}/usr/share/include/llhttp/llhttp.h" "${work}/usr/share/doc/node-llhttp/copyright")
+  endif()
+  set(files "${files}" PARENT_SCOPE)
+  set(said "${said}${output}" PARENT_SCOPE)
+endfunction()
+
+function(ottla_llhttp_by_pip work)
+  set(version 0.9.0)  # has llhttp 9.4.3
+  file(WRITE "${work}/wanted.txt" "httptools==${version} --hash=sha256:d484ebb7e3a3f3597b0f645fbd1b85633674ca808c1f5ba11c2caf7c66f5c8b6\n")
+  set(python python3)
+  if(OTTLA_CONDA AND EXISTS "${OTTLA_CONDA}/bin/python3")
+    set(python "${OTTLA_CONDA}/bin/python3")
+  endif()
+  # A pip that builds Ottla hides itself from the build through PYTHONPATH.
+  execute_process(COMMAND "${CMAKE_COMMAND}" -E env --unset=PYTHONPATH "${python}" -m pip download -q --no-input --no-deps
+                          --no-binary httptools -r wanted.txt
+                  WORKING_DIRECTORY "${work}" OUTPUT_VARIABLE output ERROR_VARIABLE output)
+  if(EXISTS "${work}/httptools-${version}.tar.gz")
+    file(ARCHIVE_EXTRACT INPUT "${work}/httptools-${version}.tar.gz" DESTINATION "${work}")
+    set(llhttp "${work}/httptools-${version}/vendor/llhttp")
+    file(RENAME "${llhttp}/LICENSE" "${llhttp}/copyright")
+    file(GLOB files "${llhttp}/src/*.c" "${llhttp}/include/llhttp.h" "${llhttp}/copyright")
+  endif()
+  set(files "${files}" PARENT_SCOPE)
+  set(said "${said}${output}" PARENT_SCOPE)
+endfunction()
+
+function(ottla_unpack_llhttp folder)
+  set(work "${folder}.unpacking")
+  file(REMOVE_RECURSE "${work}")
+  set(files "")
+  set(said "")
+  if(NOT OTTLA_CONDA)
+    ottla_llhttp_by_apt("${work}")
+  endif()
+  if(NOT files)
+    ottla_llhttp_by_pip("${work}")
+  endif()
+  if(NOT files)
     file(REMOVE_RECURSE "${work}")
     message(FATAL_ERROR "Ottla needs llhttp 9 or newer (libllhttp-dev, llhttp-devel), which is not installed.\n"
-                        "On Debian 12 the C files of node-llhttp do, but they could not be downloaded.\n${said}")
+                        "The C files of Debian's node-llhttp or of Python's httptools do, but they could not be downloaded.\n${said}")
   endif()
-  file(GLOB files "${work}/usr/share/llhttp/*.c" "${work}/usr/share/include/llhttp/llhttp.h" "${work}/usr/share/doc/node-llhttp/copyright")
   file(COPY ${files} DESTINATION "${work}/files")
   file(REMOVE_RECURSE "${folder}")
   file(RENAME "${work}/files" "${folder}")

@@ -1,5 +1,15 @@
-# The libraries that the modules link. Those that are missing are all named at once, as Debian names them: who has pip compile
-# Ottla has not read CONTRIBUTING.md.
+# The libraries that the modules and their tests link. Those that are missing are all named at once, as Debian names them: who
+# has pip compile Ottla has not read CONTRIBUTING.md.
+
+# A conda environment and the system each have their own C++ library, so the compiler decides whose libraries are taken.
+if(OTTLA_CONDA)
+  list(APPEND CMAKE_PREFIX_PATH "${OTTLA_CONDA}")
+  set(CMAKE_FIND_USE_CMAKE_SYSTEM_PATH OFF)
+  set(CMAKE_FIND_USE_SYSTEM_ENVIRONMENT_PATH OFF)
+elseif(DEFINED ENV{CONDA_PREFIX} AND NOT "$ENV{CONDA_PREFIX}" IN_LIST CMAKE_PREFIX_PATH)
+  list(APPEND CMAKE_IGNORE_PREFIX_PATH "$ENV{CONDA_PREFIX}")
+  list(APPEND CMAKE_IGNORE_PATH "$ENV{CONDA_PREFIX}/bin")
+endif()
 
 set(missing "")
 
@@ -10,12 +20,15 @@ macro(ottla_package package debian)
   endif()
 endmacro()
 
+# Defines the target `name`.
 function(ottla_library name header debian)
   find_library(OTTLA_${name} "${name}")
   find_path(OTTLA_${name}_INCLUDE "${header}")
   if(NOT OTTLA_${name} OR NOT OTTLA_${name}_INCLUDE)
     set(missing "${missing} ${debian}" PARENT_SCOPE)
   endif()
+  add_library(${name} UNKNOWN IMPORTED)
+  set_target_properties(${name} PROPERTIES IMPORTED_LOCATION "${OTTLA_${name}}" INTERFACE_INCLUDE_DIRECTORIES "${OTTLA_${name}_INCLUDE}")
 endfunction()
 
 ottla_package(Threads libc6-dev)
@@ -30,9 +43,8 @@ if(NOT OTTLA_ssl_INCLUDE)
 endif()
 ottla_package(nlohmann_json nlohmann-json3-dev CONFIG)
 ottla_library(protobuf google/protobuf/descriptor.h libprotobuf-dev)
-if(OTTLA_protobuf_INCLUDE AND NOT EXISTS "${OTTLA_protobuf_INCLUDE}/google/protobuf/stubs/logging.h")
-  message(FATAL_ERROR "Ottla needs libprotobuf 3.21, and the one in ${OTTLA_protobuf_INCLUDE} is newer, with another API.\n"
-                      "Install 3.21, and name its folder in CMAKE_PREFIX_PATH.")
+if(OTTLA_protobuf AND OTTLA_protobuf_INCLUDE AND NOT EXISTS "${OTTLA_protobuf_INCLUDE}/google/protobuf/stubs/logging.h")
+  ottla_package(protobuf libprotobuf-dev CONFIG)  # versions after 3.21 need Abseil, which their CMake files know
 endif()
 find_path(OTTLA_protoc_INCLUDE google/protobuf/compiler/parser.h)  # the parser's code is in libprotobuf
 if(NOT OTTLA_protoc_INCLUDE)
@@ -46,49 +58,61 @@ if(PkgConfig_FOUND)
 else()
   string(APPEND missing " libcapnp-dev capnproto")
 endif()
+if(OTTLA_TESTS)
+  ottla_package(GTest libgtest-dev)
+  if(NOT TARGET GTest::gmock_main)
+    string(APPEND missing " libgmock-dev")
+  endif()
+  ottla_library(rapidcheck rapidcheck.h librapidcheck-dev)
+  ottla_library(rdkafka librdkafka/rdkafka.h librdkafka-dev)
+endif()
 
 if(missing)
-  message(FATAL_ERROR "Ottla is compiled here and needs libraries that are not installed.\n"
-                      "On Debian and Ubuntu:  apt-get install g++${missing}\n"
-                      "In a checkout, `.ci/setup build python` installs all that is needed.")
+  set(where "")
+  if(OTTLA_CONDA)
+    set(where "The compiler belongs to the conda environment ${OTTLA_CONDA}, so the system's libraries do not count.\n")
+  endif()
+  message(FATAL_ERROR "Ottla is compiled here and needs libraries that are not installed.\n${where}"
+                      "  On Debian and Ubuntu:        apt-get install g++${missing}\n"
+                      "  On any Linux, without root:  conda env create -f environment.yml && conda activate ottla\n"
+                      "A build folder keeps its compiler, so remove ${PROJECT_BINARY_DIR} when you change the environment.")
 endif()
 
-# Cap'n Proto and KJ. In a release build, the program takes the static libraries if there are any: with the shared ones the loader
-# looks up twice as many symbols, which takes a quarter of a node's start. libottla.so cannot take them, because Debian compiles
-# them for programs only; so a Python package has the shared ones anyway, and its program uses them, too.
-set(shared CapnProto::capnp-rpc CapnProto::capnp CapnProto::kj-async CapnProto::kj)
-set(static "")
-foreach(name IN ITEMS capnp-rpc capnp kj-async kj)
-  find_library(OTTLA_STATIC_${name} "lib${name}.a")
-  list(APPEND static "${OTTLA_STATIC_${name}}")
-endforeach()
-set(takes_static "$<AND:$<CONFIG:Release>,$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>>")
-if(OTTLA_PYTHON OR static MATCHES NOTFOUND)
-  set(takes_static 0)
-endif()
+# In a release build, the program takes static libraries if there are any: with the shared ones the loader looks up twice as many
+# symbols, which takes a quarter of a node's start. libottla.so cannot take them, because Debian compiles them for programs only;
+# so a Python package has the shared ones anyway, and its program uses them, too.
+set(takes_static "$<AND:$<CONFIG:Release>,$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>,$<NOT:$<BOOL:${OTTLA_PYTHON}>>>")
+
+# Links an imported library. Only a static library beside it may take its place, because any other may be of another version.
+function(ottla_link_static_or_shared target library)
+  get_target_property(shared ${library} LOCATION)
+  string(REGEX REPLACE "(-[0-9.]+)?\\.so[0-9.]*$" ".a" static "${shared}")
+  if(EXISTS "${static}" AND NOT static STREQUAL shared)
+    target_include_directories(${target} SYSTEM INTERFACE "$<TARGET_PROPERTY:${library},INTERFACE_INCLUDE_DIRECTORIES>")
+    target_link_libraries(${target} INTERFACE "$<IF:${takes_static},${static},${library}>" Threads::Threads)
+  else()
+    target_link_libraries(${target} INTERFACE ${library} Threads::Threads)
+  endif()
+endfunction()
+
 add_library(ottla_capnp INTERFACE)
-target_include_directories(ottla_capnp SYSTEM INTERFACE "$<TARGET_PROPERTY:CapnProto::kj,INTERFACE_INCLUDE_DIRECTORIES>")
-target_link_libraries(ottla_capnp INTERFACE "$<${takes_static}:${static}>" "$<$<NOT:${takes_static}>:${shared}>")
+foreach(name IN ITEMS capnp-rpc capnp kj-async kj)
+  ottla_link_static_or_shared(ottla_capnp CapnProto::${name})
+endforeach()
 
-# libprotobuf, in the same way and for the same reason.
-find_library(OTTLA_STATIC_protobuf libprotobuf.a)
-if(NOT OTTLA_STATIC_protobuf)
-  set(OTTLA_STATIC_protobuf "${OTTLA_protobuf}")
-endif()
 add_library(ottla_protobuf INTERFACE)
-target_include_directories(ottla_protobuf SYSTEM INTERFACE "${OTTLA_protobuf_INCLUDE}" "${OTTLA_protoc_INCLUDE}")
-target_link_libraries(ottla_protobuf INTERFACE "$<IF:${takes_static},${OTTLA_STATIC_protobuf},${OTTLA_protobuf}>" Threads::Threads)
+if(TARGET protobuf::libprotobuf)
+  target_link_libraries(ottla_protobuf INTERFACE protobuf::libprotobuf)
+else()
+  target_include_directories(ottla_protobuf SYSTEM INTERFACE "${OTTLA_protoc_INCLUDE}")
+  ottla_link_static_or_shared(ottla_protobuf protobuf)
+endif()
 
-# RE2, too. Its newer versions need Abseil, which pkg-config knows; of those the shared library is taken.
+# Newer versions of RE2 need Abseil, which pkg-config knows.
 add_library(ottla_re2 INTERFACE)
 pkg_check_modules(RE2 QUIET IMPORTED_TARGET "re2>=11")
-find_library(OTTLA_STATIC_re2 libre2.a)
-if(NOT OTTLA_STATIC_re2)
-  set(OTTLA_STATIC_re2 "${OTTLA_re2}")
-endif()
 if(RE2_FOUND AND NOT CMAKE_CROSSCOMPILING)
   target_link_libraries(ottla_re2 INTERFACE PkgConfig::RE2)
 else()
-  target_include_directories(ottla_re2 SYSTEM INTERFACE "${OTTLA_re2_INCLUDE}")
-  target_link_libraries(ottla_re2 INTERFACE "$<IF:${takes_static},${OTTLA_STATIC_re2},${OTTLA_re2}>" Threads::Threads)
+  ottla_link_static_or_shared(ottla_re2 re2)
 endif()

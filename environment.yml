@@ -1,0 +1,43 @@
+# All that `make demo`, `make test` and `pip install .` need, on any Linux and without root:
+#
+#   conda env create -f environment.yml && conda activate ottla
+name: ottla
+channels:
+  - conda-forge
+  - nodefaults
+dependencies:
+  # The tools of the build.
+  - gcc >=12
+  - gxx >=12
+  - binutils
+  - cmake >=3.25
+  - ninja
+  - make
+  - git
+  - ccache
+  - pkg-config
+  - python >=3.11
+  - pip
+  # The libraries.
+  - capnproto
+  - cli11
+  - libprotobuf
+  - lz4-c
+  - nlohmann_json
+  - openssl >=3,<4
+  - re2
+  - snappy
+  - spdlog
+  - zlib
+  - zstd
+  # The tests link or call these.
+  - curl
+  - fish
+  - gmock
+  - gtest
+  - libfaketime
+  - librdkafka
+  - pytest
+  - rapidcheck
+  - strace
+  - zsh
