@@ -2,14 +2,12 @@
 notice.
 """
 
-import pathlib
 import subprocess
 import sys
 
+import layers
 import pytest
 import suite
-
-import layers
 
 MODULES = (
     "core/base: \ncore/model: core/base\ncore/io: core/base\ncore/os: core/base core/io\ncore/broker: core/base\n"

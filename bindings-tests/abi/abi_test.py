@@ -2,9 +2,10 @@
 
 import os
 import pathlib
-import pytest
 import re
 import subprocess
+
+import pytest
 
 pytestmark = pytest.mark.not_sanitized("it checks the library as it is shipped")
 

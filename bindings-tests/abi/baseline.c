@@ -7,7 +7,7 @@
 
 /* Compares types without calling anything. Const counts too, because a caller in C++ would notice a change. */
 #define SAME_TYPE(name, value, type) \
-  _Static_assert(_Generic((value), type : 1, default : 0), #name " has changed its type")
+  _Static_assert(_Generic((value), type: 1, default: 0), #name " has changed its type")
 
 #define SIGNATURE(function, result, ...) SAME_TYPE(function, &(function), result (*)(__VA_ARGS__))
 #define CALLBACK(name, result, ...)      SAME_TYPE(name, (name)0, result (*)(__VA_ARGS__))

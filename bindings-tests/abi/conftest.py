@@ -1,7 +1,5 @@
 """Fixtures with the built library and an installed one."""
 
-import os
-import pathlib
 import subprocess
 
 import pytest

@@ -5,7 +5,6 @@ examples.
 import os
 import pathlib
 import re
-import shutil
 import socket
 import subprocess
 

@@ -113,7 +113,9 @@ TEST(Hpp, copies_of_options_share_their_log) {
     ottla::Options copy = options;
     copy.set_log([lines](ottla::LogLevel, std::string_view) { ++*lines; });
   }
-  { const ottla::Cluster cluster(options); }
+  {
+    const ottla::Cluster cluster(options);
+  }
   EXPECT_GT(*lines, 0);
 }
 
@@ -130,7 +132,9 @@ TEST(Hpp, calls_the_log_and_ignores_its_exceptions) {
     if (level == ottla::LogLevel::warn) logged.emplace_back(line);
     throw std::runtime_error("the callback fails");
   });
-  { const ottla::Cluster cluster(options); }
+  {
+    const ottla::Cluster cluster(options);
+  }
   ASSERT_EQ(logged.size(), 1U);
   EXPECT_NE(logged[0].find("background.threads"), std::string::npos) << logged[0];
 }

@@ -20,7 +20,7 @@ std::string signals() {
   sigset_t blocked;
   ::pthread_sigmask(SIG_SETMASK, nullptr, &blocked);
   for (int number = 1; number < NSIG; ++number) {
-    struct sigaction action {};
+    struct sigaction action{};
     if (::sigaction(number, nullptr, &action) != 0) continue;
     text += std::to_string(number) + (action.sa_handler == SIG_DFL   ? " default"
                                       : action.sa_handler == SIG_IGN ? " ignored"

@@ -1,6 +1,5 @@
 """Every block of every Markdown page runs, and prints what the page shows."""
 
-import os
 import textwrap
 
 import pytest

@@ -5,8 +5,6 @@ The site fills the Python pages from the docstrings; site_test.py checks that th
 """
 
 import importlib
-import suite
-import os
 import pkgutil
 import re
 
@@ -15,6 +13,7 @@ import reference_c
 import reference_cli
 import reference_kafka
 import reference_picture
+import suite
 from pages import ROOT
 
 REFERENCE = ROOT / "docs/reference"

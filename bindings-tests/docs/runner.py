@@ -1,7 +1,6 @@
 """Runs the blocks of a page as a reader would, on machines of their own: network namespaces with a shell each."""
 
 import contextlib
-import suite
 import os
 import pathlib
 import re
@@ -13,6 +12,7 @@ import sys
 import time
 
 import pytest
+import suite
 from pages import ROOT, SHELLS, PageError, check_excerpt, matches
 
 sys.path.insert(0, str(ROOT / "bindings-tests" / "kafka"))

@@ -5,11 +5,10 @@ A version that Kafka does not serve is compared with the nearest one that it doe
 """
 
 import contextlib
-import suite
-import os
 import re
 
 import pytest
+import suite
 from authorization import PRINCIPALS, SETTINGS, USERS, Prober, read_recording
 from authorization_cases import CASES
 from node import Node, reserved_port

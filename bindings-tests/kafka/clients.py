@@ -8,7 +8,6 @@ list.
 
 import base64
 import collections
-import concurrent.futures
 import contextlib
 import dataclasses
 import json

@@ -9,12 +9,11 @@ and in order.
 """
 
 import contextlib
-import suite
-import os
 import signal
 import statistics
 
 import pytest
+import suite
 from node import Nodes
 from writers import Ticker, Topic
 

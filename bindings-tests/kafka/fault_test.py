@@ -8,13 +8,12 @@ stored.
 """
 
 import contextlib
-import suite
-import os
 import shutil
 import signal
 import time
 
 import pytest
+import suite
 from machines import machines
 from node import Nodes
 from writers import FAST_RECONNECT, TIMEOUT_SECONDS, Counter, JavaCounter, Ticker, Topic, Transactor, others

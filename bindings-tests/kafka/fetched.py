@@ -53,7 +53,19 @@ def make_python(to):
     requirements = SOURCES / "python" / "requirements.txt"
     run(
         "the Python clients",
-        [sys.executable, "-m", "pip", "install", "-q", "--no-input", "--no-compile", "--target", to, "-r", requirements],
+        [
+            sys.executable,
+            "-m",
+            "pip",
+            "install",
+            "-q",
+            "--no-input",
+            "--no-compile",
+            "--target",
+            to,
+            "-r",
+            requirements,
+        ],
     )
 
 

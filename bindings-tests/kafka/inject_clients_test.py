@@ -4,8 +4,7 @@ import contextlib
 import time
 
 import pytest
-from clients import CLIENTS, Driver, Record
-from clients import there
+from clients import CLIENTS, Driver, Record, there
 from groups_test import Group
 from inject_test import eventually
 

@@ -1,8 +1,6 @@
 """The instructions of a node for one request, counted by Valgrind: `make bench SUITE=quotas AGAINST=path/to/ottla`."""
 
 import contextlib
-import suite
-import os
 import pathlib
 import re
 import shutil
@@ -10,6 +8,7 @@ import tempfile
 
 import node
 import pytest
+import suite
 from protocol import Connection, batch, encode
 
 COUNT = 10_000

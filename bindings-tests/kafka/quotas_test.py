@@ -1,14 +1,13 @@
-"""Quotas with Kafka's clients and kafka-configs. `make bench SUITE=quotas` measures for a minute, and compares latencies."""
+"""Quotas with Kafka's clients and kafka-configs. `make bench SUITE=quotas` measures for a minute."""
 
 import contextlib
-import suite
-import os
 import statistics
 import subprocess
 import time
 
 import fetched
 import pytest
+import suite
 from node import Node
 from protocol import Connection, batch
 from tools_test import CONFIGS, TOOLS, run

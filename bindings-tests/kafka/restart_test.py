@@ -1,13 +1,13 @@
 """The node is killed once and stopped once while clients produce. Everything acknowledged must be there afterwards."""
 
 import contextlib
-import suite
 import dataclasses
 import signal
 import threading
 import time
 
 import pytest
+import suite
 from clients import REFEREE, Record, Refused, drivers_of, there
 from matrix import needs
 from node import Node
@@ -60,7 +60,9 @@ class Workload:
 @pytest.fixture(scope="module")
 def standalone(tmp_path_factory):
     """A node in its own process, so that it can be killed."""
-    with contextlib.closing((SecuredNode if suite.options.secure else Node)(tmp_path_factory.mktemp("mortal") / "data")) as node:
+    with contextlib.closing(
+        (SecuredNode if suite.options.secure else Node)(tmp_path_factory.mktemp("mortal") / "data")
+    ) as node:
         yield node
 
 

@@ -1,15 +1,14 @@
 """A Kafka Streams application counts words exactly once, although its instances and the nodes are killed."""
 
 import collections
-import suite
 import contextlib
-import os
 import re
 import signal
 import subprocess
 
 import fetched
 import pytest
+import suite
 from clients import Record, Refused
 from node import PROGRAM, Nodes
 from programs import Program

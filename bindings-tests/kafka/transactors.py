@@ -1,7 +1,6 @@
 """The clients with transactions. Few offer them, so they have separate drivers (drivers/README.md, "Transactions")."""
 
 import fetched
-import pytest
 from clients import Client, Driver, there
 
 TRANSACTORS = {

@@ -8,13 +8,12 @@ cell without the tag should show the same for every seed. What the prose claims 
 """
 
 import ast
-import suite
 import base64
 import io
-import os
 import pathlib
 
 import pytest
+import suite
 from claims import CLAIMS
 
 pytestmark = pytest.mark.slow

@@ -1,13 +1,12 @@
 """advance_time() ages what a cluster holds, and nothing else. --stress enlarges the last two tests."""
 
 import datetime
-import suite
-import os
 import threading
 import time
 
 import ottla
 import pytest
+import suite
 from helpers import GROUP_PROTOCOLS, SECONDS
 
 SIZE = suite.count(20, 2000)

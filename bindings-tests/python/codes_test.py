@@ -4,13 +4,12 @@ can read it.
 To regenerate it:  make docs WHAT=update
 """
 
-import os
-import suite
 import pathlib
 import pickle
 
 import ottla
 import pytest
+import suite
 from ottla import _native
 from ottla.errors import error_of
 

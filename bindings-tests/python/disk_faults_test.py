@@ -1,7 +1,6 @@
 """Slow disks, full disks and power cuts, as librdkafka and Ottla's own client see them."""
 
 import contextlib
-import suite
 import os
 import random
 import threading
@@ -10,6 +9,7 @@ import time
 import confluent_kafka
 import ottla
 import pytest
+import suite
 from helpers import SECONDS, eventually
 
 PERSISTED = {"ottla.durability": "persisted"}

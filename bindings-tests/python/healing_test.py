@@ -1,8 +1,6 @@
 """The registry of faults, and `heal`. With --stress and -s, an idle machine also measures its time."""
 
 import concurrent.futures
-import os
-import suite
 import signal
 import statistics
 import threading
@@ -10,6 +8,7 @@ import time
 
 import ottla
 import pytest
+import suite
 from ottla.faults._isolation import Isolation
 
 ROUNDS = suite.count(0, 20)

@@ -4,13 +4,12 @@ With --stress the first test has a million jobs, and a failover may pause for 50
 """
 
 import dataclasses
-import suite
-import os
 import signal
 import time
 
 import ottla
 import pytest
+import suite
 from helpers import SECONDS
 
 JOBS = suite.stress(10_000, 1_000_000)

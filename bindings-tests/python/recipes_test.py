@@ -5,9 +5,7 @@
 
 import concurrent.futures
 import contextlib
-import suite
 import itertools
-import os
 import re
 import runpy
 import threading
@@ -15,6 +13,7 @@ import time
 
 import ottla
 import pytest
+import suite
 from helpers import ROOT
 
 pytest.importorskip("confluent_kafka", reason="it could not be fetched: the package registry does not answer")

@@ -1,15 +1,13 @@
 """The scenario of scenario.txt gets the same results in C and in Python, and so does a simulation."""
 
 import contextlib
-import suite
 import itertools
-import os
 import pathlib
 import subprocess
 
 import ottla
 import pytest
-from helpers import ROOT
+import suite
 
 HERE = pathlib.Path(__file__).parent
 LINES = [

@@ -1,11 +1,12 @@
 """The schema formats without a registry, through cluster/schema/tests/schema_driver.cc."""
 
 import base64
-import suite
 import json
 import os
 import pathlib
 import subprocess
+
+import suite
 
 # How many times the usual number of cases the tests generate.
 DEPTH = suite.count(1, 10)

@@ -2,8 +2,6 @@
 
 import http.server
 import json
-import suite
-import os
 import pathlib
 import re
 import threading
@@ -11,6 +9,7 @@ import types
 
 import ottla
 import pytest
+import suite
 from flink_cases import DECLARATIONS, QUERIES, statement
 from ottla.sql import flink, flink_expressions
 from ottla.sql.catalog import Catalog

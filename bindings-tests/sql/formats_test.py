@@ -1,15 +1,14 @@
 """Records become rows and rows become records, without loss and without raising."""
 
 from __future__ import annotations
-import suite
 
 import json
-import os
 import random
 import struct
 
 import duckdb
 import pytest
+import suite
 from ottla.errors import SqlError
 from ottla.sql import database, formats
 from ottla.sql.model import KEY_BYTES, PSEUDOCOLUMNS, Column, Relation

@@ -5,13 +5,12 @@ run, and --seed with which they begin.
 """
 
 import collections
-import suite
 import json
-import os
 import random
 
 import engine
 import pytest
+import suite
 from engine import GRACE, START, Batch, Record
 from ottla.sql import database
 from random_queries import Queries

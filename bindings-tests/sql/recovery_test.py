@@ -1,13 +1,12 @@
 """A task fails at each point of a step and of a snapshot, or finds that its topics have changed."""
 
 import contextlib
-import suite
-import os
 import threading
 import time
 
 import ottla
 import pytest
+import suite
 from ottla.sql import snapshot, task
 from ottla.sql.pipeline import Pipeline
 from ottla.sql.worker import LocalWorker

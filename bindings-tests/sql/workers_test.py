@@ -4,7 +4,6 @@
 """
 
 import contextlib
-import suite
 import os
 import pathlib
 import random
@@ -16,6 +15,7 @@ import time
 
 import ottla
 import pytest
+import suite
 from ottla.sql import snapshot
 from ottla.sql.catalog import Catalog
 from ottla.sql.worker import Worker

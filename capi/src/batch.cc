@@ -4,7 +4,7 @@ using ottla::BytesColumn;
 
 namespace {
 
-void get_column(const ottla_batch* batch, BytesColumn ottla::RecordColumns::*column, const int64_t** bounds,
+void get_column(const ottla_batch* batch, BytesColumn ottla::RecordColumns::* column, const int64_t** bounds,
                 const uint8_t** bytes, const uint8_t** is_set) {
   static const BytesColumn none;
   const BytesColumn& found = batch == nullptr ? none : batch->columns.*column;

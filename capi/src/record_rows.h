@@ -25,7 +25,7 @@ class RecordRows final : public TableRows {
  private:
   // The keys, or the values.
   struct Payload {
-    std::optional<BytesView> RecordToAppend::*part;
+    std::optional<BytesView> RecordToAppend::* part;
     Encoding encoding;
     const ArrowColumn* column = nullptr;
     BytesBuffer encoded{};

@@ -123,16 +123,16 @@ class Replay {
     }
     json.end_array();
     json.key("partitions"), json.begin_array();
-    for_each_partition([&](const std::string& topic, int32_t index, const std::string& words,
-                           const sim::Table& history) {
-      json.begin_object();
-      json.key("topic"), json.string(topic);
-      json.key("partition"), json.number(index);
-      json.key("explanation"), json.string(lab_value(lab_->execute("explain " + words)));
-      json.key("replicas"), write_present(
-                                history, [&](size_t row) { return column_of(history, "node").integers[row]; }, json);
-      json.end_object();
-    });
+    for_each_partition(
+        [&](const std::string& topic, int32_t index, const std::string& words, const sim::Table& history) {
+          json.begin_object();
+          json.key("topic"), json.string(topic);
+          json.key("partition"), json.number(index);
+          json.key("explanation"), json.string(lab_value(lab_->execute("explain " + words)));
+          json.key("replicas"),
+              write_present(history, [&](size_t row) { return column_of(history, "node").integers[row]; }, json);
+          json.end_object();
+        });
     json.end_array();
     json.key("groups"), json.begin_array();
     for (const std::string& group : groups_) {

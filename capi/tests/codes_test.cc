@@ -7,8 +7,8 @@
 
 #include "capi/ottla.h"
 #include "capi/tests/codes_testing.h"
-#include "core/model/errors.h"
 #include "core/base/tests/environment_testing.h"
+#include "core/model/errors.h"
 
 namespace ottla {
 namespace {

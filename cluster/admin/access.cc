@@ -124,7 +124,7 @@ Future<Operations> fetch_topic_operations(Admin admin, const std::string& topic)
 // A group is described by the request of its protocol, and all have the same members here.
 template <class Request, class Response>
 Future<Operations> fetch_group_operations(Admin admin, const std::string& group,
-                                          wire::Array<wire::String> Request::*names) {
+                                          wire::Array<wire::String> Request::* names) {
   if (group.empty()) return Operations();
   const auto build = [group, names](Request& request, wire::Arena& arena) {
     add_only(request.*names, arena) = std::string_view(group);
@@ -287,9 +287,7 @@ Future<Permissions> fetch_permissions(Admin admin, std::string topic, std::strin
                                                                                        &Streams::group_ids);
           });
   return when_all<Operations>({of_cluster, fetch_topic_operations(admin, topic), of_group})
-      .then([](const std::vector<Operations>& each) {
-        return Permissions{each[0], each[1], each[2]};
-      });
+      .then([](const std::vector<Operations>& each) { return Permissions{each[0], each[1], each[2]}; });
 }
 
 Future<std::vector<UserInfo>> fetch_users(Admin admin) {

@@ -21,7 +21,7 @@ struct NodeActivity {
 
 Throughput rates_between(const ActivitySample& earlier, const ActivitySample& later) {
   const double seconds = static_cast<double>(std::max<int64_t>(later.timestamp - earlier.timestamp, 1)) / 1000;
-  const auto rate = [&](int64_t ActivitySample::*count) {
+  const auto rate = [&](int64_t ActivitySample::* count) {
     return static_cast<double>(later.*count - earlier.*count) / seconds;
   };
   return {rate(&ActivitySample::bytes_in), rate(&ActivitySample::bytes_out), rate(&ActivitySample::records_in)};

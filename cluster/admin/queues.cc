@@ -70,9 +70,7 @@ Future<Done> apply_everywhere(Admin admin, const SettingsOwner& owner, const Sho
 Future<Done> check_dead_letter_name(Admin admin, const std::string& topic) {
   const std::string setting = "errors.deadletterqueue.topic.name.prefix";
   return find_freshest_broker(admin)
-      .then([=](BrokerId node) {
-        return fetch_settings(admin, {"node", std::to_string(node.value())}, {setting});
-      })
+      .then([=](BrokerId node) { return fetch_settings(admin, {"node", std::to_string(node.value())}, {setting}); })
       .recover([](const Error&) { return ShownSettings(); })
       .then([=](const ShownSettings& shown) {
         const std::string prefix = shown.empty() ? "" : shown[0].value.value_or("");

@@ -119,9 +119,8 @@ Future<OpenProducers> keep_unknown(Admin admin, OpenProducers open, const Transa
   for (const TransactionDescription& transaction : list.transactions) {
     for (const TopicPartition& partition : transaction.partitions) known.emplace(transaction.producer, partition);
   }
-  std::erase_if(open, [&](const OpenProducer& producer) {
-    return known.contains({producer.producer, producer.partition});
-  });
+  std::erase_if(open,
+                [&](const OpenProducer& producer) { return known.contains({producer.producer, producer.partition}); });
   if (open.empty()) return open;
   std::vector<TopicPartition> suspects;
   for (const OpenProducer& producer : open) suspects.push_back(producer.partition);

@@ -16,8 +16,8 @@ import measure
 import ottla
 import peers
 import registry_report
-from peers import PATIENCE_SECONDS, BenchError
 from bulk_client import varint
+from peers import PATIENCE_SECONDS, BenchError
 from targets import attempt, compare
 
 REPORT = registry_report

@@ -13,8 +13,8 @@ import urllib.request
 
 import measure
 import peers
-from peers import PATIENCE_SECONDS, BenchError, reserved_port, wait_for
 from bulk_client import Client
+from peers import PATIENCE_SECONDS, BenchError, reserved_port, wait_for
 
 DESCRIPTORS_MAX = 4096
 

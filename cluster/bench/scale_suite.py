@@ -14,10 +14,10 @@ import sys
 import tempfile
 import time
 
+import bulk_client
 import main_suite
 import measure
 import peers
-import bulk_client
 import scale_report
 from peers import PATIENCE_SECONDS, BenchError, wait_for
 from scale_peers import EmbeddedNodes, Machine, Nodes
@@ -351,7 +351,9 @@ def producers(note, bench, count):
                 return len(ids) == count
 
             wait_for("getting the producer ids", has_all_ids)
-            requests = (bulk_client.produce_request(keys, bulk_client.batch([b""], producer_id=id)) for id in sorted(ids))
+            requests = (
+                bulk_client.produce_request(keys, bulk_client.batch([b""], producer_id=id)) for id in sorted(ids)
+            )
             for response in leader.ask_all(requests, 64):
                 nodes.client.refusals.update(error for _, error, _ in response.produced() if error != 0)
         note(turn_ms=nodes.longest_turn_ms())

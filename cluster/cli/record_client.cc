@@ -55,7 +55,7 @@ std::shared_ptr<SharedClient> connect_to_cluster(const ClientSettings& settings)
 
 bool is_interrupted() {
   static const bool listens = [] {
-    struct sigaction action {};
+    struct sigaction action{};
     action.sa_handler = [](int) { interrupted = 1; };
     action.sa_flags = SA_RESETHAND;  // a second one ends the program at once
     return ::sigaction(SIGINT, &action, nullptr) == 0 && ::sigaction(SIGTERM, &action, nullptr) == 0;

@@ -44,8 +44,8 @@ std::optional<FileDescriptor> lock(const std::string& path) {
 
 // Whether the path still names this directory, and it belongs to this user.
 bool is_same_owned_directory(const std::string& path, const FileDescriptor& directory) {
-  struct stat opened {};
-  struct stat named {};
+  struct stat opened{};
+  struct stat named{};
   return ::fstat(directory.number(), &opened) == 0 && ::lstat(path.c_str(), &named) == 0 &&
          opened.st_dev == named.st_dev && opened.st_ino == named.st_ino && opened.st_uid == ::geteuid();
 }

@@ -65,7 +65,7 @@ class Loop {
     // could take KJ's action for the original one. A fork waits for the lock too: the child would inherit KJ's action,
     // and a lock that no thread there can release.
     std::unique_lock<std::mutex> lock_;
-    struct sigaction action_ {};
+    struct sigaction action_{};
     bool was_blocked_ = false;
   };
 

@@ -72,7 +72,7 @@ void write_link_metrics(PrometheusPage& page, const LinkStats& counts) {
            "Connection attempts to other nodes that failed or were rejected.", counts.connects_failed);
   page.one("ottla_link_connects_rejected_total", "counter",
            "Connection attempts from other nodes that this one rejected.", counts.connects_rejected);
-  const auto by_kind = [&](const char* name, const char* help, uint64_t LinkStats::Traffic::*number) {
+  const auto by_kind = [&](const char* name, const char* help, uint64_t LinkStats::Traffic::* number) {
     page.describe(name, "counter", help);
     const auto line = [&](const char* labels, const LinkStats::Traffic& traffic) {
       page.value(name, labels, traffic.*number);

@@ -48,7 +48,9 @@ class HashMap {
   [[nodiscard]] size_t size() const { return table_.size(); }
   [[nodiscard]] bool empty() const { return table_.empty(); }
 
-  [[nodiscard]] std::vector<K> sorted_keys() const requires(!kOrderedByAddress<K>) {
+  [[nodiscard]] std::vector<K> sorted_keys() const
+    requires(!kOrderedByAddress<K>)
+  {
     std::vector<K> keys;
     keys.reserve(table_.size());
     for (const auto& [key, value] : table_) keys.push_back(key);
@@ -69,7 +71,11 @@ class HashSet {
   void clear() { table_.clear(); }
   [[nodiscard]] size_t size() const { return table_.size(); }
   [[nodiscard]] bool empty() const { return table_.empty(); }
-  [[nodiscard]] std::vector<K> sorted_keys() const requires(!kOrderedByAddress<K>) { return table_.sorted_keys(); }
+  [[nodiscard]] std::vector<K> sorted_keys() const
+    requires(!kOrderedByAddress<K>)
+  {
+    return table_.sorted_keys();
+  }
 
  private:
   struct Nothing {};

@@ -49,7 +49,8 @@ class JsonWriter {
   void string(std::string_view value);
   void number(double value);
   template <std::integral T>
-  requires(!std::same_as<T, bool> && !std::same_as<T, char>) void number(T value) {
+    requires(!std::same_as<T, bool> && !std::same_as<T, char>)
+  void number(T value) {
     if constexpr (std::signed_integral<T>) {
       signed_number(value);
     } else {

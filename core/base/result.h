@@ -36,7 +36,7 @@ class [[nodiscard]] Result {
   // NOLINTBEGIN(google-explicit-constructor): `return value;` and `return Failure(error);` are the point
   constexpr Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}
   template <class F>
-  requires std::is_convertible_v<F, E>
+    requires std::is_convertible_v<F, E>
   constexpr Result(Failure<F> failure) : state_(std::in_place_index<1>, std::move(failure).error()) {}
   // NOLINTEND(google-explicit-constructor)
 
@@ -85,7 +85,7 @@ class [[nodiscard]] Result<void, E> {
 
   constexpr Result() = default;
   template <class F>
-  requires std::is_convertible_v<F, E>
+    requires std::is_convertible_v<F, E>
   constexpr Result(Failure<F> failure)  // NOLINT(google-explicit-constructor)
       : state_(std::in_place_index<1>, std::move(failure).error()) {}
 

@@ -50,7 +50,7 @@ Job::Step SyncJob::step() {
 
 // Our file goes first. It knows topics by their ids; Kafka's files do not, and are read only if ours is missing.
 std::string_view CheckpointJob::encode_next(BytesBuffer& out) {
-  const auto encode_offsets = [&](Offset PartitionCheckpoint::*field) {
+  const auto encode_offsets = [&](Offset PartitionCheckpoint::* field) {
     std::vector<OffsetCheckpointLine> lines;
     lines.reserve(checkpoint_.partitions.size());
     for (const PartitionCheckpoint& entry : checkpoint_.partitions) lines.push_back({entry.partition, entry.*field});

@@ -552,7 +552,7 @@ IoResult<> LogDirectory::read_checkpoints(Origins& origins) {
   return read_offsets(kLogStartFile, &CheckpointedLogState::log_start, origins);
 }
 
-IoResult<> LogDirectory::read_offsets(std::string_view file, Offset CheckpointedLogState::*field, Origins& origins) {
+IoResult<> LogDirectory::read_offsets(std::string_view file, Offset CheckpointedLogState::* field, Origins& origins) {
   OTTLA_TRY(const auto bytes, read_if_readable(disk, file));
   if (!bytes.has_value()) {
     marks.hit(Mark::checkpoint_missing);

@@ -173,7 +173,7 @@ class LogDirectory final : public LogHost {
   using Origins = std::map<TopicPartition, CheckpointedLogState>;
   IoResult<> remove_stale_files_after_kafka();
   IoResult<> read_checkpoints(Origins& origins);
-  IoResult<> read_offsets(std::string_view file, Offset CheckpointedLogState::*field, Origins& origins);
+  IoResult<> read_offsets(std::string_view file, Offset CheckpointedLogState::* field, Origins& origins);
   IoResult<> add_dormant(Origins& origins);
   IoResult<> remove_clean_shutdown_file();
   // The position of a walk over all logs. It is empty if no walk is under way.

@@ -39,7 +39,7 @@ struct QuotaEntity {
 
 struct QuotaEntityType {
   std::string_view name;
-  QuotaEntity::Name QuotaEntity::*part;
+  QuotaEntity::Name QuotaEntity::* part;
 };
 inline constexpr QuotaEntityType kQuotaEntityTypes[] = {
     {"user", &QuotaEntity::user}, {"client-id", &QuotaEntity::client_id}, {"ip", &QuotaEntity::ip}};

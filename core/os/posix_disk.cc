@@ -35,7 +35,7 @@ IoResult<FileDescriptor> open_at(int directory, const char* path, int flags, IoO
 }
 
 IoResult<struct stat> status_at(int directory, const char* path, IoOperation operation) {
-  struct stat status {};
+  struct stat status{};
   if (::fstatat(directory, path, &status, 0) < 0) return last_os_failure(operation);
   return status;
 }
@@ -117,7 +117,7 @@ IoResult<FilePtr> PosixDisk::open(std::string_view path, Access access) {
   const std::string at = os_path(path);
   const int flags = access == Access::read ? O_RDONLY : O_RDWR;
   OTTLA_TRY(FileDescriptor file, open_at(root_.number(), at.c_str(), flags, IoOperation::open));
-  struct stat status {};
+  struct stat status{};
   if (::fstat(file.number(), &status) < 0) return last_os_failure(IoOperation::open);
   // open() succeeds for directories that are only read.
   if (!S_ISREG(status.st_mode)) return Failure(IoError(IoError::wrong_kind, IoOperation::open));
@@ -207,7 +207,7 @@ IoResult<DiskSpace> PosixDisk::space() {
     errno = ENOENT;
     return last_os_failure(IoOperation::space);
   }
-  struct statvfs status {};
+  struct statvfs status{};
   if (retry_interrupted([&] { return ::fstatvfs(root_.number(), &status); }) < 0) {
     return last_os_failure(IoOperation::space);
   }

@@ -143,7 +143,7 @@ IoResult<> PosixFile::sync() {
 IoResult<int64_t> PosixFile::size() const { return size_for(IoOperation::status); }
 
 IoResult<int64_t> PosixFile::size_for(IoOperation operation) const {
-  struct stat status {};
+  struct stat status{};
   if (::fstat(descriptor_.number(), &status) < 0) return last_os_failure(operation);
   return static_cast<int64_t>(status.st_size);
 }

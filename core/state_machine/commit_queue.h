@@ -32,8 +32,7 @@ class CommitQueue {
   // queue is checked again each time.
   template <class Done>
   void release(Offset end, Done&& done) {
-    release(
-        end, [](const Request&) { return true; }, done);
+    release(end, [](const Request&) { return true; }, done);
   }
   // The same, up to the first request that must wait for something else.
   template <class IsReady, class Done>

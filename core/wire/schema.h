@@ -103,10 +103,7 @@ const Message& message_of();
 
 // A whole message, which says which API or record it is.
 template <class M>
-concept WireMessage = requires {
-  M::kApi;
-}
-|| requires { M::kRecord; };
+concept WireMessage = requires { M::kApi; } || requires { M::kRecord; };
 
 // --- values -------------------------------------------------------------------------------------------------------
 

@@ -14,9 +14,7 @@ namespace ottla::wire::schema_builder {
 // --- kinds of members ---------------------------------------------------------------------------------------------
 
 template <class T>
-concept WireStruct = std::is_class_v<T> && requires {
-  T::fields();
-};
+concept WireStruct = std::is_class_v<T> && requires { T::fields(); };
 
 template <class T>
 struct TypeOf {
@@ -83,7 +81,7 @@ inline constexpr T kPrototype{};
 struct Mark {
   bool set = false;
   template <class T>
-  requires WireType<T>
+    requires WireType<T>
   constexpr operator T() const;  // NOLINT(google-explicit-constructor)
 };
 template <size_t>
@@ -94,8 +92,8 @@ constexpr bool takes(std::index_sequence<index...>) {
   return requires { T{MarkAt<index>{}...}; };
 }
 template <class T, size_t count>
-inline constexpr bool kHasMembers = takes<T>(std::make_index_sequence<count>()) &&
-                                    !takes<T>(std::make_index_sequence<count + 1>());
+inline constexpr bool kHasMembers =
+    takes<T>(std::make_index_sequence<count>()) && !takes<T>(std::make_index_sequence<count + 1>());
 
 // An object of type T whose members are marked if `set(index)` says so.
 template <class T, size_t... index>
@@ -127,7 +125,7 @@ constexpr bool is_marked(const T& value) {
   }
 }
 template <class T>
-requires WireType<T>
+  requires WireType<T>
 constexpr Mark::operator T() const {
   using S = Shape<T>;
   if constexpr (WireStruct<T>) {

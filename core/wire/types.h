@@ -93,10 +93,10 @@ struct Array : View {
   constexpr Array() = default;
   // Makes a view of anything contiguous that outlives the message: a span of the arena, a vector, a plain array.
   template <class Range>
-  requires(!std::is_base_of_v<View, std::remove_cvref_t<Range>> &&
-           std::is_convertible_v<Range,
-                                 Source>) constexpr Array(Range&& elements)  // NOLINT(google-explicit-constructor,
-                                                                             // bugprone-forwarding-reference-overload)
+    requires(!std::is_base_of_v<View, std::remove_cvref_t<Range>> && std::is_convertible_v<Range,
+                                                                                           Source>)
+  constexpr Array(Range&& elements)  // NOLINT(google-explicit-constructor,
+                                     // bugprone-forwarding-reference-overload)
       : View(Source(elements).data(), Source(elements).size()) {}
 
   [[nodiscard]] const T* begin() const { return static_cast<const T*>(data); }
@@ -125,9 +125,8 @@ struct Nullable {
   constexpr Nullable(Empty) {}
   constexpr Nullable(T value) : value_(value) {}
   template <class U>
-  requires(!std::is_same_v<std::remove_cvref_t<U>, Nullable> &&
-           std::is_convertible_v<
-               U, typename T::Source>) constexpr Nullable(U&& value)  // NOLINT(bugprone-forwarding-reference-overload)
+    requires(!std::is_same_v<std::remove_cvref_t<U>, Nullable> && std::is_convertible_v<U, typename T::Source>)
+  constexpr Nullable(U&& value)  // NOLINT(bugprone-forwarding-reference-overload)
       : value_(typename T::Source(std::forward<U>(value))) {}
   // NOLINTEND(google-explicit-constructor)
 
@@ -151,7 +150,8 @@ inline constexpr T kEmpty{};
 // A struct that may be null is stored elsewhere, usually in the arena. The pointer is untyped, because the interpreter
 // writes it without knowing T.
 template <class T>
-requires(std::is_class_v<T> && !std::is_base_of_v<View, T>) struct Nullable<T> {
+  requires(std::is_class_v<T> && !std::is_base_of_v<View, T>)
+struct Nullable<T> {
   constexpr Nullable() = default;
   // NOLINTBEGIN(google-explicit-constructor)
   constexpr Nullable(Null) {}

@@ -28,7 +28,7 @@ void notify(int /*number*/) {
 }  // namespace
 
 bool defer_sigterm(int fd, unsigned seconds) {
-  struct sigaction action {};
+  struct sigaction action{};
   if (::sigaction(SIGTERM, nullptr, &action) != 0) return false;
   if (action.sa_handler != SIG_DFL && action.sa_handler != notify) return false;
   owner = ::getpid();

@@ -6,9 +6,9 @@ import socket
 import subprocess
 import sys
 
+import bulk_client
 import peers
 import pytest
-import bulk_client
 import scale_report
 import scale_suite
 from scale_peers import Nodes

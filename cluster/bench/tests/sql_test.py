@@ -1,12 +1,12 @@
 """The suite `sql` runs at tiny sizes. No test here judges a speed."""
 
 import json
-import pytest
 import re
 import subprocess
 import sys
 
 import peers
+import pytest
 import sql_report
 
 COMMITTED = peers.ROOT / "docs/internals/sql-benchmark"

@@ -48,7 +48,7 @@ std::string joined(const std::vector<std::string>& parts) {
 }
 
 // "980 to 1020", of the brokers that are up.
-std::string range_text(const ClusterDescription& info, size_t BrokerInfo::*count) {
+std::string range_text(const ClusterDescription& info, size_t BrokerInfo::* count) {
   size_t least = SIZE_MAX;
   size_t most = 0;
   for (const auto& [id, broker] : info.brokers) {

@@ -107,8 +107,7 @@ std::string fault_cell(std::string_view name, const JsonValue* value) {
   if (value->is_number() && name.ends_with("Ms")) return value->text() + " ms";
   std::string text = value->text();
   for (const JsonValue& element : value->elements()) text += (text.empty() ? "" : ", ") + fault_cell(name, &element);
-  std::ranges::replace_if(
-      text, [](unsigned char letter) { return std::iscntrl(letter) != 0; }, '?');
+  std::ranges::replace_if(text, [](unsigned char letter) { return std::iscntrl(letter) != 0; }, '?');
   return text;
 }
 

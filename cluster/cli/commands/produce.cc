@@ -249,7 +249,7 @@ void finish(RecordWriter& writer, EventQueue& queue, size_t in_flight, const std
 
 // The size of a file that deserves a progress bar, because it is long and somebody watches. Otherwise 0.
 uint64_t watched_size(FILE* file) {
-  struct stat status {};
+  struct stat status{};
   if (::isatty(STDERR_FILENO) == 0 || ::fstat(::fileno(file), &status) != 0) return 0;
   return status.st_size < kLongFileSize ? 0 : static_cast<uint64_t>(status.st_size);
 }

@@ -93,23 +93,20 @@ class ClusterReport {
     admin::ClusterDescription cluster;
     admin::UpgradeStatus features;
     admin::GroupList groups;
-    add_json(
-        "cluster.json", [&]() -> auto& { return cluster = call(admin::inspect_cluster); });
+    add_json("cluster.json", [&]() -> auto& { return cluster = call(admin::inspect_cluster); });
     add_json("quorum.json", [&] {
       if (!cluster.quorum)
         throw CommandError(cluster.hides_quorum ? "this user may not describe the quorum"
                                                 : "no leader of the quorum responds");
       return *cluster.quorum;
     });
-    add_json(
-        "features.json", [&]() -> auto& { return features = call(admin::fetch_upgrade_status); });
+    add_json("features.json", [&]() -> auto& { return features = call(admin::fetch_upgrade_status); });
     const std::vector<admin::TopicSummary> topics = admin::summarize_topics(cluster.partitions);
     if (!cluster.brokers.empty()) {
       add_json("topics.json", [&] { return topics; });
       add_json("topic-settings.json", [&] { return fetch_topic_settings(topics); });
     }
-    add_json(
-        "groups.json", [&]() -> auto& { return groups = call(admin::fetch_groups); });
+    add_json("groups.json", [&]() -> auto& { return groups = call(admin::fetch_groups); });
     add_json("transactions.json", [&] { return call(admin::fetch_transactions); });
     for (const admin::NodeFeatures& node : features.nodes) add_node(node);
     if (!groups.groups.empty()) add_json("group-offsets.json", [&] { return describe_groups(groups.groups); });
@@ -147,9 +144,8 @@ class ClusterReport {
     const std::string id = std::to_string(node.id);
     if (node.state != "up") return report_.note("node-" + id + " is missing: the node is " + node.state);
     if (!node.supported) return report_.note("node-" + id + " is missing: a controller has no address for clients");
-    add_json("node-" + id + "/settings.json", [&] {
-      return changed_without_secrets(call(admin::fetch_settings, {"node", id}, {}));
-    });
+    add_json("node-" + id + "/settings.json",
+             [&] { return changed_without_secrets(call(admin::fetch_settings, {"node", id}, {})); });
     add_json("node-" + id + "/log-dirs.json", [&] { return call(admin::fetch_log_directories, node.id); });
   }
 

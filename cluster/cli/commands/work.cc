@@ -54,7 +54,7 @@ struct WorkOptions {
 void print_warning(const std::string& text) { (void)std::fprintf(stderr, "ottla: %s\n", text.c_str()); }
 
 bool is_executable_file(const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   return ::stat(path.c_str(), &status) == 0 && S_ISREG(status.st_mode) && ::access(path.c_str(), X_OK) == 0;
 }
 

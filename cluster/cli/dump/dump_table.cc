@@ -69,7 +69,7 @@ std::string header_of(std::string_view name) {
 
 // The maximum length of a line; 0 (unlimited) if the output is not a terminal.
 size_t terminal_width() {
-  struct winsize size {};
+  struct winsize size{};
   return ::isatty(STDOUT_FILENO) == 1 && ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 ? size.ws_col : 0;
 }
 

@@ -4,8 +4,6 @@ stopped, killed and started again. Its memory and descriptors must not grow, and
     make stress WHAT=soak COUNT=180
 """
 
-import os
-import suite
 import random
 import signal
 import socket
@@ -13,6 +11,7 @@ import struct
 import threading
 import time
 
+import suite
 from raw_client import Closed, batch
 
 SECONDS = suite.count(180, 180)

@@ -2,10 +2,10 @@
 
 import concurrent.futures
 import json
-import pytest
 import signal
 import subprocess
 
+import pytest
 from node_program import OTTLA, Node, eventually, ottla, output_of
 
 pytestmark = pytest.mark.slow

@@ -1,12 +1,11 @@
 """Rolling upgrades: the feature ottla.version, with a build of the program that supports a higher level."""
 
 import json
-import suite
-import os
 import pathlib
 import signal
 import subprocess
 
+import suite
 from fleet import NEXT_RELEASE
 from node_program import OTTLA, eventually
 

@@ -55,11 +55,15 @@ TEST_F(EphemeralDirectoryTest, leftovers_of_a_killed_process_are_removed) {
     return true;
   });
   ASSERT_TRUE(other.wait_until_ready());
-  { const auto beside = EphemeralDirectory::make(); }
+  {
+    const auto beside = EphemeralDirectory::make();
+  }
   EXPECT_EQ(count(), 1U) << "it is in use";
   other.kill();
   EXPECT_EQ(count(), 1U);
-  { const auto next = EphemeralDirectory::make(); }
+  {
+    const auto next = EphemeralDirectory::make();
+  }
   EXPECT_EQ(count(), 0U);
 }
 
@@ -71,21 +75,29 @@ TEST_F(EphemeralDirectoryTest, removes_only_ephemeral_directories) {
   write_file(temporary_ / "ottla-cluster-abcdef");  // a file
   fs::create_directory_symlink(temporary_ / "somebodys", temporary_ / "ottla-cluster-ghijkl");
   write_file(temporary_ / "somebodys/file");
-  { const auto directory = EphemeralDirectory::make(); }
+  {
+    const auto directory = EphemeralDirectory::make();
+  }
   EXPECT_EQ(count(), 6U);
   EXPECT_TRUE(fs::exists(temporary_ / "somebodys/file"));
   fs::create_directory(temporary_ / "ottla-cluster-zyxwvu");
-  { const auto directory = EphemeralDirectory::make(); }
+  {
+    const auto directory = EphemeralDirectory::make();
+  }
   EXPECT_FALSE(fs::exists(temporary_ / "ottla-cluster-zyxwvu")) << "this one was abandoned";
 }
 
 TEST_F(EphemeralDirectoryTest, keeps_a_users_directory_with_such_a_name) {
   fs::create_directory(temporary_ / "ottla-cluster-mydata");
   write_file(temporary_ / "ottla-cluster-mydata/.lock");
-  { const auto directory = EphemeralDirectory::make(); }
+  {
+    const auto directory = EphemeralDirectory::make();
+  }
   EXPECT_TRUE(fs::exists(temporary_ / "ottla-cluster-mydata/.lock"));
   write_file(temporary_ / "ottla-cluster-mydata/.ottla-ephemeral");
-  { const auto directory = EphemeralDirectory::make(); }
+  {
+    const auto directory = EphemeralDirectory::make();
+  }
   EXPECT_EQ(count(), 0U) << "with the label file it counts as abandoned";
 }
 

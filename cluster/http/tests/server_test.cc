@@ -81,9 +81,7 @@ class Served {
               calls.push_back(id);
               requests.push_back(std::move(request));
             },
-            [shape](int32_t status, std::string_view why) {
-              return HttpResponse{status, shape, std::string(why)};
-            }};
+            [shape](int32_t status, std::string_view why) { return HttpResponse{status, shape, std::string(why)}; }};
   }
   void turn() {
     Effects effects;

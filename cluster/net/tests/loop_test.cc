@@ -27,7 +27,7 @@ bool blocked_here(int number) {
 }
 
 void (*action_of(int number))(int) {
-  struct sigaction action {};
+  struct sigaction action{};
   ::sigaction(number, nullptr, &action);
   return action.sa_handler;
 }
@@ -63,7 +63,9 @@ TEST(Loop, leaves_a_fork_its_signals_and_loops_of_its_own) {
     if (child == 0) {
       ::alarm(20);
       const bool same = action_of(SIGPIPE) == SIG_DFL;
-      { const Loop loop; }
+      {
+        const Loop loop;
+      }
       ::_exit(same ? 0 : 1);
     }
     int status = -1;

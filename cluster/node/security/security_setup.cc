@@ -70,7 +70,7 @@ bool is_unused(const std::string& directory) {
 // own.
 Result<void, std::string> make_private(const std::string& directory, bool is_own) {
   if (::mkdir(directory.c_str(), S_IRWXU) == 0) return {};
-  struct stat status {};
+  struct stat status{};
   if (::stat(directory.c_str(), &status) != 0 || !S_ISDIR(status.st_mode))
     return {};  // the node's start reports the error
   if ((status.st_mode & (S_IRWXG | S_IRWXO)) == 0) return {};
@@ -227,7 +227,7 @@ Result<void, std::string> SecuritySetup::renew_password(const SecretsDirectory& 
   OTTLA_TRY_DONE(secrets.write(secure_file::kNewPassword, make_password(entropy)));
   // Root may help a node that runs as somebody else, who has to read the file.
   const std::string path = secrets.path(secure_file::kNewPassword);
-  struct stat owner {};
+  struct stat owner{};
   if (::stat(secrets.path("").c_str(), &owner) == 0 && ::lchown(path.c_str(), owner.st_uid, owner.st_gid) == 0)
     return {};
   return Failure("cannot give " + path + " to the owner of its folder: " + std::strerror(errno));

@@ -414,8 +414,7 @@ class Printer {
       reserved(proto, 0, INT32_MAX);
       option_lines(proto.options(), scope);
       // The first value is the default.
-      for (const auto* value : ordered(
-               proto.value(), [](const auto& each) { return each.number(); }, 1)) {
+      for (const auto* value : ordered(proto.value(), [](const auto& each) { return each.number(); }, 1)) {
         start(Section::members);
         out_ += value->name() + " = " + std::to_string(value->number());
         bracketed(options_of(value->options(), scope));

@@ -53,7 +53,7 @@ struct Layout {
     }
     return all;
   }
-  [[nodiscard]] size_t spread(const Ids& replicas, std::string Broker::*domain) const {
+  [[nodiscard]] size_t spread(const Ids& replicas, std::string Broker::* domain) const {
     std::set<std::string> names;
     for (const int32_t id : replicas) {
       const std::string& name = brokers[size_t(id)].*domain;

@@ -9,16 +9,12 @@ namespace ottla {
 namespace {
 
 template <class T>
-concept iterable = requires(T t) {
-  t.begin();
-};
+concept iterable = requires(T t) { t.begin(); };
 
 static_assert(!iterable<HashMap<int, int>> && !iterable<HashSet<int>>, "hash containers must not be iterated");
 
 template <class T>
-concept sortable = requires(const T& t) {
-  t.sorted_keys();
-};
+concept sortable = requires(const T& t) { t.sorted_keys(); };
 
 static_assert(sortable<HashMap<std::string, int>> && sortable<HashSet<int>>);
 static_assert(!sortable<HashMap<int*, int>> && !sortable<HashSet<const char*>> &&

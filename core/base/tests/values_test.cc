@@ -24,17 +24,11 @@ using Place = StrongOrdinal<struct PlaceTag, int64_t>;
 using OtherPlace = StrongOrdinal<struct OtherPlaceTag, int64_t>;
 
 template <class A, class B>
-concept Subtractable = requires(A a, B b) {
-  a - b;
-};
+concept Subtractable = requires(A a, B b) { a - b; };
 template <class A, class B>
-concept Addable = requires(A a, B b) {
-  a + b;
-};
+concept Addable = requires(A a, B b) { a + b; };
 template <class A, class B>
-concept Comparable = requires(A a, B b) {
-  a == b;
-};
+concept Comparable = requires(A a, B b) { a == b; };
 
 static_assert(!std::is_convertible_v<int32_t, Name> && !std::is_convertible_v<Name, int32_t>);
 static_assert(!std::is_constructible_v<int32_t, Name> && !std::is_constructible_v<bool, Name>);

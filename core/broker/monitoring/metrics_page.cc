@@ -57,7 +57,7 @@ void write_connections(PrometheusPage& page, const Metrics& metrics) {
 }
 
 void write_topics(PrometheusPage& page, const Metrics& metrics) {
-  const auto each = [&](std::string_view name, std::string_view help, uint64_t TopicMetrics::*number) {
+  const auto each = [&](std::string_view name, std::string_view help, uint64_t TopicMetrics::* number) {
     page.describe(name, "counter", help);
     for (const auto& [topic, counts] : metrics.topics()) page.value(name, label("topic", topic), counts.*number);
   };
@@ -189,7 +189,7 @@ void write_replication_metrics(std::string& text, const Services& services, bool
            "Leaders of partitions that this node has elected as the controller.", changes.elections);
   page.one("ottla_leader_elections_unclean_total", "counter", "Those of them that may lack acknowledged records.",
            changes.unclean_elections);
-  const auto each = [&](std::string_view name, std::string_view help, auto ReplicationStats::Follower::*number) {
+  const auto each = [&](std::string_view name, std::string_view help, auto ReplicationStats::Follower::* number) {
     page.describe(name, "gauge", help);
     for (const auto& [id, follower] : stats.followers)
       page.value(name, label("follower", std::to_string(id.value())), follower.*number);
@@ -256,7 +256,7 @@ void write_streams_group_metrics(PrometheusPage& page, const Services& services)
 void write_coordinator_metrics(std::string& text, const Services& services, const GroupLagMonitor::Result& lags) {
   using Lag = GroupLagMonitor::Lag;
   PrometheusPage page(text);
-  const auto each = [&](std::string_view name, std::string_view help, const std::vector<Lag>& all, auto Lag::*number) {
+  const auto each = [&](std::string_view name, std::string_view help, const std::vector<Lag>& all, auto Lag::* number) {
     page.describe(name, "gauge", help);
     for (const Lag& lag : all) page.value(name, lag.labels, lag.*number);
   };

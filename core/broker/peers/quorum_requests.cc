@@ -70,7 +70,7 @@ ErrorCode code_of(VoterChange change) {
 // A secure cluster has no links to a node that it has forgotten. If that were a voter, the quorum could be lost for
 // good.
 bool locks_out_voter(const ForwardedRequest& request, const MetadataImage& image, const Quorum& quorum) {
-  const auto names_voter = [&]<class Request>(int32_t Request::*node) {
+  const auto names_voter = [&]<class Request>(int32_t Request::* node) {
     Request body;
     wire::Arena arena;
     return request.api_key == body.kApi.key && request.api_version == 0 &&

@@ -97,8 +97,7 @@ ScramResponse alter_scram_credentials(Operation& operation, const ScramRequest& 
     result(deletion.name, validate, [&] { remove(operation, deletion); });
   }
   for (const ScramRequest::Upsertion& upsertion : request.upsertions) {
-    result(
-        upsertion.name, [&] { return check(upsertion); }, [&] { add(operation, upsertion); });
+    result(upsertion.name, [&] { return check(upsertion); }, [&] { add(operation, upsertion); });
   }
   ScramResponse response;
   response.results = users;

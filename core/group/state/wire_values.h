@@ -81,7 +81,7 @@ void write_streams_member(Out& out, const StreamsMember& member, wire::Arena& ar
 
 // One list for each run of units with the same `key`. `fill(list, run)` sets its other fields.
 template <class List, class Unit, class Key, class Fill>
-wire::Array<List> lists_by(Key Unit::*key, std::span<const Unit> units, wire::Arena& arena, Fill&& fill) {
+wire::Array<List> lists_by(Key Unit::* key, std::span<const Unit> units, wire::Arena& arena, Fill&& fill) {
   std::vector<std::span<const Unit>> runs;
   for (size_t start = 0, end = 0; start < units.size(); start = end) {
     while (end < units.size() && units[end].*key == units[start].*key) ++end;

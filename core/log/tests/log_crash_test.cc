@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "core/log/tests/log_testing.h"
 #include "core/base/tests/environment_testing.h"
+#include "core/log/tests/log_testing.h"
 
 namespace ottla::log_testing {
 namespace {

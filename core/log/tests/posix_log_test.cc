@@ -110,7 +110,7 @@ TEST_F(PosixLog, reserves_space_ahead_of_a_growing_segment_and_frees_it_when_it_
   Log& log =
       **logs_->create({"t", PartitionIndex(0)}, LogWorld::topic_id("t"), std::make_shared<const LogSettings>(settings));
   const auto allocated = [&](const char* base) {
-    struct stat status {};
+    struct stat status{};
     EXPECT_EQ(::stat((directory_.path() + "/t-0/" + base + ".log").c_str(), &status), 0);
     return static_cast<int64_t>(status.st_blocks) * 512;
   };

@@ -5,8 +5,8 @@
 #include <fstream>
 #include <sstream>
 
-#include "core/model/tests/pages_testing.h"
 #include "core/base/tests/environment_testing.h"
+#include "core/model/tests/pages_testing.h"
 
 namespace ottla {
 namespace {

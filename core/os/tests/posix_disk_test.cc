@@ -65,7 +65,7 @@ class SmallFileSystem {
 };
 
 int64_t blocks_of(const File& file) {
-  struct stat status {};
+  struct stat status{};
   OTTLA_ASSERT(::fstat(file.descriptor(), &status) == 0);
   return status.st_blocks * 512;
 }

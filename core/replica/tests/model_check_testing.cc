@@ -144,8 +144,7 @@ class World {
   // If the change leaves no leader, each electable replica is elected in a successor state of its own, as if no other
   // had a session. In one more state none has. Members of the ISR count as alive, because they are not fenced.
   template <class Change = void (*)(State&)>
-  void decides(
-      Text text, const Partition& changed, Change also = [](State&) {}) {
+  void decides(Text text, const Partition& changed, Change also = [](State&) {}) {
     bool elected = false;
     for (int b = 0; b < kBrokers && !changed.has_leader; ++b) {
       BrokerId chosen = kNoBroker;

@@ -186,8 +186,7 @@ TEST(SimJobs, wait_for_a_thread_and_hold_it_while_they_sync) {
     const SimCounters& counters = disk.counters();
     return ms(10) * static_cast<int64_t>(counters.of(IoOperation::sync) + counters.of(IoOperation::sync_directory));
   };
-  SimJobs jobs(
-      clock, 1, [&](JobId id, JobResult) { done[id] = clock.now(); }, 2, disk_time);
+  SimJobs jobs(clock, 1, [&](JobId id, JobResult) { done[id] = clock.now(); }, 2, disk_time);
   jobs.set_delays({.min = ms(1), .max = ms(1), .slow_one_in = 0});
   const auto start = [&](const std::string& name, JobPriority priority) {
     auto job = std::make_unique<FourSteps>(disk, name, trace);

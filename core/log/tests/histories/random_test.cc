@@ -6,10 +6,10 @@
 #include <cstdlib>
 
 #include "core/base/assert.h"
+#include "core/base/tests/environment_testing.h"
 #include "core/base/tests/sanitizer_testing.h"
 #include "core/log/tests/histories/history_testing.h"
 #include "core/log/tests/rare_marks_testing.h"
-#include "core/base/tests/environment_testing.h"
 
 namespace ottla::log_testing {
 namespace {

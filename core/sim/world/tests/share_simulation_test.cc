@@ -3,8 +3,8 @@
 
 #include <cstdio>
 
-#include "core/sim/world/tests/seeds_testing.h"
 #include "core/base/tests/environment_testing.h"
+#include "core/sim/world/tests/seeds_testing.h"
 
 namespace ottla::sim {
 namespace {

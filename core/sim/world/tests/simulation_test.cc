@@ -4,9 +4,9 @@
 
 #include <cstdio>
 
+#include "core/base/tests/environment_testing.h"
 #include "core/sim/world/tests/seeds_testing.h"
 #include "core/sim/world/workloads/aimed_faults.h"
-#include "core/base/tests/environment_testing.h"
 
 namespace ottla::sim {
 namespace {

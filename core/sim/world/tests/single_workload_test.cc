@@ -11,8 +11,8 @@
 #include <cstdlib>
 #include <string>
 
-#include "core/sim/world/workloads/workloads.h"
 #include "core/base/tests/environment_testing.h"
+#include "core/sim/world/workloads/workloads.h"
 
 namespace ottla::sim {
 namespace {

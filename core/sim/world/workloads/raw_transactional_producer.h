@@ -45,7 +45,7 @@ class RawTransactionalProducer {
   [[nodiscard]] uint64_t operation_count() const { return operations_; }
   [[nodiscard]] uint64_t zombie_response_count() const {
     return zombie_responses_;
-  }                                                                 // zombie requests that got a response
+  }  // zombie requests that got a response
   [[nodiscard]] uint64_t empty_count() const { return empty_; }     // empty transactions that were aborted
   [[nodiscard]] uint64_t new_id_count() const { return new_ids_; }  // ends after which it had a new producer id
   // It begins no more transactions. It ends the open one, or crashes and leaves that to the timeout.
