@@ -63,6 +63,7 @@ if(OTTLA_SANITIZE)
   # vptr needs type information, which core is built without, so it would report every virtual call from a test.
   add_compile_options(-fsanitize=${OTTLA_SANITIZE} -fno-sanitize=vptr -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${OTTLA_SANITIZE})
+  add_compile_definitions(_GLIBCXX_ASSERTIONS)  # an empty optional, or an index behind the end but inside the capacity
 endif()
 if(OTTLA_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)

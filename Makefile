@@ -60,7 +60,7 @@ asan tsan: ## run tests under the address and undefined behaviour sanitizers, or
 lint: ## run the hooks of pre-commit and clang-tidy; SINCE=commit gives clang-tidy only the files that changed
 	@.ci/setup build python test lint
 	@build/lint-env/bin/pre-commit run --all-files --show-diff-on-failure
-	@.ci/tidy $(call option,--since,$(SINCE))
+	@.ci/tidy $(call option,--since,$(SINCE)) $(call option,--minutes,$(MINUTES))
 
 format: ## rewrite the sources with the hooks of pre-commit
 	@.ci/setup python lint

@@ -45,3 +45,7 @@ def test_a_planted_finding_fails_if_its_file_has_changed(build, capsys, check):
     for changed in (None, {name}):
         assert tidy.run(build, changed) == 1 and f"[{check}" in capsys.readouterr().out
     assert tidy.run(build, {"README.md"}) == 0
+
+
+def test_sources_that_the_time_limit_leaves_out_are_counted(build, capsys):
+    assert tidy.run(build, seconds=0) == 0 and "2 sources UNCHECKED" in capsys.readouterr().out

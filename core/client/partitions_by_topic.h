@@ -13,6 +13,7 @@
 
 namespace ottla {
 
+// NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): it gets the elements of a container
 inline const TopicPartition& partition_of(const TopicPartition& partition) { return partition; }
 template <class Value>
 const TopicPartition& partition_of(const std::pair<const TopicPartition, Value>& entry) {

@@ -31,6 +31,7 @@ bool GroupCoordinator::upgrade(const ClassicGroup& group) {
       group.members.size() > context_.settings.consumer_size_max) {
     return false;
   }
+  // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): on_upgrade() destroys the group
   const std::string id = group.id();
   CoordinatorRecords records;
   if (hard_state_.classic.find(id) != nullptr) add_classic_tombstone(records, id);

@@ -192,6 +192,7 @@ Result<JsonValue, std::string> parse_json(std::string_view text, const JsonOptio
   JsonBuilder builder(options);
   auto input = nlohmann::detail::input_adapter(text.data(), text.data() + text.size());
   // json::sax_parse() would compile the readers of four binary formats, too.
+  // NOLINTNEXTLINE(performance-move-const-arg): the parameter is an rvalue reference
   nlohmann::detail::parser<nlohmann::json, decltype(input)> parser(std::move(input), nullptr, false,
                                                                    options.allows_comments);
   if (!parser.sax_parse(&builder)) return Failure(std::move(builder.error));

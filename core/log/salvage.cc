@@ -221,7 +221,7 @@ LoadResult<> SurveyJob::list() {
   OTTLA_TRY(log.topic_id, identify_topic(directory_, log.topic_id, false));
   OTTLA_TRY(PartitionListing listing, list_partition_directory(directory_));
   for (const Leftover& leftover : listing.leftovers) {
-    const LoadResult<> resolved = resolve_leftover(leftover, directory_, listing.files);
+    LoadResult<> resolved = resolve_leftover(leftover, directory_, listing.files);
     if (!resolved.ok() && !std::holds_alternative<Damage>(resolved.error())) return resolved;
     // A damaged segment no longer matches its replacement note.
     if (!resolved.ok()) OTTLA_TRY_DONE(unlink_if_exists(directory_.disk, directory_.path(leftover.file)));

@@ -59,9 +59,8 @@ struct BatchError {
   BatchErrorKind kind;
   int32_t record_index = -1;  // the record that has the error, counted from 0; -1: not a record's
 
-  constexpr BatchError(BatchErrorKind why,
-                       int32_t record = -1)  // NOLINT(google-explicit-constructor): implicit on purpose
-      : kind(why), record_index(record) {}
+  // NOLINTNEXTLINE(google-explicit-constructor): implicit on purpose
+  constexpr BatchError(BatchErrorKind why, int32_t record = -1) : kind(why), record_index(record) {}
 
   friend constexpr bool operator==(const BatchError&, const BatchError&) = default;
 };

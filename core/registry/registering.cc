@@ -260,7 +260,7 @@ Answer add_version(Operation& operation, const Version& version, const ParsePtr&
 }
 
 // An import keeps the text, the id, the version and the GUID that it is given.
-Answer import_schema(Operation& operation, SchemaContent content, int32_t id, std::optional<int32_t> number) {
+Answer import_schema(Operation& operation, const SchemaContent& content, int32_t id, std::optional<int32_t> number) {
   const State& state = operation.state;
   OTTLA_TRY_DONE(operation.authorize_cluster());
   const std::string_view context = context_of(operation.subject);
@@ -341,7 +341,7 @@ Answer find_or_add_version(Operation& operation) {
     });
     if (const VersionPtr best = best_version(same, false)) return operation.describe(best);
   }
-  if (is_import && id) return import_schema(operation, std::move(content), *id, number);
+  if (is_import && id) return import_schema(operation, content, *id, number);
 
   OTTLA_TRY(const ParsePtr parse, parse_and_rewrite(operation, content));
   if (!parse->error) {

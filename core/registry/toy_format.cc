@@ -108,8 +108,8 @@ class ToyParser final : public SchemaParser {
 }  // namespace
 
 const SchemaParser& toy_parser() {
-  static constexpr ToyParser parser;
-  return parser;
+  static constexpr ToyParser kParser;
+  return kParser;
 }
 
 }  // namespace ottla

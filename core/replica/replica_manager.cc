@@ -732,7 +732,8 @@ std::string ReplicaManager::find_full_disk(const Replica& replica) const {
   }
   const TopicImage* topic = image_->find_topic(replica.topic_id());
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(replica.partition().partition);
-  for (const BrokerId id : partition == nullptr ? std::span<const BrokerId>() : partition->isr()) {
+  if (partition == nullptr) return {};
+  for (const BrokerId id : partition->isr()) {
     const BrokerImage* broker = image_->find_broker(id);
     if (broker != nullptr && std::ranges::binary_search(broker->full, partition->directory_of(id).value_or(Uuid())))
       return "A disk of " + node(id) + " is full, and too few other replicas are in sync.";

@@ -55,7 +55,7 @@ Result<void, Error> encode_response(const Message& message, const void* structur
   for (size_t i = gaps_before; gaps != nullptr && i < gaps->size(); ++i) external_size += (*gaps)[i].records.size();
   if (out.size() - begin + external_size > INT32_MAX) {
     out.resize(begin);
-    gaps->resize(gaps_before);
+    if (gaps != nullptr) gaps->resize(gaps_before);
     return Failure(Error{Error::Code::frame_size, 0, nullptr, nullptr});
   }
   end_frame(out, begin, external_size);

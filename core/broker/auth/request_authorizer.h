@@ -23,8 +23,8 @@ namespace ottla {
 struct Permission {
   enum class On : uint8_t { resource, cluster };
 
-  constexpr Permission(AclOperation needed, On where = On::resource)
-      : operation(needed), on(where) {}  // NOLINT(*-explicit-*)
+  // NOLINTNEXTLINE(google-explicit-constructor): an operation stands for the permission on the resource itself
+  constexpr Permission(AclOperation needed, On where = On::resource) : operation(needed), on(where) {}
   static constexpr Permission on_cluster(AclOperation operation) { return {operation, On::cluster}; }
 
   AclOperation operation;

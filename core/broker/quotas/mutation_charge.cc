@@ -38,7 +38,8 @@ Message decode_if(int16_t api_key, wire::Version version, BytesView body, wire::
 MutationCharge::MutationCharge(const Services& services, const RequestContext& context, const ForwardedRequest& request)
     : services_(&services), api_key_(request.api_key), version_(request.api_version) {
   ClientThrottle* throttle = context.throttle();
-  if (throttle != nullptr) bucket_ = throttle->mutation_bucket();
+  if (throttle == nullptr) return;
+  bucket_ = throttle->mutation_bucket();
   if (bucket_ == nullptr || !first_strict_version(api_key_)) return;
   // A refusal does not depend on the topics, or it would tell an unauthorized client which of them exist.
   const Duration debt = bucket_->tokens.debt(services.now);

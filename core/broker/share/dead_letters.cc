@@ -19,7 +19,7 @@ Result<const TopicImage*, std::string> find_dead_letter_topic(const Services& se
   const std::string prefix(services.settings->find(settings::kDeadLetterTopicNamePrefix).value_or(""));
   if (!name.starts_with(prefix)) return unfit("needs a name that begins with " + prefix);
   const TopicImage* topic = services.image->find_topic(name);
-  if (topic == nullptr || topic->partitions.size() == 0) return unfit("does not exist");
+  if (topic == nullptr || topic->partitions.empty()) return unfit("does not exist");
   if (!services.topic_settings(*topic).get(settings::kDeadLetterGroupEnable)) {
     return unfit("needs errors.deadletterqueue.group.enable=true");
   }

@@ -33,7 +33,7 @@ TransactionManager::TransactionManager(ClientNetwork& network, ClientAdmin& admi
 wire::Version TransactionManager::produce_version() const { return kProduceMaxVersions[is_v2_ ? 1 : 0]; }
 
 template <class Request, class Response>
-void TransactionManager::send(ClientTarget to, wire::Version highest, Instant deadline,
+void TransactionManager::send(const ClientTarget& to, wire::Version highest, Instant deadline,
                               std::function<void(Request&, wire::Arena&)> fill,
                               std::function<ErrorCode(const Response&)> read, Done done, Duration last_backoff) {
   ++pending_responses_;

@@ -78,8 +78,9 @@ class TransactionManager {
 
  private:
   template <class Request, class Response>
-  void send(ClientTarget to, wire::Version highest, Instant deadline, std::function<void(Request&, wire::Arena&)> fill,
-            std::function<ErrorCode(const Response&)> read, Done done, Duration last_backoff = {});
+  void send(const ClientTarget& to, wire::Version highest, Instant deadline,
+            std::function<void(Request&, wire::Arena&)> fill, std::function<ErrorCode(const Response&)> read, Done done,
+            Duration last_backoff = {});
   [[nodiscard]] ClientTarget coordinator() const { return CoordinatorKey::of_transactions(options_.id); }
   void init_producer_id(Instant deadline, Done done);
   void add_partitions();
