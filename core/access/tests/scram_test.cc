@@ -99,7 +99,7 @@ TEST_P(ScramTest, rejects_a_server_that_asks_for_too_few_iterations) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Mechanisms, ScramTest, testing::Values(ScramMechanism::sha256, ScramMechanism::sha512),
-                         [](const auto& info) { return info.param == ScramMechanism::sha256 ? "sha256" : "sha512"; });
+                         [](const auto& test) { return test.param == ScramMechanism::sha256 ? "sha256" : "sha512"; });
 
 // The messages of one exchange, as another implementation has computed them.
 TEST(Scram, matches_another_implementation) {

@@ -147,7 +147,7 @@ class GroupConsumers : public testing::TestWithParam<ProtocolCase> {
 };
 
 INSTANTIATE_TEST_SUITE_P(Protocols, GroupConsumers, testing::ValuesIn(kProtocols),
-                         [](const auto& info) { return std::string(info.param.name); });
+                         [](const auto& test) { return std::string(test.param.name); });
 
 TEST_P(GroupConsumers, read_each_record_once_and_commit_what_is_acknowledged) {
   Member member(cluster_, options());

@@ -67,7 +67,7 @@ TEST_P(WaitingCost, does_not_grow_with_the_partitions_of_a_fetch) {
 }
 
 INSTANTIATE_TEST_SUITE_P(, WaitingCost, testing::Bool(),
-                         [](const auto& info) { return info.param ? "in_a_session" : "without_a_session"; });
+                         [](const auto& test) { return test.param ? "in_a_session" : "without_a_session"; });
 
 }  // namespace
 }  // namespace ottla::waiting_cost_test
