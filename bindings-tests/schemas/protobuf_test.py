@@ -93,6 +93,50 @@ def test_an_invalid_schema_is_refused_with_the_reason(driver, text, reason):
         driver.parse(schema("PROTOBUF", text))
 
 
+@pytest.mark.parametrize(
+    "fields",
+    [
+        "2 optional int32 a_b = 1; optional int32 aB = 2;",
+        'int32 a = 1 [json_name = "x"]; int32 b = 2 [json_name = "x"];',
+        "2 enum E { E_A = 0; A = 1; }",
+        "2 extensions 5; extend M { optional M a = 5 [unverified_lazy = true]; }",
+        "message option {} optional option map_entry = 1;",
+    ],
+)
+def test_every_libprotobuf_accepts_what_only_later_ones_refuse(driver, fields):
+    parsed = driver.parse(message(fields))
+    assert "deprecated_legacy" not in parsed["normalized"]
+    assert driver.parse(schema("PROTOBUF", parsed["serialized"]))["meaning"] == parsed["meaning"]
+
+
+@pytest.mark.parametrize(
+    "text, reason",
+    [
+        (P3 + "message M { int32 a = 19000; }", "reserved for Protobuf"),
+        (P3 + "message M { int32 a_b = 1; int32 ab = 2; }", "M.ab conflicts with the field a_b"),
+        (P3 + 'message M { int32 a = 1 [json_name = "\\0"]; }', "null character"),
+        (P2 + "message M { optional group G = 1 { option map_entry = true; } }", "map"),
+        (P3 + "enum E { A = 0; B = 0; }", "allow_alias"),
+        (P3 + "option features.field_presence = EXPLICIT;", "has no field features"),
+        (P3 + "option (mine) = -inf;", "expects -1e999"),
+        (P2 + "message M { optional double a = 1 [default = 99999999999999999999]; }", "out of range"),
+        ('package google.protobuf; import "google/type/date.proto"; message FileOptions {}', "without imports"),
+        ("message M {\n optional int32 a = ; }", "line 2, column 21"),
+    ],
+)
+def test_every_libprotobuf_refuses_the_same(driver, text, reason):
+    with pytest.raises(Refused, match=reason):
+        driver.parse(schema("PROTOBUF", text))
+
+
+def test_a_descriptor_cannot_bring_in_the_features_of_editions(driver):
+    parsed = driver.parse(message("int32 a = 1;"))
+    file = descriptor_pb2.FileDescriptorProto.FromString(base64.b64decode(parsed["serialized"]))
+    file.edition = descriptor_pb2.EDITION_2023
+    file.options.features.field_presence = descriptor_pb2.FeatureSet.LEGACY_REQUIRED
+    assert driver.parse(schema("PROTOBUF", in_base64(file)))["meaning"] == parsed["meaning"]
+
+
 # --- Imports
 
 
@@ -102,6 +146,9 @@ def test_an_invalid_schema_is_refused_with_the_reason(driver, text, reason):
 def test_a_built_in_file_has_what_protocs_has(driver, tmp_path, name):
     path = f"google/protobuf/{name}.proto"
     file = protoc(tmp_path, f'{P3}import "{path}";')[-2]
+    for each in file.message_type:  # later versions have added this field
+        for field in [field for field in each.field if field.name == "edition"]:
+            each.field.remove(field)
     fields = " ".join(f"google.protobuf.{each.name} f{at} = {at + 1};" for at, each in enumerate(file.message_type))
     text = f'{P3}import "{path}"; message M {{ {fields} }}'
     built_in, given = proto(text), schema("PROTOBUF", text, {path: schema("PROTOBUF", in_base64(file))})

@@ -14,20 +14,20 @@ std::string declared_type(const pb::FieldDescriptor& field) {
     const pb::Descriptor& entry = *field.message_type();
     return "map<" + declared_type(*entry.field(0)) + ", " + declared_type(*entry.field(1)) + ">";
   }
-  if (field.enum_type() != nullptr) return field.enum_type()->full_name();
-  if (field.message_type() == nullptr) return field.type_name();
-  return (field.type() == FieldType::TYPE_GROUP ? "group " : "") + field.message_type()->full_name();
+  if (field.enum_type() != nullptr) return std::string(field.enum_type()->full_name());
+  if (field.message_type() == nullptr) return std::string(field.type_name());
+  return (field.type() == FieldType::TYPE_GROUP ? "group " : "") + std::string(field.message_type()->full_name());
 }
 
 std::string_view written_label(const pb::FieldDescriptor& field) {
-  return field.is_repeated()            ? "repeated"
-         : field.is_required()          ? "required"
-         : field.has_optional_keyword() ? "optional"
-                                        : "";
+  // An optional field of proto3 has a oneof of its own, which is not real.
+  const bool is_written_optional =
+      field.real_containing_oneof() == nullptr && (field.containing_oneof() != nullptr || is_proto2(*field.file()));
+  return field.is_repeated() ? "repeated" : field.is_required() ? "required" : is_written_optional ? "optional" : "";
 }
 
 std::string field_title(const pb::FieldDescriptor& field) {
-  return "the field " + field.full_name() + " (number " + std::to_string(field.number()) + ")";
+  return "the field " + std::string(field.full_name()) + " (number " + std::to_string(field.number()) + ")";
 }
 
 class Comparison {

@@ -10,7 +10,7 @@ namespace ottla::protobuf {
 
 namespace {
 
-[[noreturn]] void refuse_value(const std::string& name, const JsonValue& value, std::string_view expected) {
+[[noreturn]] void refuse_value(std::string_view name, const JsonValue& value, std::string_view expected) {
   const bool is_shown = (value.is_number() || value.is_string()) && value.text().size() <= 40;
   refuse({name, " is ", is_shown ? value.dump() : std::string(value.kind_name()), "; expects ", expected});
 }
@@ -26,7 +26,7 @@ std::optional<Integer> json_integer(const JsonValue& value) {
   return std::nullopt;
 }
 
-uint64_t json_real_bits(FieldType type, const JsonValue& value, const std::string& name) {
+uint64_t json_real_bits(FieldType type, const JsonValue& value, std::string_view name) {
   using Limits = std::numeric_limits<double>;
   if (value.text() == "NaN") return real_bits(type, Limits::quiet_NaN());
   if (value.text() == "Infinity") return real_bits(type, Limits::infinity());
@@ -42,7 +42,7 @@ uint64_t json_real_bits(FieldType type, const JsonValue& value, const std::strin
 }
 
 // Errors call the field `name`, which is that of the map or the wrapper if it is in one.
-uint64_t json_bits(const FieldLayout& field, const JsonValue& value, const std::string& name) {
+uint64_t json_bits(const FieldLayout& field, const JsonValue& value, std::string_view name) {
   if (field.type == FieldType::TYPE_FLOAT || field.type == FieldType::TYPE_DOUBLE) {
     return json_real_bits(field.type, value, name);
   }
@@ -57,9 +57,9 @@ uint64_t json_bits(const FieldLayout& field, const JsonValue& value, const std::
   const std::optional<Integer> number = json_integer(value);
   if (number.has_value() && fits(field.type, *number) && !field.excludes(*number)) return bits_of(field.type, *number);
   refuse_value(name, value,
-               enumeration != nullptr
-                   ? "a value of " + enumeration->full_name() + ", such as " + enumeration->value(0)->name()
-                   : std::string("an integer in the range of ") + field.descriptor->type_name());
+               enumeration != nullptr ? "a value of " + std::string(enumeration->full_name()) + ", such as " +
+                                            std::string(enumeration->value(0)->name())
+                                      : "an integer in the range of " + std::string(field.descriptor->type_name()));
 }
 
 // Writes fields in the order of their numbers, as Protobuf's libraries do.
@@ -67,7 +67,7 @@ class MessageEncoder {
  public:
   explicit MessageEncoder(BytesBuffer& out) : out_(out) {}
 
-  void record(const MessageLayout& message, const JsonValue& object, const std::string& name, size_t depth) {
+  void record(const MessageLayout& message, const JsonValue& object, std::string_view name, size_t depth) {
     check_value_depth(depth, name);
     if (!object.is_object()) refuse_value(name, object, "an object");
     const size_t first = members_.size();
@@ -118,7 +118,7 @@ class MessageEncoder {
   }
 
   void put_member(const FieldLayout& field, const JsonValue& value, size_t depth) {
-    const std::string& name = field.name();
+    const std::string_view name = field.name();
     if (!field.is_repeated) return put(field, value, name, depth, !field.is_nullable && field.required_index < 0);
     check_value_depth(depth + 1, name);
     if (field.is_map) {
@@ -141,14 +141,13 @@ class MessageEncoder {
     }
   }
 
-  void put_key(const FieldLayout& field, const std::string& key, const std::string& name) {
+  void put_key(const FieldLayout& field, const std::string& key, std::string_view name) {
     if (field.type == FieldType::TYPE_STRING) return put_bytes(out_, field.number, BytesView::of(key));
     const bool is_boolean = key == "true" || key == "false";
     put_scalar(field, is_boolean ? JsonValue::of_boolean(key == "true") : JsonValue::of_string(key), name, false);
   }
 
-  void put(const FieldLayout& field, const JsonValue& value, const std::string& name, size_t depth,
-           bool omits_default) {
+  void put(const FieldLayout& field, const JsonValue& value, std::string_view name, size_t depth, bool omits_default) {
     if (field.message == nullptr) return put_scalar(field, value, name, omits_default);
     put_nested(out_, field.number, wire_type(field.type), [&] {
       switch (field.message->shape) {
@@ -159,7 +158,7 @@ class MessageEncoder {
     });
   }
 
-  [[gnu::noinline]] void put_scalar(const FieldLayout& field, const JsonValue& value, const std::string& name,
+  [[gnu::noinline]] void put_scalar(const FieldLayout& field, const JsonValue& value, std::string_view name,
                                     bool omits_default) {
     if (is_number(field.type)) {
       const uint64_t bits = json_bits(field, value, name);
@@ -174,7 +173,7 @@ class MessageEncoder {
     if (!bytes.empty() || !omits_default) put_bytes(out_, field.number, bytes);
   }
 
-  [[gnu::noinline]] void put_timestamp(const JsonValue& value, const std::string& name) {
+  [[gnu::noinline]] void put_timestamp(const JsonValue& value, std::string_view name) {
     int64_t seconds = 0;
     int64_t nanos = 0;
     if (const std::optional<int64_t> total = value.integer()) {

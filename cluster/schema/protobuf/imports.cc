@@ -1,6 +1,7 @@
 #include "cluster/schema/protobuf/imports.h"
 
 #include "cluster/schema/protobuf/built_in_files.h"
+#include "cluster/schema/protobuf/link_input.h"
 #include "cluster/schema/protobuf/source.h"
 
 namespace ottla::protobuf {
@@ -12,11 +13,11 @@ constexpr char kOwnPath[] = "default";  // as Confluent names the file of a sche
 
 class LinkErrors final : public pb::DescriptorPool::ErrorCollector {
  public:
-  void AddError(const std::string& path, const std::string& element, const pb::Message*, ErrorLocation,
-                const std::string& message) override {
+  void OTTLA_PROTOBUF_ON_ERROR(ErrorText path, ErrorText element, const pb::Message*, ErrorLocation,
+                               ErrorText message) override {
     if (!first.empty()) return;
-    if (path != kOwnPath) first = "in the import " + path + ": ";
-    if (element != path && !element.empty()) first += element + ": ";
+    if (path != kOwnPath) first = "in the import " + std::string(path) + ": ";
+    if (element != path && !element.empty()) first += std::string(element) + ": ";
     first += message;
   }
 
@@ -51,14 +52,8 @@ bool is_built_in(std::string_view path) { return path == kDescriptorPath || find
 
 const pb::DescriptorPool& descriptor_pool() {
   static const pb::DescriptorPool* const pool = [] {  // threads may use it while the process exits
-    FileProto file;
-    FileProto::descriptor()->file()->CopyTo(&file);
-    const FileProto newer = read_text(kNewerOptions);
-    for (pb::DescriptorProto& message : *file.mutable_message_type()) {
-      for (const pb::DescriptorProto& more : newer.message_type()) {
-        if (more.name() == message.name()) message.MergeFrom(more);
-      }
-    }
+    FileProto file = read_text(kDescriptorText);
+    file.set_name(kDescriptorPath);
     auto* made = new pb::DescriptorPool();
     const pb::FileDescriptor* built = made->BuildFile(file);
     OTTLA_ASSERT(built != nullptr);
@@ -80,7 +75,7 @@ const pb::FileDescriptor& Linker::link(FileProto file) {
 const pb::FileDescriptor& Linker::build(const FileProto& file) {
   for (const std::string& path : file.dependency()) load(path);
   LinkErrors errors;
-  const pb::FileDescriptor* built = pool_.BuildFileCollectingErrors(file, &errors);
+  const pb::FileDescriptor* built = pool_.BuildFileCollectingErrors(link_input(file), &errors);
   if (built == nullptr) refuse({errors.first.empty() ? "the schema cannot be linked" : errors.first});
   return *built;
 }

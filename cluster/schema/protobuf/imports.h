@@ -22,7 +22,7 @@ class Linker {
  public:
   explicit Linker(Imports imports) : imports_(std::move(imports)) {}
 
-  // It is called once. The file's options are binary.
+  // It is called once. The file's options are binary. Those of the result are link_input()'s.
   const pb::FileDescriptor& link(FileProto file);
 
   [[nodiscard]] const pb::DescriptorPool& pool() const { return pool_; }

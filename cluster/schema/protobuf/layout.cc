@@ -49,8 +49,7 @@ const pb::Descriptor* nested_at(const pb::Descriptor& parent, int index) {
 }  // namespace
 
 bool FieldLayout::excludes(Integer value) const {
-  return type == FieldType::TYPE_ENUM && descriptor->file()->syntax() == pb::FileDescriptor::SYNTAX_PROTO2 &&
-         descriptor->enum_type()->file()->syntax() == pb::FileDescriptor::SYNTAX_PROTO2 &&
+  return type == FieldType::TYPE_ENUM && is_closed(*descriptor->enum_type()) &&
          descriptor->enum_type()->FindValueByNumber(static_cast<int>(value)) == nullptr;
 }
 
@@ -71,14 +70,14 @@ MessageLayout& FileLayout::layout_of(const pb::Descriptor& message) {
     layout = &messages_.emplace_back();
     layout->descriptor = &message;
     layout->shape = shape_of(message);
-    layout->record = {DataType::Kind::record, message.full_name()};
+    layout->record = {DataType::Kind::record, std::string(message.full_name())};
   }
   return *layout;
 }
 
 const DataType* FileLayout::value_type(const pb::FieldDescriptor& field) {
   if (field.message_type() == nullptr) {
-    return keep({scalar_kind(field), field.enum_type() == nullptr ? "" : field.enum_type()->full_name()});
+    return keep({scalar_kind(field), field.enum_type() == nullptr ? "" : std::string(field.enum_type()->full_name())});
   }
   const MessageLayout& layout = layout_of(*field.message_type());
   if (layout.shape == MessageLayout::Shape::wrapper) return value_type(*field.message_type()->field(0));
@@ -105,7 +104,7 @@ void FileLayout::fill(MessageLayout& layout) {
     if (each->is_required()) field.required_index = static_cast<int>(layout.required_count++);
     field.is_repeated = each->is_repeated();
     field.is_map = each->is_map();
-    field.is_nullable = each->is_optional() && (each->has_presence() || each->is_extension());
+    field.is_nullable = !each->is_repeated() && !each->is_required() && (each->has_presence() || each->is_extension());
 
     const DataType* type = nullptr;
     if (field.is_map) {
@@ -117,12 +116,13 @@ void FileLayout::fill(MessageLayout& layout) {
       if (field.is_repeated) type = keep({DataType::Kind::list, "", {{"element", type}}});
     }
     if (field.is_nullable) {
-      const std::string name = field.message != nullptr ? each->message_type()->full_name()
-                               : type->name.empty()     ? each->type_name()
-                                                        : type->name;
+      const std::string name(field.message != nullptr ? each->message_type()->full_name()
+                             : type->name.empty()     ? each->type_name()
+                                                      : type->name);
       type = keep({DataType::Kind::choice, "", {{"null", keep({})}, {name, type}}});
     }
-    layout.record.children.push_back({each->is_extension() ? "[" + each->full_name() + "]" : each->name(), type});
+    layout.record.children.push_back(
+        {each->is_extension() ? "[" + std::string(each->full_name()) + "]" : std::string(each->name()), type});
   }
   for (const FieldLayout& field : layout.fields) {
     layout.by_number.emplace(field.number, &field);

@@ -31,7 +31,7 @@ struct FieldLayout {
   bool is_map = false;
   bool is_nullable = false;
 
-  [[nodiscard]] const std::string& name() const { return descriptor->full_name(); }
+  [[nodiscard]] std::string_view name() const { return descriptor->full_name(); }
   // Whether a value with this encoding belongs to the field. Repeated numbers may be packed or not.
   [[nodiscard]] bool takes(WireType found) const {
     return found == wire_type(type) || (found == WireType::bytes && is_repeated && is_number(type));
@@ -89,7 +89,7 @@ class FileLayout {
 void put_message_indexes(BytesBuffer& out, const pb::Descriptor& message);
 
 // Records, lists and maps count, each as one level.
-inline void check_value_depth(size_t depth, const std::string& name) {
+inline void check_value_depth(size_t depth, std::string_view name) {
   if (depth <= limits::kValueDepthMax) return;
   refuse({name, " is nested too deeply; expects at most ", std::to_string(limits::kValueDepthMax), " levels"});
 }

@@ -2,19 +2,15 @@
 // read here, because its dynamic messages take stack and memory without a bound (docs/internals/decisions.md).
 #pragma once
 
-#include <google/protobuf/descriptor.h>
-#include <google/protobuf/descriptor.pb.h>
-
 #include <initializer_list>
 #include <string>
 #include <string_view>
 
+#include "cluster/schema/protobuf/versions.h"
 #include "core/base/result.h"
 #include "core/model/limits.h"
 
 namespace ottla::protobuf {
-
-namespace pb = google::protobuf;
 
 using FileProto = pb::FileDescriptorProto;
 using FieldType = pb::FieldDescriptor::Type;
@@ -40,8 +36,8 @@ Result<void, std::string> catch_refusal(const Work& work) {
   }
 }
 
-inline std::string qualified(const std::string& scope, const std::string& name) {
-  return scope.empty() ? name : scope + "." + name;
+inline std::string qualified(std::string_view scope, std::string_view name) {
+  return std::string(scope).append(scope.empty() ? "" : ".").append(name);
 }
 
 }  // namespace ottla::protobuf

@@ -253,7 +253,8 @@ class OptionEncoder {
         put_nested(out_, 2, WireType::bytes, [&] { put_parts(*packed, part.parts); });
         continue;
       }
-      const auto& field = has_brackets ? extension(message, name, message.full_name()) : member(message, name, false);
+      const auto& field =
+          has_brackets ? extension(message, name, std::string(message.full_name())) : member(message, name, false);
       const int number = (field.containing_oneof() != nullptr ? field.containing_oneof()->field(0) : &field)->number();
       if (!field.is_repeated() && !numbers.insert(number).second) fail({"sets ", name, " or its oneof twice"});
       put(field, part);
@@ -353,7 +354,7 @@ Option number_option(const pb::FieldDescriptor& field, uint64_t bits) {
   option.text = field.type() == FieldType::TYPE_FLOAT    ? real_token(static_cast<float>(real_of(field.type(), bits)))
                 : field.type() == FieldType::TYPE_DOUBLE ? real_token(real_of(field.type(), bits))
                 : field.type() == FieldType::TYPE_BOOL   ? (value != 0 ? "true" : "false")
-                : named != nullptr                       ? named->name()
+                : named != nullptr                       ? std::string(named->name())
                                                          : integer_text(value);
   return option;
 }
@@ -401,15 +402,16 @@ class OptionDecoder {
 
   [[nodiscard]] std::string name_of(const pb::FieldDescriptor& field, size_t depth) const {
     if (!field.is_extension())
-      return field.type() == FieldType::TYPE_GROUP ? field.message_type()->name() : field.name();
-    if (depth > 0) return "[" + field.full_name() + "]";
+      return std::string(field.type() == FieldType::TYPE_GROUP ? field.message_type()->name() : field.name());
+    const std::string name(field.full_name());
+    if (depth > 0) return "[" + name + "]";
     // In the package io.confluent, protoc takes confluent.field_meta for io.confluent.field_meta.
-    const std::string first = field.full_name().substr(0, field.full_name().find('.'));
+    const std::string first = name.substr(0, name.find('.'));
     bool is_hidden = false;
     for (std::string scope = scope_; !scope.empty(); scope = outer_scope(scope)) {
       is_hidden |= pool_.FindFileContainingSymbol(qualified(scope, first)) != nullptr;
     }
-    return (is_hidden ? "(." : "(") + field.full_name() + ")";
+    return (is_hidden ? "(." : "(") + name + ")";
   }
 
   std::vector<Option> values(const pb::FieldDescriptor& field, const std::vector<WireField>& occurrences,
@@ -476,6 +478,12 @@ void interpret_options(const FileProto& written, const pb::DescriptorPool* pool,
                 [&](const pb::Message& options, const std::string& scope, auto& into) {
                   encode_options(options, pool, scope, *into.mutable_options());
                 });
+}
+
+void restore_options(const FileProto& original, FileProto& file) {
+  visit_options(file, file, "", [](const auto&, const std::string&, auto& element) { element.clear_options(); });
+  visit_options(original, file, "",
+                [](const auto& options, const std::string&, auto& element) { *element.mutable_options() = options; });
 }
 
 void check_binary_options(const FileProto& file) {

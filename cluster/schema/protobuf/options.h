@@ -26,6 +26,8 @@ std::vector<Option> linked_options(const pb::Message& options, const pb::Descrip
 // Sets the options of `file`, which has the elements of `written`, to the binary form of the written ones. Custom
 // options are left out if there is no pool to look them up in.
 void interpret_options(const FileProto& written, const pb::DescriptorPool* pool, FileProto& file);
+// Gives `file` the options of `original`, which has the same elements, in place of its own.
+void restore_options(const FileProto& original, FileProto& file);
 // Refuses the options of a descriptor that libprotobuf would interpret, or that no decoder here can follow.
 void check_binary_options(const FileProto& file);
 

@@ -1,5 +1,3 @@
-#include <google/protobuf/stubs/logging.h>
-
 #include "cluster/schema/formats.h"
 #include "cluster/schema/protobuf/compatibility.h"
 #include "cluster/schema/protobuf/imports.h"
@@ -18,8 +16,9 @@ const pb::FileDescriptor& link_written(const FileProto& written, Linker& linker,
   FileProto standard = written;
   interpret_options(written, nullptr, standard);
   check_binary_options(standard);
-  const pb::FileDescriptor& file = linker.link(std::move(standard));
+  const pb::FileDescriptor& file = linker.link(standard);
   file.CopyTo(&linked);
+  restore_options(standard, linked);
   interpret_options(written, &linker.pool(), linked);
   return file;
 }
@@ -114,11 +113,12 @@ class ProtobufSchema final : public Codec {
   std::optional<FileLayout> layout_;
 };
 
-std::string descriptor_text(FileProto descriptor, const Imports& imports) {
+std::string descriptor_text(const FileProto& descriptor, const Imports& imports) {
   check_binary_options(descriptor);
   Linker linker(imports);
   FileProto linked;
-  linker.link(std::move(descriptor)).CopyTo(&linked);
+  linker.link(descriptor).CopyTo(&linked);
+  restore_options(descriptor, linked);
   return print_linked(linked, linker.pool(), false);
 }
 
@@ -126,7 +126,7 @@ std::string descriptor_text(FileProto descriptor, const Imports& imports) {
 CodecPtr parse_or_refuse(std::string_view text, const Imports& imports) {
   std::string printed;
   if (std::optional<FileProto> descriptor = read_descriptor(text)) {
-    text = printed = descriptor_text(std::move(*descriptor), imports);
+    text = printed = descriptor_text(*descriptor, imports);
   }
   CodecPtr schema = std::make_shared<ProtobufSchema>(read_text(text), imports);
   const std::string canonical = schema->canonical_text();
@@ -136,12 +136,12 @@ CodecPtr parse_or_refuse(std::string_view text, const Imports& imports) {
 }  // namespace
 
 Result<CodecPtr, std::string> parse(std::string_view text, std::span<const ResolvedReference> references) {
-  const pb::LogSilencer silencer;  // it warns of a text without a syntax, for one
+  [[maybe_unused]] const LogSilencer silencer;
   CodecPtr schema;
   try {
     OTTLA_TRY_DONE(catch_refusal([&] { schema = parse_or_refuse(text, ProtobufSchema::imports_of(references)); }));
-  } catch (const pb::FatalException& failed) {
-    return Failure("libprotobuf cannot take this schema: " + failed.message());
+  } catch (const FailedCheck& failed) {
+    return Failure(std::string("libprotobuf cannot take this schema: ") + failed.what());
   }
   return schema;
 }

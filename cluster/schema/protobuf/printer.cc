@@ -1,12 +1,10 @@
 #include "cluster/schema/protobuf/printer.h"
 
-#include <google/protobuf/io/strtod.h>
-#include <google/protobuf/stubs/strutil.h>
-
 #include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 
 #include "cluster/schema/protobuf/options.h"
 #include "core/base/utf8.h"
@@ -52,7 +50,7 @@ Option default_option(const FieldProto& field) {
   if (field.type() == FieldProto::TYPE_BYTES) return {"default", Option::Kind::token, '"' + value + '"'};  // is escaped
   if (field.type() != FieldProto::TYPE_FLOAT) return {"default", Option::Kind::token, value};
   // The parser writes a float's digits as those of a double, and the linker does not.
-  return {"default", Option::Kind::token, pb::SimpleDtoa(pb::io::NoLocaleStrtod(value.c_str(), nullptr))};
+  return {"default", Option::Kind::token, SimpleDtoa(pb::io::NoLocaleStrtod(value.c_str(), nullptr))};
 }
 
 std::string range_text(int first, int last, int highest) {
@@ -85,7 +83,7 @@ class NestedMessages {
       return lower == (letter >= 'A' && letter <= 'Z' ? letter + 32 : letter);
     };
     if (!is_here || is_implied_[found->second] || (is_group && !std::ranges::equal(field.name(), name, is_lower)) ||
-        (!is_group && field.has_extendee())) {
+        (is_group ? messages_[found->second].options().map_entry() : field.has_extendee())) {
       refuse({qualified(scope, field.name()), " is a group or a map, and expects a nested type of its own"});
     }
     is_implied_[found->second] = true;
@@ -276,7 +274,7 @@ class Printer {
 
   static std::string type_of(const FieldProto& field) {
     return field.has_type_name() ? field.type_name()
-                                 : pb::FieldDescriptor::TypeName(static_cast<FieldType>(field.type()));
+                                 : std::string(pb::FieldDescriptor::TypeName(static_cast<FieldType>(field.type())));
   }
 
   [[nodiscard]] std::string label_of(const FieldProto& field) const {

@@ -5,8 +5,10 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 #include <vector>
 
+#include "cluster/schema/protobuf/imports.h"
 #include "core/base/base64.h"
 
 namespace ottla::protobuf {
@@ -15,21 +17,35 @@ namespace {
 
 constexpr std::string_view kNoEditions = "editions are not supported; expects the syntax \"proto2\" or \"proto3\"";
 
-// Refuses the texts on which libprotobuf's parser would overflow the stack, or take too much time or memory.
+// Parsers after 3.21 refuse the option map_entry, which Confluent's texts have. So they get it under this name.
+constexpr std::string_view kMapEntry = "map_entry";
+constexpr std::string_view kMapEntryAlias = "MAP_ENTRY";
+
+// Refuses the texts on which libprotobuf's parser would overflow the stack, or take too much time or memory, and those
+// on which its versions disagree.
 class TokenCheck {
  public:
   explicit TokenCheck(std::string_view text)
-      : stream_(text.data(), static_cast<int>(text.size())), tokens_(&stream_, &errors_) {}
+      : text_(text), stream_(text.data(), static_cast<int>(text.size()), 1), tokens_(&stream_, &errors_) {}
 
-  void run() {
+  // Returns the text for the parser.
+  std::string run() {
     while (tokens_.Next()) {
       if (token() == "edition" && tokens_.previous().type == pb::io::Tokenizer::TYPE_START) refuse({kNoEditions});
+      if (token() == "syntax" && tokens_.previous().type == pb::io::Tokenizer::TYPE_START) has_syntax_ = true;
       check_name();
       check_extension_ranges();
       check_optional_field();
       check_bracket();
+      check_number();
+      check_escapes();
+      rename_map_entry();
+      earlier_[1] = std::exchange(earlier_[0], previous());
     }
+    return std::move(text_);
   }
+
+  [[nodiscard]] bool has_syntax() const { return has_syntax_; }
 
  private:
   struct Block {
@@ -42,7 +58,7 @@ class TokenCheck {
   static bool ends_statement(const std::string& text) { return text == ";" || text == "{" || text == "}"; }
 
   [[noreturn]] void fail(const std::string& message) {
-    errors_.AddError(tokens_.current().line, tokens_.current().column, message);
+    errors_.OTTLA_PROTOBUF_ON_ERROR(tokens_.current().line, tokens_.current().column, message);
   }
 
   void check_name() {
@@ -99,16 +115,79 @@ class TokenCheck {
     open_.pop_back();
   }
 
+  // Only versions after 3.21 read these as the value of an option.
+  void check_number() {
+    const bool is_negative = previous() == "-" && earlier_[0] == "=";
+    if (!is_negative && previous() != "=") return;
+    const bool is_signed = is_negative && earlier_[1] != "default";
+    if (is_signed && (token() == "inf" || token() == "nan")) fail("expects -1e999 for -inf, and nan for -nan");
+    uint64_t value = 0;
+    if (tokens_.current().type == pb::io::Tokenizer::TYPE_INTEGER &&
+        !pb::io::Tokenizer::ParseInteger(token(), is_signed ? uint64_t{1} << 63 : UINT64_MAX, &value)) {
+      fail("the integer is out of range");
+    }
+  }
+
+  // Only versions after 3.21 read \X as \x.
+  void check_escapes() {
+    if (tokens_.current().type != pb::io::Tokenizer::TYPE_STRING) return;
+    for (size_t at = token().find('\\'); at != std::string::npos; at = token().find('\\', at + 2)) {
+      if (token()[at + 1] == 'X') fail("expects \\x for \\X");
+    }
+  }
+
+  void rename_map_entry() {
+    if (previous() != "option" || !ends_statement(earlier_[0])) return;
+    if (token() == kMapEntryAlias) fail("the option " + token() + " is unknown");
+    if (token() != kMapEntry) return;
+    // The stream gives one byte at a time, so the tokenizer has read at most one beyond the token.
+    const size_t at = text_.rfind(kMapEntry, static_cast<size_t>(stream_.ByteCount()) - kMapEntry.size());
+    text_.replace(at, kMapEntry.size(), kMapEntryAlias);
+  }
+
+  std::string text_;
   pb::io::ArrayInputStream stream_;
   SyntaxErrors errors_;
   pb::io::Tokenizer tokens_;
   std::vector<Block> open_;
+  std::string earlier_[2];  // the tokens before previous(), the nearest first
+  bool has_syntax_ = false;
   size_t name_size_ = 0;
   size_t range_count_ = 0;  // of the current `extensions` statement
   size_t range_depth_ = 0;
   size_t copied_size_ = 0;
   bool is_in_optional_field_ = false;  // between its label and its number
 };
+
+void restore_map_entry(pb::RepeatedPtrField<pb::DescriptorProto>& messages) {
+  for (pb::DescriptorProto& message : messages) {
+    for (int at = 0; at < message.options().uninterpreted_option_size(); ++at) {
+      auto& name = *message.mutable_options()->mutable_uninterpreted_option(at)->mutable_name(0);
+      if (!name.is_extension() && name.name_part() == kMapEntryAlias) name.set_name_part(std::string(kMapEntry));
+    }
+    restore_map_entry(*message.mutable_nested_type());
+  }
+}
+
+// Clears the fields that the built-in descriptor.proto lacks, such as the features of editions. Version 3.21 ignores
+// them, and later ones would act on them.
+void clear_newer_fields(pb::Message& message) {
+  const pb::Descriptor& known = *descriptor_pool().FindMessageTypeByName(message.GetDescriptor()->full_name());
+  const pb::Reflection& reflection = *message.GetReflection();
+  std::vector<const pb::FieldDescriptor*> fields;
+  reflection.ListFields(message, &fields);
+  for (const pb::FieldDescriptor* field : fields) {
+    if (known.FindFieldByNumber(field->number()) == nullptr) {
+      if (!known.IsExtensionNumber(field->number())) reflection.ClearField(&message, field);
+    } else if (field->message_type() != nullptr && field->is_repeated()) {
+      for (int at = 0; at < reflection.FieldSize(message, field); ++at) {
+        clear_newer_fields(*reflection.MutableRepeatedMessage(&message, field, at));
+      }
+    } else if (field->message_type() != nullptr) {
+      clear_newer_fields(*reflection.MutableMessage(&message, field));
+    }
+  }
+}
 
 // Each full name is stored whole.
 template <class Protos>
@@ -174,22 +253,27 @@ void check_bounds(const FileProto& file) {
 
 }  // namespace
 
-void SyntaxErrors::AddError(int line, int column, const std::string& message) {
-  refuse({"line ", std::to_string(line + 1), ", column ", std::to_string(column + 1), ": ", message});
+void SyntaxErrors::OTTLA_PROTOBUF_ON_ERROR(int line, int column, ErrorText message) {
+  refuse(
+      {"line ", std::to_string(line + 1 - added_line_count_), ", column ", std::to_string(column + 1), ": ", message});
 }
 
 FileProto read_text(std::string_view text) {
   if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
-  TokenCheck(text).run();
-  pb::io::ArrayInputStream stream(text.data(), static_cast<int>(text.size()));
-  SyntaxErrors errors;
+  TokenCheck check(text);
+  std::string checked = check.run();
+  if (!check.has_syntax()) checked.insert(0, "syntax = 'proto2';\n");  // the parser would log a warning
+  pb::io::ArrayInputStream stream(checked.data(), static_cast<int>(checked.size()));
+  SyntaxErrors errors(check.has_syntax() ? 0 : 1);
   pb::io::Tokenizer tokens(&stream, &errors);
   pb::compiler::Parser parser;
   parser.RecordErrorsTo(&errors);
   FileProto file;
   if (!parser.Parse(&tokens, &file)) refuse({"the schema is not a .proto file"});
+  if (!check.has_syntax()) file.clear_syntax();
   file.clear_source_code_info();
   check_bounds(file);
+  restore_map_entry(*file.mutable_message_type());
   return file;
 }
 
@@ -197,11 +281,12 @@ std::optional<FileProto> read_descriptor(std::string_view text) {
   const std::optional<Bytes> bytes = base64_decode(text.substr(0, text.find_last_not_of(" \r\n") + 1));
   if (!bytes.has_value() || bytes->empty()) return std::nullopt;
   FileProto file;
-  if (!file.ParseFromArray(bytes->data(), static_cast<int>(bytes->size()))) {
+  if (!file.ParsePartialFromArray(bytes->data(), static_cast<int>(bytes->size()))) {
     refuse({"the schema is neither a .proto file nor a FileDescriptorProto in base64, or it is nested too deeply"});
   }
   if (file.syntax() == "editions") refuse({kNoEditions});
   file.clear_source_code_info();
+  clear_newer_fields(file);
   check_bounds(file);
   return file;
 }

@@ -1,8 +1,6 @@
 // Reads the two forms of a schema. What these functions return is within the bounds that make libprotobuf safe.
 #pragma once
 
-#include <google/protobuf/io/tokenizer.h>
-
 #include <optional>
 
 #include "cluster/schema/protobuf/library.h"
@@ -17,7 +15,11 @@ std::optional<FileProto> read_descriptor(std::string_view text);
 // Refuses at the first error of a tokenizer or a parser. A parser that goes on can take cubic time.
 class SyntaxErrors final : public pb::io::ErrorCollector {
  public:
-  [[noreturn]] void AddError(int line, int column, const std::string& message) override;
+  explicit SyntaxErrors(int added_line_count = 0) : added_line_count_(added_line_count) {}
+  [[noreturn]] void OTTLA_PROTOBUF_ON_ERROR(int line, int column, ErrorText message) override;
+
+ private:
+  const int added_line_count_;  // before the user's text
 };
 
 }  // namespace ottla::protobuf

@@ -100,7 +100,7 @@ struct WireField {
 // Reads the fields of a message, or the numbers of a packed field. Errors begin with `name`.
 class WireReader {
  public:
-  WireReader(BytesView bytes, const std::string& name) : at_(bytes.begin()), end_(bytes.end()), name_(name) {}
+  WireReader(BytesView bytes, std::string_view name) : at_(bytes.begin()), end_(bytes.end()), name_(name) {}
 
   [[nodiscard]] bool at_end() const { return at_ == end_; }
 
@@ -160,7 +160,7 @@ class WireReader {
 
   const uint8_t* at_;
   const uint8_t* end_;
-  const std::string& name_;
+  std::string_view name_;
 };
 
 inline void put_number(BytesBuffer& out, WireType type, uint64_t bits) {
