@@ -13,7 +13,7 @@ This page lists every command of the program `ottla`, with its arguments and opt
 `--help`, and `ottla --version` prints the version. [First cluster in the shell](../start/shell.md) shows the
 commands at work.
 """
-COLUMN = 30  # where CLI11 begins a description
+COLUMN = 30  # where --help begins a description
 CONNECTION = ("--bootstrap-server", "--command-config")
 
 

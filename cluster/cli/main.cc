@@ -7,6 +7,7 @@
 #include <string>
 
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/help.h"
 
 namespace {
 
@@ -64,6 +65,9 @@ void name_outer_options(CLI::App& program) {
 
 int run(int argc, char** argv) {
   CLI::App program("Kafka's little sister: a Kafka-compatible broker cluster in one small library.", "ottla");
+  program.formatter_fn([](const CLI::App* command, const std::string& path, CLI::AppFormatMode) {
+    return ottla::cli::help_text(*command, path);
+  });
   program.set_version_flag("--version", std::string("ottla ") + OTTLA_VERSION);
   program.require_subcommand(1);
   int exit_code = kDone;

@@ -17,6 +17,7 @@
 #include "cluster/admin/groups.h"
 #include "cluster/cli/admin/registry_requests.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/help.h"
 #include "core/model/settings.h"
 
 namespace ottla::cli {
@@ -195,7 +196,7 @@ Candidates find_candidates(const CommandLine& line, const std::string& last) {
   }
   if (last.starts_with('-')) {
     for (const CLI::App* command = line.command; command != nullptr; command = outer(command)) {
-      for (const CLI::Option* option : command->get_options()) {
+      for (const CLI::Option* option : own_options(*command)) {
         if (option->get_positional() || line.used.contains(option)) continue;
         if (command != line.command && option->check_name("--help")) continue;
         for (const std::string& name : option->get_lnames())

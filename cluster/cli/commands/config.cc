@@ -5,9 +5,7 @@
 //   ottla config set topic orders retention.ms=3600000
 //   ottla config unset node all log.retention.hours       has the default again
 //   ottla config set logger 1 root=DEBUG                  the log level of node 1, until it restarts
-#include <CLI/App.hpp>
-#include <CLI/Config.hpp>
-#include <CLI/Formatter.hpp>
+#include <CLI/CLI.hpp>
 #include <cstdio>
 #include <memory>
 

@@ -7,9 +7,7 @@
 //   ottla schema diff orders-value [FROM [TO]]
 //   ottla schema delete orders-value [VERSION]
 //   ottla schema import http://old-registry:8081
-#include <CLI/App.hpp>
-#include <CLI/Config.hpp>
-#include <CLI/Formatter.hpp>
+#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdio>
 #include <memory>

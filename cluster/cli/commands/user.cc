@@ -3,8 +3,7 @@
 //   ottla user add billing --read 'orders.*' --group 'billing.*'
 #include <unistd.h>
 
-#include <CLI/Config.hpp>
-#include <CLI/Formatter.hpp>
+#include <CLI/CLI.hpp>
 #include <filesystem>
 
 #include "cluster/admin/access.h"

@@ -298,7 +298,8 @@ void encode_request_frame(const WireOptions& options, const nlohmann::json& json
     if (!head["clientId"].is_string()) throw CommandError("header.clientId must be a string or null");
     header.client_id = arena.copy(head["clientId"].get_ref<const std::string&>());
   }
-  const ApiInfo& row = find_api(std::to_string(header.api_key));
+  const std::string key = std::to_string(header.api_key);
+  const ApiInfo& row = find_api(key);
   header.api_version = checked_version(row.name, row.versions(), version);
   const void* structure = struct_from_json(member(json, "body"), row.request(), header.api_version, arena);
   check_encoded(row.request(), header.api_version, wire::encode_request(row.request(), structure, header, out));
