@@ -30,8 +30,8 @@ void check_topic_code(int16_t code, const std::string& topic, const wire::Nullab
 
 // The result of a request that was about one thing. Throws an Error if there is not exactly one.
 template <class T>
-const T& only_result(const wire::Array<T>& results, const std::string& about) {
-  if (results.size() != 1) throw Error(ErrorCode::malformed, "the response has no result for " + about);
+const T& only_result(const wire::Array<T>& results, std::string_view about) {
+  if (results.size() != 1) throw Error(ErrorCode::malformed, "the response has no result for " + std::string(about));
   return results[0];
 }
 

@@ -59,9 +59,9 @@ const admin::MemberDescription& find_named_member(const admin::GroupDescription&
 std::string run_evict(Context& context, const Arguments& given) {
   const admin::GroupDescription group = fetch_active_group(context, given);
   const auto load = [](const admin::MemberDescription& one) { return one.partitions.size(); };
-  const admin::MemberDescription& member = given.find("member") == nullptr
-                                               ? *std::ranges::max_element(group.members, {}, load)
-                                               : find_named_member(group, given.text("member"));
+  const admin::MemberDescription member = given.find("member") == nullptr
+                                              ? *std::ranges::max_element(group.members, {}, load)
+                                              : find_named_member(group, given.text("member"));
   context.admin([group, id = member.id](admin::Admin one) { return admin::remove_member(one, group, id); });
   context.registry().note("group " + group.name + " has evicted " + member.id + " (client " + member.client + ")");
   std::string text;
