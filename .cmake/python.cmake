@@ -13,6 +13,19 @@ if(OTTLA_BUILT)
   set_target_properties(cluster_cli PROPERTIES IMPORTED_LOCATION "${OTTLA_BUILT}/ottla")
 endif()
 
+# Conda keeps a package's licence in its cache, where the environment's record of the package points. `conda clean` removes it.
+function(ottla_conda_licence out package)
+  set(found "")
+  file(GLOB record "${OTTLA_CONDA}/conda-meta/${package}-[0-9]*.json")
+  if(record)
+    file(READ "${record}" record)
+    string(JSON folder ERROR_VARIABLE ignored GET "${record}" extracted_package_dir)
+    file(GLOB_RECURSE files "${folder}/info/licenses/*")
+    list(POP_FRONT files found)
+  endif()
+  set(${out} "${found}" PARENT_SCOPE)
+endfunction()
+
 if(OTTLA_PYTHON)
   find_package(Python REQUIRED COMPONENTS Interpreter Development.Module)
   find_package(pybind11 CONFIG REQUIRED)
@@ -36,14 +49,21 @@ if(OTTLA_PYTHON)
   install(PROGRAMS "$<TARGET_FILE:cluster_cli>" DESTINATION ottla/bin COMPONENT python)
 
   # The wheel must contain the licences of all code that it distributes: what is compiled in, and the libraries that auditwheel adds.
-  # Debian has them by package. On other systems they are missing, which a test of the wheel reports. GCC's own libraries ask for none.
+  # Debian and conda have them by package. Elsewhere they are missing, which a test of the wheel reports. GCC's own libraries ask for none.
   if(SKBUILD_METADATA_DIR)
     file(GLOB pybind11_licence "${pybind11_DIR}/../../../../pybind11-*.dist-info/licenses/LICENSE")
     set(licences "pybind11=${pybind11_licence}")
-    foreach(row kj=libcapnp-dev capnp=libcapnp-dev zlib=zlib1g-dev lz4=liblz4-dev zstd=libzstd-dev snappy=libsnappy-dev spdlog=libspdlog-dev fmt=libfmt-dev
-                re2=libre2-dev cli11=libcli11-dev protobuf=libprotobuf-dev nlohmann-json=nlohmann-json3-dev)
-      string(REGEX REPLACE "=(.*)" "=/usr/share/doc/\\1/copyright" row "${row}")
-      list(APPEND licences "${row}")
+    # A row has the library, its package in Debian, and that in conda-forge.
+    foreach(row kj:libcapnp-dev:capnproto capnp:libcapnp-dev:capnproto zlib:zlib1g-dev:zlib lz4:liblz4-dev:lz4-c zstd:libzstd-dev:zstd
+                snappy:libsnappy-dev:snappy spdlog:libspdlog-dev:spdlog fmt:libfmt-dev:fmt re2:libre2-dev:re2 cli11:libcli11-dev:cli11
+                protobuf:libprotobuf-dev:libprotobuf absl:libabsl-dev:libabseil nlohmann-json:nlohmann-json3-dev:nlohmann_json)
+      string(REPLACE ":" ";" row "${row}")
+      list(POP_FRONT row name debian conda)
+      set(licence "/usr/share/doc/${debian}/copyright")
+      if(OTTLA_CONDA)
+        ottla_conda_licence(licence ${conda})
+      endif()
+      list(APPEND licences "${name}=${licence}")
     endforeach()
     foreach(folder /usr/share/doc/libllhttp-dev "${PROJECT_BINARY_DIR}/llhttp" "${OTTLA_BUILT}/../llhttp" "${PROJECT_SOURCE_DIR}/build/llhttp")
       list(APPEND licences "llhttp=${folder}/copyright")

@@ -13,7 +13,7 @@ MAP = (ROOT / "capi/ottla.map").read_text()
 # add one.
 NEEDED = re.compile(
     r"^(lib(c|m|gcc_s|stdc\+\+|z|lz4|zstd|snappy|protobuf|re2|asan|ubsan|tsan)\.so(\.\d+)*"
-    r"|ld-linux.*|libkj(-async)?-.*\.so)$"
+    r"|ld-linux.*|libkj(-async)?-.*\.so|lib(absl|utf8)_.*)$"
 )
 
 

@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import glob
+import os
 import resource
 import selectors
 import shutil
@@ -257,7 +258,8 @@ def test_a_recording_of_all_connections_shows_no_secret(cluster):
 
 
 def test_everything_connects_two_years_later(cluster):
-    [library] = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+    folders = [os.environ.get("CONDA_PREFIX", "/usr") + "/lib", "/usr/lib/*"]
+    library, *_ = (path for folder in folders for path in glob.glob(f"{folder}/faketime/libfaketimeMT.so.1"))
     later = ["env", f"LD_PRELOAD={library}", "FAKETIME=+2y", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
     first = cluster.first_node.start("--secure")
     second = cluster.grow()

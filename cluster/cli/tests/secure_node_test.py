@@ -83,7 +83,7 @@ def test_is_secure_from_its_first_start_on(node, tmp_path):
     assert ottla("topic", "create", "mine", "--command-config", billing).returncode != 0
     log = (node.folder / "log").read_text()
     assert "user=User:billing client=127.0.0.1 operation=CREATE on=TOPIC name=mine" in log
-    assert 'msg="a TLS handshake failed" client=127.0.0.1 why="sslv3 alert bad certificate"' in log
+    assert re.search(r'msg="a TLS handshake failed" client=127.0.0.1 why="\S+ alert bad certificate"', log)
 
 
 def test_closes_its_own_data_directories_to_other_users_and_no_others(node, tmp_path):
