@@ -11,6 +11,7 @@ fail() {  # WHAT; the log of the last command has the reason
   echo "${0##*/}: $1 failed (the end of its output stands above)" >&2
   exit 1
 }
+in_conda() { [ -d "${CONDA_PREFIX:-/nowhere}/include/capnp" ]; }  # that of environment.yml, and not conda's base
 venv() {  # FOLDER PYTHON REQUIREMENT...: a virtual environment with these packages, which may be `-r FILE`
   local folder=$1 python=$2 wanted; shift 2
   wanted=$("$python" -c 'import sys; print(sys.base_prefix, sys.version_info[:2])'; echo "$*"; [ "$1" != -r ] || cat "$2")

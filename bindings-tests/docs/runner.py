@@ -6,6 +6,7 @@ import pathlib
 import re
 import select
 import shlex
+import shutil
 import signal
 import subprocess
 import sys
@@ -80,6 +81,9 @@ def make_environment(page, folder):
     """What a reader has installed: the package, the C library, and Kafka's scripts."""
     scripts = {"cc": suite.compiler("gcc"), "c++": suite.compiler("g++")}
     environment = {name: value for name, value in os.environ.items() if not name.startswith(("PYTEST_", "OTTLA_"))}
+    for program in ("ip", "kcat") if any("kcat " in block.text for block in page.blocks()) else ("ip",):
+        if not shutil.which(program, path=f"{os.environ['PATH']}:/sbin"):
+            pytest.skip(f"{program} is not installed")
     if re.search(r"\b(kafka|connect)-[\w-]+\.sh|KAFKA_HOME", "".join(block.text for block in page.blocks())):
         try:
             (folder / "libs").symlink_to(fetched.get("tools", again=False))

@@ -60,8 +60,8 @@ std::string run_evict(Context& context, const Arguments& given) {
   const admin::GroupDescription group = fetch_active_group(context, given);
   const auto load = [](const admin::MemberDescription& member) { return member.partitions.size(); };
   const admin::MemberDescription member = given.find("member") == nullptr
-                                               ? *std::ranges::max_element(group.members, {}, load)
-                                               : find_named_member(group, given.text("member"));
+                                              ? *std::ranges::max_element(group.members, {}, load)
+                                              : find_named_member(group, given.text("member"));
   context.admin([group, id = member.id](admin::Admin client) { return admin::remove_member(client, group, id); });
   context.registry().note("group " + group.name + " has evicted " + member.id + " (client " + member.client + ")");
   std::string text;

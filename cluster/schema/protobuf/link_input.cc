@@ -46,8 +46,7 @@ class LinkInput {
     // Later versions make a dynamic message of such a type, and recurse through all types that it uses.
     const bool is_options = name.starts_with("google.protobuf.") && name.ends_with("Options");
     if (is_options && !may_declare_options_) {
-      refuse({name, " expects a file without imports, of at most ", std::to_string(size_t{32768}),
-              " bytes"});
+      refuse({name, " expects a file without imports, of at most ", std::to_string(size_t{32768}), " bytes"});
     }
     std::map<int, std::string_view> numbers;
     std::map<std::string, std::string_view> folded_names;
