@@ -35,9 +35,9 @@ dependencies:
   - fish
   - gmock
   - gtest
+  - kafkacat
   - libfaketime
   - librdkafka
-  - pytest
   - rapidcheck
   - strace
   - zsh

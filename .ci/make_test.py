@@ -26,9 +26,9 @@ def make_tree(tmp_path):
 
 
 def test_two_targets_of_a_parallel_make_do_not_share_a_build_folder(make_tree):
-    assert make(make_tree, "-j4", "tsan", "asan", "build").returncode == 0
+    assert make(make_tree, "-j4", "build", "package", "WHAT=wheel").returncode == 0
     lines = (make_tree / "log").read_text().split()
-    assert lines == ["begin", "end"] * (len(lines) // 2) and len(lines) >= 16
+    assert lines == ["begin", "end"] * (len(lines) // 2) and len(lines) == 10
 
 
 @pytest.mark.parametrize("name, arguments", [("setup", "clients"), ("build", "test")])

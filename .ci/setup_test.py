@@ -8,7 +8,7 @@ import pytest
 
 HERE = pathlib.Path(__file__).parent
 CONDA_WAY = "conda env create -f environment.yml"
-TOOLS = "awk bash cat dirname env grep head mktemp rm sed sleep sort xargs".split()
+TOOLS = "awk bash cat dirname echo env grep head mktemp rm sed sleep sort xargs".split()
 APT = {
     "dpkg-query": 'shift 3; for name; do grep -qxF "$name" installed && echo installed; done',
     "apt-cache": 'grep -qxF "$2" not-offered || echo "  Candidate: $(cat "version-$2" 2> /dev/null || echo 9.1)"',

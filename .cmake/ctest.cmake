@@ -1,19 +1,27 @@
 # The labels and time limits of the C++ tests. CTest reads this file after it has asked the programs for their tests.
 # A test is named PROGRAM.Suite.name, and has its module as a label: `ctest --preset test -L core_log`.
 
-# `make test` leaves these to `make test-all`. Each takes seconds, and its rules have smaller tests, too.
+# `make test` leaves these to `make test-all`. Each takes many seconds, and what it tests has quicker tests, too.
 set(slow
+    "cluster_node_test.KilledNode.*"
+    "cluster_node_test.JoinedNodes.are_unaffected_by_a_node_with_a_duplicate_id"
+    "core_log_test.LogHistory.random_histories_violate_no_invariant"
+    "core_raft_test.Quorum.keeps_its_invariants_whatever_fails"
     "core_raft_test.Rules.keep_their_invariants_in_every_order"
-    "core_replica_test.ReplicationModel.(persisted_.*|reassignments|durability_changes|two_records)"
-    "core_sim_world_test.Simulation.violates_no_invariant_in_any_seed")
+    "core_replica_test.Replication.keeps_every_acknowledged_record"
+    "core_replica_test.ReplicationModel.(persisted_.*|reassignments|durability_changes|two_records|.*_with_disk_losses)"
+    "core_sim_lab_test.Explain.matches_the_nodes_in_a_thousand_random_states"
+    "core_sim_world_test.Simulation.*"
+    "core_sim_world_test.ShareSimulation.violates_no_invariant_in_any_seed"
+    "core_wire_test.Golden.a_changed_byte_does_no_harm")
 list(JOIN slow "|" slow)
 
 # The limits are for a busy machine. They only end a test that hangs.
 function(ottla_label test module is_slow)
   if(is_slow)
-    set_tests_properties("${test}" PROPERTIES LABELS "${module};slow" TIMEOUT 2400 COST 100)
+    set_tests_properties("${test}" PROPERTIES LABELS "${module};slow" TIMEOUT 3600 COST 100)
   else()
-    set_tests_properties("${test}" PROPERTIES LABELS "${module}" TIMEOUT 600)
+    set_tests_properties("${test}" PROPERTIES LABELS "${module}" TIMEOUT 900)
   endif()
 endfunction()
 
@@ -26,10 +34,10 @@ foreach(program IN LISTS programs)
   endforeach()
 endforeach()
 
-# Runs a random test with some of its seeds.
-function(ottla_seeds module test first count is_slow)
-  math(EXPR last "${first} + ${count} - 1")
+# Adds a run of a random test with some of its seeds.
+function(ottla_seeds module test first last is_slow)
   set(name "${module}_test.${test}/${first}-${last}")
+  math(EXPR count "${last} - ${first} + 1")
   if(DEFINED ${module}_test_TESTS)
     add_test("${name}" "@PROJECT_BINARY_DIR@/test/${module}_test" "--gtest_filter=${test}")
     set_tests_properties("${name}" PROPERTIES ENVIRONMENT "OTTLA_FIRST_SEED=${first};OTTLA_SEEDS=${count}"
@@ -38,4 +46,12 @@ function(ottla_seeds module test first count is_slow)
   endif()
 endfunction()
 
-ottla_seeds(core_sim_world Simulation.violates_no_invariant_in_any_seed 1 20 FALSE)
+ottla_seeds(core_log LogHistory.random_histories_violate_no_invariant 1 500 FALSE)
+ottla_seeds(core_sim_world ShareSimulation.violates_no_invariant_in_any_seed 1 40 FALSE)
+# Two runs share the simulator's 1,000 seeds: the test itself has the first half.
+set(simulation Simulation.violates_no_invariant_in_any_seed)
+ottla_seeds(core_sim_world ${simulation} 1 20 FALSE)
+ottla_seeds(core_sim_world ${simulation} 501 1000 TRUE)
+if(DEFINED core_sim_world_test_TESTS)
+  set_tests_properties(core_sim_world_test.${simulation} PROPERTIES ENVIRONMENT OTTLA_SEEDS=500)
+endif()

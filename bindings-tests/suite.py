@@ -63,8 +63,8 @@ def pytest_configure(config):
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_auto_num_workers():
-    """Most tests wait for half of their time."""
-    return len(os.sched_getaffinity(0)) * 3 // 2
+    """The tests wait for two thirds of their time."""
+    return 2 * len(os.sched_getaffinity(0))
 
 
 def deselect(config, items, is_unwanted):

@@ -108,6 +108,7 @@ def test_the_example_builds_with_pkg_config(environment, tmp_path):
     assert line.startswith(f"ottla {version}: ")
 
 
+@pytest.mark.slow
 def test_the_examples_build_with_cmake(prefix, environment, tmp_path):
     run(
         "cmake",

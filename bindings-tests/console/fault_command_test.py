@@ -92,6 +92,7 @@ def test_a_read_only_console_and_a_get_change_nothing(tmp_path):
         assert [Api(node.url).request("GET", f"/api/v1/fault/{name}")[0] for name in ("heal", "list")] == [405, 200]
 
 
+@pytest.mark.slow
 def test_the_admin_heals_a_secure_cluster_in_which_no_node_runs(tmp_path):
     with started(tmp_path, "--dev", 1, "--secure") as node:
         config = tmp_path / "data/ottla.secure/admin.properties"

@@ -271,6 +271,7 @@ def test_a_console_that_would_be_open_to_the_network_or_whose_port_is_taken_is_r
         cluster.console()
 
 
+@pytest.mark.slow
 def test_a_console_has_no_thread_and_no_connection_while_no_page_is_open(tmp_path):
     metrics = f"127.0.0.1:{stable_port()}"
     with running(*node_words(tmp_path, "--set", f"ottla.metrics.listener={metrics}"), folder=tmp_path) as process:

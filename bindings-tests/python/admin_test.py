@@ -69,6 +69,7 @@ def commit_in_groups(cluster):
 
 
 @pytest.mark.parametrize(("fault", "reason"), [("pause", "does not respond"), ("kill", "is down")])
+@pytest.mark.slow
 def test_the_groups_of_the_other_nodes_are_listed_while_one_is_unavailable(fault, reason):
     """No other node takes its groups: they have one replica, and a paused node keeps its session."""
     settings = {

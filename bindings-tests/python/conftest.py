@@ -28,10 +28,9 @@ def script(temporary):
 
 
 @pytest.fixture
-def temporary(tmp_path, monkeypatch):
+def temporary(tmp_path_factory, monkeypatch):
     """The folder in which clusters create their temporary directories during this test."""
-    folder = tmp_path / "temporary"
-    folder.mkdir()
+    folder = tmp_path_factory.mktemp("tmp")  # short, because the path of a socket in it has at most 108 bytes
     monkeypatch.setenv("TMPDIR", str(folder))
     return folder
 

@@ -165,6 +165,7 @@ def mypy(tmp_path):
     return check
 
 
+@pytest.mark.slow
 def test_mypy_accepts_correct_use(mypy):
     mypy(USE)
 
@@ -214,6 +215,7 @@ def test_mypy_finds_wrong_use(mypy):
     ]
 
 
+@pytest.mark.slow
 def test_mypy_accepts_the_package_itself(mypy):
     run(sys.executable, "-m", "mypy", "--strict", "-p", "ottla", "--cache-dir", ROOT / "build" / ".mypy_cache", cwd="/")
 
@@ -231,6 +233,7 @@ def test_the_stub_matches_the_extension():
         )
 
 
+@pytest.mark.slow
 def test_stubtest_accepts_the_stub(mypy, tmp_path):
     # A stub cannot name the metaclass of pybind11, and Producer.send is a property that returns a function. Members are
     # still compared.

@@ -233,6 +233,7 @@ def shell(command, lines=None, code=0):
     return done.stderr if code else done.stdout
 
 
+@pytest.mark.slow
 def test_the_examples_of_the_commands_docstring_print_a_line_for_each_event():
     dies, explained, run = (
         shell(line.split("   ")[0]) for line in re.findall(r"^    (ottla sim .*)", _sim_command.__doc__, re.M)

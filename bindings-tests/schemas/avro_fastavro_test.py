@@ -7,7 +7,7 @@ import time
 import fastavro
 import pytest
 from avro_cases import Case, avro, loads, read, write
-from driver import DEPTH, Refused
+from driver import Refused, case_factor
 
 
 @pytest.fixture(autouse=True)
@@ -21,7 +21,7 @@ def in_utc(monkeypatch):
 
 
 def test_each_reads_what_the_other_writes(driver):
-    for seed in range(200 * DEPTH):
+    for seed in range(200 * case_factor()):
         case = Case(seed)
         ours, theirs = avro(json.dumps(case.root)), fastavro.parse_schema(case.root)
         stored = avro(driver.parse(ours)["normalized" if seed % 2 else "canonical"])
@@ -57,7 +57,7 @@ def alike(ours, theirs):
 
 def test_old_records_are_resolved_to_a_compatible_schema(driver):
     count = compared = 0
-    for seed in range(300 * DEPTH):
+    for seed in range(300 * case_factor()):
         case = Case(seed, logical=False)
         later = case.evolved()
         writer, reader = avro(json.dumps(case.root)), avro(json.dumps(later))
@@ -80,4 +80,4 @@ def test_old_records_are_resolved_to_a_compatible_schema(driver):
         compared += 1
         assert alike(read(later, driver.encode(reader, text)), expected), seed
     print(f"{compared} of {count} compatible pairs were compared")
-    assert compared > 0.9 * count > 100 * DEPTH
+    assert compared > 0.9 * count > 100 * case_factor()

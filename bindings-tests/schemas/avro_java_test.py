@@ -12,7 +12,7 @@ import sys
 
 import pytest
 from avro_cases import Case, avro, loads, write
-from driver import DEPTH, Refused
+from driver import Refused, case_factor
 
 sys.path.append(str(pathlib.Path(__file__).parents[1] / "kafka"))
 import fetched
@@ -76,7 +76,7 @@ ODD_FIELDS = [
 def test_the_canonical_text_is_javas(driver, java):
     around = '{"type": "record", "name": "x.R", "fields": [{"name": "a", FIELD}]}'
     requests = [{"schema": around.replace("FIELD", field)} for field in ODD_FIELDS]
-    for seed in range(250 * DEPTH):
+    for seed in range(250 * case_factor()):
         case = Case(seed)
         requests += [{"schema": json.dumps(each, indent=seed % 2 or None)} for each in (case.root, case.evolved())]
         name = case.random.choice([*case.named, "Missing"])
@@ -90,12 +90,12 @@ def test_the_canonical_text_is_javas(driver, java):
         assert text is None or canonical(driver, avro(text, **references)) == text
         counts["refused" if text is None else "accepted"] += 1
     print(dict(counts))
-    assert counts["accepted"] > 500 * DEPTH and counts["refused"] > 10 * DEPTH
+    assert counts["accepted"] > 500 * case_factor() and counts["refused"] > 10 * case_factor()
 
 
 def test_compatibility_and_resolution_are_javas(driver, java):
     requests = []
-    for seed in range(400 * DEPTH):
+    for seed in range(400 * case_factor()):
         case = Case(seed, logical=seed % 4 == 0)
         first, later = json.dumps(case.root), json.dumps(case.evolved())
         if later == '"bytes"' or canonical(driver, avro(later)) is None:
@@ -121,5 +121,5 @@ def test_compatibility_and_resolution_are_javas(driver, java):
         assert loads(text) == loads(driver.decode(reader, base64.b64decode(answer["payload"]))), request
         counts["resolved"] += 1
     print(dict(counts))
-    assert min(counts[each] for each in ("compatible", "incompatible", "resolved")) > 100 * DEPTH
+    assert min(counts[each] for each in ("compatible", "incompatible", "resolved")) > 100 * case_factor()
     assert counts["unread"] < counts["resolved"] / 20

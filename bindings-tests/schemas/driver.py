@@ -8,8 +8,10 @@ import subprocess
 
 import suite
 
-# How many times the usual number of cases the tests generate.
-DEPTH = suite.count(1, 10)
+
+def case_factor():
+    """How many times the usual number of cases the tests generate."""
+    return suite.count(1, 10)
 
 
 class Refused(Exception):

@@ -10,7 +10,7 @@ import random
 
 import jsonschema
 import pytest
-from driver import DEPTH, Refused, schema
+from driver import Refused, case_factor, schema
 
 DRAFTS = {
     4: "http://json-schema.org/draft-04/schema#",
@@ -175,7 +175,7 @@ def oracle(document):
 
 
 def generators(draft, count):
-    for seed in range(count * DEPTH):
+    for seed in range(count * case_factor()):
         generator = Generator(f"{draft} {seed}")
         generator.begin(draft)
         yield generator

@@ -6,7 +6,7 @@ import re
 from random import Random
 
 import pytest
-from driver import DEPTH, Refused, schema
+from driver import Refused, case_factor, schema
 from google.protobuf import descriptor_pb2, message_factory
 from protobuf_cases import (
     SHARED,
@@ -39,7 +39,7 @@ def places(file):
     }
 
 
-@pytest.mark.parametrize("seed", range(15 * DEPTH))
+@pytest.mark.parametrize("seed", range(15 * case_factor()))
 def test_all_forms_of_a_schema_compile_and_mean_the_same(driver, tmp_path, seed):
     text = RandomFile(Random(seed)).text
     files = protoc(tmp_path, text, IMPORTS)
@@ -59,7 +59,7 @@ def test_all_forms_of_a_schema_compile_and_mean_the_same(driver, tmp_path, seed)
     assert places(serialized) == places(files[-1])
 
 
-@pytest.mark.parametrize("seed", range(5 * DEPTH))
+@pytest.mark.parametrize("seed", range(5 * case_factor()))
 def test_a_damaged_schema_is_refused_exactly_if_protoc_refuses_it(driver, tmp_path, seed):
     random = Random(seed)
     tokens = re.findall(r"""//.*\n|/\*.*?\*/|"(?:\\.|[^"])*"|'[^']*'|[\w.+-]+|\S""", RandomFile(random).text)
@@ -76,7 +76,7 @@ def test_a_damaged_schema_is_refused_exactly_if_protoc_refuses_it(driver, tmp_pa
             assert protoc(tmp_path, driver.parse(described(text))["canonical"], IMPORTS) is not None
 
 
-@pytest.mark.parametrize("seed", range(15 * DEPTH))
+@pytest.mark.parametrize("seed", range(15 * case_factor()))
 def test_records_agree_with_pythons_protobuf(driver, tmp_path, seed):
     random = Random(seed)
     text = RandomFile(random).text

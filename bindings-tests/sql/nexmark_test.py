@@ -13,6 +13,7 @@ def events():
 
 
 @pytest.mark.parametrize("name", nexmark.QUERIES)
+@pytest.mark.slow
 def test_a_query_equals_its_batch_answer(kafka, events, name):
     query = nexmark.QUERIES[name]
     streams = [source for source in query.sources if source in nexmark.STREAMS]

@@ -107,6 +107,7 @@ def test_an_as_of_join_takes_the_last_version_and_none_after_a_tombstone(start):
         ("SELECT DISTINCT ON (id) id, v FROM a", {"retention": 20 * SECOND}),
     ],
 )
+@pytest.mark.slow
 def test_the_state_does_not_grow_with_time(start, sql, how):
     run, sizes = start(sql, **how), []
     for minute in range(6):

@@ -94,6 +94,7 @@ def flowing(shop):
     assert not errors
 
 
+@pytest.mark.slow
 def test_killed_workers_and_leaders_lose_and_double_nothing(tmp_path, spawn):
     """Each round kills workers and a leader at once. The session timeout is the one that Kafka's defaults allow."""
     seed = random.randrange(1 << 32)

@@ -71,7 +71,8 @@ ottla_error* ottla_registry_open(ottla_client* client, const ottla_options* opti
   *registry = nullptr;
   if (ottla_error* error = client != nullptr ? check(client, __func__) : nullptr) return error;
   ottla::ClientSettings settings = client != nullptr ? client->settings : ottla::ClientSettings();
-  if (options != nullptr || client == nullptr) {
+  if (client == nullptr && options == nullptr) return null_argument_error(__func__, ottla_options::kTypeName);
+  if (options != nullptr) {
     if (ottla_error* error = check(options, __func__)) return error;
     for (const auto& [name, value] : options->values.settings) {
       if (const auto set = settings.set(name, value); !set.ok()) return fail(set.error().code, set.error().text);

@@ -567,7 +567,7 @@ Future<Done> add_partitions(Admin admin, std::string topic, int32_t count, bool 
   const auto has_all = [count](const Metadata& metadata) { return std::ssize(metadata.partitions) == count; };
   return fetch_metadata(admin, {topic}).then([=](const Metadata& before) -> Future<Done> {
     if (has_all(before)) return Done();
-    const auto sent = admin.send<Request, wire::CreatePartitionsResponse>({.is_change = true}, build, read);
+    auto sent = admin.send<Request, wire::CreatePartitionsResponse>({.is_change = true}, build, read);
     if (only_checks) return sent;
     return sent
         .then([=](Done) {

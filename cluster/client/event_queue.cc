@@ -63,6 +63,7 @@ bool EventQueue::take(Events& events, Instant deadline) {
   std::swap(events, events_);
   reserved_ -= events.tags.size();
   uint64_t count = 0;
+  // NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): the descriptor does not block
   if (descriptor_.is_open()) (void)!::read(descriptor_.number(), &count, sizeof(count));
   return true;
 }

@@ -88,6 +88,7 @@ int SharedClient::sleep(std::vector<pollfd>& sockets, int ms) {
   asleep_ = false;
   if (std::exchange(turn_requested_, false)) {
     uint64_t count = 0;
+    // NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): the descriptor does not block
     (void)!::read(wakeup_.number(), &count, sizeof(count));
   }
   sockets.pop_back();

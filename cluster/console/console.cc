@@ -156,7 +156,7 @@ void Console::dispatch(Request request, bool is_get) {
   const bool changes = operation.changes && !(operation.has_dry_run() && dry_run != nullptr && dry_run->is_true());
   if (is_get && (operation.changes || name == "login" || name == "logout"))
     return respond(request.id, refusal(405, name + " needs POST"));
-  if (name == "login") return log_in(std::move(request));
+  if (name == "login") return log_in(request);
   if (name == "session") return respond(request.id, describe_session(request));
   if (name == "logout") {
     workers_.release(logins_.remove(request.token));
@@ -277,7 +277,7 @@ HttpResponse Console::login_needed(std::string_view why) const {
   return response;
 }
 
-void Console::log_in(Request request) {
+void Console::log_in(const Request& request) {
   const admin::Arguments given(request.arguments, "link, user, password, token");
   const Credentials credentials{given.text("user", ""), given.text("password", ""), given.text("token", "")};
   const std::string link = given.text("link", "");

@@ -59,7 +59,7 @@ class Console final : private EventHandler {
   void dispatch_fault(Request request, const std::string& name, bool is_get);
   // Runs `work` for a request on another thread, unless it is a change and the console is read-only.
   void start(Request request, bool changes, std::function<std::string(const Request&)> work);
-  void log_in(Request request);
+  void log_in(const Request& request);
   [[nodiscard]] HttpResponse describe_session(const Request& request) const;
   [[nodiscard]] HttpResponse login_needed(std::string_view why) const;
   // Runs `work` on another thread, and then `done` with its response on the loop.

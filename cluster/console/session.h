@@ -94,7 +94,7 @@ class Call {
 
 // The value of a client's call, or its error as an admin::Error.
 template <class T>
-T value_of(Result<T, ClientError> result) {
+T value_of(Result<T, ClientError> result) {  // NOLINT(performance-unnecessary-value-param): it moves the value
   if (!result.ok()) throw admin::Error(result.error().code, result.error().text);
   if constexpr (!std::is_void_v<T>) return std::move(result).value();
 }

@@ -44,7 +44,7 @@ void Workers::release(std::shared_ptr<void> object) {
   if (object.use_count() != 1) return;
   try {
     post(this, [object = std::move(object)] {});
-  } catch (const admin::Error&) {  // without a thread, this one has destroyed it
+  } catch (const admin::Error&) {  // NOLINT(bugprone-empty-catch): without a thread, this one has destroyed it
   }
 }
 

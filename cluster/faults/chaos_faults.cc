@@ -27,7 +27,7 @@ bool choose_partition(const Context& context, ChaosStep& step) {
   std::vector<const TopicImage*> topics;
   image->for_each_topic([&](const TopicImage& topic) {
     const bool fits = is_internal_topic(topic.name) == (step.needs == ChaosStep::Needs::coordinator);
-    if (fits && topic.partitions.size() > 0 && topic.partitions[0].replicas().size() > 1) topics.push_back(&topic);
+    if (fits && !topic.partitions.empty() && topic.partitions[0].replicas().size() > 1) topics.push_back(&topic);
     return true;
   });
   if (topics.empty()) return false;

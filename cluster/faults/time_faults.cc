@@ -68,7 +68,8 @@ class UnfencedBrokers {
     }
     for (const auto& [partition, end] : ends) {
       const TopicImage* topic = image_->find_topic(partition.first);
-      const BrokerId id = topic == nullptr ? kNoBroker : find_lagging(*topic, partition.second, end.offset);
+      if (topic == nullptr) continue;
+      const BrokerId id = find_lagging(*topic, partition.second, end.offset);
       if (id != kNoBroker)
         return waits(id, "the replication of " + TopicPartition{topic->name, partition.second}.text());
     }

@@ -9,7 +9,7 @@
 
 #include "core/http/message.h"
 
-struct llhttp__internal_s;
+struct llhttp__internal_s;  // NOLINT(readability-identifier-naming): llhttp's name
 
 namespace ottla {
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cluster/http/request_checks.h"
+#include "core/base/assert.h"
 
 namespace ottla {
 namespace {
@@ -99,6 +100,7 @@ void HttpServer::evict_one() {
         longest_idle = &each;
     }
   }
+  OTTLA_ASSERT(oldest != nullptr);  // the new connection is not authenticated
   ++counts_.evicted;
   close(longest_idle != nullptr && unauthenticated_count <= options_.connections_max / 4 ? *longest_idle : *oldest);
 }

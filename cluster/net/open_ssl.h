@@ -129,6 +129,7 @@ namespace ottla {
 
 struct OpenSsl {
 #define OTTLA_DECLARE(name) decltype(&::name) name = nullptr;
+  // NOLINTNEXTLINE(readability-identifier-naming): OpenSSL's names
   OTTLA_OPEN_SSL_FUNCTIONS(OTTLA_DECLARE)
 #undef OTTLA_DECLARE
 

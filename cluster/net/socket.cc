@@ -11,6 +11,7 @@
 #include <memory>
 #include <vector>
 
+#include "core/base/assert.h"
 #include "core/os/os_error.h"
 
 namespace ottla {
@@ -167,6 +168,7 @@ Result<SocketAddress, NetError> look_up(const std::string& host, uint16_t port) 
     return Failure(NetError{"cannot resolve " + host + ": " + ::gai_strerror(code), ErrorCode::bad_setting});
   }
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> addresses(found, ::freeaddrinfo);
+  OTTLA_ASSERT(found != nullptr);
   // The IPv4 address if there is one, because listen_at() prefers that too.
   const addrinfo* best = found;
   for (const addrinfo* at = found; at != nullptr && best->ai_family != AF_INET; at = at->ai_next) best = at;

@@ -12,7 +12,7 @@
 #include "cluster/node/log_line.h"
 
 namespace spdlog {
-class logger;
+class logger;  // NOLINT(readability-identifier-naming): spdlog's name
 }
 
 namespace ottla {

@@ -134,7 +134,6 @@ class Links : public PeerTransport {
   virtual void set_authenticator(PeerAuthenticator&) {}
   // Ends all connections to nodes that the authenticator does not know any more.
   virtual void drop_former_members() {}
-  // NOLINTNEXTLINE(performance-unnecessary-value-param): links that send the request keep the callback
   virtual void send_certificate_request(const std::string& /*address*/, const CertificateRequest&,
                                         Callback<CertificateResponse>) {}
 };

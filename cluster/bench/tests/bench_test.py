@@ -30,6 +30,7 @@ def peers_by_scenario(done, out):
     return {scenario["name"]: list(scenario["samples"]) for scenario in results["scenarios"]}
 
 
+@pytest.mark.slow
 def test_two_builds_are_compared(tmp_path):
     found = peers_by_scenario(bench(tmp_path, "--against", peers.PROGRAM), tmp_path)
     assert found["persisted-3"] == found["latency-1"] == ["Ottla", "other build", "floor"]
@@ -48,6 +49,7 @@ def test_every_scenario_of_the_committed_report_runs_with_kafka(tmp_path):
     }
 
 
+@pytest.mark.slow
 def test_kafka_is_skipped_with_a_message_if_it_cannot_be_fetched(tmp_path):
     done = bench(tmp_path, "--only", "fetch-1|pytest", PATH=str(without_maven(tmp_path)))
     found = peers_by_scenario(done, tmp_path)

@@ -26,6 +26,7 @@ def scenarios_in(out):
     return {entry["name"]: entry for entry in json.loads((out / "results.json").read_text())["scenarios"]}
 
 
+@pytest.mark.slow
 def test_the_scenarios_with_real_nodes_run_and_lose_nothing(tmp_path):
     done = scale(tmp_path, "^(?!cpu|simulation|two-loops|kill-controller|kill-broker)|cpu-record-3$")
     assert done.returncode == 0, done.stdout + done.stderr
@@ -37,6 +38,7 @@ def test_the_scenarios_with_real_nodes_run_and_lose_nothing(tmp_path):
     assert "**missing**" not in (tmp_path / "report.md").read_text()
 
 
+@pytest.mark.slow
 def test_both_loops_of_a_process_get_load(tmp_path):
     done = scale(tmp_path, "two-loops-16k")
     assert done.returncode == 0, done.stdout + done.stderr
@@ -52,6 +54,7 @@ def test_the_simulation_gives_the_figures_of_its_targets(tmp_path):
     assert "**missing**" not in (tmp_path / "report.md").read_text()
 
 
+@pytest.mark.slow
 def test_a_failure_loses_no_other_scenario_and_a_rerun_replaces_only_its_own(tmp_path):
     done = scale(tmp_path, "zstd|producers", "batches=20000 producers=5")  # too many partitions for one request
     assert done.returncode != 0 and "these scenarios have failed: zstd-20000" in done.stderr

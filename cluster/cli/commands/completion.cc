@@ -138,7 +138,7 @@ void add_names(const CommandLine& line, bool of_groups, Candidates& candidates) 
     }
     const admin::Metadata metadata = client.call(admin::fetch_metadata, {});
     for (const admin::TopicInfo& topic : metadata.topics) candidates.push_back({topic.name, ""});
-  } catch (const CommandError&) {
+  } catch (const CommandError&) {  // NOLINT(bugprone-empty-catch): without a cluster there is nothing to complete
   }
 }
 
@@ -149,7 +149,7 @@ void add_subjects(const CommandLine& line, Candidates& candidates) {
     for (const std::string& subject : fetch_subjects(*connect_to_registry(options, line.registry), false)) {
       candidates.push_back({subject, ""});
     }
-  } catch (const CommandError&) {
+  } catch (const CommandError&) {  // NOLINT(bugprone-empty-catch): without a cluster there is nothing to complete
   }
 }
 

@@ -95,7 +95,7 @@ struct RecoverOptions {
 };
 
 template <class T>
-T recovery_result(Result<T, std::string> result) {
+T recovery_result(Result<T, std::string> result) {  // NOLINT(performance-unnecessary-value-param): it moves the value
   if (!result.ok()) throw CommandError(result.error());
   return std::move(result).value();
 }

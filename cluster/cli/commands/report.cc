@@ -103,7 +103,7 @@ class ClusterReport {
     add_json("features.json", [&]() -> auto& { return features = call(admin::fetch_upgrade_status); });
     const std::vector<admin::TopicSummary> topics = admin::summarize_topics(cluster.partitions);
     if (!cluster.brokers.empty()) {
-      add_json("topics.json", [&] { return topics; });
+      add_json("topics.json", [&]() -> auto& { return topics; });
       add_json("topic-settings.json", [&] { return fetch_topic_settings(topics); });
     }
     add_json("groups.json", [&]() -> auto& { return groups = call(admin::fetch_groups); });

@@ -19,6 +19,7 @@ def problems(*arguments):
 # ---- Three real nodes
 
 
+@pytest.mark.slow
 def test_three_nodes_and_the_loss_of_one_after_the_other(three):
     at = ["--bootstrap-server", f"localhost:{three[0].port}"]
     with three[0].client() as client:

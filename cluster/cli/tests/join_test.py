@@ -146,6 +146,7 @@ def test_a_node_that_names_its_id_leaves_the_data_of_others_alone(shell):
     assert ready(shell.start(*join, "--set", "node.id=2"))[::2] == (2, "ottla-data-2")
 
 
+@pytest.mark.slow
 def test_a_node_with_a_duplicate_id_names_the_other_node(shell):
     port = ready(shell.start(*FREE_PORT))[1]
     original = ready(shell.start("--join", f"localhost:{port}"))

@@ -104,6 +104,7 @@ def million():
     ],
     ids=["cluster", "list", "describe"],
 )
+@pytest.mark.slow
 def test_a_million_partitions_with_problems_fit_on_a_page(million, command, summary, first_problem):
     million.requests.clear()
     started = time.monotonic()

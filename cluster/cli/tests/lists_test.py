@@ -44,6 +44,7 @@ def has_producer(node, transactional_id):
 @pytest.mark.parametrize(
     ("fault", "reason"), [(signal.SIGSTOP, "does not respond"), (signal.SIGKILL, "is down")], ids=["paused", "killed"]
 )
+@pytest.mark.slow
 def test_the_rest_is_listed_while_a_node_is_away(three, fault, reason):
     at = ["--bootstrap-server", f"127.0.0.1:{three[0].port}"]
     assert eventually(lambda: "Nothing is wrong." in output_of("cluster", *at))

@@ -5,6 +5,7 @@ import signal
 import subprocess
 import time
 
+import pytest
 from node_program import OTTLA, eventually
 
 THROTTLE = "ottla.replication.catch.up.bytes.per.second"
@@ -137,6 +138,7 @@ def test_a_topic_gets_more_partitions_and_another_replication_factor(fleet):
     assert "no partition 5" in refusal(nodes, "topic", "reassign", "orders", "--partition", "5", "--replicas", "1")
 
 
+@pytest.mark.slow
 def test_a_leader_obeys_kafkas_throttle(fleet):
     nodes = fleet().start()
     nodes.run("topic", "create", "orders", "--replication-factor", "1")
@@ -160,6 +162,7 @@ def test_a_leader_obeys_kafkas_throttle(fleet):
     assert eventually(lambda: replicas(nodes, "orders")[0] == [3])
 
 
+@pytest.mark.slow
 def test_a_follower_obeys_kafkas_throttle_for_all_its_leaders_together(fleet):
     nodes = fleet({"ottla.replication.window.bytes": 65536}).start()
     nodes.run("topic", "create", "orders", "--partitions", "2", "--replication-factor", "1")

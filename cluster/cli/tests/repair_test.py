@@ -8,6 +8,7 @@ import signal
 import subprocess
 import time
 
+import pytest
 from full_disk_test import SmallDisk
 from moves_test import RECORDS, fill, has_all_records, partitions, refusal, replicas
 from node_program import eventually
@@ -77,6 +78,7 @@ def test_an_only_replica_drops_its_damaged_records_when_it_is_told_to(fleet):
     assert nodes.run("consume", "orders") == "tea\nsugar\n"
 
 
+@pytest.mark.slow
 def test_a_leader_with_a_truncated_log_says_that_it_waits_and_loses_nothing(fleet):
     nodes = fleet({"min.insync.replicas": 2}).start()
     fill(nodes, "orders", "--partitions", "1", "--replication-factor", "2")

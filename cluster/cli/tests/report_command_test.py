@@ -6,6 +6,7 @@ import stat
 import subprocess
 import tarfile
 
+import pytest
 from node_program import OTTLA, ottla, output_of
 from secure_program import SecureNode
 
@@ -77,6 +78,7 @@ def test_the_rest_is_written_when_no_node_responds(tmp_path):
         assert 2_000_000 < len(tail) <= 2 << 20 and log.read_text().endswith("\n" + tail)
 
 
+@pytest.mark.slow
 def test_a_node_without_a_quorum_is_still_described(three, tmp_path):
     at = ["--bootstrap-server", f"127.0.0.1:{three[0].port}"]
     for other in three[1:]:

@@ -258,6 +258,7 @@ def test_a_recording_of_all_connections_shows_no_secret(cluster):
 
 
 @pytest.mark.not_sanitized("libfaketime and the sanitizer deadlock at the start")
+@pytest.mark.slow
 def test_everything_connects_two_years_later(cluster):
     folders = [os.environ.get("CONDA_PREFIX", "/usr") + "/lib", "/usr/lib/*"]
     library, *_ = (path for folder in folders for path in glob.glob(f"{folder}/faketime/libfaketimeMT.so.1"))

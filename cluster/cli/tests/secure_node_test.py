@@ -187,6 +187,7 @@ def test_the_admin_changes_its_own_password(node, tmp_path, used):
         assert "wrong user or password" in node.topics(tmp_path / "old")
 
 
+@pytest.mark.slow
 def test_a_new_certificate_needs_no_restart(node):
     node.start("--secure")
 

@@ -72,9 +72,9 @@ std::optional<std::string> setting_of_variable(std::string_view variable, std::s
   if (!variable.starts_with(kKafkaPrefix) && !variable.starts_with(kOttlaPrefix)) return std::nullopt;
   if (describes_a_service(variable, value) || std::ranges::count(kVariablesOfCommands, variable) != 0)
     return std::nullopt;
-  const std::string name = dotted_name(variable.substr(kKafkaPrefix.size()));
+  std::string name = dotted_name(variable.substr(kKafkaPrefix.size()));
   if (variable.starts_with(kKafkaPrefix)) return name;
-  const std::string own = "ottla." + name;
+  std::string own = "ottla." + name;
   return find_setting(SettingScope::node, own) == nullptr && parse_setting_name(SettingScope::node, name).ok() ? name
                                                                                                                : own;
 }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include "core/base/assert.h"
+
 namespace ottla::json_schema {
 
 Number::Number(std::string_view json) {
@@ -28,6 +30,7 @@ bool Number::is_multiple_of(const Number& divisor) const {
   if (exponent_ < divisor.exponent_) return false;
   uint64_t modulus = 0;
   for (const char c : divisor.digits_) modulus = modulus * 10 + static_cast<uint64_t>(c - '0');
+  OTTLA_ASSERT(modulus != 0);
   uint64_t rest = 0;
   for (const char c : digits_) rest = (rest * 10 + static_cast<uint64_t>(c - '0')) % modulus;
   // The modulus has fewer than 64 factors of 2 or 5, so more zeros change nothing.

@@ -110,9 +110,11 @@ class MessageEncoder {
 
   // The value of a choice may be given with the name of its branch.
   static const JsonValue& chosen(const MessageLayout& message, const FieldLayout& field, const JsonValue& value) {
+    // NOLINTBEGIN(bugprone-return-const-ref-from-parameter): the value is a part of the caller's document
     if (value.members().size() != 1) return value;
     const JsonValue::Member& only = value.members()[0];
     if (field.message != nullptr && field.message->by_name.contains(only.name)) return value;
+    // NOLINTEND(bugprone-return-const-ref-from-parameter)
     const DataType& choice = *message.record.children[field.index].type;
     return only.name == choice.children[only.value.is_null() ? 0 : 1].name ? only.value : value;
   }

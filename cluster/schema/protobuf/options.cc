@@ -403,6 +403,7 @@ class OptionDecoder {
   [[nodiscard]] std::string name_of(const pb::FieldDescriptor& field, size_t depth) const {
     if (!field.is_extension())
       return std::string(field.type() == FieldType::TYPE_GROUP ? field.message_type()->name() : field.name());
+    // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): later versions return a view
     const std::string name(field.full_name());
     if (depth > 0) return "[" + name + "]";
     // In the package io.confluent, protoc takes confluent.field_meta for io.confluent.field_meta.

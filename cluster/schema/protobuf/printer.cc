@@ -288,7 +288,7 @@ class Printer {
     const bool is_group = proto.type() == FieldProto::TYPE_GROUP;
     if (declared != nullptr) nested.field_message_written();
     start(Section::members);
-    if (is_group) {
+    if (declared != nullptr && is_group) {
       out_ += label_of(proto) + "group " + declared->name();
     } else if (declared != nullptr) {
       out_ += "map<" + type_of(declared->field(0)) + ", " + type_of(declared->field(1)) + "> " + proto.name();

@@ -386,7 +386,7 @@ BatchToValidate ProduceOperation::to_validate(const PartitionStatus& part, const
                         .rules = topic != nullptr ? services_->topic_log_config(*topic) : TopicLogConfig(),
                         .now = services_->wall,
                         .zstd_allowed = context_->version() >= kZstdMinVersion};
-  if (!input.rules.schemas.is_on()) return input;
+  if (topic == nullptr || !input.rules.schemas.is_on()) return input;
   input.topic = topic->name;
   input.image = services_->image;
   input.schemas = part.has_schemas ? lookup_->answer.schemas : services_->schema_lookup->cached();

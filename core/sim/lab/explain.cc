@@ -145,7 +145,7 @@ std::string explain_absence(const LabWorld& world, const LabMember& member, cons
 }  // namespace
 
 std::string explain_member(LabWorld& world, const LabMember& member, const GroupHistory& group) {
-  const std::string name = member.name();
+  const std::string& name = member.name();
   const std::string since = for_ms(world.now() - member.since()) + " ago";
   switch (member.state()) {
     case State::not_started: return name + " begins with the first run.";

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/assert.h"
 #include "core/model/limits.h"
 #include "core/model/settings.h"
 #include "core/model/topic_name.h"
@@ -541,6 +542,7 @@ LabResult<std::string> Lab::last_error(Step& step) {
   const LabMember* which = member(name);
   if (which == nullptr) step.reject("there is no client " + name);
   OTTLA_TRY_DONE(step.end());
+  OTTLA_ASSERT(which != nullptr);
   return which->last_error() == ErrorCode::none ? std::string() : std::string(error_name(which->last_error()));
 }
 
@@ -549,6 +551,7 @@ LabResult<Table> Lab::handled(Step& step) {
   const LabMember* which = member(name);
   if (which == nullptr) step.reject("there is no reader " + name);
   OTTLA_TRY_DONE(step.end());
+  OTTLA_ASSERT(which != nullptr);
   return which->handled();
 }
 
@@ -675,6 +678,7 @@ LabResult<std::string> Lab::run_workload(Step& step) {
     step.reject("there is no workload " + workload.name + "; there is " + join_list(names));
   }
   OTTLA_TRY_DONE(step.end());
+  OTTLA_ASSERT(run_workload != nullptr);
   const RunOutcome outcome = run_workload(
       options_.seed,
       {.machine_count = count, .replication_factor = workload.replication_factor, .trace = options_.trace});

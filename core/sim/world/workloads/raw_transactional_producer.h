@@ -67,7 +67,7 @@ class RawTransactionalProducer {
   // Repeats a request until it succeeds or gets a fatal error; read(response) returns the response's error.
   // Responses to requests of an earlier process are ignored.
   template <class Request, class Response>
-  void send_request(const char* what, ClientTarget to, std::function<void(Request&, wire::Arena&)> build,
+  void send_request(const char* what, const ClientTarget& to, std::function<void(Request&, wire::Arena&)> build,
                     std::function<ErrorCode(const Response&)> read, wire::Version highest, Callback then);
   template <class Request, class Response>
   void send_request(const char* what, TransactionRequestFields fields, wire::Version highest, Callback then,
@@ -147,7 +147,7 @@ class RawTransactionalProducer {
 };
 
 template <class Request, class Response>
-void RawTransactionalProducer::send_request(const char* what, ClientTarget to,
+void RawTransactionalProducer::send_request(const char* what, const ClientTarget& to,
                                             std::function<void(Request&, wire::Arena&)> build,
                                             std::function<ErrorCode(const Response&)> read, wire::Version highest,
                                             Callback then) {
