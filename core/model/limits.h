@@ -382,6 +382,8 @@ inline constexpr size_t kProtobufRangesMax = 1000;            // reserved and ex
 inline constexpr size_t kProtobufImportsMax = 500;            // files that a schema imports, directly or not
 inline constexpr size_t kProtobufImportsSizeMax = 4 * kMiB;   // of their descriptors
 inline constexpr size_t kProtobufIncompatibilitiesMax = 100;  // that are reported
+// A reference may bring its own descriptor.proto, whose binary form has at most this size.
+inline constexpr size_t kProtobufOptionsFileSizeMax = 32 * kKiB;
 // A decoder passes on absent fields, too. A payload may have this many fields, and more for each of its bytes.
 inline constexpr size_t kProtobufFieldsMin = 1'000'000;
 inline constexpr size_t kProtobufFieldsPerByte = 64;

@@ -25,7 +25,7 @@ class LinkInput {
  public:
   explicit LinkInput(const FileProto& file)
       : is_proto3_(file.syntax() == "proto3"),
-        may_declare_options_(file.dependency().empty() && file.ByteSizeLong() <= size_t{32768}) {}
+        may_declare_options_(file.dependency().empty() && file.ByteSizeLong() <= limits::kProtobufOptionsFileSizeMax) {}
 
   void prepare(FileProto& file) {
     const bool is_lite = file.options().optimize_for() == pb::FileOptions::LITE_RUNTIME;
@@ -46,7 +46,8 @@ class LinkInput {
     // Later versions make a dynamic message of such a type, and recurse through all types that it uses.
     const bool is_options = name.starts_with("google.protobuf.") && name.ends_with("Options");
     if (is_options && !may_declare_options_) {
-      refuse({name, " expects a file without imports, of at most ", std::to_string(size_t{32768}), " bytes"});
+      refuse({name, " expects a file without imports, of at most ", std::to_string(limits::kProtobufOptionsFileSizeMax),
+              " bytes"});
     }
     std::map<int, std::string_view> numbers;
     std::map<std::string, std::string_view> folded_names;
