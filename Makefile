@@ -53,9 +53,13 @@ test-all: ## add the slow tests: all clients, Kafka's tools, Apache Kafka, fault
 	@.ci/build test microbench
 	@.ci/test test-all
 
-asan tsan: ## run tests under the address and undefined behaviour sanitizers, or under the thread sanitizer
-	$(call for_tests,$@,build/$@,clang,)
-	@.ci/test $@
+asan: ## run the quick tests and those of security under the address and undefined behaviour sanitizers
+	$(call for_tests,asan,build/asan,java clang,all-clients)
+	@.ci/test asan
+
+tsan: ## run the tests of all that has threads under the thread sanitizer
+	$(call for_tests,tsan,build/tsan,clang,)
+	@.ci/test tsan
 
 lint: ## run the hooks of pre-commit and clang-tidy; SINCE=commit gives clang-tidy only the files that changed
 	@.ci/setup build python test lint
@@ -71,7 +75,7 @@ stress: ## run one kind of test for long; COUNT sets its seeds, rounds or second
 
 seeds = @.ci/setup build test$(then)@.ci/build test $1$(then)@OTTLA_SEEDS=$(or $(COUNT),$3) OTTLA_FIRST_SEED=$(or $(SEED),$4) \
   OTTLA_TRACE=$(TRACE) $5 build/release/test/$1 --gtest_filter=$2
-long = $(then)@ulimit -n "$$(ulimit -Hn)"; $(pytest) -s -rs --stress $(call option,--count,$(COUNT)) $1
+long = $(then)@ulimit -n "$$(ulimit -Hn)"; $(pytest) -s -rs -o faulthandler_timeout=0 --stress $(call option,--count,$(COUNT)) $1
 stress.sim = $(call seeds,core_sim_world_test,Simulation.violates_no_invariant_in_any_seed,10000,1001)
 stress.sim-disks = $(call seeds,core_sim_world_test,Simulation.violates_no_invariant_in_any_seed,10000,1001,OTTLA_DISKS=1)
 stress.sim-queues = $(call seeds,core_sim_world_test,ShareSimulation.violates_no_invariant_in_any_seed,10000,1001)

@@ -1,5 +1,5 @@
 /* The codes of errors: Kafka's from -1 up, Ottla's own below. Made from the table in the code;
- * `OTTLA_UPDATE_PAGES=1 build/release/test/capi_test --gtest_filter='ErrorCodes.*'` regenerates it. */
+ * `OTTLA_UPDATE=1 build/release/test/capi_test --gtest_filter='ErrorCodes.*'` regenerates it. */
 #ifndef OTTLA_ERROR_CODES_H
 #define OTTLA_ERROR_CODES_H
 

@@ -16,7 +16,7 @@ jobs:
       - run: apt-get update && apt-get install -y --no-install-recommends git make ca-certificates
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: bash .ci/run
+      - run: SINCE=HEAD bash .ci/run  # the next job gives clang-tidy all files
   lint:
     runs-on: ubuntu-latest
     container: debian:12
@@ -29,8 +29,9 @@ jobs:
     runs-on: ubuntu-latest
     container: debian:12
     strategy:
+      fail-fast: false
       matrix:
-        target: [asan, tsan, fuzz]
+        target: [asan, tsan, stress WHAT=fuzz]
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends git make ca-certificates
       - uses: actions/checkout@v4

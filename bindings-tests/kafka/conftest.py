@@ -27,6 +27,7 @@ QUICK_FILES = (
     "several_nodes",
     "inject",
 )
+SECURITY_FILES = ("certificates", "sasl", "authorization", "secure", "tokens")
 SETTINGS = {"group.share.min.record.lock.duration.ms": 1000}
 
 
@@ -156,6 +157,8 @@ def pytest_collection_modifyitems(config, items):
     for item in items:
         if item.path.parent == HERE and not is_quick(item):
             item.add_marker(pytest.mark.slow)
+            if item.path.stem.removesuffix("_test") in SECURITY_FILES:
+                item.add_marker(pytest.mark.security)
     if suite.options.secure:
         suite.deselect(config, items, lambda item: not can_authenticate(item))
 

@@ -7,7 +7,7 @@ namespace ottla {
 std::string render_error_codes() {
   std::string text =
       "/* The codes of errors: Kafka's from -1 up, Ottla's own below. Made from the table in the code;\n"
-      " * `OTTLA_UPDATE_PAGES=1 build/release/test/capi_test --gtest_filter='ErrorCodes.*'` regenerates it. */\n"
+      " * `OTTLA_UPDATE=1 build/release/test/capi_test --gtest_filter='ErrorCodes.*'` regenerates it. */\n"
       "#ifndef OTTLA_ERROR_CODES_H\n"
       "#define OTTLA_ERROR_CODES_H\n"
       "\n"

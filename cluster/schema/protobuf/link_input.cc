@@ -44,7 +44,7 @@ class LinkInput {
 
   void prepare_message(pb::DescriptorProto& message, const std::string& name) {
     // Later versions make a dynamic message of such a type, and recurse through all types that it uses.
-    const bool is_options = name.starts_with("google.protobuf.") && name.ends_with("Options");
+    const bool is_options = name == "google.protobuf." + message.name() && name.ends_with("Options");
     if (is_options && !may_declare_options_) {
       refuse({name, " expects a file without imports, of at most ", std::to_string(limits::kProtobufOptionsFileSizeMax),
               " bytes"});

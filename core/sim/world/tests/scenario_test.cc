@@ -32,7 +32,7 @@ ScenarioResult run(std::string_view text, uint64_t seed) {
 
 class ScenarioFile : public testing::TestWithParam<std::filesystem::path> {};
 
-// With OTTLA_RECORD_SCENARIOS set, the test writes the files instead. Look at what has changed then.
+// With OTTLA_UPDATE set, the test writes the files instead. Look at what has changed then.
 TEST_P(ScenarioFile, gives_the_responses_of_the_file_for_every_seed) {
   std::ostringstream text;
   text << std::ifstream(GetParam()).rdbuf();
