@@ -59,7 +59,7 @@ const firstOf = (names = []) =>
     ? h("i", "none")
     : names.slice(0, 8).join(", ") + (names.length > 8 ? ` and ${names.length - 8} more` : "");
 
-/** @param {{topic: string, partition: number}} one */
+/** @param {{topic: string, partition: number}} partition */
 const partitionName = (partition) => `${partition.topic}-${partition.partition}`;
 
 /** @param {any} group a share group of a cluster that counts these records */
