@@ -41,6 +41,8 @@ target_compile_options(ottla_flags INTERFACE -Wall -Wextra -Wpedantic -Wconversi
                                              $<$<COMPILE_LANGUAGE:CXX>:-Wnon-virtual-dtor> -Wimplicit-fallthrough -Wundef)
 # In a unity batch a local name may be that of a constant in another file, which plain -Wshadow would report.
 target_compile_options(ottla_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wshadow=local>)
+# GCC warns wrongly where a std::variant or kj::Maybe without a value is moved, and each version in other places.
+target_compile_options(ottla_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 # GCC collects its garbage less often, and compiles a sixth faster.
 target_compile_options(ottla_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=786432>)
 if(OTTLA_WERROR)
@@ -156,8 +158,6 @@ ottla_module(cluster/cli  USES core/base core/model core/io core/os core/record 
 ottla_module(capi USES core/base core/model core/client core/record core/os core/json core/http core/registry core/sim/lab cluster/schema cluster/admin cluster/client cluster/console cluster/embedded LINKS ottla_headers)
 include(.cmake/embed.cmake)
 
-# GCC 12 warns wrongly where an empty std::variant or kj::Maybe that could hold a PeerMessage is moved, also inside KJ.
-target_compile_options(cluster_rpc PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 # The linker takes the test's own copy of each template that the libraries use too. Unoptimised, those slow every seed.
 if(TARGET core_sim_world_test)
   target_compile_options(core_sim_world_test PRIVATE -O1)

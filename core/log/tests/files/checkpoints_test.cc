@@ -77,7 +77,7 @@ TEST(PartitionMetadata, reads_and_writes_kafkas_text) {
   EXPECT_EQ(golden.expected["file"], kPartitionMetadataFile);
   const auto id = decode_partition_metadata(BytesView::of(golden.bytes));
   ASSERT_TRUE(id.ok()) << error_of(id);
-  EXPECT_EQ(id->text(), golden.expected["topicId"]);
+  EXPECT_EQ(golden.expected["topicId"], id->text());
   EXPECT_EQ(written_by([&](BytesBuffer& out) { encode_partition_metadata(*id, out); }), golden.bytes);
 }
 
