@@ -15,7 +15,7 @@ from helpers import ROOT, responds
 pytestmark = pytest.mark.not_sanitized("it checks the files and the types of the wheel as it is shipped")
 
 PACKAGE = pathlib.Path(ottla.__file__).parent
-INSTALLED_MIB_MAX = 37
+OWN_MIB_MAX = 31  # without the system's libraries, whose sizes differ; abi_test.py limits which they are
 
 
 def run(*command, code=0, **options):
@@ -69,8 +69,8 @@ def test_the_package_has_no_superfluous_files():
     names = {file.name for file in PACKAGE.rglob("*") if file.is_file() and "__pycache__" not in file.parts}
     sources = {file.name for file in (ROOT / "python" / "ottla").rglob("*") if file.is_file()}
     assert names - sources == {"ottla", next(PACKAGE.glob("_native*.so")).name, "libottla.so.0"}
-    files = [pathlib.Path(file.locate()) for file in importlib.metadata.files("ottla")]
-    assert sum(file.stat().st_size for file in files if file.exists()) < INSTALLED_MIB_MAX << 20
+    files = [pathlib.Path(file.locate()) for file in importlib.metadata.files("ottla") if file.parts[0] != "ottla.libs"]
+    assert sum(file.stat().st_size for file in files if file.exists()) < OWN_MIB_MAX << 20
 
 
 def script():
