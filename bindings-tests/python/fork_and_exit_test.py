@@ -6,6 +6,7 @@ import time
 
 import ottla
 import pytest
+from helpers import needs_threads_in_a_fork
 
 SECONDS = 30
 
@@ -42,6 +43,7 @@ def in_child(call):
 
 
 def test_a_forked_child_has_a_connection_of_its_own(topic):
+    needs_threads_in_a_fork()
     topic.send("parent").result()
     assert in_child(lambda: (topic.send("child").result(SECONDS).offset, values(topic))) == "(1, ['parent', 'child'])"
     topic.send("parent again").result()
@@ -49,6 +51,7 @@ def test_a_forked_child_has_a_connection_of_its_own(topic):
 
 
 def test_unsent_records_stay_the_parents(script, servers, topic):
+    needs_threads_in_a_fork()
     program = script(f"""
 import os, ottla, sys
 some = ottla.connect({servers!r}, linger_ms=60_000).topic({topic.name!r})

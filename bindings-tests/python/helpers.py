@@ -7,6 +7,9 @@ import subprocess
 import sys
 import time
 
+import pytest
+import suite
+
 ROOT = pathlib.Path(__file__).parents[2]
 API_VERSIONS_REQUEST = bytes.fromhex("0000000a001200000000004dffff")  # ApiVersions 0, correlation 77
 SECONDS = 30
@@ -49,6 +52,11 @@ def is_free(servers):
         except OSError:
             return False
     return True
+
+
+def needs_threads_in_a_fork():
+    if suite.cmake_variable("OTTLA_SANITIZE") == "thread":
+        pytest.skip("this machine cannot start threads in a fork under the thread sanitizer")
 
 
 def enable_ctrl_c():

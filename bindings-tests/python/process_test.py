@@ -9,7 +9,7 @@ import weakref
 
 import ottla
 import pytest
-from helpers import is_free, responds
+from helpers import is_free, needs_threads_in_a_fork, responds
 
 CYCLES = 1000
 
@@ -119,6 +119,8 @@ BODIES = {
 @pytest.mark.skipif("not hasattr(os, 'waitstatus_to_exitcode')")
 @pytest.mark.parametrize("what", BODIES)
 def test_a_fork_leaves_the_parents_cluster_alone(script, temporary, what):
+    if what == "opens its own":
+        needs_threads_in_a_fork()
     program = script(FORKED.replace("BODY", BODIES[what]), "-X", "dev", "-W", "ignore::DeprecationWarning")
     assert program.line() == "child 7 True"
     _, err = program.end()

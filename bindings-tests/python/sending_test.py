@@ -7,7 +7,7 @@ import threading
 
 import ottla
 import pytest
-from helpers import SECONDS
+from helpers import SECONDS, needs_threads_in_a_fork
 
 METHODS = ["fork", "spawn", "forkserver"]
 
@@ -93,6 +93,8 @@ def program(script, servers, topic, tmp_path):
     """
 
     def run(main, method="fork", more="", before=""):
+        if method == "fork":
+            needs_threads_in_a_fork()
         parts = {
             "MORE": more,
             "BEFORE": before,
