@@ -119,7 +119,7 @@ BODIES = {
 @pytest.mark.skipif("not hasattr(os, 'waitstatus_to_exitcode')")
 @pytest.mark.parametrize("what", BODIES)
 def test_a_fork_leaves_the_parents_cluster_alone(script, temporary, what):
-    if what == "opens its own":
+    if what in ("closes", "opens its own"):
         needs_threads_in_a_fork()
     program = script(FORKED.replace("BODY", BODIES[what]), "-X", "dev", "-W", "ignore::DeprecationWarning")
     assert program.line() == "child 7 True"
