@@ -285,10 +285,10 @@ class Printer {
 
   void field(const FieldProto& proto, NestedMessages& nested) {
     const pb::DescriptorProto* declared = nested.declared_by(proto);
-    const bool is_group = proto.type() == FieldProto::TYPE_GROUP;
+    const bool is_group = declared != nullptr && proto.type() == FieldProto::TYPE_GROUP;
     if (declared != nullptr) nested.field_message_written();
     start(Section::members);
-    if (declared != nullptr && is_group) {
+    if (is_group) {
       out_ += label_of(proto) + "group " + declared->name();
     } else if (declared != nullptr) {
       out_ += "map<" + type_of(declared->field(0)) + ", " + type_of(declared->field(1)) + "> " + proto.name();
