@@ -1,6 +1,6 @@
 """Everyone relies on the test runner, so it must notice each way in which a test can get lost."""
 
-import os
+import subprocess
 import sys
 
 import pytest
@@ -88,13 +88,26 @@ def test_a_command_that_does_not_exist_fails(tmp_path):
     assert runner.run("some", ["no-such-program"], tmp_path).failed
 
 
-def test_a_report_of_a_sanitizer_fails_the_run(tmp_path, monkeypatch):
-    monkeypatch.setattr(os, "environ", {})
+RACE = """#include <pthread.h>
+#include <unistd.h>
+int count;
+void* add(void* unused) { ++count; return unused; }
+int main(void) { pthread_t other; pthread_create(&other, 0, add, 0); FIRST; usleep(100000); add(0); LAST; }
+"""
+
+
+@pytest.mark.slow  # it needs Clang
+@pytest.mark.parametrize("joins, reports", [("FIRST", 0), ("LAST", 1)])
+def test_a_data_race_fails_the_run_although_its_test_passes(tmp_path, monkeypatch, joins, reports):
+    (tmp_path / "race.c").write_text(RACE.replace(joins, "pthread_join(other, 0)"))
+    subprocess.run(["clang", "-fsanitize=thread", "-w", "-DFIRST=", "-DLAST=", "race.c"], cwd=tmp_path, check=True)
+    for name in ("ASAN", "UBSAN", "TSAN"):
+        monkeypatch.setenv(f"{name}_OPTIONS", "")  # so that they are restored
     runner.watch_sanitizers(tmp_path / "reports")
-    assert all(f"log_path={tmp_path}/reports/" in os.environ[f"{name}SAN_OPTIONS"] for name in ("A", "UB", "T"))
-    assert runner.sanitizer_reports(tmp_path / "reports") == Outcome()
-    (tmp_path / "reports/report.7").write_text("SUMMARY: data race")
-    assert runner.sanitizer_reports(tmp_path / "reports").failed[0][1] == "SUMMARY: data race"
+    passed = ctest(tmp_path, "./a.out; exit 0")
+    found = runner.sanitizer_reports(tmp_path / "reports")
+    assert passed == Outcome(passed=2) and ["data race" in said for _, said in found.failed] == [True] * reports
+    assert runner.verdict([passed, found], is_strict=False) == reports
 
 
 @pytest.mark.parametrize(
