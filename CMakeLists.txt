@@ -48,7 +48,7 @@ target_compile_options(ottla_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=gg
 if(OTTLA_WERROR)
   target_compile_options(ottla_flags INTERFACE -Werror)
 endif()
-# The hardening that distributions give their packages, for the code that is shipped. It costs under 2 %.
+# The hardening that distributions give their packages, for the code that is shipped.
 add_library(ottla_hardening INTERFACE)
 if(CMAKE_BUILD_TYPE STREQUAL Release AND NOT OTTLA_SANITIZE)
   target_compile_options(ottla_hardening INTERFACE -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fstack-clash-protection)
