@@ -283,7 +283,8 @@ def test_transactions_are_atomic(run):
                             if attempts in failures:
                                 raise KeyError("once")
                     is_done = True
-        assert sorted([record.value async for record in copy.read()]) == list(range(30))
+        async with kafka.transactional(orders.name):  # it waits for the markers
+            assert sorted([record.value async for record in copy.read()]) == list(range(30))
         assert attempts >= 8 and await kafka.group(orders.name).lag() == 0
 
     run(test)
