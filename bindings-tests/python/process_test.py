@@ -39,9 +39,11 @@ def test_a_cluster_in_a_cycle_with_its_log_is_collected():
     holder = Holder()
     holder.cluster = ottla.Cluster(log=holder.log)
     servers, alive = holder.cluster.bootstrap_servers, weakref.ref(holder)
-    with pytest.warns(ResourceWarning):
+    with pytest.warns(ResourceWarning) as caught:
         del holder
         gc.collect()
+    caught.clear()  # the warning has the cluster as its source
+    gc.collect()
     assert alive() is None and is_free(servers)
 
 

@@ -239,7 +239,8 @@ def test_the_prompt_completes_and_remembers_statements(servers, kafka, orders, t
     with terminal(servers) as shell:
         shell.type("sele\t max(o.amo\t) AS m\n", "  -> ")
         assert "\n m\n10\n(1 row)\n" in shell.type("\tFROM ord\t o;\n")
-        assert "\n(1 row)\n" in shell.type("FROM page\t v WHERE brow\t = 'lynx' AND v.gr\t = 3;\n")
+        # libedit draws the prompt again when a completion changes what was typed, but not on a new line.
+        assert "\n(1 row)\n" in shell.type("FROM page\t v WHERE brow\t = 'lynx' AND v.gr\t = 3;\n", "\nsql> ")
         assert "Streams: 1" in shell.type("SHOW STREAMS;\n")
         shell.type("\x04", "\n")
         assert shell.process.wait(SECONDS) == 0

@@ -4,6 +4,7 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 
 #include <cerrno>
@@ -195,6 +196,13 @@ void set_keepalive_timeout(const FileDescriptor& socket, Duration timeout) {
   set(socket.number(), IPPROTO_TCP, TCP_KEEPIDLE, kOn);
   set(socket.number(), IPPROTO_TCP, TCP_KEEPINTVL, kOn);
   set(socket.number(), IPPROTO_TCP, TCP_KEEPCNT, static_cast<int>(timeout.s()) - 1);
+}
+
+void raise_descriptor_limit() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  limit.rlim_cur = limit.rlim_max;
+  (void)::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
 }  // namespace ottla

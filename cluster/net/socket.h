@@ -65,4 +65,8 @@ Result<FileDescriptor, int> connect_to(const SocketAddress& to, Duration timeout
 // Sets the same timeout on an accepted socket.
 void set_keepalive_timeout(const FileDescriptor& socket, Duration timeout);
 
+// Raises the process's soft limit on descriptors to its hard limit. The soft limit protects programs that use select(),
+// so a library must not call this.
+void raise_descriptor_limit();
+
 }  // namespace ottla

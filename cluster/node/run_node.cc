@@ -2,7 +2,6 @@
 
 #include <malloc.h>
 #include <signal.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -12,6 +11,7 @@
 #include "cluster/net/job_threads.h"
 #include "cluster/net/loop.h"
 #include "cluster/net/service_notifier.h"
+#include "cluster/net/socket.h"
 #include "cluster/node/local/local_nodes.h"
 #include "cluster/node/log_line.h"
 #include "cluster/node/membership/startup_logger.h"
@@ -39,14 +39,6 @@ void set_up_heap(size_t loop_count) {
   (void)::mallopt(M_MMAP_THRESHOLD, 64 * 1024 * 1024);
   (void)::mallopt(M_TRIM_THRESHOLD, 16 * 1024 * 1024);
   if (loop_count == 1) (void)::mallopt(M_ARENA_MAX, 2);
-}
-
-// The soft limit protects programs that use select(). We do not, so we take the hard limit.
-void raise_descriptor_limit() {
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  limit.rlim_cur = limit.rlim_max;
-  (void)::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
 std::string joined(const std::vector<std::string>& parts) {

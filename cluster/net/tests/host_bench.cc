@@ -3,7 +3,6 @@
 // minute.
 //
 // A frame is u32 size, u32 kind (0 append, 1 fetch) and payload, both numbers in the machine's byte order.
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <time.h>
 
@@ -18,6 +17,7 @@
 #include <vector>
 
 #include "cluster/net/host.h"
+#include "cluster/net/socket.h"
 #include "cluster/net/tests/test_client_testing.h"
 #include "core/base/crc32c.h"
 #include "core/os/posix_clock.h"
@@ -203,10 +203,7 @@ class Bench {
 };
 
 void run() {
-  rlimit files{};
-  ::getrlimit(RLIMIT_NOFILE, &files);
-  files.rlim_cur = files.rlim_max;
-  ::setrlimit(RLIMIT_NOFILE, &files);
+  raise_descriptor_limit();
   constexpr size_t kTotal = size_t{1} << 30;
   for (int round = 0; round < 3; ++round) {
     Bench().produce(1 << 20, 5, kTotal);

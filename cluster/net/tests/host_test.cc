@@ -8,6 +8,7 @@
 #include <fstream>
 #include <thread>
 
+#include "cluster/net/socket.h"
 #include "cluster/net/tests/test_client_testing.h"
 #include "core/os/posix_clock.h"
 #include "core/os/posix_disk.h"
@@ -313,6 +314,7 @@ TEST_F(HostQuotas, change_while_it_runs) {
 // --- Many
 
 TEST(HostManyClients, five_thousand_idle_connections_never_wake_the_loop) {
+  raise_descriptor_limit();
   EchoHost host;
   constexpr size_t kIdle = 5000;
   std::vector<std::unique_ptr<TestClient>> idle;

@@ -3,7 +3,6 @@
 // alternates between the two. It repeats the measurement until it passes or time is up. Differences below kNoise are
 // the scheduler's.
 #include <gtest/gtest.h>
-#include <sys/resource.h>
 
 #include <algorithm>
 #include <atomic>
@@ -11,6 +10,7 @@
 #include <functional>
 #include <thread>
 
+#include "cluster/net/socket.h"
 #include "cluster/net/tests/test_client_testing.h"
 #include "cluster/node/tests/hostile_frames_testing.h"
 #include "cluster/node/tests/node_process_testing.h"
@@ -69,10 +69,7 @@ constexpr int kSlowdownMax = OTTLA_SANITIZED ? 25 : 5;
 class ManyClients : public testing::Test {
  protected:
   void SetUp() override {
-    rlimit limit{};
-    ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &limit), 0);
-    limit.rlim_cur = limit.rlim_max;
-    ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &limit), 0);
+    raise_descriptor_limit();
     ASSERT_TRUE(node_.start());
     ASSERT_TRUE(quiet_node_.start());
     good_.emplace(node_.port());

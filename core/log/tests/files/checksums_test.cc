@@ -101,7 +101,7 @@ TEST(ChunkSums, keep_whole_chunks_when_truncated_anywhere) {
     const int64_t kept = checksums.truncate(position);
     RC_ASSERT(kept <= position);
     RC_ASSERT(kept == checksums.covered_end());
-    RC_ASSERT(kept == static_cast<int64_t>(segment.bytes.size()) || segment.appended.chunk_at(kept)->end > position);
+    if (kept != static_cast<int64_t>(segment.bytes.size())) RC_ASSERT(segment.appended.chunk_at(kept)->end > position);
     for (size_t i = 0; i < segment.ends.size(); ++i) {
       const int64_t start = i == 0 ? 0 : segment.ends[i - 1];
       if (start < kept) continue;
