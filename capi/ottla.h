@@ -45,7 +45,7 @@
  *    never closes it. A queue has a bound, and an operation that would exceed it fails at once with
  *    OTTLA_ERROR_QUEUE_FULL.
  *
- * 8. BATCHES. Records are read in batches (ottla_batch), never one call for each record. A batch is a table of columns
+ * 8. BATCHES. Records are read in batches (ottla_batch), so a record needs no call of its own. A batch is a table of columns
  *    (offsets, timestamps, keys, ...). One call returns one column as arrays that belong to the batch and are valid
  *    until it is destroyed. Records are written one by one, and the library gathers them into batches.
  *
@@ -543,13 +543,14 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_open_transactional(ottla_c
 /* Begins a transaction. All records that are sent until its end are in it. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_begin_transaction(ottla_producer* producer) OTTLA_NOEXCEPT;
 
-/* Has the transaction commit `next_offset` for the consumer's group, so after an abort the records before it are
- * redelivered. Do not call ottla_consumer_store_offset for them; after the commit call ottla_consumer_mark_committed.
- * (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_offset_to_transaction(ottla_producer* producer,
-                                                                                 ottla_consumer* consumer,
-                                                                                 const char* topic, int32_t partition,
-                                                                                 int64_t next_offset) OTTLA_NOEXCEPT;
+/* Has the transaction commit the offsets after the consumer's unacknowledged records. Do not acknowledge those. Call
+ * ottla_consumer_mark_committed after the commit, or ottla_consumer_rewind after an abort. It fails with
+ * UNKNOWN_MEMBER_ID if the consumer has lost some of these records to another member; then abort.
+ *
+ * Call ottla_consumer_commit between this call and the commit of the transaction. It waits for a commit of the consumer
+ * that is under way, which could replace the transaction's offsets with older ones. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_offsets_to_transaction(
+    ottla_producer* producer, ottla_consumer* consumer) OTTLA_NOEXCEPT;
 
 /* Has the transaction commit `next_offset` for a group that has no members. All offsets of a transaction belong to one
  * group, and to any topics. (since 0.1) */
@@ -618,13 +619,28 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_open(ottla_client* client,
                                                            const char* const* topics, bool follow,
                                                            ottla_consumer** consumer) OTTLA_NOEXCEPT;
 
-/* Returns the next records, and waits for them up to `wait_ms`. `batch` is NULL if none arrived in time, or when
- * everything is read: then `at_end` is true. A partition moves to another member only when all its polled records are
- * acknowledged. If the caller neither polls nor acknowledges for max.poll.interval.ms, the member leaves the group,
- * logs a warning, and rejoins at the next call. A batch has at most max.poll.records records, if that is set.
+/* Returns up to `record_count_max` records, and waits for the first up to `wait_ms`. max.poll.records limits them too,
+ * if it is set. `batch` is NULL if none arrived in time, or when everything is read: then `at_end` is true. A partition
+ * moves to another member only when all its polled records are acknowledged. If the caller neither polls nor
+ * acknowledges for max.poll.interval.ms, the member leaves the group, logs a warning, and rejoins at the next call.
+ *
+ * The consumer knows which records it has returned, so the caller needs no buffer and no offsets of its own. A polled
+ * record is current until ottla_consumer_advance, and processed from then on. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_poll(ottla_consumer* consumer, size_t record_count_max,
+                                                           int64_t wait_ms, ottla_batch** batch,
+                                                           bool* at_end) OTTLA_NOEXCEPT;
+
+/* Marks the current records as processed. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_advance(ottla_consumer* consumer) OTTLA_NOEXCEPT;
+
+/* Acknowledges the processed records. If they have led to records that are sent, wait until those are stored.
  * (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_poll(ottla_consumer* consumer, int64_t wait_ms,
-                                                           ottla_batch** batch, bool* at_end) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_ack_processed(ottla_consumer* consumer) OTTLA_NOEXCEPT;
+
+/* Has the next polls return the current records again, and with `processed_too` all that are not acknowledged.
+ * (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_rewind(ottla_consumer* consumer,
+                                                             bool processed_too) OTTLA_NOEXCEPT;
 
 /* Whether the records of the last poll are still assigned to this member. If not, because its session or
  * max.poll.interval.ms has expired, another member gets them too, and the caller should skip the rest of the batch.
@@ -643,16 +659,15 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_store_offset(ottla_consume
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_ack(ottla_consumer* consumer, const char* topic,
                                                           int32_t partition, int64_t offset) OTTLA_NOEXCEPT;
 
-/* Records that a transaction has committed `next_offset` (ottla_producer_send_offset_to_transaction), so that the
- * consumer need not. (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_mark_committed(ottla_consumer* consumer, const char* topic,
-                                                                     int32_t partition,
-                                                                     int64_t next_offset) OTTLA_NOEXCEPT;
+/* Records that the transaction has committed the offsets of ottla_producer_send_offsets_to_transaction. This
+ * acknowledges their records. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_mark_committed(ottla_consumer* consumer) OTTLA_NOEXCEPT;
 
 /* Commits the stored offsets now, and waits up to `wait_ms` for the response. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_commit(ottla_consumer* consumer, int64_t wait_ms) OTTLA_NOEXCEPT;
 
-/* Commits and leaves the group. Closing twice is allowed. (since 0.1) */
+/* Commits and leaves the group. A poll that waits in another thread fails with CLOSED. Closing twice is allowed.
+ * (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_close(ottla_consumer* consumer) OTTLA_NOEXCEPT;
 
 /* For event loops, which must not wait. Adds one event with the tag to the queue as soon as ottla_consumer_poll should
@@ -660,9 +675,10 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_close(ottla_consumer* cons
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_notify_readable(ottla_consumer* consumer, ottla_queue* queue,
                                                                       uint64_t tag) OTTLA_NOEXCEPT;
 
-/* Commits without waiting. An event with the tag reports the result. (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_commit_async(ottla_consumer* consumer, ottla_queue* queue,
-                                                                   uint64_t tag) OTTLA_NOEXCEPT;
+/* Commits without waiting, and retries for `timeout_ms`, or at least 5 s. An event with the tag reports the result.
+ * (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_commit_async(ottla_consumer* consumer, int64_t timeout_ms,
+                                                                   ottla_queue* queue, uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Commits and leaves the group without waiting. An event with the tag reports the result of the commit, once the member
  * has left. The consumer counts as closed at once. (since 0.1) */
@@ -704,7 +720,8 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_poll_rebalance(ottla_consu
 
 /* The functions for single partitions fail with INVALID_STATE if the partition is not assigned to the consumer. */
 
-/* Sets the position of the partition. Store the offsets of processed records first. (since 0.1) */
+/* Sets the position of the partition. It is committed once the polled records below it are acknowledged.
+ * (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_seek(ottla_consumer* consumer, const char* topic,
                                                            int32_t partition, int64_t offset) OTTLA_NOEXCEPT;
 
@@ -746,10 +763,6 @@ OTTLA_API const char* ottla_batch_topic(const ottla_batch* batch) OTTLA_NOEXCEPT
 
 /* The partition of all records in the batch. (since 0.1) */
 OTTLA_API int32_t ottla_batch_partition(const ottla_batch* batch) OTTLA_NOEXCEPT;
-
-/* For a consumer's batch: how often the member had joined its group by then, from 1 on. The records of an earlier
- * incarnation belong to other members by now. 0 for other batches. (since 0.1) */
-OTTLA_API int64_t ottla_batch_member_incarnation(const ottla_batch* batch) OTTLA_NOEXCEPT;
 
 /* The offsets. (since 0.1) */
 OTTLA_API const int64_t* ottla_batch_offsets(const ottla_batch* batch) OTTLA_NOEXCEPT;

@@ -425,7 +425,6 @@ class Batch {
   [[nodiscard]] size_t size() const noexcept { return ottla_batch_count(handle_.get()); }
   [[nodiscard]] std::string_view topic() const noexcept { return ottla_batch_topic(handle_.get()); }
   [[nodiscard]] int32_t partition() const noexcept { return ottla_batch_partition(handle_.get()); }
-  [[nodiscard]] int64_t member_incarnation() const noexcept { return ottla_batch_member_incarnation(handle_.get()); }
   [[nodiscard]] int64_t offset(size_t index) const noexcept { return ottla_batch_offsets(handle_.get())[index]; }
   [[nodiscard]] int64_t timestamp(size_t index) const noexcept { return ottla_batch_timestamps(handle_.get())[index]; }
   // Only for the batches of a Worker.
@@ -562,9 +561,9 @@ class Consumer {
   }
 
   // The next records. Empty if none came in time, or when everything is read: then at_end() is true.
-  [[nodiscard]] Batch poll(int64_t wait_ms) {
+  [[nodiscard]] Batch poll(int64_t wait_ms, size_t record_count_max = SIZE_MAX) {
     ottla_batch* batch = nullptr;
-    throw_if(ottla_consumer_poll(handle_.get(), wait_ms, &batch, &at_end_));
+    throw_if(ottla_consumer_poll(handle_.get(), record_count_max, wait_ms, &batch, &at_end_));
     return Batch(batch);
   }
   [[nodiscard]] bool at_end() const noexcept { return at_end_; }
@@ -602,18 +601,21 @@ class Consumer {
   void ack(const std::string& topic, int32_t partition, int64_t offset) const {
     throw_if(ottla_consumer_ack(handle_.get(), topic.c_str(), partition, offset));
   }
-  // A transaction has committed this offset (send_offset_to_transaction).
-  void mark_committed(const std::string& topic, int32_t partition, int64_t next_offset) const {
-    throw_if(ottla_consumer_mark_committed(handle_.get(), topic.c_str(), partition, next_offset));
-  }
+  // The polled records are processed (ottla_consumer_advance).
+  void advance() const { throw_if(ottla_consumer_advance(handle_.get())); }
+  void ack_processed() const { throw_if(ottla_consumer_ack_processed(handle_.get())); }
+  // The next polls return unacknowledged records again (ottla_consumer_rewind).
+  void rewind(bool processed_too) const { throw_if(ottla_consumer_rewind(handle_.get(), processed_too)); }
+  // The transaction has committed the offsets of send_offsets_to_transaction().
+  void mark_committed() const { throw_if(ottla_consumer_mark_committed(handle_.get())); }
   void commit(int64_t wait_ms) const { throw_if(ottla_consumer_commit(handle_.get(), wait_ms)); }
   void close() const { throw_if(ottla_consumer_close(handle_.get())); }
   // The same without waiting: an event with the tag reports the result.
   void notify_readable(const Queue& queue, uint64_t tag) const {
     throw_if(ottla_consumer_notify_readable(handle_.get(), queue.handle(), tag));
   }
-  void commit_async(const Queue& queue, uint64_t tag) const {
-    throw_if(ottla_consumer_commit_async(handle_.get(), queue.handle(), tag));
+  void commit_async(int64_t timeout_ms, const Queue& queue, uint64_t tag) const {
+    throw_if(ottla_consumer_commit_async(handle_.get(), timeout_ms, queue.handle(), tag));
   }
   void close_async(const Queue& queue, uint64_t tag) const {
     throw_if(ottla_consumer_close_async(handle_.get(), queue.handle(), tag));
@@ -724,12 +726,10 @@ class Worker {
   bool at_end_ = false;
 };
 
-// Has the producer's transaction commit `next_offset` for the consumer's group
-// (ottla_producer_send_offset_to_transaction).
-inline void send_offset_to_transaction(const Producer& producer, const Consumer& consumer, const std::string& topic,
-                                       int32_t partition, int64_t next_offset) {
-  throw_if(ottla_producer_send_offset_to_transaction(producer.handle(), consumer.handle(), topic.c_str(), partition,
-                                                     next_offset));
+// Has the producer's transaction commit the offsets after the consumer's unacknowledged records
+// (ottla_producer_send_offsets_to_transaction).
+inline void send_offsets_to_transaction(const Producer& producer, const Consumer& consumer) {
+  throw_if(ottla_producer_send_offsets_to_transaction(producer.handle(), consumer.handle()));
 }
 
 // --- Schemas

@@ -104,8 +104,7 @@ SIGNATURE(ottla_producer_open_transactional, ottla_error*, ottla_client*, ottla_
 SIGNATURE(ottla_producer_begin_transaction, ottla_error*, ottla_producer*);
 SIGNATURE(ottla_client_notify_connected, ottla_error*, ottla_client*, ottla_queue*, uint64_t);
 SIGNATURE(ottla_producer_notify_writable, ottla_error*, ottla_producer*, ottla_queue*, uint64_t);
-SIGNATURE(ottla_producer_send_offset_to_transaction, ottla_error*, ottla_producer*, ottla_consumer*, const char*,
-          int32_t, int64_t);
+SIGNATURE(ottla_producer_send_offsets_to_transaction, ottla_error*, ottla_producer*, ottla_consumer*);
 SIGNATURE(ottla_producer_commit_transaction, ottla_error*, ottla_producer*, uint64_t);
 SIGNATURE(ottla_producer_abort_transaction, ottla_error*, ottla_producer*, uint64_t);
 SIGNATURE(ottla_producer_send, ottla_error*, ottla_producer*, const char*, int32_t, int64_t, const void*, size_t,
@@ -164,14 +163,17 @@ SIGNATURE(ottla_worker_destroy, void, ottla_worker*);
 
 SIGNATURE(ottla_consumer_open, ottla_error*, ottla_client*, const char*, size_t, const char* const*, bool,
           ottla_consumer**);
-SIGNATURE(ottla_consumer_poll, ottla_error*, ottla_consumer*, int64_t, ottla_batch**, bool*);
+SIGNATURE(ottla_consumer_poll, ottla_error*, ottla_consumer*, size_t, int64_t, ottla_batch**, bool*);
+SIGNATURE(ottla_consumer_advance, ottla_error*, ottla_consumer*);
+SIGNATURE(ottla_consumer_ack_processed, ottla_error*, ottla_consumer*);
+SIGNATURE(ottla_consumer_rewind, ottla_error*, ottla_consumer*, bool);
 SIGNATURE(ottla_consumer_is_assignment_valid, ottla_error*, ottla_consumer*, bool*);
 SIGNATURE(ottla_consumer_store_offset, ottla_error*, ottla_consumer*, const char*, int32_t, int64_t);
-SIGNATURE(ottla_consumer_mark_committed, ottla_error*, ottla_consumer*, const char*, int32_t, int64_t);
+SIGNATURE(ottla_consumer_mark_committed, ottla_error*, ottla_consumer*);
 SIGNATURE(ottla_consumer_ack, ottla_error*, ottla_consumer*, const char*, int32_t, int64_t);
 SIGNATURE(ottla_consumer_commit, ottla_error*, ottla_consumer*, int64_t);
 SIGNATURE(ottla_consumer_notify_readable, ottla_error*, ottla_consumer*, ottla_queue*, uint64_t);
-SIGNATURE(ottla_consumer_commit_async, ottla_error*, ottla_consumer*, ottla_queue*, uint64_t);
+SIGNATURE(ottla_consumer_commit_async, ottla_error*, ottla_consumer*, int64_t, ottla_queue*, uint64_t);
 SIGNATURE(ottla_consumer_close_async, ottla_error*, ottla_consumer*, ottla_queue*, uint64_t);
 SIGNATURE(ottla_consumer_close, ottla_error*, ottla_consumer*);
 SIGNATURE(ottla_consumer_create, ottla_error*, ottla_client*, const char*, bool, ottla_consumer**);
@@ -191,7 +193,6 @@ SIGNATURE(ottla_consumer_destroy, void, ottla_consumer*);
 SIGNATURE(ottla_batch_count, size_t, const ottla_batch*);
 SIGNATURE(ottla_batch_topic, const char*, const ottla_batch*);
 SIGNATURE(ottla_batch_partition, int32_t, const ottla_batch*);
-SIGNATURE(ottla_batch_member_incarnation, int64_t, const ottla_batch*);
 SIGNATURE(ottla_batch_offsets, const int64_t*, const ottla_batch*);
 SIGNATURE(ottla_batch_timestamps, const int64_t*, const ottla_batch*);
 SIGNATURE(ottla_batch_keys, void, const ottla_batch*, const int64_t**, const uint8_t**, const uint8_t**);

@@ -376,6 +376,67 @@ TEST_F(CClient, commits_nothing_beyond_an_unacknowledged_record) {
   EXPECT_EQ(batch.value(0), "2");
 }
 
+TEST_F(CClient, knows_which_records_are_current_and_which_are_processed) {
+  const ottla::Producer producer(client, queue);
+  for (uint64_t i = 0; i < 6; ++i) {
+    const std::string value = std::to_string(i);
+    producer.send("t", {.key = "k" + value, .value = value, .partition = 1, .headers = {{"h", value}}}, i);
+  }
+  producer.flush();
+  wait_for_results(6);
+  const auto next = [](ottla::Consumer& consumer, size_t count) {
+    const ottla::Batch batch = consumer.poll(kTimeoutMs, count);
+    std::string values;
+    for (size_t i = 0; i < batch.size(); ++i) {
+      const std::string value(*batch.value(i));
+      EXPECT_EQ(std::to_string(batch.offset(i)), value);
+      EXPECT_EQ(batch.key(i), "k" + value);
+      EXPECT_EQ(batch.headers(i).at(0).second, value);
+      values += value;
+    }
+    return values;
+  };
+  {
+    ottla::Consumer consumer(client, "g", {"t"}, false);
+    EXPECT_EQ(next(consumer, 2), "01");
+    consumer.advance();
+    EXPECT_EQ(next(consumer, 1), "2");
+    EXPECT_EQ(next(consumer, 9), "345");
+    consumer.rewind(false);
+    EXPECT_EQ(next(consumer, 2), "23");
+    consumer.rewind(true);
+    EXPECT_EQ(next(consumer, 3), "012");
+    consumer.advance();
+    EXPECT_EQ(next(consumer, 1), "3");
+    consumer.ack_processed();
+  }
+  ottla::Consumer second(client, "g", {"t"}, false);
+  EXPECT_EQ(next(second, 9), "345");
+}
+
+TEST_F(CClient, lets_a_thread_poll_while_another_waits) {
+  ottla::Consumer consumer(client, "g", {"t"});
+  ottla_reader* reader = nullptr;
+  ottla::throw_if(ottla_reader_open(client.handle(), true, &reader));
+  ottla::throw_if(ottla_reader_add(reader, "t", 0, 0, -1));
+  const auto poll = [&](bool of_reader, int64_t wait_ms) {
+    ottla_batch* batch = nullptr;
+    bool at_end = false;
+    ottla::throw_if(of_reader ? ottla_reader_poll(reader, wait_ms, &batch, &at_end)
+                              : ottla_consumer_poll(consumer.handle(), 1, wait_ms, &batch, &at_end));
+    return ottla::Batch(batch).size();
+  };
+  auto of_reader = std::async(std::launch::async, poll, true, kTimeoutMs);
+  auto of_consumer = std::async(std::launch::async, poll, false, kTimeoutMs);
+  for (int i = 0; i < 20; ++i) EXPECT_EQ(poll(true, 5) + poll(false, 5), 0U);
+  const ottla::Producer producer(client, queue);
+  producer.send("t", {.value = "x", .partition = 0}, 1);
+  producer.flush();
+  EXPECT_EQ(of_reader.get(), 1U) << "the short polls have waited for the long one";
+  EXPECT_EQ(of_consumer.get(), 1U);
+  ottla_reader_destroy(reader);
+}
+
 TEST_F(CClient, warns_of_a_record_that_takes_too_long) {
   const ottla::Producer producer(client, queue);
   for (uint64_t i = 0; i < 4; ++i) producer.send("t", {.value = std::to_string(i), .partition = 1}, i);
@@ -431,7 +492,7 @@ TEST_F(CClient, is_a_member_of_a_group_without_ever_waiting) {
     count += batch.size();
   }
   EXPECT_EQ(count, 6U);
-  consumer.commit_async(queue, 8);
+  consumer.commit_async(kTimeoutMs, queue, 8);
   EXPECT_EQ(wait_for_results(1).count(8), 1U);
   consumer.close_async(queue, 9);
   EXPECT_EQ(wait_for_results(1).count(9), 1U);

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import datetime
 import inspect
 import json
 import re
@@ -335,5 +336,31 @@ def test_a_flush_ends_while_others_keep_sending(run):
         for _ in range(5):
             await kafka.flush(SECONDS)
         others.cancel()
+
+    run(test)
+
+
+def test_send_many_takes_the_time_from_a_field_as_the_blocking_client_does(run, kafka, name):
+    at = int(time.time()) * 1000
+    naive = datetime.datetime.fromtimestamp(at / 1000, datetime.timezone.utc).replace(tzinfo=None, microsecond=2999)
+    values, serde = [{"at": at + 1}, {"at": naive}], (lambda value: b"", bytes)
+
+    async def test(connection, _):
+        assert await connection.topic(f"{name}-times", value=serde).send_many(values, timestamp="at") == 2
+
+    run(test)
+    topic = kafka.topic(f"{name}-times", value=serde)
+    assert topic.send_many(values, timestamp="at") == 2
+    assert sorted(record.timestamp_ms for record in topic.read()) == [at + 1, at + 1, at + 2, at + 2]
+
+
+def test_send_many_does_not_take_a_time_out_of_its_values_for_a_full_buffer(run):
+    def values():
+        yield 1
+        raise ottla.TimedOutError(ottla.ErrorCode.TIMED_OUT, "the source is slow")
+
+    async def test(_, orders):
+        with pytest.raises(ottla.TimedOutError, match="the source is slow"):
+            await orders.send_many(values())
 
     run(test)

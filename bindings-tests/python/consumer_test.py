@@ -252,3 +252,12 @@ def test_the_example_of_its_docstring_runs(kafka, name):
     example = doctest.DocTestParser().get_doctest(text, {"kafka": kafka}, "Consumer", None, None)
     failed, attempted = doctest.DocTestRunner().run(example)
     assert (failed, attempted) == (0, 4)
+
+
+def test_a_commit_after_a_seek_has_the_new_position(kafka, numbers, name):
+    with kafka.consumer(name) as consumer:
+        consumer.assign([(name, 0)])
+        assert len(consumer.poll(SECONDS, size=2)) == 2
+        consumer.seek((name, 0), 8)
+        consumer.commit()
+        assert consumer.committed((name, 0)) == 8

@@ -109,7 +109,8 @@ def test_a_slow_handler_is_named_and_the_loop_joins_again(servers, name, caplog)
                 while len(seen) == 2 and not caplog.records:
                     assert time.monotonic() < end
                     time.sleep(0.01)
-    assert f"leaves group {name}, because it has been processing topic {name}, partition 0, offset 1 " in caplog.text
+    assert "did not poll for max.poll.interval.ms, so it leaves the group" in caplog.text
+    assert f"group={name} topic={name} partition=0 offset=1" in caplog.text
     assert seen in ([0, 1, 1, 2], [0, 1, 0, 1, 2]), "what was not committed comes again"
 
 

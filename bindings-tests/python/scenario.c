@@ -92,7 +92,7 @@ static void consume(int count) {
   check(ottla_consumer_open(client, name, 1, &name, false, &consumer));
   for (bool at_end = false; !at_end && count > 0;) {
     ottla_batch* batch = NULL;
-    check(ottla_consumer_poll(consumer, -1, &batch, &at_end));
+    check(ottla_consumer_poll(consumer, 500, -1, &batch, &at_end));
     for (size_t i = 0; i < ottla_batch_count(batch) && count > 0; ++i, --count) {
       show(batch, i);
       check(ottla_consumer_ack(consumer, name, ottla_batch_partition(batch), ottla_batch_offsets(batch)[i]));

@@ -195,8 +195,8 @@ def test_a_column_may_have_the_times_of_the_records(orders):
     assert (found[0], found[1]) == (moment, moment + datetime.timedelta(milliseconds=1)) and found[2] > before
     with pytest.raises(ottla.Error, match="column id has no timestamps, so it cannot be the timestamp"):
         orders.send_many(frame, timestamp="id")
-    with pytest.raises(ValueError, match="timestamp: only a table"):
-        orders.send_many([{"id": 1}], timestamp="at")
+    with pytest.raises(TypeError, match="timestamp: expects the name of a field"):
+        orders.send_many([{"id": 1}], timestamp=moment)
 
 
 def test_a_row_by_itself_looks_as_in_a_table(orders):

@@ -103,17 +103,17 @@ int get_record_schema(ArrowArrayStream* stream, ArrowSchema* schema) {
 int get_next_records(ArrowArrayStream* stream, ArrowArray* array) {
   auto& state = *static_cast<RecordStream*>(stream->private_data);
   *array = ArrowArray{};
-  const std::lock_guard lock(state.reader->mutex);
   if (!state.error.empty()) return EINVAL;
   while (!state.fetched) {
     const auto records = std::make_shared<RecordColumns>();
-    auto outcome = state.reader->reader.poll(*records, ottla::capi::deadline_after(-1));
+    RecordReader& reader = state.reader->reader;
+    auto outcome = await_records(reader, ottla::capi::wait_duration(-1), [&] { return reader.poll(*records); });
     if (!outcome.ok()) {
       state.error = outcome.error().text;
       return EIO;
     }
-    if (*outcome == RecordReader::Outcome::end) return 0;
-    if (*outcome == RecordReader::Outcome::records) state.fetched = records;
+    if (*outcome == ottla::PollOutcome::end) return 0;
+    if (*outcome == ottla::PollOutcome::records) state.fetched = records;
     state.next_index = 0;
   }
   SharedRecords records = state.fetched;
@@ -125,7 +125,7 @@ int get_next_records(ArrowArrayStream* stream, ArrowArray* array) {
     if (!state.keys.add(*records, end, state.error) || !state.values.add(*records, end, state.error)) return EINVAL;
   }
   if (end == records->size()) state.fetched = nullptr;
-  if (end - first < records->size()) records = std::make_shared<RecordColumns>(records->slice(first, end));
+  if (end - first < records->size()) records = ottla::capi::copy_records(*records, first, end);
   *array = ottla::capi::array_of_records(records, state.keys.take(records), state.values.take(records));
   return 0;
 }

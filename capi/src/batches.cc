@@ -1,7 +1,6 @@
 // The records of one poll of many partitions, and their export as Arrow tables.
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -133,8 +132,7 @@ ottla::Result<void, ClientError> decode_chunk(const SharedRecords& records, cons
     for (const auto& [name, column] : columns) decoded->columns.push_back(column->cells().take());
     decoded->columns.push_back(ottla::capi::array_of_bytes(problems, *problems));
     const bool is_whole = end - first == records->size();
-    table.chunks.push_back(
-        {is_whole ? records : std::make_shared<ottla::RecordColumns>(records->slice(first, end)), decoded});
+    table.chunks.push_back({is_whole ? records : ottla::capi::copy_records(*records, first, end), decoded});
   }
   return {};
 }
@@ -159,7 +157,7 @@ ottla_error* ottla_consumer_poll_batches(ottla_consumer* consumer, size_t record
   if (batches == nullptr || at_end == nullptr) return null_argument_error(__func__, "the output pointer for a result");
   *batches = nullptr;
   *at_end = false;
-  if (ottla_error* error = check(consumer, __func__)) return error;
+  if (ottla_error* error = ottla::capi::check_consumer(consumer, __func__)) return error;
   if (record_count_max == 0)
     return fail(ErrorCode::invalid_argument, std::string(__func__) + ": record_count_max must be at least 1");
   if (end_count > 0 && (topics == nullptr || partitions == nullptr || ends == nullptr))
@@ -170,18 +168,18 @@ ottla_error* ottla_consumer_poll_batches(ottla_consumer* consumer, size_t record
     if (ends[at] < 0) return fail(ErrorCode::invalid_argument, std::string(__func__) + ": an end must not be negative");
     limits.insert_or_assign({topics[at], ottla::PartitionIndex(partitions[at])}, ottla::Offset(ends[at]));
   }
-  const std::lock_guard lock(consumer->poll_mutex);
-  if (consumer->closed) return ottla::capi::consumer_closed_error(__func__);
-  auto polled = consumer->reader.poll_many(record_count_max, limits, ottla::capi::deadline_after(wait_ms));
-  if (!polled.ok()) return fail(polled.error());
+  GroupReader::Polled polled;
+  const auto outcome = await_records(consumer->reader, ottla::capi::wait_duration(wait_ms),
+                                     [&] { return consumer->reader.poll_many(record_count_max, limits, polled); });
+  if (!outcome.ok()) return fail(outcome.error());
   auto made = std::make_unique<ottla_batches>();
-  made->partitions = std::move(polled->partitions);
-  for (ottla::RecordColumns& records : polled->records) {
+  made->partitions = std::move(polled.partitions);
+  for (ottla::RecordColumns& records : polled.records) {
     drop_distant_timestamps(records);
     PolledTable& table = made->tables[records.partition.topic];
     table.chunks.push_back({std::make_shared<ottla::RecordColumns>(std::move(records))});
   }
-  *at_end = polled->is_at_end;
+  *at_end = polled.is_at_end;
   *batches = made.release();
   return nullptr;
 }

@@ -1,6 +1,3 @@
-#include <atomic>
-#include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,10 +12,11 @@ using ottla::Offset;
 using ottla::PartitionIndex;
 using ottla::SharedClient;
 using ottla::capi::check;
-using ottla::capi::consumer_closed_error;
+using ottla::capi::check_consumer;
 using ottla::capi::fail;
 using ottla::capi::null_argument_error;
 using ottla::capi::start_consumer_operation;
+using ottla::capi::wait_duration;
 
 ottla_error* ottla::capi::check_subscription(const ottla_client* client, const char* group, size_t topic_count,
                                              const char* const* topics, const char* function) {
@@ -47,69 +45,80 @@ ottla_error* ottla_consumer_open(ottla_client* client, const char* group, size_t
   return nullptr;
 }
 
-ottla_error* ottla_consumer_poll(ottla_consumer* consumer, int64_t wait_ms, ottla_batch** batch,
-                                 bool* at_end) noexcept {
+ottla_error* ottla_consumer_poll(ottla_consumer* consumer, size_t record_count_max, int64_t wait_ms,
+                                 ottla_batch** batch, bool* at_end) noexcept {
   if (batch == nullptr || at_end == nullptr) return null_argument_error(__func__, "the output pointer for a result");
   *batch = nullptr;
   *at_end = false;
-  if (ottla_error* error = check(consumer, __func__)) return error;
-  const std::lock_guard lock(consumer->poll_mutex);
-  if (consumer->closed) return consumer_closed_error(__func__);
-  auto polled = std::make_unique<ottla_batch>();
-  const auto outcome = consumer->reader.poll(polled->columns, ottla::capi::deadline_after(wait_ms));
-  if (!outcome.ok()) return fail(outcome.error());
-  *at_end = *outcome == GroupReader::Outcome::end;
-  if (*outcome == GroupReader::Outcome::records) *batch = polled.release();
-  return nullptr;
+  if (ottla_error* error = check_consumer(consumer, __func__)) return error;
+  if (record_count_max == 0)
+    return fail(ErrorCode::invalid_argument, std::string(__func__) + ": record_count_max must be at least 1");
+  ottla::RecordSlice records;
+  const auto outcome = await_records(consumer->reader, wait_duration(wait_ms),
+                                     [&] { return consumer->reader.poll(record_count_max, records); });
+  return ottla::capi::report_poll(outcome, std::move(records), batch, at_end);
 }
 
 ottla_error* ottla_consumer_is_assignment_valid(ottla_consumer* consumer, bool* is_valid) noexcept {
   if (is_valid == nullptr) return null_argument_error(__func__, "the output pointer for the result");
   *is_valid = false;
-  if (ottla_error* error = check(consumer, __func__)) return error;
-  if (consumer->closed) return consumer_closed_error(__func__);
+  if (ottla_error* error = check_consumer(consumer, __func__)) return error;
   *is_valid = consumer->reader.is_assignment_valid();
   return nullptr;
 }
 
 ottla_error* ottla_consumer_store_offset(ottla_consumer* consumer, const char* topic, int32_t partition,
                                          int64_t next_offset) noexcept {
-  if (ottla_error* error = check(consumer, __func__)) return error;
+  if (ottla_error* error = check_consumer(consumer, __func__)) return error;
   if (topic == nullptr) return null_argument_error(__func__, "the topic");
-  if (consumer->closed) return consumer_closed_error(__func__);
   consumer->reader.store_offset({topic, PartitionIndex(partition)}, Offset(next_offset));
   return nullptr;
 }
 
 ottla_error* ottla_consumer_ack(ottla_consumer* consumer, const char* topic, int32_t partition,
                                 int64_t offset) noexcept {
-  if (ottla_error* error = check(consumer, __func__)) return error;
+  if (ottla_error* error = check_consumer(consumer, __func__)) return error;
   if (topic == nullptr) return null_argument_error(__func__, "the topic");
-  if (consumer->closed) return consumer_closed_error(__func__);
   consumer->reader.ack({topic, PartitionIndex(partition)}, Offset(offset));
   return nullptr;
 }
 
-ottla_error* ottla_consumer_mark_committed(ottla_consumer* consumer, const char* topic, int32_t partition,
-                                           int64_t next_offset) noexcept {
-  if (ottla_error* error = check(consumer, __func__)) return error;
-  if (topic == nullptr) return null_argument_error(__func__, "the topic");
-  if (consumer->closed) return consumer_closed_error(__func__);
-  consumer->reader.mark_committed({topic, PartitionIndex(partition)}, Offset(next_offset));
+ottla_error* ottla_consumer_advance(ottla_consumer* consumer) noexcept {
+  if (ottla_error* error = check_consumer(consumer, __func__)) return error;
+  consumer->reader.advance();
+  return nullptr;
+}
+
+ottla_error* ottla_consumer_ack_processed(ottla_consumer* consumer) noexcept {
+  if (ottla_error* error = check_consumer(consumer, __func__)) return error;
+  consumer->reader.ack_processed();
+  return nullptr;
+}
+
+ottla_error* ottla_consumer_rewind(ottla_consumer* consumer, bool processed_too) noexcept {
+  if (ottla_error* error = check_consumer(consumer, __func__)) return error;
+  consumer->reader.rewind(processed_too);
+  return nullptr;
+}
+
+ottla_error* ottla_consumer_mark_committed(ottla_consumer* consumer) noexcept {
+  if (ottla_error* error = check_consumer(consumer, __func__)) return error;
+  consumer->reader.mark_committed();
   return nullptr;
 }
 
 ottla_error* ottla_consumer_commit(ottla_consumer* consumer, int64_t wait_ms) noexcept {
-  if (ottla_error* error = check(consumer, __func__)) return error;
-  if (consumer->closed) return consumer_closed_error(__func__);
-  const auto committed = consumer->reader.commit(ottla::capi::deadline_after(wait_ms));
+  if (ottla_error* error = check_consumer(consumer, __func__)) return error;
+  const auto committed = ottla::await_event(ottla::capi::deadline_after(wait_ms), [&](ottla::Waiter waiter) {
+    consumer->reader.commit(wait_duration(wait_ms), std::move(waiter));
+  });
   return committed.ok() ? nullptr : fail(committed.error());
 }
 
 ottla_error* ottla_consumer_close(ottla_consumer* consumer) noexcept {
   if (ottla_error* error = check(consumer, __func__)) return error;
   if (consumer->closed.exchange(true)) return nullptr;
-  const auto closed = consumer->reader.close(ottla::capi::deadline_after(ottla_consumer::kCloseMs));
+  const auto closed = await_close(consumer->reader, ottla_consumer::kCloseTimeout);
   return closed.ok() ? nullptr : fail(closed.error());
 }
 
@@ -118,15 +127,17 @@ ottla_error* ottla_consumer_notify_readable(ottla_consumer* consumer, ottla_queu
                                   [&](auto waiter) { consumer->reader.notify_readable(std::move(waiter)); });
 }
 
-ottla_error* ottla_consumer_commit_async(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag) noexcept {
-  return start_consumer_operation(consumer, queue, tag, __func__,
-                                  [&](auto waiter) { consumer->reader.commit(std::move(waiter)); });
+ottla_error* ottla_consumer_commit_async(ottla_consumer* consumer, int64_t timeout_ms, ottla_queue* queue,
+                                         uint64_t tag) noexcept {
+  return start_consumer_operation(consumer, queue, tag, __func__, [&](auto waiter) {
+    consumer->reader.commit(wait_duration(timeout_ms), std::move(waiter));
+  });
 }
 
 ottla_error* ottla_consumer_close_async(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag) noexcept {
   return start_consumer_operation(consumer, queue, tag, __func__, [&](auto waiter) {
     consumer->closed = true;
-    consumer->reader.close(std::move(waiter));
+    consumer->reader.close(ottla_consumer::kCloseTimeout, std::move(waiter));
   });
 }
 

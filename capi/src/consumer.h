@@ -4,7 +4,6 @@
 #include <atomic>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 
@@ -19,29 +18,29 @@ struct ottla_consumer : ottla::capi::Handle {
                  ottla::GroupReader::Options options)
       : reader(std::move(client), settings, std::move(options)) {}
   ~ottla_consumer() {
-    if (!closed) (void)reader.close(ottla::capi::deadline_after(kImplicitCloseMs));
+    if (!closed) (void)await_close(reader, kImplicitCloseTimeout);
   }
 
-  static constexpr int64_t kCloseMs = 10'000;
-  static constexpr int64_t kImplicitCloseMs = 1'000;  // the caller did not close it, and the cluster may be gone
+  static constexpr ottla::Duration kCloseTimeout = ottla::Duration::from_s(10);
+  // The caller did not close it, and the cluster may be gone.
+  static constexpr ottla::Duration kImplicitCloseTimeout = ottla::Duration::from_s(1);
 
   ottla::GroupReader reader;
-  std::mutex poll_mutex;  // lets one thread at a time poll
   std::atomic<bool> closed = false;
 };
 
 namespace ottla::capi {
 
-inline ottla_error* consumer_closed_error(const char* function) {
-  return fail(ErrorCode::closed, std::string(function) + ": the consumer was closed");
+inline ottla_error* check_consumer(const ottla_consumer* consumer, const char* function) {
+  if (ottla_error* error = check(consumer, function)) return error;
+  return consumer->closed ? fail(ErrorCode::closed, std::string(function) + ": the consumer was closed") : nullptr;
 }
 
 // Calls start(waiter), which must lead to one event in the queue.
 template <class Start>
 ottla_error* start_consumer_operation(ottla_consumer* consumer, ottla_queue* queue, uint64_t tag, const char* function,
                                       Start&& start) {
-  if (ottla_error* error = check(consumer, function)) return error;
-  if (consumer->closed) return consumer_closed_error(function);
+  if (ottla_error* error = check_consumer(consumer, function)) return error;
   return start_operation(queue, tag, function, std::forward<Start>(start));
 }
 

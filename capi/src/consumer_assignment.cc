@@ -16,7 +16,7 @@ using ottla::SharedClient;
 using ottla::Timestamp;
 using ottla::TopicPartition;
 using ottla::capi::check;
-using ottla::capi::consumer_closed_error;
+using ottla::capi::check_consumer;
 using ottla::capi::fail;
 using ottla::capi::null_argument_error;
 using ottla::capi::start_consumer_operation;
@@ -32,8 +32,7 @@ static_assert(ottla::kOffsetLatest.ms() == OTTLA_TIMESTAMP_LATEST &&
 // Calls act(reader), which returns a result without a value.
 template <class Action>
 ottla_error* with_consumer(ottla_consumer* consumer, const char* function, Action&& action) {
-  if (ottla_error* error = check(consumer, function)) return error;
-  if (consumer->closed) return consumer_closed_error(function);
+  if (ottla_error* error = check_consumer(consumer, function)) return error;
   const auto done = action(consumer->reader);
   return done.ok() ? nullptr : fail(done.error());
 }
@@ -99,8 +98,7 @@ ottla_error* ottla_consumer_assign(ottla_consumer* consumer, size_t count, const
 ottla_error* ottla_consumer_poll_rebalance(ottla_consumer* consumer, ottla_events** changes) noexcept {
   if (changes == nullptr) return null_argument_error(__func__, "the output pointer for the changes");
   *changes = nullptr;
-  if (ottla_error* error = check(consumer, __func__)) return error;
-  if (consumer->closed) return consumer_closed_error(__func__);
+  if (ottla_error* error = check_consumer(consumer, __func__)) return error;
   auto polled = std::make_unique<ottla_events>();
   ottla::Events& events = polled->events;
   for (auto& [partition, change] : consumer->reader.poll_rebalance()) {

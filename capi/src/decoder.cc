@@ -114,10 +114,10 @@ ottla_error* ottla_decoder_decode_batch(ottla_decoder* decoder, const ottla_batc
   *decoded = nullptr;
   if (ottla_error* error = check(decoder, __func__)) return error;
   if (ottla_error* error = check(batch, __func__)) return error;
-  const ottla::RecordColumns& records = batch->columns;
+  const ottla::RecordColumns& records = *batch->records.columns;
   const ottla::BytesColumn& column = keys ? records.keys : records.values;
   DecodedBuilder builder(*decoder, wait_ms);
-  for (size_t i = 0; i < records.size(); ++i) {
+  for (size_t i = batch->records.first; i < batch->records.first + batch->records.count; ++i) {
     if (ottla_error* error = builder.add(column.cell(i), ottla::schema_header(records, i, keys))) return error;
   }
   *decoded = builder.take().release();

@@ -9,9 +9,13 @@
 namespace ottla::capi {
 
 std::atomic<uint32_t> fork_count{0};
+std::atomic<pid_t> process_id{::getpid()};
 
 namespace {
-[[maybe_unused]] const int counts_forks = ::pthread_atfork(nullptr, nullptr, [] { ++fork_count; });
+[[maybe_unused]] const int counts_forks = ::pthread_atfork(nullptr, nullptr, [] {
+  ++fork_count;
+  process_id = ::getpid();
+});
 }  // namespace
 
 void abort_on_misuse(const char* function, const std::string& why) {

@@ -15,6 +15,7 @@ namespace ottla::capi {
 // How many forks lie between this process and the one that loaded the library. Every call on a handle looks at this,
 // because getpid() is a system call.
 extern std::atomic<uint32_t> fork_count;
+extern std::atomic<pid_t> process_id;
 
 class Handle {
  public:
@@ -34,7 +35,7 @@ class Handle {
 
   volatile uint64_t state_ = kAlive;  // volatile, so that the compiler keeps the last write although nothing reads it
   const uint32_t forks_ = fork_count.load(std::memory_order_relaxed);
-  const pid_t process_ = ::getpid();
+  const pid_t process_ = process_id.load(std::memory_order_relaxed);
 };
 
 // Ends the process because `function` was misused.

@@ -83,14 +83,10 @@ ottla_error* ottla_producer_begin_transaction(ottla_producer* producer) noexcept
   return begun.ok() ? nullptr : fail(begun.error());
 }
 
-ottla_error* ottla_producer_send_offset_to_transaction(ottla_producer* producer, ottla_consumer* consumer,
-                                                       const char* topic, int32_t partition,
-                                                       int64_t next_offset) noexcept {
+ottla_error* ottla_producer_send_offsets_to_transaction(ottla_producer* producer, ottla_consumer* consumer) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
-  if (ottla_error* error = check(consumer, __func__)) return error;
-  if (topic == nullptr) return null_argument_error(__func__, "the topic");
-  const auto added =
-      producer->writer.add_offset(consumer->reader, {topic, PartitionIndex(partition)}, ottla::Offset(next_offset));
+  if (ottla_error* error = ottla::capi::check_consumer(consumer, __func__)) return error;
+  const auto added = producer->writer.add_offsets(consumer->reader);
   return added.ok() ? nullptr : fail(added.error());
 }
 

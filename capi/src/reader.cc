@@ -1,5 +1,4 @@
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <utility>
 
@@ -10,7 +9,6 @@
 using ottla::ErrorCode;
 using ottla::Offset;
 using ottla::PartitionIndex;
-using ottla::RecordReader;
 using ottla::SharedClient;
 using ottla::capi::check;
 using ottla::capi::fail;
@@ -43,7 +41,6 @@ ottla_error* ottla_reader_add(ottla_reader* reader, const char* topic, int32_t p
   if (end < 0 && !reader->follow) {
     return fail(ErrorCode::invalid_argument, function + ": this range has no end; open the reader with follow=true");
   }
-  const std::lock_guard lock(reader->mutex);
   reader->reader.add({topic, PartitionIndex(partition)}, Offset(start),
                      end < 0 ? std::nullopt : std::optional(Offset(end)));
   return nullptr;
@@ -54,21 +51,15 @@ ottla_error* ottla_reader_poll(ottla_reader* reader, int64_t wait_ms, ottla_batc
   *batch = nullptr;
   *at_end = false;
   if (ottla_error* error = check(reader, __func__)) return error;
-  const std::lock_guard lock(reader->mutex);
-  auto taken = std::make_unique<ottla_batch>();
-  const auto outcome = reader->reader.poll(taken->columns, ottla::capi::deadline_after(wait_ms));
-  if (!outcome.ok()) return fail(outcome.error());
-  *at_end = *outcome == RecordReader::Outcome::end;
-  if (*outcome == RecordReader::Outcome::records) *batch = taken.release();
-  return nullptr;
+  ottla::RecordColumns records;
+  const auto outcome =
+      await_records(reader->reader, ottla::capi::wait_duration(wait_ms), [&] { return reader->reader.poll(records); });
+  return ottla::capi::report_poll(outcome, ottla::RecordSlice::of(std::move(records)), batch, at_end);
 }
 
 ottla_error* ottla_reader_notify_readable(ottla_reader* reader, ottla_queue* queue, uint64_t tag) noexcept {
   if (ottla_error* error = check(reader, __func__)) return error;
-  return start_operation(queue, tag, __func__, [&](const ottla::Waiter& waiter) {
-    const std::lock_guard lock(reader->mutex);
-    reader->reader.notify_readable(waiter.first, waiter.second);
-  });
+  return start_operation(queue, tag, __func__, [&](auto waiter) { reader->reader.notify_readable(std::move(waiter)); });
 }
 
 void ottla_reader_destroy(ottla_reader* reader) noexcept { ottla::capi::destroy(reader, __func__); }

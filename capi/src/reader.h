@@ -2,7 +2,6 @@
 #pragma once
 
 #include <memory>
-#include <mutex>
 #include <utility>
 
 #include "capi/src/handle.h"
@@ -15,6 +14,5 @@ struct ottla_reader : ottla::capi::Handle {
       : follow(may_follow), reader(std::move(client), settings) {}
 
   const bool follow;
-  std::mutex mutex;  // guards the reader
   ottla::RecordReader reader;
 };

@@ -116,4 +116,25 @@ Result<void, ClientError> DecodedColumn::add(const RecordColumns& records, size_
   return decoded;
 }
 
+SharedRecords copy_records(const RecordColumns& all, size_t first, size_t end) {
+  const auto copy = [](const BytesColumn& from, size_t index, BytesColumn& to) {
+    const auto cell = from.cell(index);
+    to.add(cell ? std::optional(BytesView::of(*cell)) : std::nullopt);
+  };
+  RecordColumns part;
+  part.partition = all.partition;
+  for (size_t at = first; at < end; ++at) {
+    part.offsets.push_back(all.offsets[at]);
+    part.timestamps.push_back(all.timestamps[at]);
+    copy(all.keys, at, part.keys);
+    copy(all.values, at, part.values);
+    for (int64_t header = all.header_bounds[at]; header < all.header_bounds[at + 1]; ++header) {
+      copy(all.header_names, static_cast<size_t>(header), part.header_names);
+      copy(all.header_values, static_cast<size_t>(header), part.header_values);
+    }
+    part.header_bounds.push_back(static_cast<int64_t>(part.header_names.size()));
+  }
+  return std::make_shared<RecordColumns>(std::move(part));
+}
+
 }  // namespace ottla::capi

@@ -45,4 +45,7 @@ class DecodedColumn {
   Deserializer deserializer_;
 };
 
+// The records from `first` to `end`, in columns of their own.
+SharedRecords copy_records(const RecordColumns& all, size_t first, size_t end);
+
 }  // namespace ottla::capi

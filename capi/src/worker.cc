@@ -24,13 +24,12 @@ static_assert(JobOutcome{OTTLA_JOB_DONE} == JobOutcome::accept && JobOutcome{OTT
 
 struct ottla_worker : ottla::capi::Handle {
   static constexpr const char* kTypeName = "ottla_worker";
-  static constexpr Duration kCloseTimeout = Duration::from_ms(ottla_consumer::kCloseMs);
 
   ottla_worker(std::shared_ptr<ottla::SharedClient> client, const ottla::ClientSettings& settings,
                JobReader::Options options)
       : reader(std::move(client), settings, std::move(options)) {}
   ~ottla_worker() {
-    if (!closed) reader.close(Duration::from_ms(ottla_consumer::kImplicitCloseMs));
+    if (!closed) (void)await_close(reader, ottla_consumer::kImplicitCloseTimeout);
   }
 
   JobReader reader;
@@ -67,12 +66,10 @@ ottla_error* ottla_worker_take(ottla_worker* worker, size_t held_count_max, int6
   *at_end = false;
   if (ottla_error* error = check_worker(worker, __func__)) return error;
   const auto held_max = static_cast<int32_t>(std::min<size_t>(held_count_max, INT32_MAX));
-  auto jobs = std::make_unique<ottla_batch>();
-  const auto outcome = worker->reader.take(held_max, jobs->columns, ottla::capi::deadline_after(wait_ms));
-  if (!outcome.ok()) return fail(outcome.error());
-  *at_end = *outcome == ottla::RecordReader::Outcome::end;
-  if (jobs->columns.size() > 0) *batch = jobs.release();
-  return nullptr;
+  const Duration wait = held_max == 0 ? Duration() : ottla::capi::wait_duration(wait_ms);
+  ottla::RecordColumns jobs;
+  const auto outcome = await_records(worker->reader, wait, [&] { return worker->reader.take(held_max, jobs); });
+  return ottla::capi::report_poll(outcome, ottla::RecordSlice::of(std::move(jobs)), batch, at_end);
 }
 
 ottla_error* ottla_worker_finish(ottla_worker* worker, const char* topic, int32_t partition, int64_t offset,
@@ -99,13 +96,14 @@ ottla_error* ottla_worker_holds(ottla_worker* worker, const char* topic, int32_t
 
 ottla_error* ottla_worker_commit(ottla_worker* worker, int64_t wait_ms) noexcept {
   if (ottla_error* error = check_worker(worker, __func__)) return error;
-  const auto committed = worker->reader.commit(ottla::capi::deadline_after(wait_ms));
+  const auto committed = ottla::await_event(ottla::capi::deadline_after(wait_ms),
+                                            [&](ottla::Waiter waiter) { worker->reader.commit(std::move(waiter)); });
   return committed.ok() ? nullptr : fail(committed.error());
 }
 
 ottla_error* ottla_worker_close(ottla_worker* worker) noexcept {
   if (ottla_error* error = check(worker, __func__)) return error;
-  if (!worker->closed.exchange(true)) worker->reader.close(ottla_worker::kCloseTimeout);
+  if (!worker->closed.exchange(true)) (void)await_close(worker->reader, ottla_consumer::kCloseTimeout);
   return nullptr;
 }
 
@@ -123,7 +121,7 @@ ottla_error* ottla_worker_close_async(ottla_worker* worker, ottla_queue* queue, 
   if (ottla_error* error = check_worker(worker, __func__)) return error;
   return start_operation(queue, tag, __func__, [&](auto waiter) {
     worker->closed = true;
-    worker->reader.close(ottla_worker::kCloseTimeout, std::move(waiter));
+    worker->reader.close(ottla_consumer::kCloseTimeout, std::move(waiter));
   });
 }
 

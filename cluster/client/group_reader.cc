@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/admin/admin.h"
 #include "core/base/uuid.h"
 #include "core/model/limits.h"
 #include "core/os/posix_clock.h"
@@ -11,8 +12,6 @@
 namespace ottla {
 namespace {
 
-// How long it may take until a new assignment is noticed.
-constexpr Duration kAssignmentCheckInterval = Duration::from_ms(50);
 constexpr Duration kCommitMin = Duration::from_s(5);
 
 GroupConsumerOptions consumer_options(const GroupReader::Options& options, const ClientSettings& settings) {
@@ -30,11 +29,18 @@ GroupConsumerOptions consumer_options(const GroupReader::Options& options, const
   return made;
 }
 
-}  // namespace
-
-std::string GroupReader::commit_error_text(const std::string& group, ErrorCode error) {
+std::string commit_error_text(const std::string& group, ErrorCode error) {
+  if (error == ErrorCode::none) return {};
   return "group " + group + " cannot commit its offsets: " + std::string(error_info(error).description);
 }
+
+std::function<void(ErrorCode)> report_commit(Waiter waiter, std::string group) {
+  return [waiter = std::move(waiter), group = std::move(group)](ErrorCode error) {
+    waiter.first->add(waiter.second, error, commit_error_text(group, error));
+  };
+}
+
+}  // namespace
 
 GroupReader::GroupReader(std::shared_ptr<SharedClient> client, const ClientSettings& settings, Options options)
     : client_(std::move(client)),
@@ -53,60 +59,78 @@ GroupReader::GroupReader(std::shared_ptr<SharedClient> client, const ClientSetti
 GroupReader::~GroupReader() {
   const SharedClient::Locked client = client_->lock();
   client.remove_observer(*this);
-  for (const auto& [queue, tag] : waiting_) queue->add(tag, ErrorCode::closed, {});
-  for (const auto& [queue, tag] : close_waiters_) queue->add(tag, ErrorCode::closed, {});
+  waiting_.notify(ErrorCode::closed);
+  close_waiters_.notify(ErrorCode::closed);
   for (const auto& [partition, waiter] : position_waiters_) waiter.first->add(waiter.second, ErrorCode::closed, {});
   client->remove(*consumer_);
 }
 
-Result<GroupReader::Outcome, ClientError> GroupReader::poll(RecordColumns& records, Instant deadline) {
+Result<PollOutcome, ClientError> GroupReader::poll(size_t count_max, RecordSlice& records) {
+  const std::lock_guard polling(poll_mutex_);
   while (true) {
-    records = RecordColumns();
     GroupConsumer::PollResult taken;
     {
       SharedClient::Locked client = client_->lock();
       client->update_time(monotonic_now());
-      consumer_->hold_from({});
-      if (!await_readable(client, deadline)) return Outcome::none_yet;
-      if (!prefetched_) {
-        if (consumer_->has_changes()) return Outcome::none_yet;
-        if (error_.code == ErrorCode::none) return Outcome::end;
-        ConsumerError last_error = std::exchange(error_, {});
-        return Failure(ClientError{last_error.code, std::move(last_error.text)});
+      if (const auto position = decoded_ ? consumer_->deliverable() : std::nullopt) {
+        auto delivered = deliver_decoded(*position, std::min(count_max, poll_records_max_), records);
+        if (!delivered.ok()) {
+          client.wake();
+          return Failure(std::move(delivered).error());
+        }
+        if (records.count > 0) return PollOutcome::records;
       }
-      taken = *std::exchange(prefetched_, std::nullopt);
-      client.wake();  // the fetch buffer has space again
+      consumer_->hold_from({});
+      OTTLA_TRY(const PollOutcome outcome, take_fetch(client, taken));
+      if (outcome != PollOutcome::records) return outcome;
     }
-    auto read = decode_records(taken, records);
-    const SharedClient::Locked client = client_->lock();
-    client->update_time(monotonic_now());
-    if (!read.ok() && records.size() == 0) {
-      consumer_->rewind();  // otherwise the group would commit past the unread records
-      client.wake();
-      return Failure(std::move(read).error());
-    }
-    const bool is_own = read.ok() && *read ? consumer_->deliver_first(records.offsets, std::move(taken.fetched))
-                                           : consumer_->deliver(records.offsets, read.ok());
-    records.member_incarnation = consumer_->member_incarnation();
-    if (is_own && records.size() > 0) return Outcome::records;
+    const auto columns = std::make_shared<RecordColumns>();
+    auto read = read_columns(taken.fetched, taken.end, scratch_, *columns);
+    decoded_ = {columns, read.ok() ? std::nullopt : std::optional(std::move(read).error())};
   }
 }
 
-bool GroupReader::await_readable(SharedClient::Locked& client, Instant deadline) {
-  while (!is_readable()) {
-    if (monotonic_now() >= deadline) return false;
-    // is_readable() may have left work for the client. After that turn, only the network can bring records.
-    const Instant until = std::min(deadline, monotonic_now() + kAssignmentCheckInterval);
-    client.await_turn(until);
-    while (!consumer_->is_readable() && client.await_activity(until)) {
-    }
+Result<void, ClientError> GroupReader::deliver_decoded(Offset position, size_t count_max, RecordSlice& records) {
+  const std::vector<int64_t>& all = decoded_->records->offsets;
+  const std::span<const int64_t> rest(std::ranges::lower_bound(all, position.value()), all.end());
+  const auto offsets = rest.first(std::min(rest.size(), count_max));
+  records = {decoded_->records, all.size() - rest.size(), offsets.size()};
+  if (offsets.size() == rest.size() && !decoded_->error) {
+    consumer_->deliver(offsets);
+  } else if (!offsets.empty()) {
+    consumer_->deliver_below(Offset(offsets.back()) + 1, offsets);
+  } else {
+    consumer_->fetch_again();  // otherwise the group would commit past the unread records
+    return Failure(*decoded_->error);
   }
-  return true;
+  return {};
 }
 
-Result<GroupReader::Polled, ClientError> GroupReader::poll_many(size_t count_max, const Ends& ends, Instant deadline) {
-  Polled polled;
+Result<PollOutcome, ClientError> GroupReader::take_fetch(SharedClient::Locked& client,
+                                                         GroupConsumer::PollResult& taken) {
+  update_waiting();
+  if (error_) return Failure(*std::exchange(error_, std::nullopt));
+  const bool has_fetch = consumer_->poll(taken);
+  client.wake();  // the fetch buffer has space again, or the poll has left other work
+  if (has_fetch) {
+    decoded_.reset();
+    return PollOutcome::records;
+  }
+  if (ConsumerError error = consumer_->take_error(); error.code != ErrorCode::none) {
+    return Failure(ClientError{error.code, std::move(error.text)});
+  }
+  if (consumer_->is_leaving()) {
+    return Failure(ClientError{ErrorCode::closed, "group " + group_ + ": this member has left"});
+  }
+  if (consumer_->has_changes()) return PollOutcome::rebalance;
+  return !is_unbounded_ && consumer_->reached_all_end_offsets() ? PollOutcome::end : PollOutcome::none_yet;
+}
+
+Result<PollOutcome, ClientError> GroupReader::poll_many(size_t count_max, const Ends& ends, Polled& polled) {
+  const std::lock_guard polling(poll_mutex_);
+  polled = Polled();
   std::map<TopicPartition, PolledPartition> partitions;  // that have moved
+  PollOutcome outcome = PollOutcome::none_yet;
   size_t count = 0;
   size_t size = 0;
   while (count < count_max && size < limits::kArrowBatchSizeMax) {
@@ -115,19 +139,19 @@ Result<GroupReader::Polled, ClientError> GroupReader::poll_many(size_t count_max
       SharedClient::Locked client = client_->lock();
       client->update_time(monotonic_now());
       consumer_->hold_from(ends);
-      const bool waits = partitions.empty() && !is_at_end(ends);
-      const bool has_result = await_readable(client, waits ? deadline : Instant());
-      if (has_result && error_.code != ErrorCode::none && !prefetched_ && partitions.empty()) {
-        ConsumerError last_error = std::exchange(error_, {});
-        return Failure(ClientError{last_error.code, std::move(last_error.text)});
+      auto took = take_fetch(client, taken);
+      if (!took.ok() && partitions.empty()) return took;
+      if (!took.ok()) {
+        error_ = std::move(took).error();
+        break;
       }
-      if (!prefetched_) break;
-      taken = *std::exchange(prefetched_, std::nullopt);
+      outcome = *took;
+      if (outcome != PollOutcome::records) break;
     }
     const TopicPartition partition = taken.fetched.partition;
     const Offset start = taken.fetched.position;
     RecordColumns records;
-    const std::optional<Offset> next = deliver_part(std::move(taken), count_max - count, ends, records);
+    const std::optional<Offset> next = deliver_part(taken, count_max - count, ends, records);
     if (!next) continue;
     PolledPartition& moved = partitions.try_emplace(partition, PolledPartition{partition, 0, start}).first->second;
     moved.next = *next;
@@ -136,8 +160,8 @@ Result<GroupReader::Polled, ClientError> GroupReader::poll_many(size_t count_max
     size += records.payload_size();
     if (records.size() > 0) polled.records.push_back(std::move(records));
   }
+  if (!partitions.empty()) outcome = PollOutcome::records;
   const SharedClient::Locked client = client_->lock();
-  client.wake();  // the fetch buffer has space again, or other partitions are held
   for (const auto& [partition, position, end] : consumer_->progress()) {
     const Offset at = position.value_or(Offset(-1));
     partitions.try_emplace(partition, PolledPartition{partition, 0, at, at}).first->second.end =
@@ -145,11 +169,11 @@ Result<GroupReader::Polled, ClientError> GroupReader::poll_many(size_t count_max
   }
   for (auto& [partition, polled_partition] : partitions) polled.partitions.push_back(std::move(polled_partition));
   polled.is_at_end = is_at_end(ends);
-  return polled;
+  return outcome == PollOutcome::none_yet && polled.is_at_end ? PollOutcome::end : outcome;
 }
 
-std::optional<Offset> GroupReader::deliver_part(GroupConsumer::PollResult taken, size_t count_max, const Ends& ends,
-                                                RecordColumns& records) {
+std::optional<Offset> GroupReader::deliver_part(const GroupConsumer::PollResult& taken, size_t count_max,
+                                                const Ends& ends, RecordColumns& records) {
   const CompletedFetch& fetched = taken.fetched;
   const Offset start = fetched.position;
   const Offset last = taken.end.value_or(Offset(INT64_MAX));
@@ -162,16 +186,13 @@ std::optional<Offset> GroupReader::deliver_part(GroupConsumer::PollResult taken,
   if (!next.ok()) {
     if (!consumer_->holds(fetched.partition, taken.assignment_id)) return std::nullopt;  // the caller has moved on
     client.wake();
-    if (records.size() > 0) {  // the damage is fetched again
-      return consumer_->deliver(records.offsets, false) ? std::optional(Offset(records.offsets.back()) + 1)
-                                                        : std::nullopt;
-    }
-    consumer_->rewind();
-    error_ = {next.error().code, next.error().text};
-    return std::nullopt;
+    const Offset after = records.size() > 0 ? Offset(records.offsets.back()) + 1 : start;
+    const bool has_moved = after > start && consumer_->deliver_below(after, records.offsets);
+    consumer_->fetch_again();
+    if (after == start) error_ = std::move(next).error();
+    return has_moved ? std::optional(after) : std::nullopt;
   }
-  const bool is_own = is_whole ? consumer_->deliver(records.offsets)
-                               : consumer_->deliver_below(*next, records.offsets, std::move(taken.fetched));
+  const bool is_own = is_whole ? consumer_->deliver(records.offsets) : consumer_->deliver_below(*next, records.offsets);
   return is_own && *next > start ? std::optional(*next) : std::nullopt;
 }
 
@@ -185,24 +206,7 @@ bool GroupReader::is_at_end(const Ends& ends) const {
   });
 }
 
-Result<bool, ClientError> GroupReader::decode_records(const GroupConsumer::PollResult& taken, RecordColumns& records) {
-  const Bytes& source = taken.fetched.records;
-  if (!decoded_ || decoded_->source.view().data() != source.view().data()) {
-    decoded_ = Decoded{.source = source, .records = {}};
-    decoded_->outcome = read_columns(taken.fetched, taken.end, scratch_, decoded_->records);
-  }
-  RecordColumns& all = decoded_->records;
-  const auto first =
-      static_cast<size_t>(std::ranges::lower_bound(all.offsets, taken.fetched.position.value()) - all.offsets.begin());
-  const size_t end = first + std::min(all.size() - first, poll_records_max_);
-  const bool has_more = end < all.size();
-  records = first == 0 && !has_more ? std::move(all) : all.slice(first, end);
-  if (has_more) return true;
-  auto outcome = std::move(decoded_->outcome);
-  decoded_.reset();
-  if (!outcome.ok()) return outcome;
-  return false;
-}
+// --- Acknowledgements and commits
 
 void GroupReader::store_offset(const TopicPartition& partition, Offset next) {
   const SharedClient::Locked client = client_->lock();
@@ -214,9 +218,20 @@ void GroupReader::ack(const TopicPartition& partition, Offset offset) {
   consumer_->ack(partition, offset);
 }
 
-void GroupReader::mark_committed(const TopicPartition& partition, Offset next) {
+void GroupReader::advance() {
   const SharedClient::Locked client = client_->lock();
-  consumer_->mark_committed(partition, next);
+  consumer_->advance();
+}
+
+void GroupReader::ack_processed() {
+  const SharedClient::Locked client = client_->lock();
+  consumer_->ack_processed();
+}
+
+void GroupReader::rewind(bool processed_too) {
+  const SharedClient::Locked client = client_->lock();
+  consumer_->rewind(processed_too);
+  client.wake();
 }
 
 bool GroupReader::is_assignment_valid() const {
@@ -224,58 +239,48 @@ bool GroupReader::is_assignment_valid() const {
   return consumer_->is_assignment_valid();
 }
 
-OffsetAndEpoch GroupReader::with_epoch(const TopicPartition& partition, Offset next) const {
-  const SharedClient::Locked client = client_->lock();
-  return consumer_->with_epoch(partition, next);
-}
-
-std::function<ConsumerGroupMetadata()> GroupReader::group_metadata() const {
+Result<GroupReader::TransactionOffsets, ClientError> GroupReader::offsets_for_transaction() {
   const SharedClient::Locked locked = client_->lock();
-  return [client = client_, get = consumer_->group_metadata()] {
-    const SharedClient::Locked here = client->lock();
-    return get();
-  };
-}
-
-Result<void, ClientError> GroupReader::commit(Instant deadline) {
-  const auto result = std::make_shared<std::optional<ErrorCode>>();
-  const Instant until = std::max(deadline, monotonic_now() + kCommitMin);
-  SharedClient::Locked client = client_->lock();
-  consumer_->commit(until - monotonic_now(), [result](ErrorCode error) { *result = error; });
-  while (!*result && client.await_turn(until)) {
+  const std::optional<MemberOffsets> ends = consumer_->offsets_for_transaction();
+  if (!ends) {
+    const std::string why = " has removed this member, so other members get these records; abort, and fetch new ones";
+    return Failure(ClientError{ErrorCode::unknown_member_id, "group " + group_ + why});
   }
-  const ErrorCode error = result->value_or(ErrorCode::timed_out);
-  if (error == ErrorCode::none) return {};
-  return Failure(ClientError{error, commit_error_text(group_, error)});
+  return TransactionOffsets{*ends, [client = client_, get = consumer_->group_metadata()] {
+                              const SharedClient::Locked here = client->lock();
+                              return get();
+                            }};
 }
 
-Result<void, ClientError> GroupReader::close(Instant deadline) {
-  auto committed = auto_commit_ ? commit(deadline) : Result<void, ClientError>();
-  if (!committed.ok() && committed.error().code == ErrorCode::unknown_member_id) committed = {};  // fenced already
-  SharedClient::Locked client = client_->lock();
+void GroupReader::mark_committed() {
+  const SharedClient::Locked client = client_->lock();
+  consumer_->mark_committed();
+}
+
+void GroupReader::commit(Duration timeout, Waiter waiter) {
+  const SharedClient::Locked client = client_->lock();
+  client->update_time(monotonic_now());
+  consumer_->commit(std::max(timeout, kCommitMin), report_commit(std::move(waiter), group_));
+  client.wake();
+}
+
+void GroupReader::close(Duration timeout, Waiter waiter) {
+  const SharedClient::Locked client = client_->lock();
+  client->update_time(monotonic_now());
+  if (auto_commit_) {
+    *last_commit_ = ErrorCode::timed_out;
+    consumer_->commit(timeout, [outcome = last_commit_](ErrorCode error) {
+      *outcome = error == ErrorCode::unknown_member_id ? ErrorCode::none : error;  // it was fenced already
+    });
+  }
   consumer_->leave();
-  while (!consumer_->has_left() && client.await_turn(deadline)) {
-  }
-  takeover_id_.reset();
-  return committed;
+  close_waiters_.add(std::move(waiter));
+  close_deadline_ = monotonic_now() + timeout;
+  (void)client.scheduler().wait(close_deadline_, nullptr);  // so the client takes a turn then
+  client.wake();
 }
 
-// --- Non-blocking calls
-
-bool GroupReader::is_readable() {
-  if (prefetched_ || error_.code != ErrorCode::none) return true;
-  GroupConsumer::PollResult taken;
-  if (consumer_->poll(taken)) {
-    prefetched_ = std::move(taken);
-    return true;
-  }
-  error_ = consumer_->take_error();
-  if (error_.code == ErrorCode::none && consumer_->is_leaving()) {
-    error_ = {ErrorCode::closed, "group " + group_ + ": this member has left"};
-  }
-  return error_.code != ErrorCode::none || consumer_->has_changes() ||
-         (!is_unbounded_ && consumer_->reached_all_end_offsets());
-}
+// --- Notifications
 
 void GroupReader::log_warnings() {
   if (const auto timeout = consumer_->take_poll_timeout()) {
@@ -302,47 +307,25 @@ void GroupReader::log_warnings() {
 
 void GroupReader::on_turn() {
   if (log_ != nullptr) log_warnings();
-  if (!waiting_.empty() && (prefetched_ || error_.code != ErrorCode::none || consumer_->is_readable())) {
-    consumer_->set_waiting(false);
-    for (const auto& [queue, tag] : std::exchange(waiting_, {})) queue->add(tag, ErrorCode::none, {});
-  }
+  update_waiting();
   report_positions();
-  if (!close_waiters_.empty() && consumer_->has_left()) {
+  if (!close_waiters_.empty() && (consumer_->has_left() || monotonic_now() >= close_deadline_)) {
     takeover_id_.reset();
-    const ErrorCode error = *last_commit_;
-    for (const auto& [queue, tag] : std::exchange(close_waiters_, {})) {
-      queue->add(tag, error, error == ErrorCode::none ? std::string() : commit_error_text(group_, error));
-    }
+    close_waiters_.notify(*last_commit_, commit_error_text(group_, *last_commit_));
   }
+}
+
+void GroupReader::update_waiting() {
+  waiting_.forget_abandoned();
+  if (!waiting_.empty() && (error_ || consumer_->is_readable())) waiting_.notify(ErrorCode::none);
+  const bool waits = !waiting_.empty();
+  if (std::exchange(is_waiting_, waits) != waits) consumer_->set_waiting(waits);
 }
 
 void GroupReader::notify_readable(Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
-  if (is_readable()) return waiter.first->add(waiter.second, ErrorCode::none, {});
-  waiting_.push_back(std::move(waiter));
-  consumer_->set_waiting(true);
-  client.wake();
-}
-
-void GroupReader::commit(Waiter waiter) {
-  const SharedClient::Locked client = client_->lock();
-  consumer_->commit(kCommitMin, [waiter = std::move(waiter), group = group_](ErrorCode error) {
-    waiter.first->add(waiter.second, error, error == ErrorCode::none ? std::string() : commit_error_text(group, error));
-  });
-  client.wake();
-}
-
-void GroupReader::close(Waiter waiter) {
-  const SharedClient::Locked client = client_->lock();
-  last_commit_ = std::make_shared<ErrorCode>(ErrorCode::none);
-  if (auto_commit_) {
-    consumer_->commit(kCommitMin, [outcome = last_commit_](ErrorCode error) {
-      if (error != ErrorCode::unknown_member_id) *outcome = error;  // as above
-    });
-  }
-  consumer_->leave();
-  close_waiters_.push_back(std::move(waiter));
-  client.wake();
+  waiting_.add(std::move(waiter));
+  update_waiting();
 }
 
 // --- Subscription, manual assignment, seek and pause
@@ -426,7 +409,7 @@ Result<void, ClientError> GroupReader::pause(const TopicPartition& partition, bo
   return with_partition(partition, [&] { return consumer_->pause(partition, pauses); });
 }
 
-// --- Non-blocking position and commit
+// --- Positions, and commits of explicit offsets
 
 void GroupReader::find_position(const TopicPartition& partition, Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
@@ -455,9 +438,7 @@ void GroupReader::report_positions() {
 
 void GroupReader::commit(const TopicPartition& partition, Offset next, Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
-  consumer_->commit(partition, next, kCommitTimeout, [waiter = std::move(waiter), group = group_](ErrorCode error) {
-    waiter.first->add(waiter.second, error, error == ErrorCode::none ? std::string() : commit_error_text(group, error));
-  });
+  consumer_->commit(partition, next, kCommitTimeout, report_commit(std::move(waiter), group_));
   client.wake();
 }
 

@@ -1,18 +1,19 @@
-// A blocking consumer for application threads. It waits for records and decodes them into columns.
+// A consumer for application threads, which decodes records into columns. Any thread may call any method, and none
+// waits for the cluster; see polling.h.
 // core/client/consumer/group_consumer.h describes acknowledgements and commits.
 #pragma once
 
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "cluster/client/event_queue.h"
+#include "cluster/client/polling.h"
 #include "cluster/client/record_columns.h"
-#include "cluster/client/record_reader.h"
 #include "cluster/client/shared_client.h"
 #include "cluster/client/takeover_ids.h"
 #include "core/base/log_sink.h"
@@ -42,10 +43,11 @@ class GroupReader final : SharedClient::Observer {
   GroupReader(const GroupReader&) = delete;
   GroupReader& operator=(const GroupReader&) = delete;
 
-  using Outcome = RecordReader::Outcome;
-  // The next records of one partition. Waits for them until the deadline. One thread at a time may call it; any thread
-  // may call the others, and close() ends the wait.
-  Result<Outcome, ClientError> poll(RecordColumns& records, Instant deadline);
+  // Delivers the next records of one partition: at most `count_max`, and max.poll.records. A fetch is decoded once,
+  // however many calls it takes, so a call for each record is cheap.
+  Result<PollOutcome, ClientError> poll(size_t count_max, RecordSlice& records);
+  // Adds an event once the caller should poll.
+  void notify_readable(Waiter waiter);
 
   struct PolledPartition {
     TopicPartition partition;
@@ -60,26 +62,33 @@ class GroupReader final : SharedClient::Observer {
     bool is_at_end = false;                   // no partition can move any more
   };
   using Ends = std::map<TopicPartition, Offset>;
-  // Like poll(), for all partitions. It waits until a position moves, and then takes what has been fetched: up to
-  // `count_max` records, below the `ends`. An error that follows some records is returned by the next call.
-  Result<Polled, ClientError> poll_many(size_t count_max, const Ends& ends, Instant deadline);
+  // Like poll(), for all partitions. It takes what has been fetched: up to `count_max` records, below the `ends`. The
+  // outcome is `records` if a position has moved. An error that follows some records is returned by the next call.
+  Result<PollOutcome, ClientError> poll_many(size_t count_max, const Ends& ends, Polled& polled);
 
-  // Acknowledges all records of the partition below `next`.
-  void store_offset(const TopicPartition& partition, Offset next);
-  // Acknowledges this record only.
-  void ack(const TopicPartition& partition, Offset offset);
-  // A transaction has committed this offset.
-  void mark_committed(const TopicPartition& partition, Offset next);
-  [[nodiscard]] const std::string& group() const { return group_; }
   // See GroupConsumer.
+  void store_offset(const TopicPartition& partition, Offset next);
+  void ack(const TopicPartition& partition, Offset offset);
+  void advance();
+  void ack_processed();
+  void rewind(bool processed_too);
   [[nodiscard]] bool is_assignment_valid() const;
-  [[nodiscard]] OffsetAndEpoch with_epoch(const TopicPartition& partition, Offset next) const;
-  // Returns a getter for the member's id and epoch. Any thread may call it, also after this reader is destroyed.
-  [[nodiscard]] std::function<ConsumerGroupMetadata()> group_metadata() const;
-  // Commits the acknowledged offsets.
-  Result<void, ClientError> commit(Instant deadline);
-  // Commits the acknowledged offsets, and leaves the group.
-  Result<void, ClientError> close(Instant deadline);
+
+  struct TransactionOffsets {
+    MemberOffsets offsets;
+    // Returns the member's id and epoch. Any thread may call it, also after this reader is destroyed.
+    std::function<ConsumerGroupMetadata()> group_metadata;
+  };
+  // What a transaction must commit for the unacknowledged records. Fails if the member has lost some of them.
+  Result<TransactionOffsets, ClientError> offsets_for_transaction();
+  // The transaction has committed those offsets.
+  void mark_committed();
+  [[nodiscard]] const std::string& group() const { return group_; }
+
+  // Commits the acknowledged offsets. It tries for `timeout`, but at least for some seconds.
+  void commit(Duration timeout, Waiter waiter);
+  // Commits them, and leaves the group. The event has the result of the commit, and comes at the latest after `timeout`.
+  void close(Duration timeout, Waiter waiter);
 
   // --- Manual control. See GroupConsumer.
 
@@ -92,10 +101,6 @@ class GroupReader final : SharedClient::Observer {
   Result<void, ClientError> seek(const TopicPartition& partition, Timestamp to);
   Result<void, ClientError> pause(const TopicPartition& partition, bool pauses);
 
-  // Non-blocking variants. An event reports the result.
-  void notify_readable(Waiter waiter);  // poll() has something to return
-  void commit(Waiter waiter);
-  void close(Waiter waiter);
   // The event carries the offset of the next record, once that is known.
   void find_position(const TopicPartition& partition, Waiter waiter);
   void commit(const TopicPartition& partition, Offset next, Waiter waiter);
@@ -106,42 +111,43 @@ class GroupReader final : SharedClient::Observer {
   Result<void, ClientError> with_partition(const TopicPartition& partition, Act&& act);
   void report_positions();
   void log_warnings();
-  // Decodes up to max.poll.records records. Returns whether there are more.
-  Result<bool, ClientError> decode_records(const GroupConsumer::PollResult& taken, RecordColumns& records);
   void on_turn() override;
-  bool is_readable();
-  // False if the deadline has passed.
-  bool await_readable(SharedClient::Locked& client, Instant deadline);
+  void update_waiting();
+  // Takes the next fetch, with the outcome `records`, or tells why there is none.
+  Result<PollOutcome, ClientError> take_fetch(SharedClient::Locked& client, GroupConsumer::PollResult& taken);
+  // Delivers records of decoded_, which begin at `position`. There may be none.
+  Result<void, ClientError> deliver_decoded(Offset position, size_t count_max, RecordSlice& records);
   // Adds records of a fetch to `records`, and delivers them. Returns the new position, if that has moved.
-  std::optional<Offset> deliver_part(GroupConsumer::PollResult taken, size_t count_max, const Ends& ends,
+  std::optional<Offset> deliver_part(const GroupConsumer::PollResult& taken, size_t count_max, const Ends& ends,
                                      RecordColumns& records);
   [[nodiscard]] bool is_at_end(const Ends& ends) const;
-  static std::string commit_error_text(const std::string& group, ErrorCode error);
 
   const std::shared_ptr<SharedClient> client_;
   const std::string group_;
   const bool is_unbounded_;
   const bool auto_commit_;
   const std::shared_ptr<LogSink> log_;
+  const size_t poll_records_max_;
+  std::mutex poll_mutex_;  // one thread at a time decodes; it is taken before the client's lock
+  // Guarded by poll_mutex_:
   DecompressionScratch scratch_;
-  size_t poll_records_max_ = 0;
-  // The last decoded fetch, so that it is decoded only once when it takes several polls.
+  // What the consumer's last poll() has returned. The consumer knows how much of it is delivered.
   struct Decoded {
-    Bytes source;
-    RecordColumns records;
-    Result<bool, ClientError> outcome = false;
+    std::shared_ptr<const RecordColumns> records;
+    std::optional<ClientError> error;  // it follows the records
   };
   std::optional<Decoded> decoded_;
   // Guarded by the lock of client_:
   GroupConsumer* consumer_;
-  TakeoverIds::Held takeover_id_;  // until it is closed
-  std::optional<GroupConsumer::PollResult> prefetched_;
-  ConsumerError error_;
-  std::vector<Waiter> waiting_;  // for notify_readable()
-  std::vector<Waiter> close_waiters_;
+  TakeoverIds::Held takeover_id_;     // until it is closed
+  std::optional<ClientError> error_;  // for the next poll
+  Waiters waiting_;                   // for notify_readable()
+  bool is_waiting_ = false;           // as the consumer was told
+  Waiters close_waiters_;
+  Instant close_deadline_;
+  const std::shared_ptr<ErrorCode> last_commit_ = std::make_shared<ErrorCode>(ErrorCode::none);
   std::vector<std::pair<TopicPartition, Waiter>> position_waiters_;  // for a position
   std::optional<bool> subscribes_;                                   // false: manual assignment
-  std::shared_ptr<ErrorCode> last_commit_;
 };
 
 }  // namespace ottla

@@ -42,10 +42,6 @@ std::string unconfirmed_text(const std::string& group, ErrorCode error) {
          " has not confirmed all outcomes, so some jobs may come again: " + std::string(error_info(error).description);
 }
 
-void notify_all(std::vector<Waiter>& waiters, ErrorCode error) {
-  for (const auto& [queue, tag] : std::exchange(waiters, {})) queue->add(tag, error, {});
-}
-
 }  // namespace
 
 JobReader::JobReader(std::shared_ptr<SharedClient> client, const ClientSettings& settings, Options options)
@@ -60,8 +56,8 @@ JobReader::~JobReader() {
   const SharedClient::Locked client = client_->lock();
   is_alive_.reset();
   client.remove_observer(*this);
-  notify_all(waiting_, ErrorCode::closed);
-  notify_all(close_waiters_, ErrorCode::closed);
+  waiting_.notify(ErrorCode::closed);
+  close_waiters_.notify(ErrorCode::closed);
   client->remove(*consumer_);
   client.wake();
 }
@@ -69,11 +65,11 @@ JobReader::~JobReader() {
 void JobReader::on_turn() {
   for (const LostRecords& lost : consumer_->take_lost()) warn(lost_jobs_text(lost));
   if (is_readable()) {
-    notify_all(waiting_, ErrorCode::none);
+    waiting_.notify(ErrorCode::none);
   } else if (held_max_ > 0 && !is_step_running_) {
     start_next_step();
   }
-  if (consumer_->is_closed()) notify_all(close_waiters_, ErrorCode::none);
+  if (consumer_->is_closed()) close_waiters_.notify(ErrorCode::none);
 }
 
 void JobReader::warn(std::string text) {
@@ -94,22 +90,22 @@ bool JobReader::is_readable() const {
   return consumer_->has_records() || consumer_->has_error() || error_ || is_closing_ || is_at_end();
 }
 
-Result<RecordReader::Outcome, ClientError> JobReader::take(int32_t held_max, RecordColumns& jobs, Instant deadline) {
+Result<PollOutcome, ClientError> JobReader::take(int32_t held_max, RecordColumns& jobs) {
   jobs = RecordColumns();
   const auto add = [&jobs](const TopicPartition& partition, const RecordView& record, int16_t delivery_count) {
     if (jobs.size() == 0) jobs.partition = partition;
     jobs.add(record);
     jobs.attempts.push_back(delivery_count);
   };
-  SharedClient::Locked client = client_->lock();
+  const SharedClient::Locked client = client_->lock();
   while (jobs.size() == 0) {
-    while (!is_readable()) {
+    if (!is_readable()) {
       if (held_max_ < held_max) client.wake();
       request(held_max);
-      if (!client.await_activity(deadline)) return RecordReader::Outcome::none_yet;
+      return PollOutcome::none_yet;
     }
     request(0);
-    notify_all(waiting_, ErrorCode::none);  // their request has ended
+    waiting_.notify(ErrorCode::none);  // their request has ended
     if (is_closing_)
       return Failure(ClientError{ErrorCode::closed, "group " + options_.group + ": this worker has left"});
     if (consumer_->has_records()) {
@@ -120,16 +116,16 @@ Result<RecordReader::Outcome, ClientError> JobReader::take(int32_t held_max, Rec
     } else if (error_) {
       return Failure(*std::exchange(error_, std::nullopt));
     } else {
-      return RecordReader::Outcome::end;
+      return PollOutcome::end;
     }
   }
-  return RecordReader::Outcome::records;
+  return PollOutcome::records;
 }
 
 void JobReader::notify_readable(Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
-  waiting_.push_back(std::move(waiter));
-  if (held_max_ == 0 || is_readable()) notify_all(waiting_, ErrorCode::none);
+  waiting_.add(std::move(waiter));
+  if (held_max_ == 0 || is_readable()) waiting_.notify(ErrorCode::none);
 }
 
 // --- The group's settings, and the end of a bounded read
@@ -217,17 +213,6 @@ bool JobReader::holds(const TopicPartition& partition, Offset offset) const {
   return consumer_->holds(partition, offset);
 }
 
-Result<void, ClientError> JobReader::commit(Instant deadline) {
-  const auto queue = std::make_shared<EventQueue>(1);
-  queue->reserve();
-  commit(Waiter(queue, 0));
-  Events events;
-  const ErrorCode error =
-      queue->take(events, deadline) ? static_cast<ErrorCode>(events.codes[0]) : ErrorCode::timed_out;
-  if (error == ErrorCode::none) return {};
-  return Failure(ClientError{error, unconfirmed_text(options_.group, error)});
-}
-
 void JobReader::commit(Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
   consumer_->commit([waiter = std::move(waiter), group = options_.group](ErrorCode error) {
@@ -236,20 +221,12 @@ void JobReader::commit(Waiter waiter) {
   client.wake();
 }
 
-void JobReader::close(Duration timeout) {
-  const auto queue = std::make_shared<EventQueue>(1);
-  queue->reserve();
-  close(timeout, Waiter(queue, 0));
-  Events events;
-  queue->take(events, monotonic_now() + timeout * 2);  // the consumer itself gives up at the timeout
-}
-
 void JobReader::close(Duration timeout, Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
   client->update_time(monotonic_now());
   is_closing_ = true;
   consumer_->close(timeout);
-  close_waiters_.push_back(std::move(waiter));
+  close_waiters_.add(std::move(waiter));
   client.wake();
 }
 

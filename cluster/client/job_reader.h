@@ -1,5 +1,6 @@
-// A worker of a queue, for application threads: a share consumer that waits for jobs and decodes them into columns.
-// core/client/share/share_consumer.h describes fetches, locks and acknowledgements. Any thread may call any method.
+// A worker of a queue, for application threads: a share consumer that decodes jobs into columns.
+// core/client/share/share_consumer.h describes fetches, locks and acknowledgements. Any thread may call any method,
+// and none waits; see polling.h.
 //
 // Before it joins a group that does not exist yet, it gives the group the client's auto.offset.reset and
 // isolation.level. A share group has those as settings of its own.
@@ -13,7 +14,9 @@
 #include <vector>
 
 #include "cluster/admin/future.h"
-#include "cluster/client/record_reader.h"
+#include "cluster/client/polling.h"
+#include "cluster/client/record_columns.h"
+#include "core/client/client_settings.h"
 #include "core/client/share/share_consumer.h"
 
 namespace ottla {
@@ -33,20 +36,16 @@ class JobReader final : SharedClient::Observer {
   JobReader(const JobReader&) = delete;
   JobReader& operator=(const JobReader&) = delete;
 
-  // The next jobs of one partition. It acquires only so many that it holds at most `held_max`. If none comes until the
-  // deadline, it keeps asking for them, until a call with a `held_max` of 0.
-  Result<RecordReader::Outcome, ClientError> take(int32_t held_max, RecordColumns& jobs, Instant deadline);
+  // The next jobs of one partition. It acquires only so many that it holds at most `held_max`. If it has none, it
+  // keeps asking for them, until a call with a `held_max` of 0.
+  Result<PollOutcome, ClientError> take(int32_t held_max, RecordColumns& jobs);
+  void notify_readable(Waiter waiter);  // after a take() without jobs: it has something to return
   // It has no effect on a job that the worker does not hold.
   void finish(const TopicPartition& partition, Offset offset, ShareConsumer::Outcome outcome);
   [[nodiscard]] bool holds(const TopicPartition& partition, Offset offset) const;
-  // Waits until the outcomes so far are confirmed. Fails if a job was lost since the last commit.
-  Result<void, ClientError> commit(Instant deadline);
-  // Sends the outcomes, releases the other jobs, and leaves the group. A failure is only a warning.
-  void close(Duration timeout);
-
-  // Non-blocking variants. An event reports the result.
-  void notify_readable(Waiter waiter);  // after a take() without jobs: it has something to return
+  // The event comes when the outcomes so far are confirmed. It is an error if a job was lost since the last commit.
   void commit(Waiter waiter);
+  // Sends the outcomes, releases the other jobs, and leaves the group. A failure is only a warning.
   void close(Duration timeout, Waiter waiter);
 
  private:
@@ -78,8 +77,8 @@ class JobReader final : SharedClient::Observer {
   bool is_closing_ = false;
   std::optional<std::map<TopicPartition, Offset>> ends_;  // that the group has not reached yet
   std::optional<ClientError> error_;
-  std::vector<Waiter> waiting_;  // for notify_readable()
-  std::vector<Waiter> close_waiters_;
+  Waiters waiting_;  // for notify_readable()
+  Waiters close_waiters_;
   std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);  // for steps that end after its destruction
 };
 

@@ -60,27 +60,6 @@ void RecordColumns::reserve(size_t count, size_t values_size) {
   values.bytes.reserve(values_size);
 }
 
-RecordColumns RecordColumns::slice(size_t first, size_t end) const {
-  const auto copy = [](const BytesColumn& from, size_t index, BytesColumn& to) {
-    const auto cell = from.cell(index);
-    to.add(cell ? std::optional(BytesView::of(*cell)) : std::nullopt);
-  };
-  RecordColumns part;
-  part.partition = partition;
-  for (size_t at = first; at < end; ++at) {
-    part.offsets.push_back(offsets[at]);
-    part.timestamps.push_back(timestamps[at]);
-    copy(keys, at, part.keys);
-    copy(values, at, part.values);
-    for (int64_t header = header_bounds[at]; header < header_bounds[at + 1]; ++header) {
-      copy(header_names, static_cast<size_t>(header), part.header_names);
-      copy(header_values, static_cast<size_t>(header), part.header_values);
-    }
-    part.header_bounds.push_back(static_cast<int64_t>(part.header_names.size()));
-  }
-  return part;
-}
-
 Result<bool, ClientError> read_columns(const CompletedFetch& fetched, std::optional<Offset> end,
                                        DecompressionScratch& scratch, RecordColumns& records) {
   if (fetched.error != ErrorCode::none) return Failure(error_of(fetched));

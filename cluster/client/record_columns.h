@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -32,7 +33,6 @@ struct BytesColumn {
 
 struct RecordColumns {
   TopicPartition partition;
-  int64_t member_incarnation = 0;  // see GroupConsumer::member_incarnation()
   std::vector<int64_t> offsets;
   std::vector<int64_t> timestamps;  // milliseconds since 1970
   std::vector<int32_t> attempts;    // the delivery counts; only a share group has them
@@ -45,10 +45,21 @@ struct RecordColumns {
 
   void add(const RecordView& record);
   void reserve(size_t count, size_t values_size);
-  [[nodiscard]] RecordColumns slice(size_t first, size_t end) const;
   [[nodiscard]] size_t size() const { return offsets.size(); }
   [[nodiscard]] size_t payload_size() const {
     return keys.bytes.size() + values.bytes.size() + header_names.bytes.size() + header_values.bytes.size();
+  }
+};
+
+// Some consecutive records of columns that never change.
+struct RecordSlice {
+  std::shared_ptr<const RecordColumns> columns;
+  size_t first = 0;
+  size_t count = 0;
+
+  static RecordSlice of(RecordColumns records) {
+    const size_t size = records.size();
+    return {std::make_shared<const RecordColumns>(std::move(records)), 0, size};
   }
 };
 

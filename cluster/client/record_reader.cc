@@ -16,74 +16,60 @@ RecordReader::RecordReader(std::shared_ptr<SharedClient> client, const ClientSet
 RecordReader::~RecordReader() {
   const SharedClient::Locked client = client_->lock();
   client.remove_observer(*this);
-  for (const auto& [queue, tag] : waiting_) queue->add(tag, ErrorCode::closed, {});
+  waiting_.notify(ErrorCode::closed);
   for (const auto& [partition, end] : ends_) fetcher_->remove(partition);
   client->remove(*fetcher_);
 }
 
 void RecordReader::add(const TopicPartition& partition, Offset start, std::optional<Offset> end) {
   if (end.has_value() && *end <= start) return;
+  const std::lock_guard polling(poll_mutex_);
   const SharedClient::Locked client = client_->lock();
   ends_[partition] = end;
   fetcher_->assign(partition, start, end);
   client.wake();
 }
 
-Result<RecordReader::Outcome, ClientError> RecordReader::poll(RecordColumns& records, Instant deadline) {
+Result<PollOutcome, ClientError> RecordReader::poll(RecordColumns& records) {
+  const std::lock_guard polling(poll_mutex_);
   records = RecordColumns();
-  if (error_) return Failure(*std::exchange(error_, std::nullopt));
-  while (!ends_.empty()) {
+  while (records.size() == 0) {
     CompletedFetch fetched;
     {
-      SharedClient::Locked client = client_->lock();
-      while (!next(fetched)) {
-        if (!client.await_activity(deadline)) return Outcome::none_yet;
-      }
+      const SharedClient::Locked client = client_->lock();
+      if (error_) return Failure(*std::exchange(error_, std::nullopt));
+      if (ends_.empty()) return PollOutcome::end;
+      if (!fetcher_->take(fetched)) return PollOutcome::none_yet;
       client.wake();  // the fetch buffer has space again
     }
-    OTTLA_TRY(const bool any, read(fetched, records));
-    if (any) return Outcome::records;
+    read(fetched, records);
   }
-  return Outcome::end;
+  return PollOutcome::records;
 }
 
-void RecordReader::notify_readable(std::shared_ptr<EventQueue> queue, uint64_t tag) {
+void RecordReader::notify_readable(Waiter waiter) {
   const SharedClient::Locked client = client_->lock();
-  if (ends_.empty()) return queue->add(tag, ErrorCode::none, {});
-  waiting_.emplace_back(std::move(queue), tag);
+  waiting_.add(std::move(waiter));
   on_turn();
 }
 
 void RecordReader::on_turn() {
-  if (waiting_.empty()) return;
-  if (!prefetched_) {
-    CompletedFetch fetched;
-    if (!fetcher_->take(fetched)) return;
-    prefetched_ = std::move(fetched);
-  }
-  for (const auto& [queue, tag] : waiting_) queue->add(tag, ErrorCode::none, {});
-  waiting_.clear();
+  if (!waiting_.empty() && (error_ || ends_.empty() || fetcher_->has_buffered())) waiting_.notify(ErrorCode::none);
 }
 
-bool RecordReader::next(CompletedFetch& fetched) {
-  if (!prefetched_) return fetcher_->take(fetched);
-  fetched = *std::exchange(prefetched_, std::nullopt);
-  return true;
-}
-
-Result<bool, ClientError> RecordReader::read(const CompletedFetch& fetched, RecordColumns& records) {
+void RecordReader::read(const CompletedFetch& fetched, RecordColumns& records) {
   const auto range = ends_.find(fetched.partition);
-  if (range == ends_.end()) return false;  // it was fetched beyond the end
+  if (range == ends_.end()) return;  // it was fetched beyond the end
   auto is_read = read_columns(fetched, range->second, scratch_, records);
-  if (!is_read.ok() && records.size() == 0) return Failure(std::move(is_read).error());
-  if (!is_read.ok()) {
-    error_ = std::move(is_read).error();
-  } else if (*is_read) {
-    const SharedClient::Locked client = client_->lock();
+  if (is_read.ok() && !*is_read) return;
+  const SharedClient::Locked client = client_->lock();
+  if (is_read.ok()) {
     fetcher_->remove(fetched.partition);
     ends_.erase(range);
+  } else {
+    error_ = std::move(is_read).error();
   }
-  return records.size() > 0;
+  on_turn();
 }
 
 }  // namespace ottla

@@ -113,18 +113,11 @@ std::optional<ClientError> RecordWriter::record_failure() {
                          (has_reason ? *failed_->reason : std::string(error_info(failed_->error).description))};
 }
 
-Result<void, ClientError> RecordWriter::add_offset(const GroupReader& reader, const TopicPartition& partition,
-                                                   Offset next) {
-  if (!reader.is_assignment_valid()) {
-    return Failure(
-        ClientError{ErrorCode::unknown_member_id,
-                    "group " + reader.group() + " has fenced this member, so others get these records; poll again"});
-  }
-  auto group_metadata = reader.group_metadata();
-  const OffsetAndEpoch position = reader.with_epoch(partition, next);
+Result<void, ClientError> RecordWriter::add_offsets(GroupReader& reader) {
+  OTTLA_TRY(GroupReader::TransactionOffsets unacked, reader.offsets_for_transaction());
   const SharedClient::Locked client = client_->lock();
-  OTTLA_TRY_DONE(stage_offset(reader.group(), partition, position));
-  offsets_.group_metadata = std::move(group_metadata);
+  for (const auto& [partition, next] : unacked.offsets) OTTLA_TRY_DONE(stage_offset(reader.group(), partition, next));
+  if (!unacked.offsets.empty()) offsets_.group_metadata = std::move(unacked.group_metadata);
   return {};
 }
 

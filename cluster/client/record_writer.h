@@ -48,9 +48,9 @@ class RecordWriter final : SharedClient::Observer {
   Result<void, ClientError> begin_transaction();
   // Why the open transaction must be aborted, if one of its records has failed and a retry would fail too.
   std::optional<ClientError> record_failure();
-  // Adds the group's offset `next` to the open transaction.
-  Result<void, ClientError> add_offset(const GroupReader& reader, const TopicPartition& partition, Offset next);
-  // The same for a group without members.
+  // Adds the offsets after the reader's unacknowledged records to the open transaction.
+  Result<void, ClientError> add_offsets(GroupReader& reader);
+  // Adds an offset of a group without members.
   Result<void, ClientError> add_offset(const std::string& group, const TopicPartition& partition, Offset next);
   // Commits or aborts the open transaction. An event with the tag reports the result. After a failed commit, the
   // transaction must be aborted.

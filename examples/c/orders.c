@@ -84,15 +84,12 @@ static void consume_orders(ottla_client* client) {
   check(ottla_consumer_open(client, "billing", 1, topics, false, &consumer));
   for (bool at_end = false; !at_end;) {
     ottla_batch* batch = NULL;
-    check(ottla_consumer_poll(consumer, -1, &batch, &at_end));
-    const size_t count = ottla_batch_count(batch);
-    if (count > 0) {
-      print_values("billed", batch);
-      /* Only stored offsets are committed. After a crash the group gets the rest again. */
-      const int64_t next_offset = ottla_batch_offsets(batch)[count - 1] + 1;
-      check(ottla_consumer_store_offset(consumer, ottla_batch_topic(batch), ottla_batch_partition(batch), next_offset));
-    }
+    check(ottla_consumer_poll(consumer, 500, -1, &batch, &at_end));
+    if (batch != NULL) print_values("billed", batch);
     ottla_batch_destroy(batch);
+    /* Only acknowledged records are committed. After a crash the group gets the rest again. */
+    check(ottla_consumer_advance(consumer));
+    check(ottla_consumer_ack_processed(consumer));
   }
   check(ottla_consumer_close(consumer));
   ottla_consumer_destroy(consumer);

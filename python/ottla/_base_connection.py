@@ -6,14 +6,17 @@ Topics, consumers and groups are built on it. `ottla.Connection` adds the method
 from __future__ import annotations
 
 import atexit
+import functools
 import json
+import logging
+import math
 import os
 import threading
 import time
 import warnings
 import weakref
 from collections.abc import Callable, Collection, Mapping
-from typing import Any, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol, TypeVar, Union
 
 from ottla import _native
 from ottla._child_exit import flush_when_child_exits
@@ -21,10 +24,18 @@ from ottla._error_codes import ErrorCode
 from ottla._producer import SLOW_CLOSE_SECONDS, Producer, warn_of_slow_close
 from ottla._record import Record, TopicSerdes
 from ottla._registry import Registry
+from ottla._sync import run_blocking
 from ottla._validation import check_name, milliseconds
-from ottla.errors import ClosedError, Error, error_with
+from ottla.errors import ClosedError, DeliveryError, Error, error_with
 
 T = TypeVar("T")
+Readable = Union[_native.Reader, _native.Consumer, _native.Worker]
+
+_log = logging.getLogger("ottla")
+
+_POLL_STEP_S = 0.05  # how long it may take until a wait notices a signal, stop() or close()
+_MEMBERS_CLOSE_S = 5  # how long a close waits for members of groups that are still open; the cluster may be gone
+_RECORDS_AT_ONCE = 65_536  # before it notices Ctrl-C
 
 _open: weakref.WeakSet[BaseConnection] = weakref.WeakSet()
 _lock = threading.RLock()  # two threads must not each create a connection's producer: only one would be flushed
@@ -37,12 +48,21 @@ class _Closeable(Protocol):
     def close(self) -> None: ...
 
 
+class _Member(Protocol):
+    async def _close(self, timeout: float | None) -> None: ...
+    def _abandon(self) -> None: ...
+
+
 class OffsetBounds(NamedTuple):
     """By partition: the leader, the log start offset, and the last stable offset."""
 
     leaders: dict[int, int]
     starts: dict[int, int]
     ends: dict[int, int]
+
+
+def no_response(timeout: float | None) -> tuple[int, str]:
+    return ErrorCode.TIMED_OUT, f"the cluster has not responded within {timeout:.3g} s"
 
 
 class Disconnected:
@@ -55,9 +75,10 @@ class Disconnected:
 
 
 class BaseConnection:
-    def __init__(self, settings: list[tuple[str, str]], log: Callable[[int, str], Any]) -> None:
+    _has_event_loop = False
+
+    def __init__(self, settings: list[tuple[str, str]]) -> None:
         self._settings = settings
-        self._log = log
         self._block_ms = int(dict(settings).get("max.block.ms", "60000"))
         self._registry_wait_ms = self._block_ms
         self._pid = -1
@@ -68,7 +89,8 @@ class BaseConnection:
             _open.add(self)
 
     def _open_client(self) -> None:
-        self._native: Any = _native.Client(self._settings, self._log)
+        self._native: Any = _native.Client(self._settings, _log.log)
+        self._members: weakref.WeakSet[_Member] = weakref.WeakSet()  # its consumers and queues
         self._created_producer: Producer | None = None
         self._cached_producer: Producer | None = None  # the same, as long as it may be used without checks
         self._created_registry: Registry | None = None
@@ -130,6 +152,8 @@ class BaseConnection:
         """Waits for the records in flight, and closes the connection.
 
         Without a `timeout` it waits until they are stored or have failed, which takes up to delivery.timeout.ms.
+
+        It also closes the connection's consumers and queues. A loop that waits for records raises a ClosedError.
         """
         if self._closed:
             return
@@ -138,6 +162,7 @@ class BaseConnection:
             if timeout is None and producer is not None and not producer.drains_within(SLOW_CLOSE_SECONDS):
                 warn_of_slow_close()
             self.flush(timeout)
+            run_blocking(self._close_members(timeout))
             with _lock:
                 self._closed = True
                 producer, self._cached_producer = self._cached_producer, None
@@ -145,6 +170,24 @@ class BaseConnection:
                 producer.flush(timeout)  # what callbacks and other threads have sent meanwhile
         finally:
             self._release()
+
+    def _own_members(self) -> list[_Member]:
+        with _lock:
+            return list(self._members) if self._pid == os.getpid() else []
+
+    def _add_member(self, member: _Member) -> None:
+        with _lock:
+            self._members.add(member)
+
+    async def _close_members(self, timeout: float | None) -> None:
+        deadline = time.monotonic() + (_MEMBERS_CLOSE_S if timeout is None else timeout)
+        for member in self._own_members():
+            try:
+                await member._close(max(0, deadline - time.monotonic()))
+            except DeliveryError:
+                raise
+            except Error as error:  # the records that are not committed come again
+                _log.error("%s", error)
 
     def _flush_at_exit(self, timeout: float | None) -> None:
         """Any thread may call this when the process exits."""
@@ -155,6 +198,8 @@ class BaseConnection:
         """Closes the connection without a flush."""
         _open.discard(self)
         self._closed = True
+        for member in self._own_members():
+            member._abandon()
         if self._pid == os.getpid() and self._created_producer is not None:
             self._created_producer.close()
         for producer in list(self._transactional_producers):
@@ -176,17 +221,26 @@ class BaseConnection:
 
     # --- The methods that block. `ottla.aio` overrides them (see _sync.py).
 
-    async def _send_request(self, api: str, body: str, to: str, timeout_ms: int) -> tuple[int, str]:
-        return self._client.request(api, body, to, timeout_ms)  # type: ignore[no-any-return]
+    async def _run(self, operation: Callable[..., None], *args: Any, timeout: float | None = None) -> tuple[int, str]:
+        """Starts an operation of the library, and returns the error code and the text of its result."""
+        queue = _native.Queue(1)
+        operation(*args, queue, 0)
+        results = queue.poll(-1 if timeout is None else milliseconds(timeout))
+        return results[0][1:] if results else no_response(timeout)
 
-    async def _run_admin(self, operation: str, arguments: str, timeout_ms: int) -> tuple[int, str]:
-        return self._client.admin(operation, arguments, timeout_ms)  # type: ignore[no-any-return]
+    async def _poll_once(self, source: Readable, poll: Callable[[int], T], seconds: float) -> T:
+        """Returns poll(wait_ms). If that has nothing, some of the time has passed."""
+        return poll(math.ceil(min(seconds, _POLL_STEP_S) * 1000))
+
+    async def _send_all(self, producer: Producer, sending: _native.Sending, waits: bool) -> None:
+        """With `waits` the records have their results afterwards, and a failure ends the sending."""
+        while sending.send(_RECORDS_AT_ONCE) and not (waits and sending.has_failed()):
+            pass
+        if waits:
+            sending.wait(-1)
 
     async def _sleep(self, seconds: float) -> None:
         time.sleep(seconds)
-
-    async def _poll_reader(self, reader: _native.Reader, topic: TopicSerdes) -> list[Record[Any, Any]] | None:
-        return reader.poll(Record, topic, -1)
 
     async def _flush(self) -> None:
         self.flush()
@@ -197,13 +251,33 @@ class BaseConnection:
 
     # --- Requests
 
+    async def _result(self, operation: Callable[..., None], *args: Any, timeout: float | None = None) -> str:
+        code, text = await self._run(operation, *args, timeout=timeout)
+        if code:
+            raise error_with(code, text)
+        return text
+
+    async def _poll_reader(
+        self, reader: _native.Reader, topic: TopicSerdes, *, blocks: bool = False
+    ) -> list[Record[Any, Any]] | None:
+        """The next records; None at the end. With `blocks` it needs no event loop, also if the connection has one."""
+        poll_once = functools.partial(BaseConnection._poll_once, self) if blocks else self._poll_once
+        while not reader.at_end():
+            _ = self._client  # raises if it is closed
+            if records := await poll_once(reader, functools.partial(reader.poll, Record, topic), math.inf):
+                return records
+        return None
+
+    async def _run_admin(self, operation: str, arguments: str, timeout_ms: int) -> tuple[int, str]:
+        return await self._run(self._client.admin, operation, arguments, timeout_ms)
+
     async def _load_schemas(self, records: Collection[Record[Any, Any]]) -> None:
         """Fetches the schemas that records of one typed topic name. Afterwards they are decoded without a request."""
         for loader in next(iter(records))._topic._schema_loaders(records) if records else ():
             await self._call(loader)
 
     async def _request(self, api: str, body: Mapping[str, Any] | None, to: str = "", timeout: float = 30) -> Any:
-        code, text = await self._send_request(api, json.dumps(body or {}), to, milliseconds(timeout))
+        code, text = await self._run(self._client.request, api, json.dumps(body or {}), to, milliseconds(timeout))
         if code:
             raise error_with(code, f"{api}: {text or ErrorCode(code).name.lower().replace('_', ' ')}")
         return json.loads(text)

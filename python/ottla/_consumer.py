@@ -1,22 +1,26 @@
-"""The two kinds of consumers: `Consumer`, which is polled like Kafka's, and `Consumption`, which a loop iterates."""
+"""The two kinds of consumers: `Consumer`, which is polled like Kafka's, and `Consumption`, which a loop iterates.
+
+The library alone knows which records a consumer has returned. They are current until `advance()`, processed from then
+on, and acknowledged by `ack_processed()`. Nothing here keeps a record or an offset. If an exception comes between the
+library and the caller, `rewind()` gives the current records back.
+"""
 
 from __future__ import annotations
 
-import collections
-import enum
+import contextlib
+import functools
 import logging
 import math
 import re
 import threading
 import time
-import weakref
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from ottla import _native
 from ottla._arrow import RecordBatch
-from ottla._base_connection import BaseConnection
+from ottla._base_connection import BaseConnection, Readable
 from ottla._error_codes import ErrorCode
 from ottla._group import Group
 from ottla._hints import keyword_hints
@@ -32,6 +36,7 @@ if TYPE_CHECKING:
 
 K = TypeVar("K")
 V = TypeVar("V")
+T = TypeVar("T")
 
 _SPECIAL_TIMESTAMPS = {"earliest": -2, "latest": -1}  # of ListOffsets
 
@@ -43,28 +48,25 @@ RebalanceListener = Callable[[Collection[TopicPartition]], Any]
 _log = logging.getLogger("ottla")
 
 _ASSIGNED, _REVOKED, _LOST = 1, 2, 3  # OTTLA_PARTITION_... in ottla.h
-STOP_CHECK_MS = 100  # how long it may take until stop() is noticed
-
-_consumptions: weakref.WeakValueDictionary[int, Consumption[Any, Any]] = weakref.WeakValueDictionary()
+_COMMIT_MS = 5000  # so long, a commit retries
+_UNAWAITED_MAX = 1_000_000  # commits
+_ACK_INTERVAL_MAX_S = 1  # a rebalance waits for the acknowledgements
+_YIELD_INTERVAL_S = 0.02  # so long, a loop over records keeps an event loop to itself
 
 
 class BaseConsumer:
     """A consumer belongs to the thread that reads, and leaves its group at the end of the `with` block."""
 
     _factory = "consume()"
+    _native: Any
 
     def __init__(self, connection: BaseConnection, group: str | None) -> None:
         self._connection = connection
         self._group = group
         self._name = "this consumer" if group is None else f"group {group}"
         self._closed = False
+        self._stopped = False
         self._thread: int | None = None
-        self._lacks_schemas = False  # the buffered records may name schemas that are not fetched yet
-
-    async def _load_schemas(self, buffered: Collection[Record[Any, Any]]) -> None:
-        """If this raises or is cancelled, the records stay buffered, and the next call tries again."""
-        await self._connection._load_schemas(buffered)
-        self._lacks_schemas = False
 
     def _check_usable(self) -> None:
         if self._closed:
@@ -76,13 +78,40 @@ class BaseConsumer:
             text = f"{self._name}: another thread reads these records; each thread needs a {self._factory} of its own"
             raise Error(ErrorCode.INVALID_STATE, text)
 
-    async def _leave_group(self) -> None:
+    def _open(self, native: Readable) -> None:
+        self._native = native
+        self._connection._add_member(self)
+
+    async def _poll(self, poll: Callable[[int], T], deadline: float) -> T | None:
+        """Calls poll(wait_ms) until it returns something. None at the deadline, at the end, and after stop()."""
+        while True:
+            self._check_usable()
+            if self._stopped:
+                return None
+            left = max(0, deadline - time.monotonic())
+            if found := await self._connection._poll_once(self._native, poll, left):
+                return found
+            if not left or self._native.at_end():
+                return None
+
+    async def _prepare_close(self) -> None:
         raise NotImplementedError
 
-    async def _close(self) -> None:
+    async def _close(self, timeout: float | None = None) -> None:
+        """Any thread may call this. It ends a wait for records."""
+        if self._closed:
+            return
+        self._closed = self._stopped = True
+        try:
+            await self._prepare_close()
+        finally:
+            await self._connection._result(self._native.close, timeout=timeout)
+
+    def _abandon(self) -> None:
+        """Leaves the group without acknowledging more, and without waiting."""
         if not self._closed:
-            self._closed = True
-            await self._leave_group()
+            self._closed = self._stopped = True
+            self._native.close(_native.Queue(1), 0)
 
     @blocking
     async def close(self) -> None:
@@ -104,6 +133,21 @@ class BaseConsumer:
             if error is None:
                 raise
             _log.error("%s", close_error)  # it must not hide the error that ends the block
+
+
+class _RewindOnError:
+    """Nobody gets the records of a poll that raises, for instance because it is cancelled, or by a signal handler."""
+
+    def __init__(self, consumer: BaseConsumer) -> None:
+        self._native = consumer._native
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, kind: type[BaseException] | None, *_: Any) -> None:
+        if kind is not None:
+            with contextlib.suppress(ClosedError):
+                self._native.rewind(False)
 
 
 class _SerdesByTopic(dict[str, TopicSerdes]):
@@ -163,6 +207,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
     """
 
     _factory = "consumer()"
+    _native: _native.Consumer
 
     def __init__(
         self, connection: BaseConnection, group: str | None, key: SerdeSpec, value: SerdeSpec, auto_ack: bool
@@ -171,15 +216,11 @@ class Consumer(BaseConsumer, Generic[K, V]):
             check_name("group", group)
         super().__init__(connection, group)
         self._topics = _SerdesByTopic(key, value, connection)
-        self._native = _native.Consumer(connection._client, group, bool(auto_ack))
-        self._completions = _native.CompletionQueue()
         self._max_poll_records = int(dict(connection._settings).get("max.poll.records", 500))
-        self._last_tag = 0
-        self._assigned: set[TopicPartition] = set()
+        self._assigned: set[TopicPartition] = set()  # as the listeners were told
         self._listeners: dict[int, RebalanceListener | None] = {}
-        self._buffered: collections.deque[Record[K, V]] = collections.deque()  # fetched, and not yet returned
-        self._delivered: list[Record[K, V]] = []  # returned by the last poll(), and not yet acknowledged
-        self._delivered_offsets: dict[TopicPartition, int] = {}  # the same for poll_arrow()
+        self._unawaited: Any = None  # a queue for the results of commit(wait=False)
+        self._open(_native.Consumer(connection._client, group, bool(auto_ack)))
 
     # --- Assignment
 
@@ -231,9 +272,8 @@ class Consumer(BaseConsumer, Generic[K, V]):
         """
         self._check_usable()
         assigned = {_checked(partition) for partition in partitions}
-        self._ack_delivered()
+        self._ack_polled()
         self._native.assign(sorted(assigned))
-        self._drop_buffered(self._assigned - assigned)
         self._assigned = assigned
 
     def assignment(self) -> set[TopicPartition]:
@@ -253,19 +293,13 @@ class Consumer(BaseConsumer, Generic[K, V]):
         """
         self._check_usable()
         check_int("size", size, 1)
-        self._ack_delivered()
-        deadline = time.monotonic() + timeout
-        while not self._buffered:
-            self._lacks_schemas = self._topics.is_typed
-            changes = await self._fetch(max(0, int((deadline - time.monotonic()) * 1000)))
-            await self._on_rebalance(changes)
-            if not changes and not self._buffered and time.monotonic() >= deadline:
-                break
-        if self._lacks_schemas:
-            await self._load_schemas(self._buffered)
-        count = min(size or self._max_poll_records, len(self._buffered))
-        self._delivered = [self._buffered.popleft() for _ in range(count)]
-        return self._delivered[:]
+        poll = functools.partial(self._native.poll, Record, self._topics, size or self._max_poll_records)
+        self._ack_polled()
+        with _RewindOnError(self):
+            records: list[Record[K, V]] = await self._poll_and_rebalance(poll, timeout) or []
+            if self._topics.is_typed:
+                await self._connection._load_schemas(records)
+            return records
 
     @blocking
     async def poll_arrow(
@@ -296,32 +330,25 @@ class Consumer(BaseConsumer, Generic[K, V]):
         self._check_usable()
         check_int("max_records", max_records, 1)
         limits = [] if ends is None else checked_offsets("ends", ends)
-        deadline = time.monotonic() + milliseconds(timeout) / 1000
-        self._ack_delivered()
-        for partition, first in {
-            (record.topic, record.partition): record.offset for record in reversed(self._buffered)
-        }.items():
-            self.seek(partition, first)  # poll() has fetched them, and has not returned them
-        while True:
-            polled: list[_native.Batches] = []
-            try:
-                wait_ms = max(0, math.ceil((deadline - time.monotonic()) * 1000))
-                changes = await self._fetch_batches(max_records, limits, wait_ms, polled)
-                batch = RecordBatch(polled[-1])
-            except BaseException:  # a signal handler may have raised, and nobody gets these records
-                for topic, index, _, start, next_offset, _ in polled[-1].partitions() if polled else ():
-                    if next_offset > start:
-                        self._native.seek(topic, index, start)
-                raise
-            if not changes:
-                self._delivered_offsets = dict(batch.offsets)
-                return batch
-            await self._on_rebalance(changes)
+        seconds = milliseconds(timeout) / 1000
+        polled: Any = None
+
+        def poll(wait_ms: int) -> bool:
+            nonlocal polled
+            polled = self._native.poll_batches(max_records, limits, wait_ms)
+            return any(after > before for _, _, _, before, after, _ in polled.partitions())
+
+        self._ack_polled()
+        with _RewindOnError(self):
+            await self._poll_and_rebalance(poll, seconds)
+            return RecordBatch(polled)
 
     # --- Positions
 
     def seek(self, partition: TopicPartition, position: Position) -> None:
         """Seeks to an offset, to "earliest" or "latest", or to a time: a datetime, or "-1h" for an hour ago.
+
+        The next `poll()` or `commit()` acknowledges the new position, so the group skips or repeats those records too.
 
         >>> kafka.topic("numbers", value="int").send_many(range(10))
         10
@@ -340,17 +367,11 @@ class Consumer(BaseConsumer, Generic[K, V]):
             special = _SPECIAL_TIMESTAMPS.get(position) if isinstance(position, str) else None
             timestamp = timestamp_of(position, "position") if special is None else special
             self._native.seek_to_timestamp(topic, index, timestamp)
-        self._drop_buffered({partition})
 
     def pause(self, partition: TopicPartition) -> None:
         """Returns no records of the partition until `resume()`. It stays assigned."""
         self._check_usable()
-        topic, index = _checked(partition)
-        first = self._first_buffered(partition)
-        if first is not None:
-            self._native.seek(topic, index, first)
-            self._drop_buffered({partition})
-        self._native.pause(topic, index)
+        self._native.pause(*_checked(partition))
 
     def resume(self, partition: TopicPartition) -> None:
         """Resumes a paused partition."""
@@ -378,9 +399,9 @@ class Consumer(BaseConsumer, Generic[K, V]):
 
     @blocking
     async def commit(self, offsets: Mapping[TopicPartition, int] | None = None, *, wait: bool = True) -> None:
-        """Commits the records that `poll()` has returned, or the given offsets.
+        """Commits the positions after the records that `poll()` has returned, or the given offsets.
 
-        wait    False: returns at once. A failure is logged
+        wait    False: returns at once. A later poll or commit logs a failure
 
         >>> kafka.create_topic("orders")
         >>> with kafka.consumer("billing", auto_ack=False) as consumer:
@@ -394,21 +415,23 @@ class Consumer(BaseConsumer, Generic[K, V]):
             text = "this consumer has no group that could keep its offsets; name one when you make it"
             raise Error(ErrorCode.INVALID_GROUP_ID, text)
         if offsets is None:
-            self._ack_delivered()
-            operations: list[tuple[Any, ...]] = [(self._completions.commit,)]
+            self._ack_polled()
+            operations: list[tuple[Any, ...]] = [(self._native.commit, _COMMIT_MS)]
         elif not isinstance(offsets, Mapping):
             raise TypeError(
                 "offsets: expects nothing, or the next offsets: {(record.topic, record.partition): record.offset + 1}"
             )
         else:
             operations = [
-                (self._completions.commit_offset, *_checked(partition), offset) for partition, offset in offsets.items()
+                (self._native.commit_offset, *_checked(partition), offset) for partition, offset in offsets.items()
             ]
-        for operation in operations:
+        for operation, *arguments in operations:
             if wait:
-                await self._run(*operation)
+                await self._connection._result(operation, *arguments)
             else:
-                self._start(*operation)
+                self._unawaited = self._unawaited or _native.Queue(_UNAWAITED_MAX)
+                operation(*arguments, self._unawaited, 0)
+        self._log_failed_commits()
 
     @blocking
     async def committed(self, partition: TopicPartition) -> int | None:
@@ -420,26 +443,34 @@ class Consumer(BaseConsumer, Generic[K, V]):
 
     # --- Internals
 
-    def _ack_delivered(self) -> None:
+    def _ack_polled(self) -> None:
         """The caller is back, so it has processed the records of the last poll()."""
-        ends = {(record._topic.name, record.partition): record.offset + 1 for record in self._delivered}
-        ends.update(self._delivered_offsets)
-        self._delivered, self._delivered_offsets = [], {}
-        for (topic, partition), end in ends.items():
-            self._native.store_offset(topic, partition, end)
+        self._native.advance()
+        self._native.ack_processed()
+        self._log_failed_commits()
 
-    def _drop_buffered(self, partitions: Collection[TopicPartition]) -> None:
-        if partitions and self._buffered:
-            self._buffered = collections.deque(
-                record for record in self._buffered if (record.topic, record.partition) not in partitions
-            )
-
-    def _first_buffered(self, partition: TopicPartition) -> int | None:
-        return next((record.offset for record in self._buffered if (record.topic, record.partition) == partition), None)
+    def _log_failed_commits(self) -> None:
+        for _, code, text in self._unawaited.poll(0) if self._unawaited else ():
+            if code:
+                _log.error("%s", error_with(code, text))
 
     async def _position(self, partition: TopicPartition) -> int:
-        first = self._first_buffered(partition)
-        return int(await self._run(self._completions.position, *partition)) if first is None else first
+        return int(await self._connection._result(self._native.position, *partition))
+
+    async def _poll_and_rebalance(self, poll: Callable[[int], Any], timeout: float) -> Any:
+        deadline = time.monotonic() + timeout
+        changes: list[tuple[int, TopicPartition]] = []
+
+        def poll_either(wait_ms: int) -> Any:
+            if found := poll(wait_ms):
+                return found
+            changes.extend(self._native.poll_rebalance())
+            return changes
+
+        while (found := await self._poll(poll_either, deadline)) is changes:
+            await self._on_rebalance(changes)
+            changes.clear()
+        return found
 
     async def _on_rebalance(self, changes: list[tuple[int, TopicPartition]]) -> None:
         """Calls all listeners, even if one raises."""
@@ -448,8 +479,6 @@ class Consumer(BaseConsumer, Generic[K, V]):
             partitions = {partition for change, partition in changes if change == kind}
             if kind == _ASSIGNED:
                 self._assigned |= partitions
-            else:
-                self._drop_buffered(partitions)
             try:
                 await self._notify_listener(kind, partitions)
             except Exception as error:
@@ -462,58 +491,22 @@ class Consumer(BaseConsumer, Generic[K, V]):
     async def _notify_listener(self, kind: int, partitions: set[TopicPartition]) -> None:
         listener = self._listeners.get(kind)
         if listener is not None and partitions:
-            await self._call_listener(listener, partitions)
+            result = listener(partitions)
+            if self._connection._has_event_loop and isinstance(result, Awaitable):
+                await result
 
-    async def _leave_group(self) -> None:
-        self._delivered, self._delivered_offsets = [], {}  # they were never acknowledged
-        self._closed = False  # the listener may commit
-        try:
-            await self._notify_listener(_REVOKED, set(self._assigned))
-        finally:
-            self._closed = True
-            await self._close_native()
-
-    # --- The methods that block. `ottla.aio` overrides them (see _sync.py).
-
-    async def _fetch(self, wait_ms: int) -> list[tuple[int, TopicPartition]]:
-        return self._native.poll_with_rebalance(Record, self._topics, wait_ms, self._buffered)
-
-    async def _fetch_batches(
-        self, max_records: int, ends: list[tuple[str, int, int]], wait_ms: int, into: list[_native.Batches]
-    ) -> list[tuple[int, TopicPartition]]:
-        return self._native.poll_batches(max_records, ends, wait_ms, into)
-
-    async def _call_listener(self, listener: RebalanceListener, partitions: Collection[TopicPartition]) -> None:
-        listener(partitions)
-
-    async def _close_native(self) -> None:
-        self._native.close()
-
-    def _start(self, operation: Callable[..., None], *args: Any) -> None:
-        """Starts an operation without waiting. The next `_run` logs its failure."""
-        self._last_tag += 1
-        operation(self._native, *args, self._last_tag)
-
-    async def _run(self, operation: Callable[..., None], *args: Any) -> str:
-        self._start(operation, *args)
-        own_tag = self._last_tag
-        while True:
-            for tag, code, text in self._completions.poll(-1):
-                if tag == own_tag:
-                    if code:
-                        raise error_with(code, text)
-                    return text
-                if code:
-                    _log.error("%s", error_with(code, text))
+    async def _prepare_close(self) -> None:
+        self._log_failed_commits()
+        if self._listeners.get(_REVOKED) is not None:
+            self._native.rewind(False)  # the listener's commit must not acknowledge the last poll()
+            self._closed = False
+            try:
+                await self._notify_listener(_REVOKED, set(self._assigned))
+            finally:
+                self._closed = True
 
     def __repr__(self) -> str:
         return f"<ottla.Consumer of {self._name}{', closed' if self._closed else ''}>"
-
-
-class TransactionOutcome(enum.Enum):
-    COMMITTED = enum.auto()
-    ABORTED = enum.auto()
-    UNKNOWN = enum.auto()
 
 
 class Consumption(BaseConsumer, Generic[K, V]):
@@ -530,8 +523,8 @@ class Consumption(BaseConsumer, Generic[K, V]):
     If a record takes longer than max.poll.interval.ms, a warning names it and the member leaves the group. It rejoins
     when the loop asks for the next record.
 
-    It belongs to the thread that iterates. Other threads may call only `ack()` and `stop()`, and signal handlers only
-    `stop()`.
+    It belongs to the thread that iterates. Other threads may call only `ack()`, `stop()` and `close()`, and signal
+    handlers only `stop()`. After `stop()` the loop ends, and after `close()` it raises a ClosedError.
 
     >>> orders = kafka.topic("orders", value="str")
     >>> orders.send_many(["tea", "milk", "sugar"])
@@ -544,30 +537,22 @@ class Consumption(BaseConsumer, Generic[K, V]):
     {('orders', 0): 2}
     """
 
+    _native: _native.Consumer
+
     def __init__(
         self, connection: BaseConnection, topic: TopicSerdes, group: str, follow: bool, auto_ack: bool
     ) -> None:
         super().__init__(connection, group)
         self._topic = topic
-        self._native = _native.Consumer(connection._client, group, [topic.name], follow)
-        settings = dict(connection._settings)
+        self._topics = {topic.name: topic}
         self._auto_ack = auto_ack
-        self._max_poll_interval_s = float(settings.get("max.poll.interval.ms", 300_000)) / 1000
-        # The library commits the stored offsets. If none is stored for too long, it assumes that the caller is stuck.
-        commit_interval_s = float(settings.get("auto.commit.interval.ms", 5000)) / 1000
-        self._store_interval_s = min(commit_interval_s, self._max_poll_interval_s / 4)
-        self._next_store = time.monotonic() + self._store_interval_s
-        self._delivered_at = time.monotonic()  # when the loop got its current records
-        self._warned_for = 0.0  # the _delivered_at that the last warning was about
-        self._buffered: collections.deque[Record[K, V]] = collections.deque()  # fetched, and not yet delivered
-        self._partial_batch: list[Record[K, V]] = []
-        self._incarnation = 0  # of the member when these records were fetched; it grows each time the member rejoins
-        self._is_stale = False  # a transaction has records of an earlier incarnation
-        self._delivered: list[Record[K, V]] = []  # the loop's current record or batch
-        self._in_transaction: list[Record[K, V]] | None = None  # the records that the open transaction acknowledges
-        self._acked: dict[int, int] = {}  # by partition, the next offsets that are not yet stored in the library
-        self._stopped = False
-        _consumptions[id(self)] = self
+        self._in_transaction = False  # the transaction acknowledges the records
+        commit_interval_s = float(dict(connection._settings).get("auto.commit.interval.ms", 5000)) / 1000
+        self._ack_interval_s = min(commit_interval_s, _ACK_INTERVAL_MAX_S)
+        self._ack_at = time.monotonic() + self._ack_interval_s
+        self._at_once_until = 0.0  # see _next_at_once()
+        self._open(_native.Consumer(connection._client, group, [topic.name], follow))
+        self._next_record: Callable[[], Record[K, V] | None] = self._native.next_record_function(Record, topic)
 
     def ack(self, record: Record[K, V]) -> None:
         """Acknowledges a record, with `auto_ack=False`.
@@ -600,29 +585,19 @@ class Consumption(BaseConsumer, Generic[K, V]):
     @blocking
     async def commit(self, timeout: float = 30) -> None:
         """Commits now. This acknowledges the current record, unless `auto_ack` is False."""
+        timeout_ms = milliseconds(timeout)
         self._check_usable()
-        self._ack_delivered()
-        await self._commit(milliseconds(timeout))
+        self._native.advance()
+        await self._ack_processed()
+        await self._connection._result(self._native.commit, timeout_ms, timeout=timeout)
 
     def __iter__(self) -> Iterator[Record[K, V]]:
         self._restart_loop()
+        next_at_once, now = self._next_at_once if self._topic._typed else self._next_record, time.monotonic
         while (record := run_blocking(self._next())) is not None:
             yield record
-            # The fast path: a buffered record needs a look at the clock, and none of the other work of _next().
-            while (
-                self._buffered
-                and self._delivered
-                and self._in_transaction is None
-                and self._auto_ack
-                and not self._stopped
-                and threading.get_ident() == self._thread
-            ):
-                now = time.monotonic()
-                if now >= self._next_store:
-                    break
-                self._delivered_at = now
-                self._acked[record.partition] = record.offset + 1
-                record = self._deliver_next()
+            until = self._at_once_until
+            while not self._stopped and now() < until and (record := next_at_once()) is not None:
                 yield record
 
     def batches(self, size: int, timeout: float = 1) -> Iterator[list[Record[K, V]]]:
@@ -643,174 +618,91 @@ class Consumption(BaseConsumer, Generic[K, V]):
             yield batch
 
     def _restart_loop(self) -> None:
-        """A new loop starts with the records that the last one did not acknowledge."""
+        """A new loop starts with the records at which the last one has ended."""
         self._check_usable()
-        self._requeue(self._delivered)
-        self._delivered = []
+        self._native.rewind(False)
 
-    # A signal handler may raise between any two steps. So a record is always added to its new list before it is removed
-    # from the old one: at worst it is delivered twice.
-
-    def _deliver_next(self) -> Record[K, V]:
-        record = self._buffered[0]
-        self._delivered = [record]
-        self._buffered.popleft()
+    def _next_at_once(self) -> Record[K, V] | None:
+        """The fast path of `_next`: the next record, if it needs no wait and no other work is due."""
+        if self._stopped or time.monotonic() >= self._at_once_until:
+            return None
+        record = self._next_record()
+        if record is not None and self._topic._typed and not self._topic._has_schemas(record):
+            self._native.rewind(False)
+            return None
         return record
 
-    def _requeue(self, records: list[Record[K, V]]) -> None:
-        if records and self._buffered and self._buffered[0] is records[-1]:
-            self._buffered.popleft()
-        self._buffered.extendleft(reversed(records))
-
     async def _next(self) -> Record[K, V] | None:
-        """Delivers the next record; None at the end, and after stop()."""
-        await self._advance()
-        if not await self._fill_buffer(None):
-            return None
-        self._delivered_at = time.monotonic()
-        return self._deliver_next()
+        """The next record; None at the end, and after stop()."""
+        return next(iter(await self._next_batch(1, 0)), None)
 
     async def _next_batch(self, size: int, timeout: float) -> list[Record[K, V]]:
-        await self._advance()
-        self._partial_batch = []
-        deadline = None
-        try:
-            while len(self._partial_batch) < size and await self._fill_buffer(deadline):
-                self._partial_batch.append(self._buffered[0])
-                self._buffered.popleft()
-                deadline = deadline or time.monotonic() + timeout
-        except BaseException:
-            self._requeue(self._partial_batch)  # they were not delivered
-            raise
-        self._delivered, self._delivered_at = self._partial_batch, time.monotonic()
-        return self._delivered
-
-    async def _advance(self) -> None:
-        """The loop asks for more, so it has processed its current records."""
         self._check_usable()
-        self._ack_delivered()
-        if time.monotonic() >= self._next_store:
-            await self._store_offsets()
+        self._native.advance()  # the loop asks for more, so it has processed its current records
+        if time.monotonic() >= self._ack_at:
+            await self._ack_processed()
+        batch: list[Record[K, V]] = []
+        deadline = math.inf
+        with _RewindOnError(self):
+            while len(batch) < size and (records := await self._fetch(size - len(batch), deadline)):
+                batch += records
+                deadline = min(deadline, time.monotonic() + timeout)
+            if self._topic._typed:
+                await self._connection._load_schemas(batch)
+        self._at_once_until = min(self._ack_at, time.monotonic() + _YIELD_INTERVAL_S)
+        return batch
 
-    async def _fill_buffer(self, deadline: float | None) -> bool:
-        """Waits for a buffered record. False at the deadline, at the end, and after stop()."""
-        while not self._stopped:
-            if self._buffered and self._lacks_schemas:
-                await self._load_schemas(self._buffered)
-                continue
-            if self._buffered:
-                return True
-            if deadline is not None and time.monotonic() >= deadline:
-                break
-            wait_ms = STOP_CHECK_MS
-            if deadline is not None:
-                wait_ms = max(0, min(wait_ms, int((deadline - time.monotonic()) * 1000)))
-            self._lacks_schemas = bool(self._topic._typed)
-            if await self._fetch(wait_ms):
-                break
-        return False
+    async def _fetch(self, count: int, deadline: float) -> list[Record[K, V]] | None:
+        poll = functools.partial(self._native.poll, Record, self._topics, count)
+        if records := await self._poll(poll, 0):
+            return records
+        await self._ack_processed()  # so the group's lag reaches zero, or a rebalance goes on
+        return await self._poll(poll, deadline)
 
-    def _ack_delivered(self) -> None:
-        if self._in_transaction is not None:
-            self._in_transaction += self._delivered
-        elif self._auto_ack:
-            for record in self._delivered:
-                self._acked[record.partition] = record.offset + 1
-        self._delivered = []
+    async def _ack_processed(self) -> None:
+        """What the handlers have sent must be stored first."""
+        self._ack_at = time.monotonic() + self._ack_interval_s
+        if not self._auto_ack or self._in_transaction:
+            return
+        try:
+            await self._connection._flush()
+        except Error:
+            self._auto_ack = False  # the next member gets these records
+            await self._close()
+            raise
+        self._native.ack_processed()
 
-    async def _store_offsets(self) -> None:
-        """Passes the acknowledged offsets to the library. What the handlers have sent must be flushed first."""
-        if self._acked:
-            try:
-                await self._connection._flush()
-            except Error:
-                self._acked.clear()  # these records are redelivered to the next member
-                await self._close()
-                raise
-        self._next_store = time.monotonic() + self._store_interval_s
-        for partition, offset in self._acked.items():
-            self._native.store_offset(self._topic.name, partition, offset)
-        self._acked.clear()
-        if not self._closed and not self._native.is_assignment_valid():
-            self._buffered.clear()  # another member gets them
+    async def _prepare_close(self) -> None:
+        await self._ack_processed()
 
-    def _is_overdue(self) -> bool:
-        if not self._delivered or self._warned_for == self._delivered_at:
-            return False
-        return time.monotonic() - self._delivered_at > self._max_poll_interval_s / 2
+    # --- For a transaction, which commits the offsets of all unacknowledged records (_transactions.py)
 
-    # --- The methods that block. `ottla.aio` overrides them (see _sync.py).
-
-    async def _fetch(self, wait_ms: int) -> bool:
-        """Fetches more records. Returns whether the end is reached."""
-        await self._store_offsets()
-        incarnation = self._native.poll(Record, self._topic, wait_ms, self._buffered)
-        if incarnation and incarnation != self._incarnation:  # it has rejoined, so its earlier partitions were lost
-            self._incarnation = incarnation
-            self._partial_batch.clear()
-            self._is_stale = bool(self._in_transaction)
-        return not incarnation and self._native.at_end()
-
-    async def _commit(self, wait_ms: int) -> None:
-        await self._store_offsets()
-        self._native.commit(wait_ms)
-
-    async def _leave_group(self) -> None:
-        await self._store_offsets()
-        self._native.close()
-
-    # --- For a transaction, which commits the offsets (_transactions.py)
-
-    def _begin_transaction(self) -> None:
+    async def _begin_transaction(self) -> None:
         self._check_usable()
         if not self._auto_ack:
             # The transaction would commit past unacknowledged records, and ack() would commit outside of it.
             text = "a transaction acknowledges its records itself, so it cannot take those of consume(auto_ack=False)"
             raise Error(ErrorCode.INVALID_STATE, f"group {self._group}: {text}")
-        if self._in_transaction is not None:
+        if self._in_transaction:
             raise Error(ErrorCode.INVALID_STATE, f"group {self._group}: another transaction has these records")
-        self._in_transaction = []
-        self._is_stale = False
+        await self._ack_processed()  # an abort must not bring back those before the current ones
+        self._in_transaction = True
 
-    def _send_offsets_to_transaction(self, producer: _native.Producer) -> None:
-        self._ack_delivered()
-        if self._is_stale:
-            text = f"group {self._group} has removed this member, so other members get these records; fetch new ones"
-            raise Error(ErrorCode.UNKNOWN_MEMBER_ID, text)
-        for partition, offset in self._transaction_offsets():
-            producer.send_offset_to_transaction(self._native.handle(), self._topic.name, partition, offset)
+    async def _send_offsets_to_transaction(self, producer: _native.Producer) -> None:
+        producer.send_offsets_to_transaction(self._native)
+        # A commit that is under way could replace these offsets with older ones. This one follows it, and leaves their
+        # partitions out, so its result does not matter.
+        await self._connection._run(self._native.commit, _COMMIT_MS)
 
-    def _end_transaction(self, outcome: TransactionOutcome) -> None:
+    def _end_transaction(self, *, is_committed: bool) -> None:
         """The records of an aborted transaction are redelivered."""
-        self._ack_delivered()
-        if outcome is TransactionOutcome.COMMITTED:
-            for partition, offset in self._transaction_offsets():
-                self._native.mark_committed(self._topic.name, partition, offset)
-        elif outcome is TransactionOutcome.ABORTED and not self._is_stale and self._native.is_assignment_valid():
-            self._requeue(self._in_transaction or [])
-        self._in_transaction = None
-
-    def _transaction_offsets(self) -> Iterable[tuple[int, int]]:
-        return {record.partition: record.offset + 1 for record in self._in_transaction or ()}.items()
+        if self._closed:
+            return
+        if is_committed:
+            self._native.mark_committed()
+        else:
+            self._native.rewind(True)
+        self._in_transaction = False
 
     def __repr__(self) -> str:
         return f"<ottla.Consumption of {self._topic.name} by group {self._group}{', closed' if self._closed else ''}>"
-
-
-def log_client_warning(level: int, line: str) -> None:
-    """Logs a warning of the library. If max.poll.interval.ms was exceeded, only the loop knows the record to name."""
-    consumptions = (reference() for reference in _consumptions.valuerefs() if "max.poll.interval.ms" in line)
-    overdue = [consumption for consumption in consumptions if consumption is not None and consumption._is_overdue()]
-    for consumption in overdue:
-        record, consumption._warned_for = consumption._delivered[0], consumption._delivered_at
-        _log.warning(
-            "this member leaves group %s, because it has been processing topic %s, partition %d, offset %d for longer "
-            "than max.poll.interval.ms (%g s); it rejoins afterwards",
-            consumption._group,
-            record.topic,
-            record.partition,
-            record.offset,
-            consumption._max_poll_interval_s,
-        )
-    if not overdue:
-        _log.log(level, "%s", line)

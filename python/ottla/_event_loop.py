@@ -6,27 +6,21 @@ import asyncio
 import collections
 import concurrent.futures
 import contextlib
-import functools
-import inspect
 import itertools
 import logging
-import math
 import threading
 import time
+import weakref
 from collections.abc import Callable, Collection
 from typing import Any, NamedTuple, TypeVar
 
 from ottla import _native
-from ottla._base_connection import BaseConnection
-from ottla._consumer import Consumer, Consumption, RebalanceListener, TopicPartition
+from ottla._base_connection import BaseConnection, Readable, no_response
 from ottla._error_codes import ErrorCode
 from ottla._producer import Delivery, Producer, timed_out
-from ottla._queue import BaseJob, Queue, QueueOptions
-from ottla._record import Record, TopicSerdes
-from ottla._serdes import SerdeSpec
 from ottla._transactions import QuietProducer, TransactionalProducer
 from ottla.connection import Connection
-from ottla.errors import ClosedError, DeliveryError, Error, TimedOutError, error_with
+from ottla.errors import ClosedError, DeliveryError, Error, TimedOutError
 
 T = TypeVar("T")
 
@@ -34,7 +28,8 @@ _log = logging.getLogger("ottla")
 
 _RETRY_BACKOFF_S = 0.005  # for sends after the event loop has ended
 _RECHECK_S = 0.1
-_TABLE_ROWS_AT_ONCE = 4096  # before other tasks run
+_RECORDS_AT_ONCE = 4096  # before other tasks run
+_RESULTS_MAX = 1_000_000
 
 _with_backlog: set[LoopConnection] = set()  # they must not be garbage-collected while they have a backlog
 
@@ -83,13 +78,17 @@ def _in_thread(function: Callable[[], T]) -> concurrent.futures.Future[T]:
 class LoopConnection(Connection):
     """Watches the file descriptors of two kinds of queues: one has delivery reports, the other responses."""
 
+    _has_event_loop = True
+
     def __init__(self, settings: list[tuple[str, str]]) -> None:
         super().__init__(settings)
         self.loop = asyncio.get_running_loop()
         # send() must not block here. Records wait in the backlog instead.
         self._max_block_s, self._block_ms = self._block_ms / 1000, 0
         self._created_producer: Producer = LoopProducer(self._client, self._block_ms)
-        self.completions = _native.CompletionQueue()
+        self._results = _native.Queue(_RESULTS_MAX)
+        # A notification outlives a wait that is cancelled or has timed out.
+        self._notifications: weakref.WeakKeyDictionary[Readable, asyncio.Future[Any]] = weakref.WeakKeyDictionary()
         self._pending: dict[int, asyncio.Future[tuple[int, str]]] = {}  # by tag
         self._tags = itertools.count()
         self._backlog: collections.deque[_PendingSend] = collections.deque()
@@ -99,48 +98,42 @@ class LoopConnection(Connection):
         self._is_flush_scheduled = False
         self._dequeued_count = 0  # records that have left the backlog
         self._producer_fds: dict[Producer, int] = {}
-        self.loop.add_reader(self.completions.fd(), self._on_completions)
+        self.loop.add_reader(self._results.fd(), self._on_results)
         self.watch_producer(self._created_producer)
 
     async def connect(self, timeout: float) -> None:
-        with contextlib.suppress(asyncio.TimeoutError):
-            await asyncio.wait_for(self.run(self.completions.notify_connected, self._client), timeout)
+        await self._run(self._client.notify_connected, timeout=timeout)
         self._client.connect(0)  # raises the reason if it is not connected
 
     # --- Requests and fetches (see _sync.py)
 
-    async def run(self, operation: Callable[..., None], *args: Any) -> tuple[int, str]:
-        """Starts an operation of the completion queue, and returns its error code and text."""
+    def _start(self, operation: Callable[..., None], *args: Any) -> asyncio.Future[tuple[int, str]]:
         tag = next(self._tags)
-        operation(*args, tag)
-        self._pending[tag] = self.loop.create_future()
-        try:
-            return await self._pending[tag]
-        finally:
-            del self._pending[tag]
+        operation(*args, self._results, tag)
+        future = self._pending[tag] = self.loop.create_future()
+        return future
 
-    async def run_checked(self, operation: Callable[..., None], *args: Any) -> str:
-        code, text = await self.run(operation, *args)
-        if code:
-            raise error_with(code, text)
-        return text
-
-    def _on_completions(self) -> None:
-        for tag, code, text in self.completions.poll():
-            future = self._pending.get(tag)
-            if future is not None and not future.done():
+    def _on_results(self) -> None:
+        for tag, code, text in self._results.poll(0):
+            if not (future := self._pending.pop(tag)).done():
                 future.set_result((code, text))
 
-    async def _send_request(self, api: str, body: str, to: str, timeout_ms: int) -> tuple[int, str]:
-        return await self.run(self.completions.request, self._client, api, body, to, timeout_ms)
+    async def _run(self, operation: Callable[..., None], *args: Any, timeout: float | None = None) -> tuple[int, str]:
+        result = self._start(operation, *args)
+        if timeout is None:
+            return await result
+        await asyncio.wait({result}, timeout=timeout)
+        return result.result() if result.done() else no_response(timeout)
 
-    async def _run_admin(self, operation: str, arguments: str, timeout_ms: int) -> tuple[int, str]:
-        return await self.run(self.completions.admin, self._client, operation, arguments, timeout_ms)
-
-    async def _poll_reader(self, reader: _native.Reader, topic: TopicSerdes) -> list[Record[Any, Any]] | None:
-        while (records := reader.poll(Record, topic, 0)) is None and not reader.at_end():
-            await self.run(self.completions.notify_reader_readable, reader)
-        return records
+    async def _poll_once(self, source: Readable, poll: Callable[[int], T], seconds: float) -> T:
+        await asyncio.sleep(0)  # other tasks run even if there are always records
+        if (found := poll(0)) or not seconds or source.at_end():
+            return found
+        notification = self._notifications.get(source)
+        if notification is None or notification.done():
+            notification = self._notifications[source] = self._start(source.notify_readable)
+        await asyncio.wait({notification}, timeout=min(seconds, _RECHECK_S))
+        return found
 
     async def _sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
@@ -207,17 +200,14 @@ class LoopConnection(Connection):
 
     def _drain_when_writable(self, producer: Producer, deadline: float) -> None:
         """Drains the backlog when there is buffer space, and at the deadline in any case."""
-        tag = next(self._tags)
-        writable = self._pending[tag] = self.loop.create_future()
+        writable = self._start(producer._native.notify_writable)
         timer = self.loop.call_at(deadline, writable.cancel)
 
         def drain(_: Any) -> None:
             timer.cancel()
-            del self._pending[tag]
             self._drain_backlog()
 
         writable.add_done_callback(drain)
-        self.completions.notify_writable(producer._native, tag)
 
     def _drain_backlog(self) -> None:
         while self._backlog:
@@ -247,21 +237,20 @@ class LoopConnection(Connection):
             _with_backlog.discard(self)
         self.notify_progress()
 
-    async def send_table(self, producer: Producer, sending: _native.TableSending, waits: bool) -> None:
-        """Sends the rows a few thousand at a time, after the records in the backlog. With `waits` they are stored."""
-        deadline = self.loop.time() + self._max_block_s
+    async def _send_all(self, producer: Producer, sending: _native.Sending, waits: bool) -> None:
+        """Sends a few thousand records at a time, after those in the backlog."""
+        deadline, count = 0.0, -1
         while True:
             await self.wait_for_backlog()
             try:
-                if not sending.send(_TABLE_ROWS_AT_ONCE) or (waits and sending.has_failed()):
+                if not sending.send(_RECORDS_AT_ONCE) or (waits and sending.has_failed()):
                     break
-                deadline = self.loop.time() + self._max_block_s
             except TimedOutError:
-                if self.loop.time() >= deadline:
+                if count != (count := sending.outcome()[0]):  # max.block.ms limits the wait for one record
+                    deadline = self.loop.time() + self._max_block_s
+                if not sending.is_offering() or self.loop.time() >= deadline:
                     raise
-                with contextlib.suppress(asyncio.TimeoutError):
-                    writable = self.run(self.completions.notify_writable, producer._native)
-                    await asyncio.wait_for(writable, deadline - self.loop.time())
+                await self._run(producer._native.notify_writable, timeout=deadline - self.loop.time())
         while waits and not sending.wait(0):
             if producer._closed:
                 raise ClosedError(ErrorCode.CLOSED, "the producer was closed; some records may be stored", fatal=True)
@@ -282,9 +271,6 @@ class LoopConnection(Connection):
         self._is_flush_scheduled = False
         for producer in self._producer_fds:
             producer._native.flush()
-
-    def has_backlog(self) -> bool:
-        return bool(self._backlog)
 
     async def wait_for_backlog(self) -> None:
         """Yields to other tasks, and waits until the backlog is empty."""
@@ -331,6 +317,12 @@ class LoopConnection(Connection):
         self._send_backlog_blocking()
         super().flush(timeout)
 
+    def close(self, timeout: float | None = None) -> None:
+        """For the exit of the interpreter. Consumers and queues cannot wait without the event loop."""
+        for member in self._own_members():
+            member._abandon()
+        super().close(timeout)
+
     def _flush_at_exit(self, timeout: float | None) -> None:
         if timeout is None and not self.loop.is_running():
             self._send_backlog_blocking()
@@ -359,7 +351,7 @@ class LoopConnection(Connection):
         if not self.loop.is_closed():
             for producer in list(self._producer_fds):
                 self.unwatch_producer(producer)
-            self.loop.remove_reader(self.completions.fd())
+            self.loop.remove_reader(self._results.fd())
             for future in self._pending.values():
                 if not future.done():
                     future.set_exception(ClosedError(ErrorCode.CLOSED, "the connection was closed", fatal=True))
@@ -408,129 +400,3 @@ class LoopTransactionalProducer(TransactionalProducer):
             self._connection.unwatch_producer(self._producer)
         super().close()
         self._connection.notify_progress()
-
-
-class _Readiness:
-    """Waits until a consumer or a worker should be polled again."""
-
-    def __init__(self, connection: LoopConnection, notify: Callable[..., None], source: Any) -> None:
-        self._notified = functools.partial(connection.run, notify, source)
-        self._notification: asyncio.Future[Any] | None = None  # outlives a wait that is cancelled
-
-    async def wait(self, wait_ms: int) -> bool:
-        if self._notification is None:
-            self._notification = asyncio.ensure_future(self._notified())
-        await asyncio.wait({self._notification}, timeout=wait_ms / 1000)
-        if not self._notification.done():
-            return False
-        self._notification = None
-        return True
-
-    def cancel(self) -> None:
-        if self._notification is not None:
-            self._notification.cancel()
-
-
-class LoopConsumer(Consumer[Any, Any]):
-    _connection: LoopConnection
-
-    def __init__(
-        self, connection: LoopConnection, group: str | None, key: SerdeSpec, value: SerdeSpec, auto_ack: bool
-    ) -> None:
-        super().__init__(connection, group, key, value, auto_ack)
-        self._completions = connection.completions
-        self._readiness = _Readiness(connection, connection.completions.notify_consumer_readable, self._native)
-        self._background: set[asyncio.Future[None]] = set()  # operations that nobody awaits
-
-    async def _fetch(self, wait_ms: int) -> list[tuple[int, TopicPartition]]:
-        changes = await super()._fetch(0)
-        if changes or self._buffered or not await self._readiness.wait(wait_ms):
-            return changes
-        return await super()._fetch(0)
-
-    async def _fetch_batches(
-        self, max_records: int, ends: list[tuple[str, int, int]], wait_ms: int, into: list[_native.Batches]
-    ) -> list[tuple[int, TopicPartition]]:
-        deadline = time.monotonic() + wait_ms / 1000
-        while True:
-            into.clear()
-            changes = await super()._fetch_batches(max_records, ends, 0, into)
-            left_ms = math.ceil((deadline - time.monotonic()) * 1000)
-            if changes or not into[0].is_waiting() or left_ms <= 0:
-                return changes
-            await self._readiness.wait(left_ms)
-
-    async def _call_listener(self, listener: RebalanceListener, partitions: Collection[TopicPartition]) -> None:
-        result = listener(partitions)
-        if inspect.isawaitable(result):
-            await result
-
-    async def _close_native(self) -> None:
-        self._readiness.cancel()
-        await self._run(self._completions.close)
-
-    async def _run(self, operation: Callable[..., None], *args: Any) -> str:
-        return await self._connection.run_checked(operation, self._native, *args)
-
-    def _start(self, operation: Callable[..., None], *args: Any) -> None:
-        async def run() -> None:
-            try:
-                await self._run(operation, *args)
-            except Error as error:
-                _log.error("%s", error)
-
-        task = asyncio.ensure_future(run())
-        self._background.add(task)
-        task.add_done_callback(self._background.discard)
-
-
-class LoopConsumption(Consumption[Any, Any]):
-    _connection: LoopConnection
-
-    def __init__(
-        self, connection: LoopConnection, topic: TopicSerdes, group: str, follow: bool, auto_ack: bool
-    ) -> None:
-        super().__init__(connection, topic, group, follow, auto_ack)
-        self._readiness = _Readiness(connection, connection.completions.notify_consumer_readable, self._native)
-
-    async def _fetch(self, wait_ms: int) -> bool:
-        await self._store_offsets()
-        return await self._readiness.wait(wait_ms) and await super()._fetch(0)
-
-    async def _commit(self, wait_ms: int) -> None:
-        await self._store_offsets()
-        await self._connection.run_checked(self._connection.completions.commit, self._native)
-
-    async def _leave_group(self) -> None:
-        await self._store_offsets()
-        self._readiness.cancel()
-        await self._connection.run_checked(self._connection.completions.close, self._native)
-
-
-class LoopQueue(Queue[Any, Any]):
-    _connection: LoopConnection
-
-    def __init__(
-        self, connection: LoopConnection, topic: TopicSerdes, options: QueueOptions, job_type: type[BaseJob[Any, Any]]
-    ) -> None:
-        super().__init__(connection, topic, options)
-        self._job_type = job_type
-        self._readiness = _Readiness(connection, connection.completions.notify_worker_readable, self._native)
-
-    async def _take(self, held_max: int, wait_ms: int) -> bool:
-        count = len(self._buffered)
-        at_end = await super()._take(held_max, 0)
-        if not at_end and len(self._buffered) == count:
-            await self._readiness.wait(wait_ms)
-        return at_end
-
-    async def _commit(self, wait_ms: int) -> None:
-        confirmed = self._connection.run_checked(self._connection.completions.commit_worker, self._native)
-        try:
-            await asyncio.wait_for(confirmed, wait_ms / 1000)
-        except asyncio.TimeoutError:
-            raise timed_out(f"{self._name} has not confirmed all outcomes", wait_ms / 1000) from None
-
-    async def _close_native(self) -> None:
-        self._readiness.cancel()
-        await self._connection.run_checked(self._connection.completions.close_worker, self._native)

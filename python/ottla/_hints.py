@@ -6,6 +6,8 @@ import functools
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
+from ottla._sync import unwrapped
+
 F = TypeVar("F", bound=Callable[..., Any])
 
 _HINTS = {
@@ -41,7 +43,7 @@ class AttributeHints:
 
 def keyword_hints(method: F) -> F:
     """Adds a hint to the TypeError for an unknown keyword argument."""
-    code = method.__code__
+    code = unwrapped(method).__code__
     known = code.co_varnames[1 : code.co_argcount + code.co_kwonlyargcount]
 
     @functools.wraps(method)

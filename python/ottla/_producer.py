@@ -156,7 +156,6 @@ class Producer:
     def __init__(self, client: _native.Client, block_ms: int, transactional_id: str = "") -> None:
         self._native = _native.Producer(client, Delivery, block_ms, transactional_id)
         self.send: Callable[..., Delivery] = self._native.send
-        self.send_many = self._native.send_many
         self.poll = self._native.poll
         self._failed: collections.deque[Delivery] = collections.deque(maxlen=1000)
         self._failed_lock = threading.RLock()

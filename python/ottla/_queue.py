@@ -5,6 +5,7 @@ from __future__ import annotations
 import collections
 import contextlib
 import enum
+import functools
 import logging
 import math
 import time
@@ -15,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeVar
 
 from ottla import _native
 from ottla._base_connection import BaseConnection
-from ottla._consumer import STOP_CHECK_MS, BaseConsumer
+from ottla._consumer import BaseConsumer
 from ottla._error_codes import ErrorCode
 from ottla._record import Record, TopicSerdes
 from ottla._sync import blocking, run_blocking
@@ -190,13 +191,19 @@ class Queue(BaseConsumer, Generic[K, V]):
     """
 
     _factory = "queue()"
-    _job_type: type[BaseJob[Any, Any]] = Job
+    _native: _native.Worker
 
-    def __init__(self, connection: BaseConnection, topic: TopicSerdes, options: QueueOptions) -> None:
+    def __init__(
+        self,
+        connection: BaseConnection,
+        topic: TopicSerdes,
+        options: QueueOptions,
+        job_type: type[BaseJob[Any, Any]] = Job,
+    ) -> None:
         super().__init__(connection, options.group)
         self._topic = topic
         self._options = options
-        self._native = _native.Worker(connection._client, options.group, topic.name, bool(options.follow))
+        self._job_type = job_type
         self._buffered: collections.deque[Any] = collections.deque()  # acquired, and not yet delivered
         self._delivered: list[Any] = []  # the loop's current job or batch, with auto_ack
         self._processed: list[Any] = []  # they are done after the next flush
@@ -205,7 +212,8 @@ class Queue(BaseConsumer, Generic[K, V]):
         self._newest: weakref.WeakValueDictionary[tuple[int, int], Any] = weakref.WeakValueDictionary()
         self._loop_count = 0
         self._is_waiting = False
-        self._stopped = False
+        self._lacks_schemas = False  # the buffered jobs may name schemas that are not fetched yet
+        self._open(_native.Worker(connection._client, options.group, topic.name, bool(options.follow)))
 
     def stop(self) -> None:
         """Ends the loop before its next job."""
@@ -217,10 +225,10 @@ class Queue(BaseConsumer, Generic[K, V]):
 
         It raises if a job was lost since the last commit. The current job has no outcome until you call its `done()`.
         """
-        wait_ms = milliseconds(timeout)
+        seconds = milliseconds(timeout) / 1000
         self._check_usable()
         await self._accept_processed()
-        await self._commit(wait_ms)
+        await self._connection._result(self._native.commit, timeout=seconds)
 
     @blocking
     async def close(self) -> None:
@@ -288,7 +296,8 @@ class Queue(BaseConsumer, Generic[K, V]):
         attempt = self._buffered[0].attempt
         while self._buffered and len(jobs) < size and self._buffered[0].attempt == attempt:
             job = self._buffered.popleft()
-            if self._native.holds(job.partition, job.offset):  # otherwise another worker may have it by now
+            # Otherwise another worker may have it by now.
+            if self._native.holds(self._topic.name, job.partition, job.offset):
                 job._outcome, job._queue = None, weakref.ref(self)
                 job._earlier_failure = self._connection._flush_failure()
                 jobs.append(job)
@@ -305,25 +314,27 @@ class Queue(BaseConsumer, Generic[K, V]):
             self._lacks_schemas = bool(self._topic._typed)
             await self._acquire(size, timeout)
         if self._lacks_schemas:
-            await self._load_schemas(self._buffered)
+            await self._connection._load_schemas(self._buffered)  # if this raises, the next call tries again
+            self._lacks_schemas = False
         return bool(self._buffered) and not self._stopped
 
     async def _acquire(self, size: int, timeout: float) -> None:
         """Waits for `size` jobs, but only `timeout` seconds after the first."""
+        take = functools.partial(self._native.take, self._job_type, self._topic)
+        take_more = functools.partial(take, max(size, self._options.prefetch), self._buffered)
         deadline, count = math.inf, None
         try:
-            while len(self._buffered) < size and not self._stopped:
-                now = time.monotonic()
+            while len(self._buffered) < size:
                 if self._buffered:
-                    deadline = min(deadline, now + timeout)
-                    if now >= deadline or any(job.attempt > 1 for job in self._buffered):
+                    deadline = min(deadline, time.monotonic() + timeout)
+                    if time.monotonic() >= deadline or any(job.attempt > 1 for job in self._buffered):
                         break
-                count, wait_ms = len(self._buffered), math.ceil(min(STOP_CHECK_MS, (deadline - now) * 1000))
-                if await self._take(max(size, self._options.prefetch), wait_ms):
+                count = len(self._buffered)
+                if not await self._poll(take_more, deadline):
                     break
         finally:
             if count == len(self._buffered) and not self._closed:  # the library is still asking for jobs
-                self._native.take(self._job_type, self._topic, 0, 0, self._buffered)
+                take(0, self._buffered, 0)
 
     async def _accept_processed(self) -> None:
         if self._processed:
@@ -355,26 +366,11 @@ class Queue(BaseConsumer, Generic[K, V]):
         for job in jobs:
             if job._outcome is None:
                 if self._options.auto_ack or self._newest.get((job.partition, job.offset)) is job:
-                    self._native.finish(job.partition, job.offset, outcome)
+                    self._native.finish(self._topic.name, job.partition, job.offset, outcome)
                 job._outcome = outcome
 
-    async def _leave_group(self) -> None:
-        try:
-            await self._accept_processed()
-        finally:
-            await self._close_native()
-
-    # --- The methods that block. `ottla.aio` overrides them (see _sync.py).
-
-    async def _take(self, held_max: int, wait_ms: int) -> bool:
-        """Acquires more jobs. Returns whether the end is reached."""
-        return self._native.take(self._job_type, self._topic, held_max, wait_ms, self._buffered)
-
-    async def _commit(self, wait_ms: int) -> None:
-        self._native.commit(wait_ms)
-
-    async def _close_native(self) -> None:
-        self._native.close()
+    async def _prepare_close(self) -> None:
+        await self._accept_processed()
 
     def __repr__(self) -> str:
         return f"<ottla.Queue of {self._topic.name} for group {self._group}{', closed' if self._closed else ''}>"

@@ -108,8 +108,7 @@ class Range(Generic[K, V], AttributeHints):
     def __iter__(self) -> Iterator[Record[K, V]]:
         if self._last is None:
             return self._read(self._starts, self._follow)
-        # A table is read without an event loop, also if the connection has one.
-        poll = functools.partial(BaseConnection._poll_reader, self._connection)
+        poll = functools.partial(self._connection._poll_reader, blocks=True)
         return iter(self._with_schemas(run_blocking(self._newest(self._last, poll))))
 
     def to_arrow(self) -> Any:
@@ -180,12 +179,8 @@ class Range(Generic[K, V], AttributeHints):
         return reader
 
     def _read(self, starts: dict[int, int], follow: bool = False) -> Iterator[Record[K, V]]:
-        topic = self._topic
         reader = self._open_reader(starts, follow)
-        while True:
-            records = reader.poll(Record, topic, -1)
-            if records is None:
-                return
+        while records := run_blocking(self._connection._poll_reader(reader, self._topic, blocks=True)):
             yield from self._with_schemas(records)
 
     async def _newest(

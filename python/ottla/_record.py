@@ -59,6 +59,13 @@ class TopicSerdes:
             )
         return [loader for loader in loaders if loader is not None]
 
+    def _has_schemas(self, record: Record[Any, Any]) -> bool:
+        """A quick check for one record. If it fails, `_schema_loaders` may still have nothing to do."""
+        headers, key, value = record.headers, self._typed_key, self._typed_value
+        return (key is None or key.is_loaded(record.key_bytes, headers)) and (
+            value is None or value.is_loaded(record.value_bytes, headers)
+        )
+
     def __reduce__(self) -> tuple[Any, ...]:
         return TopicSerdes, (self.name, *self._specs)
 

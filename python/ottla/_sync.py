@@ -1,7 +1,7 @@
 """Lets the blocking client and the asyncio client share one implementation.
 
-Methods that send requests are coroutines. They wait only through six methods of their connection: `_send_request`,
-`_run_admin`, `_sleep`, `_poll_reader`, `_flush` and `_call`. Those of `ottla.Connection` block. So its coroutines never
+Methods that send requests are coroutines. They wait only through six methods of their connection: `_run`,
+`_poll_once`, `_send_all`, `_sleep`, `_flush` and `_call`. Those of `ottla.Connection` block. So its coroutines never
 suspend, and `blocking` turns them into ordinary methods. The connection of `ottla.aio` yields to its event loop
 instead, and awaits the same coroutines.
 """
@@ -38,6 +38,11 @@ def blocking(method: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, T]:
     return call
 
 
+def unwrapped(method: Any) -> Any:
+    """As inspect.unwrap, whose module takes long to import."""
+    return unwrapped(method.__wrapped__) if hasattr(method, "__wrapped__") else method
+
+
 def _without_examples(method: Callable[..., Any]) -> str:
     """The docstring for `ottla.aio`, where the examples of the blocking client would be wrong."""
     return (method.__doc__ or "").partition(">>>")[0].rstrip()
@@ -56,7 +61,7 @@ def delegated(method: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[
 
 def awaited(method: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]:
     """A method of `ottla.aio` that awaits the coroutine behind a `blocking` method of the wrapped object, `_inner`."""
-    coroutine: Any = method.__wrapped__  # type: ignore[attr-defined]
+    coroutine = unwrapped(method)
 
     @functools.wraps(method)
     async def call(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> T:

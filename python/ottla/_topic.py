@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime
 import functools
 import operator
 import re
@@ -32,7 +33,6 @@ K = TypeVar("K")
 V = TypeVar("V")
 
 _LIKELY_TIMESTAMPS = range(1_500_000_000_000, 4_000_000_000_000)  # milliseconds of the years 2017 to 2096
-_TABLE_ROWS_AT_ONCE = 65_536  # before it takes the GIL again, and notices Ctrl-C
 
 Headers = Union[Mapping[str, Union[bytes, str, None]], Iterable[tuple[str, Union[bytes, str, None]]]]
 """The headers of a record: a mapping, or pairs if a name occurs more than once. A str becomes UTF-8."""
@@ -111,14 +111,32 @@ def _id_as_text(key: Any) -> Any:
     return str(key) if isinstance(key, uuid.UUID) else key
 
 
+def _field(value: Any, name: str) -> Any:
+    """An item, or an attribute if the value has no items."""
+    return value[name] if hasattr(value, "__getitem__") else getattr(value, name)
+
+
+def _timestamp_function(name: str, topic: TopicSerdes) -> Callable[[Any], int | None]:
+    """Reads a field as the library reads a table's column: in whole milliseconds, and in UTC without a time zone."""
+
+    def timestamp_of_value(value: Any) -> int | None:
+        time = _field(value, name)
+        if isinstance(time, datetime.datetime):
+            time = time.replace(
+                microsecond=time.microsecond // 1000 * 1000, tzinfo=time.tzinfo or datetime.timezone.utc
+            )
+        return _record_options(topic, None, None, time)[2]  # type: ignore[no-any-return]
+
+    return timestamp_of_value
+
+
 def key_function(key: str | Callable[[Any], Any] | None, serde: Serde) -> Callable[[Any], Any] | None:
-    """A name is that of an item, or of an attribute if the value has no items."""
     if not isinstance(key, str):
         return key
     takes_text = serde.name == "str"
 
     def key_of(value: Any) -> Any:
-        field = value[key] if hasattr(value, "__getitem__") else getattr(value, key)
+        field = _field(value, key)
         return _id_as_text(field) if takes_text and type(field) is not str else field
 
     return key_of
@@ -139,14 +157,6 @@ def rows_of(values: Any) -> Iterable[Any]:
     if hasattr(values, "to_batches"):
         return (row for batch in values.to_batches() for row in batch.to_pylist())
     raise TypeError(f"cannot iterate over the rows of a {type(values).__name__}; wrap it in polars.DataFrame(...)")
-
-
-def _send_table(sending: _native.TableSending, waits: bool) -> None:
-    """Without `waits` the rows are in a transaction, whose next call reports a record that has failed."""
-    while sending.send(_TABLE_ROWS_AT_ONCE) and not (waits and sending.has_failed()):
-        pass
-    if waits:
-        sending.wait(-1)
 
 
 def arrow_stream(table: Any) -> Any:
@@ -247,7 +257,8 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         return other
 
     @keyword_hints
-    def send_many(
+    @blocking
+    async def send_many(
         self,
         values: Iterable[V | None],
         *,
@@ -261,8 +272,8 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
 
         key         a function that returns the key of a value, or the name of the field that holds it. If the
                     topic's keys are str, an integer or a UUID in that field becomes its text
-        timestamp   the column of a table that has the records' timestamps; without it, or for a null, they are now.
-                    They are rounded down to milliseconds, and a column without a time zone is UTC
+        timestamp   the name of the field or column that has the record's time; without it, or for a null, that is now.
+                    It is rounded down to milliseconds, and is in UTC if it has no time zone
 
         Raises a DeliveryError if a record is not stored; its `stored` is the number of records before that one.
 
@@ -272,19 +283,39 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         """
         check_values(values)
         check_key(key)
-        producer = self._connection._producer
-        if (sending := self._json_sending(producer, values, key, timestamp)) is not None:
-            _send_table(sending, True)
-            return self._count_of("send_many", sending.outcome())
-        if timestamp is not None:
-            raise ValueError(
-                "timestamp: only a table with JSON values has a column for it; send() takes the time of one record"
-            )
-        return self._count_of(
-            "send_many", producer.send_many(self._encoding, rows_of(values), key_function(key, self._key))
+        if timestamp is not None and not isinstance(timestamp, str):
+            raise TypeError(f"timestamp: expects the name of a field, not {timestamp!r}; send() takes a record's time")
+        connection, producer = self._connection, self._connection._producer
+        sending = self._json_sending(producer, values, key, timestamp) or await self._value_sending(
+            producer, rows_of(values), key_function(key, self._key), timestamp
         )
+        await connection._send_all(producer, sending, True)
+        return self._count_of("send_many", sending.outcome())
 
-    def send_arrow(self, table: Any) -> int:
+    async def _value_sending(
+        self, producer: Producer, values: Iterable[Any], key_of: Callable[[Any], Any] | None, timestamp: str | None
+    ) -> _native.Sending:
+        sending = _native.ValueSending(producer._native, self._encoding)
+        timestamp_of_value = None if timestamp is None else _timestamp_function(timestamp, self)
+        # An encoder must not wait for the registry in an event loop. So the values go one by one until none has to.
+        encoders = [typed for typed in self._typed if key_of is not None or typed is not self._typed_key]
+        if not all(typed.can_write() for typed in encoders):
+            values = iter(values)
+            for value in values:
+                key = None if key_of is None else key_of(value)
+                if unprepared := self._unprepared(value, key):
+                    self._prepare_later(value, key, None, None, None)  # a wrong value registers nothing
+                    for typed in unprepared:
+                        await self._connection._call(typed.prepare_writes)
+                sending.feed([value], lambda _, key=key: key, timestamp_of_value)  # type: ignore[misc]
+                await self._connection._send_all(producer, sending, False)
+                if sending.has_failed() or all(typed.can_write() for typed in encoders):
+                    break
+        sending.feed(values, key_of, timestamp_of_value)
+        return sending
+
+    @blocking
+    async def send_arrow(self, table: Any) -> int:
         """Sends a record for each row of a data frame or any other Arrow table, and returns their number when all are
         stored. The columns are the parts of the records, and only `value` is required.
 
@@ -306,32 +337,30 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         >>> [(record.key, record.value) for record in orders.read()]
         [('eu', 'tea'), ('us', None)]
         """
-        return self._send_arrow(table, True)
+        return await self._send_arrow(table, True)
 
-    def _send_arrow(self, table: Any, waits: bool) -> int:
-        sending = self._arrow_sending(self._connection._producer, arrow_stream(table))
-        _send_table(sending, waits)
+    async def _send_arrow(self, table: Any, waits: bool) -> int:
+        """Without `waits` the rows are in a transaction, whose next call reports a record that has failed."""
+        producer, stream = self._connection._producer, arrow_stream(table)
+        texts = _native.text_columns(stream) if self._typed else []
+        encoding = [typed for typed in self._typed if typed._what in texts]
+        for typed in encoding:
+            if not typed.can_write():
+                await self._connection._call(typed.prepare_writes)
+        encoders, plain = {typed._what: typed.table_encoder() for typed in encoding}, (None, None)
+        sending = producer._native.record_table(
+            self.name, stream, *encoders.get("key", plain), *encoders.get("value", plain)
+        )
+        await self._connection._send_all(producer, sending, waits)
         return self._count_of("send_arrow", sending.outcome()) if waits else sending.outcome()[0]
 
     def _json_sending(
         self, producer: Producer, values: Any, key: str | Callable[[Any], Any] | None, timestamp: str | None
-    ) -> _native.TableSending | None:
+    ) -> _native.Sending | None:
         """None unless the library can turn these values into records."""
         if not _is_table(values) or self._value.name != "json" or self._key.name != "str" or callable(key):
             return None
         return producer._native.json_table(self.name, arrow_stream(values), key or "", timestamp or "")
-
-    def _encoding_serdes(self, stream: Any) -> list[TypedSerde]:
-        """The typed serdes whose column has text."""
-        texts = _native.text_columns(stream) if self._typed else []
-        return [typed for typed in self._typed if typed._what in texts]
-
-    def _arrow_sending(self, producer: Producer, stream: Any) -> _native.TableSending:
-        encoders = {typed._what: typed.table_encoder() for typed in self._encoding_serdes(stream)}
-        plain = None, None
-        return producer._native.record_table(
-            self.name, stream, *encoders.get("key", plain), *encoders.get("value", plain)
-        )
 
     def _count_of(self, method: str, outcome: tuple[int, int, int, bytes]) -> int:
         count, failed, code, reason = outcome
@@ -383,7 +412,8 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         return Range(self._connection, self, starts, ends, last, follow, bad_rows == "null")
 
     @keyword_hints
-    def consume(self, group: str, *, follow: bool = True, auto_ack: bool = True) -> Consumption[K, V]:
+    @blocking
+    async def consume(self, group: str, *, follow: bool = True, auto_ack: bool = True) -> Consumption[K, V]:
         """Joins a consumer group, and returns the records of this member. A new group starts at the earliest offset.
 
         follow     False: the loop ends at the end offsets that the partitions had when they were assigned
@@ -397,9 +427,9 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         ['tea', 'milk']
         """
         check_name("group", group)
-        run_blocking(self._connection._admin("find_or_create_topic", topic=self.name))
+        await self._connection._admin("find_or_create_topic", topic=self.name)
         if not follow:
-            self._connection.flush()  # so the loop includes what this connection has sent
+            await self._connection._flush()  # so the loop includes what this connection has sent
         return Consumption(self._connection, self, group, follow, auto_ack)
 
     @keyword_hints

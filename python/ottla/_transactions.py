@@ -9,7 +9,7 @@ from types import TracebackType
 from typing import Any
 
 from ottla._base_connection import BaseConnection
-from ottla._consumer import Consumption, TopicPartition, TransactionOutcome, checked_offsets
+from ottla._consumer import Consumption, TopicPartition, checked_offsets
 from ottla._error_codes import ErrorCode
 from ottla._producer import Delivery, Producer, with_reason
 from ottla._registry import Registry
@@ -34,6 +34,7 @@ class _SendOnlyConnection:
     def __init__(self, producer: Producer, connection: BaseConnection) -> None:
         self._cached_producer = self._producer = producer
         self.whole = connection
+        self._send_all, self._call = connection._send_all, connection._call
 
     @property
     def _registry(self) -> Registry:
@@ -87,7 +88,7 @@ class Transaction:
         In a transaction no batch grows beyond batch.size. For large tables raise it, up to the topics'
         max.message.bytes: `ottla.connect(..., batch_size=512 * 1024)`.
         """
-        return self._topic(topic)._send_arrow(table, False)
+        return run_blocking(self._topic(topic)._send_arrow(table, False))
 
     def send_offsets(self, group: str, offsets: Mapping[TopicPartition, int]) -> None:
         """Has the transaction commit these next offsets, of any topics, for a group that has no members.
@@ -146,7 +147,7 @@ class TransactionalProducer:
         >>> kafka.group("billing").offsets()
         {('orders', 0): 2}
         """
-        out = self._begin(records)
+        out = run_blocking(self._begin(records))
         try:
             yield out
         except BaseException as error:
@@ -210,24 +211,24 @@ class TransactionalProducer:
                     self.close()
                     return ErrorCode.CLOSED, interruption
 
-    def _begin(self, records: Consumption[Any, Any] | None) -> Transaction:
+    async def _begin(self, records: Consumption[Any, Any] | None) -> Transaction:
         producer = self._open_producer()
         if records is not None:
             if not isinstance(records, Consumption):
                 raise TypeError(f"records: expects what Topic.consume returns, not {type(records).__name__}")
-            records._begin_transaction()
+            await records._begin_transaction()
         try:
             producer._native.begin_transaction()
         except BaseException:
             if records is not None:
-                records._end_transaction(TransactionOutcome.ABORTED)
+                records._end_transaction(is_committed=False)
             raise
         return Transaction(producer, self._connection)
 
     async def _commit(self, records: Consumption[Any, Any] | None) -> None:
         try:
             if records is not None:
-                records._send_offsets_to_transaction(self._open_producer()._native)
+                await records._send_offsets_to_transaction(self._open_producer()._native)
             code, interruption = await self._end(True, has_offsets=records is not None)
             if code:
                 reason = None if self._producer is None else self._producer._native.result_reason()
@@ -237,7 +238,7 @@ class TransactionalProducer:
             await self._abort(records, error)
             raise
         if records is not None:
-            records._end_transaction(TransactionOutcome.COMMITTED)
+            records._end_transaction(is_committed=True)
         if interruption is not None:
             raise interruption
 
@@ -249,7 +250,7 @@ class TransactionalProducer:
         if code and not isinstance(cause, (FencedError, ClosedError)):
             _log.error("the transaction of %s could not be aborted: %s", self._id, ErrorCode(code).name)
         if records is not None:
-            records._end_transaction(TransactionOutcome.UNKNOWN if code else TransactionOutcome.ABORTED)
+            records._end_transaction(is_committed=False)
             if code:
                 # Only the committed offsets show how the transaction has ended. The next member starts from them.
                 await records._close()

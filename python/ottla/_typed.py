@@ -173,6 +173,9 @@ class TypedSerde:
     def header_in(self, headers: list[tuple[str, bytes | None]]) -> bytes | None:
         return next((value for name, value in reversed(headers) if name == self.header), None) if headers else None
 
+    def is_loaded(self, data: bytes | None, headers: list[tuple[str, bytes | None]]) -> bool:
+        return data is None or _prefix(data, self.header_in(headers)) in self._loaded
+
     def loader(self, payloads: Iterable[_Payload]) -> Callable[[], None] | None:
         """A function that fetches the schemas which these payloads name; None if they are all there."""
         samples = {_prefix(*payload): payload for payload in payloads}

@@ -16,9 +16,7 @@ a connection to an empty cluster.
 from __future__ import annotations
 
 import asyncio
-import collections
 import contextlib
-import datetime
 import functools
 import logging
 import os
@@ -28,7 +26,7 @@ from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, overload
 
 from ottla import _consumer, _group, _producer, _queue, _range, _sql, _subject, _topic, _transactions
 from ottla._error_codes import ErrorCode
-from ottla._event_loop import LoopConnection, LoopConsumer, LoopConsumption, LoopQueue, LoopTransactionalProducer
+from ottla._event_loop import LoopConnection, LoopTransactionalProducer
 from ottla._producer import SLOW_CLOSE_SECONDS, RecordMetadata, timed_out, warn_of_slow_close
 from ottla._queue import BaseJob, Outcome, QueueOptions
 from ottla._range import Position
@@ -36,10 +34,10 @@ from ottla._record import Record
 from ottla._serdes import SerdePair, SerdeSpec
 from ottla._settings import SettingValue, client_settings
 from ottla._sync import awaited, delegated
-from ottla._topic import Headers, arrow_stream, key_function, rows_of
-from ottla._validation import check_int, check_key, check_name, check_values
+from ottla._topic import Headers
+from ottla._validation import check_int, check_name
 from ottla.connection import ClientApi
-from ottla.errors import DeliveryError, Error
+from ottla.errors import Error
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -65,8 +63,6 @@ V = TypeVar("V")
 T = TypeVar("T")
 
 _log = logging.getLogger("ottla")
-
-_YIELD_EVERY = 1000  # records that send_many() sends before it yields to other tasks
 
 
 class _Openable(Generic[T]):
@@ -126,13 +122,6 @@ class _Iterator(Generic[T]):
         if not item:
             raise StopAsyncIteration
         return item
-
-
-def _row_timestamp(value: Any) -> Any:
-    """As `ottla.Topic.send_many` reads a table's column: in whole milliseconds, and in UTC if it has no time zone."""
-    if not isinstance(value, datetime.datetime):
-        return value
-    return value.replace(microsecond=value.microsecond // 1000 * 1000, tzinfo=value.tzinfo or datetime.timezone.utc)
 
 
 class Delivery:
@@ -285,7 +274,7 @@ class _RangeCursor(Generic[K, V]):
         return newest
 
 
-class Consumption(_Closeable[LoopConsumption], Generic[K, V]):
+class Consumption(_Closeable[_consumer.Consumption[K, V]], Generic[K, V]):
     """The records of one member of a consumer group, like `ottla.Consumption`.
 
     >>> orders = kafka.topic("orders", value="str")
@@ -307,7 +296,11 @@ class Consumption(_Closeable[LoopConsumption], Generic[K, V]):
 
     def __aiter__(self) -> AsyncIterator[Record[K, V]]:
         self._inner._restart_loop()
-        return _Iterator(self._inner._next)
+        return _Iterator(self._next)
+
+    async def _next(self) -> Record[K, V] | None:
+        record = self._inner._next_at_once()
+        return await self._inner._next() if record is None else record
 
     def batches(self, size: int, timeout: float = 1) -> AsyncIterator[list[Record[K, V]]]:
         """Yields up to `size` records at once, and waits up to `timeout` seconds to fill a batch.
@@ -360,7 +353,7 @@ class Job(BaseJob[K, V]):
         await self._end_block(error)
 
 
-class Queue(_Closeable[LoopQueue], Generic[K, V]):
+class Queue(_Closeable[_queue.Queue[K, V]], Generic[K, V]):
     """The jobs of one worker of a share group, like `ottla.Queue`.
 
     >>> jobs = kafka.topic("jobs", value="str")
@@ -391,7 +384,7 @@ class Queue(_Closeable[LoopQueue], Generic[K, V]):
             await self._opened._close()
 
 
-class Consumer(_Closeable[LoopConsumer], Generic[K, V]):
+class Consumer(_Closeable[_consumer.Consumer[K, V]], Generic[K, V]):
     """A consumer like `ottla.Consumer`. Its rebalance listeners may be coroutines.
 
     >>> _ = await kafka.topic("orders").send(b"tea")
@@ -473,74 +466,11 @@ class Topic(Generic[K, V]):
         timestamp: str | None = None,
     ) -> int:
         """Sends all values like `ottla.Topic.send_many`, and returns their number when all are stored."""
-        key_of = key_function(key, self._inner._key)
-        check_values(values)
-        check_key(key)
-        connection, producer = self.connection._inner, self._inner._connection._producer
-        if (sending := self._inner._json_sending(producer, values, key, timestamp)) is not None:
-            await connection.send_table(producer, sending, True)
-            return self._inner._count_of("send_many", sending.outcome())
-        in_flight: collections.deque[_producer.Delivery] = collections.deque()  # in the order of sending
-        completed = 0
-        first_failure: tuple[int, Error] | None = None
-
-        def fail(index: int, error: Error) -> None:
-            nonlocal first_failure
-            if first_failure is None or index < first_failure[0]:
-                first_failure = index, error
-
-        def on_sent(delivery: _producer.Delivery | None, error: Error | None) -> None:
-            if delivery is not None:
-                delivery._seen = True  # collect_results() reports a failure
-                in_flight.append(delivery)
-            elif error is not None:
-                fail(completed + len(in_flight), error)
-
-        def collect_results() -> None:
-            nonlocal completed
-            while in_flight and in_flight[0]._code is not None:
-                error = in_flight.popleft().exception(0)
-                if error is not None:
-                    fail(completed, error)
-                completed += 1
-
-        for count, value in enumerate(rows_of(values), 1):
-            time = None if timestamp is None else _row_timestamp(value[timestamp])
-            record = value, None if key_of is None else key_of(value), None, None, time
-            if self._inner._typed and (unprepared := self._inner._unprepared(*record[:2])):
-                self._inner._prepare_later(*record)  # a wrong value registers nothing
-                for typed in unprepared:
-                    await connection._call(typed.prepare_writes)
-            connection.send(producer, self._inner._prepare(*record), on_sent)
-            if count % _YIELD_EVERY == 0 or connection.has_backlog():
-                await connection.wait_for_backlog()
-                collect_results()
-            if first_failure is not None:
-                break
-        collect_results()
-        while in_flight:
-            connection.flush_soon()
-            await connection.wait_for_progress(None)
-            collect_results()
-        if first_failure is not None:
-            index, error = first_failure
-            text = f"topic {self.name}: record {index} of send_many is not stored: {error}"
-            raise DeliveryError(error.code, text, stored=index)
-        return completed
+        return await _send_many(self, values, key=key, timestamp=timestamp)
 
     async def send_arrow(self, table: Any) -> int:
         """Sends a table's rows like `ottla.Topic.send_arrow`, and returns their number when all are stored."""
-        return await self._send_arrow(table, True)
-
-    async def _send_arrow(self, table: Any, waits: bool) -> int:
-        connection, producer = self.connection._inner, self._inner._connection._producer
-        stream = arrow_stream(table)
-        for typed in self._inner._encoding_serdes(stream):
-            if not typed.can_write():
-                await connection._call(typed.prepare_writes)
-        sending = self._inner._arrow_sending(producer, stream)
-        await connection.send_table(producer, sending, waits)
-        return self._inner._count_of("send_arrow", sending.outcome()) if waits else sending.outcome()[0]
+        return await self._inner._send_arrow(table, True)
 
     def read(
         self,
@@ -560,14 +490,7 @@ class Topic(Generic[K, V]):
     def consume(self, group: str, *, follow: bool = True, auto_ack: bool = True) -> Consumption[K, V]:
         """Joins a consumer group, and returns the records of this member, as `ottla.Topic.consume` does."""
         check_name("group", group)
-
-        async def join() -> LoopConsumption:
-            await self.connection._inner._admin("find_or_create_topic", topic=self.name)
-            if not follow:
-                await self.connection._inner._flush()
-            return LoopConsumption(self.connection._inner, self._inner, group, follow, auto_ack)
-
-        return Consumption(join)
+        return Consumption(lambda: _consume(self, group, follow=follow, auto_ack=auto_ack))
 
     def queue(
         self,
@@ -584,9 +507,9 @@ class Topic(Generic[K, V]):
         options = QueueOptions(group, follow, auto_ack, prefetch, attempts, backoff, dead_letters)
         options.check(self.name)
 
-        async def join() -> LoopQueue:
+        async def join() -> _queue.Queue[K, V]:
             await options.apply(self.connection._inner, self.name)
-            return LoopQueue(self.connection._inner, self._inner, options, Job)
+            return _queue.Queue(self.connection._inner, self._inner, options, Job)
 
         return Queue(join)
 
@@ -597,6 +520,8 @@ class Topic(Generic[K, V]):
 
 
 _read = awaited(_topic.Topic.read)
+_send_many = awaited(_topic.Topic.send_many)
+_consume = awaited(_topic.Topic.consume)
 
 
 class Group:
@@ -684,7 +609,7 @@ class Transaction:
 
     async def send_arrow(self, topic: str | Topic[Any, Any], table: Any) -> int:
         """Sends a table as `Topic.send_arrow` does, but does not wait until its records are stored. The commit does."""
-        return await self._topic(topic)._send_arrow(table, False)
+        return await self._topic(topic)._inner._send_arrow(table, False)
 
     send_offsets = delegated(_transactions.Transaction.send_offsets)
 
@@ -711,7 +636,7 @@ class TransactionalProducer(_Closeable[LoopTransactionalProducer]):
                    an abort they are redelivered. With `auto_ack=False` it is refused
         """
         inner, consumption = self._inner, records._inner if isinstance(records, Consumption) else records
-        out = inner._begin(consumption)
+        out = await inner._begin(consumption)
         try:
             yield Transaction(self._connection, out)
         except BaseException as error:
@@ -786,8 +711,8 @@ class Connection(_Closeable[LoopConnection]):
     ) -> Consumer[Any, Any]:
         """Returns a consumer as `ottla.Connection.consumer` does, once it is awaited or entered."""
 
-        async def open() -> LoopConsumer:
-            return LoopConsumer(self._inner, group, key, value, auto_ack)
+        async def open() -> _consumer.Consumer[Any, Any]:
+            return _consumer.Consumer(self._inner, group, key, value, auto_ack)
 
         return Consumer(open)
 
@@ -844,6 +769,7 @@ class Connection(_Closeable[LoopConnection]):
         warning = self._opened.loop.call_later(SLOW_CLOSE_SECONDS, warn_of_slow_close)
         try:
             await self.flush(timeout)
+            await self._opened._close_members(timeout)
             if self._opened._sql_sessions:
                 await self._opened._call(self._opened._close_sql)
         finally:

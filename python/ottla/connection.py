@@ -11,7 +11,7 @@ from typing import Any, Literal, TypeVar, overload
 
 from ottla import _sql
 from ottla._base_connection import BaseConnection
-from ottla._consumer import Consumer, log_client_warning
+from ottla._consumer import Consumer
 from ottla._display import Displayable, Page
 from ottla._group import Group
 from ottla._hints import AttributeHints, keyword_hints
@@ -383,7 +383,7 @@ class Connection(ClientApi, BaseConnection, Displayable):
     """
 
     def __init__(self, settings: list[tuple[str, str]]) -> None:
-        super().__init__(settings, log_client_warning)
+        super().__init__(settings)
         self._sql_sessions: dict[int, Any] = {}  # by process, because a forked child has no threads of its parent
         self._sql_lock = threading.Lock()
 

@@ -1,4 +1,7 @@
 // The client of the module: requests, readers and consumers. producer.h has the producer.
+//
+// An operation takes a queue and a tag as its last arguments, and does not wait. A poll waits as long as it is told, and
+// no signal ends that. So ottla/_base_connection.py waits in short steps, and an event loop does not wait here at all.
 #pragma once
 
 #include <pybind11/pybind11.h>
@@ -14,8 +17,7 @@
 
 namespace ottla::python {
 
-constexpr int64_t kSignalCheckMs = 50;                     // how long it may take until Ctrl-C is noticed
-constexpr const char* kConsumerHandle = "ottla_consumer";  // the name of its capsule
+constexpr int64_t kSignalCheckMs = 50;  // how long it may take until Ctrl-C is noticed
 
 // Calls step(wait_ms) until it returns true or the time is over; -1 waits for ever. False: the time is over.
 template <class Step>
@@ -42,12 +44,16 @@ class PythonClient {
   PythonClient& operator=(const PythonClient&) = delete;
 
   void connect(int64_t wait_ms) const;
-  // The code and the text of the response.
-  [[nodiscard]] std::pair<int32_t, std::string> request(const std::string& api, const std::string& body,
-                                                        const std::string& to, int64_t timeout_ms) const;
-  // The same for an admin operation.
-  [[nodiscard]] std::pair<int32_t, std::string> admin(const std::string& operation, const std::string& arguments,
-                                                      int64_t timeout_ms) const;
+  // Takes an object that was made with this client, for Python. Its destructor may wait for a thread that logs, so it
+  // runs without the GIL.
+  template <class T>
+  [[nodiscard]] std::shared_ptr<T> adopt(T made) const {
+    return {new T(std::move(made)), [client = client_](T* object) mutable {
+              const GilRelease gil_release;
+              delete object;
+              client.reset();
+            }};
+  }
   [[nodiscard]] const std::shared_ptr<Client>& client() const { return client_; }
 
  private:
@@ -55,9 +61,5 @@ class PythonClient {
 };
 
 void add_client(pybind11::module_& module);
-
-// Unwrap an object of Python's classes Reader and Consumer.
-const Reader& unwrap_reader(const pybind11::handle& object);
-const Consumer& unwrap_consumer(const pybind11::handle& object);
 
 }  // namespace ottla::python

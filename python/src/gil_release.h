@@ -26,4 +26,10 @@ class GilRelease {
   PyThreadState* const state_;
 };
 
+template <class Call>
+auto without_gil(Call&& call) {
+  const GilRelease gil_release;
+  return call();
+}
+
 }  // namespace ottla::python

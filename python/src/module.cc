@@ -5,7 +5,6 @@
 
 #include "python/src/client.h"
 #include "python/src/cluster.h"
-#include "python/src/completion_queue.h"
 #include "python/src/errors.h"
 #include "python/src/interruptible_call.h"
 #include "python/src/producer.h"
@@ -20,7 +19,6 @@ PYBIND11_MODULE(_native, module) {
   ottla::python::add_cluster(module);
   ottla::python::add_client(module);
   ottla::python::add_worker(module);
-  ottla::python::add_completion_queue(module);
   ottla::python::add_record(module);
   ottla::python::add_producer(module);
   ottla::python::add_registry(module);

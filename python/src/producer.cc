@@ -32,7 +32,7 @@ constexpr size_t kResultsMax = 10'000'000;
 // The number of records, the index of the first that failed or -1, its code, and its text.
 using BulkOutcome = std::tuple<uint64_t, int64_t, int32_t, py::bytes>;
 
-class TableSending;
+class Sending;
 
 // A producer and its results. The tag of a record identifies its result: the address of a Delivery, or the number of a
 // send_many() and the index of the record there.
@@ -80,53 +80,9 @@ class PythonProducer {
     return py::reinterpret_steal<py::object>(PyCFunction_New(&method, slot.ptr()));
   }
 
-  // Sends the values of an iterable, and waits until all are stored. Stops early when one has failed. `key_of` is None
-  // if there are no keys.
-  BulkOutcome send_many(const py::tuple& encoding, const py::object& values, const py::object& key_of) {
-    const TopicEncoding topic_encoding(encoding.ptr());
-    const char* topic = text_of(topic_encoding.topic);
-    const BulkScope scope(*this);
-    BulkResult& bulk = *scope.bulk;
-    const auto iterator = py::reinterpret_steal<py::object>(PyObject_GetIter(values.ptr()));
-    if (!iterator) throw py::error_already_set();
-    // A list can be sent in pieces. Other iterables may take their time for the next value, and the one before must not
-    // wait for it.
-    const size_t chunk_size = PyList_Check(values.ptr()) || PyTuple_Check(values.ptr()) ? kChunkSize : 1;
-    Chunk chunk;
-    const auto send = [&] {
-      const size_t size = chunk.values.size();
-      const uint64_t start = bulk.sent;
-      send_counted(bulk, [&](int64_t wait_ms, uint64_t& sent) {
-        const size_t done = sent - start;
-        size_t taken = 0;
-        ottla_error* error = ottla_producer_send_many(
-            producer_->handle(), topic, -1, size - done, chunk.keys.data() + done, chunk.key_sizes.data() + done,
-            chunk.values.data() + done, chunk.value_sizes.data() + done, wait_ms, scope.tag + sent, &taken);
-        sent += taken;
-        return error;
-      });
-      chunk.clear();
-    };
-    while (bulk.code == 0) {
-      const auto value = py::reinterpret_steal<py::object>(PyIter_Next(iterator.ptr()));
-      if (!value) break;
-      const py::object key = key_of.is_none() ? py::none() : key_of(value);
-      chunk.add(TopicEncoding::encode(topic_encoding.key, key.ptr()), topic_encoding.encode_value(value.ptr()));
-      if (chunk.values.size() >= chunk_size) send();
-    }
-    if (PyErr_Occurred() != nullptr) throw py::error_already_set();
-    send();
-    return finish(bulk);
-  }
-
   void begin_transaction() const { producer_->begin_transaction(); }
-  // Has the transaction commit `next_offset` for the consumer's group.
-  void send_offset_to_transaction(const py::capsule& consumer, const std::string& topic, int32_t partition,
-                                  int64_t next_offset) const {
-    auto* handle = static_cast<ottla_consumer*>(PyCapsule_GetPointer(consumer.ptr(), kConsumerHandle));
-    if (handle == nullptr) throw py::error_already_set();
-    throw_if(
-        ottla_producer_send_offset_to_transaction(producer_->handle(), handle, topic.c_str(), partition, next_offset));
+  void send_offsets_to_transaction(const Consumer& consumer) const {
+    ottla::send_offsets_to_transaction(*producer_, consumer);
   }
   void send_group_offset_to_transaction(const std::string& group, const std::string& topic, int32_t partition,
                                         int64_t next_offset) const {
@@ -166,18 +122,17 @@ class PythonProducer {
     poll_or_wait(std::chrono::milliseconds(wait_ms));
   }
   void flush() const { producer_->flush(); }
-  [[nodiscard]] const Producer& producer() const { return *producer_; }
+  void notify_writable(const Queue& queue, uint64_t tag) const { producer_->notify_writable(queue, tag); }
   [[nodiscard]] int32_t fd() const { return queue_.fd(); }
 
  private:
-  friend class TableSending;
+  friend class Sending;
   using Clock = std::chrono::steady_clock;
 
   static constexpr uint64_t kIsBulk = uint64_t{1} << 63;  // no address has this bit
   static constexpr int kIndexBits = 40;
   static constexpr uint64_t kIndexMask = (uint64_t{1} << kIndexBits) - 1;
   static constexpr uint64_t kNumberMask = (uint64_t{1} << 23) - 1;
-  static constexpr size_t kChunkSize = 256;
   static constexpr uint64_t kReservedCount = uint64_t{1} << 40;  // more records than a generation ever has
   static constexpr uint32_t kPollEvery = 4096;                   // records
 
@@ -243,12 +198,6 @@ class PythonProducer {
       sent_since_poll_ += static_cast<uint32_t>(bulk.sent - reservation.before);
     }
     if (sent_since_poll_ >= kPollEvery) poll(0);
-  }
-
-  BulkOutcome finish(const BulkResult& bulk) {
-    producer_->flush();
-    wait_until(-1, [&] { return bulk.completed == bulk.sent; });
-    return {bulk.sent, bulk.first_failed, bulk.code, py::bytes(bulk.reason)};
   }
 
   // One thread polls for results and dispatches them, and the others wait for it. The caller has found out that its
@@ -448,36 +397,16 @@ class PythonProducer {
   uint64_t poll_count_ = 0;
 };
 
-// The rows of one table on their way through a producer, which must outlive this.
-class TableSending {
+// Many records on their way through a producer, which must outlive this.
+class Sending {
  public:
-  TableSending(PythonProducer& producer, std::string topic, Table table)
-      : producer_(producer), scope_(producer), topic_(std::move(topic)), table_(std::move(table)) {}
+  explicit Sending(PythonProducer& producer) : producer_(producer), scope_(producer) {}
+  virtual ~Sending() = default;
 
-  // Sends about `row_count` more rows, or fewer if the buffer gets full. False at the end.
-  bool send(uint64_t row_count) {
-    bool is_at_end = false;
-    producer_.send_counted(*scope_.bulk, [&](int64_t wait_ms, uint64_t& sent) {
-      uint64_t count = 0;
-      ottla_error* error = nullptr;
-      {
-        std::optional<GilRelease> gil_release;  // the table may need other threads of Python for its next rows
-        if (PyGILState_Check() != 0) gil_release.emplace();
-        while (error == nullptr && !is_at_end && count < row_count) {
-          size_t taken = 0;
-          error = ottla_producer_send_table(producer_.producer_->handle(), topic_.c_str(), table_.handle(),
-                                            count == 0 ? wait_ms : 0, scope_.tag + sent + count, &taken);
-          count += taken;
-          is_at_end = error == nullptr && taken == 0;
-        }
-      }
-      sent += count;
-      // max.block.ms limits the wait for one record, so it begins again.
-      if (count > 0 && ottla_error_code(error) == OTTLA_ERROR_QUEUE_FULL) ottla_error_destroy(std::exchange(error, {}));
-      return error;
-    });
-    return !is_at_end;
-  }
+  // Sends about `count` more records. False at the end.
+  virtual bool send(uint64_t count) = 0;
+  // Whether send() has thrown while it offered records to the buffer. After a time-out the next call offers them again.
+  [[nodiscard]] bool is_offering() const { return is_offering_; }
   [[nodiscard]] bool has_failed() const { return scope_.bulk->code != 0; }
   // Waits until all records that were sent have their results. False: the time is over.
   bool wait(int64_t wait_ms) {
@@ -490,22 +419,137 @@ class TableSending {
     return {bulk.sent, bulk.first_failed, bulk.code, py::bytes(bulk.reason)};
   }
 
+ protected:
+  // Calls send(producer, wait_ms, first_tag, taken) until the buffer has space.
+  template <class Send>
+  void offer(Send&& send) {
+    is_offering_ = true;
+    producer_.send_counted(*scope_.bulk, [&](int64_t wait_ms, uint64_t& sent) {
+      size_t taken = 0;
+      ottla_error* error = send(producer_.producer_->handle(), wait_ms, scope_.tag + sent, taken);
+      sent += taken;
+      // max.block.ms limits the wait for one record, so it begins again.
+      if (taken > 0 && ottla_error_code(error) == OTTLA_ERROR_QUEUE_FULL) ottla_error_destroy(std::exchange(error, {}));
+      return error;
+    });
+    is_offering_ = false;
+  }
+
  private:
   PythonProducer& producer_;
   const PythonProducer::BulkScope scope_;
+  bool is_offering_ = false;
+};
+
+class TableSending final : public Sending {
+ public:
+  TableSending(PythonProducer& producer, std::string topic, Table table)
+      : Sending(producer), topic_(std::move(topic)), table_(std::move(table)) {}
+
+  bool send(uint64_t count) override {
+    bool is_at_end = false;
+    offer([&](ottla_producer* producer, int64_t wait_ms, uint64_t tag, size_t& sent) {
+      std::optional<GilRelease> gil_release;  // the table may need other threads of Python for its next rows
+      if (PyGILState_Check() != 0) gil_release.emplace();
+      ottla_error* error = nullptr;
+      while (error == nullptr && !is_at_end && sent < count) {
+        size_t taken = 0;
+        error = ottla_producer_send_table(producer, topic_.c_str(), table_.handle(), sent == 0 ? wait_ms : 0,
+                                          tag + sent, &taken);
+        sent += taken;
+        is_at_end = error == nullptr && taken == 0;
+      }
+      return error;
+    });
+    return !is_at_end;
+  }
+
+ private:
   const std::string topic_;
   const Table table_;
 };
 
+// The values of iterables. It stops when a record has failed.
+class ValueSending final : public Sending {
+ public:
+  ValueSending(PythonProducer& producer, py::tuple encoding) : Sending(producer), encoding_(std::move(encoding)) {}
+
+  // Names the next values, when the earlier ones are sent. Each function takes a value, or is None.
+  void feed(const py::object& values, py::object key_of, py::object timestamp_of) {
+    iterator_ = py::iter(values);
+    key_of_ = std::move(key_of);
+    timestamp_of_ = std::move(timestamp_of);
+    // A list can be sent in pieces. Other iterables may take their time for the next value, and the one before must not
+    // wait for it.
+    const bool is_list = PyList_Check(values.ptr()) || PyTuple_Check(values.ptr());
+    chunk_size_ = is_list && timestamp_of_.is_none() ? kChunkSize : 1;
+  }
+
+  bool send(uint64_t count) override {
+    const TopicEncoding encoding(encoding_.ptr());
+    const char* topic = text_of(encoding.topic);
+    for (uint64_t done = 0; done < count; done += chunk_size_) {
+      if (chunk_.values.empty() && (has_failed() || !fill_chunk(encoding))) return false;
+      while (chunk_sent_ < chunk_.values.size()) offer_chunk(topic);
+      chunk_.clear();
+      chunk_sent_ = 0;
+    }
+    return true;
+  }
+
+ private:
+  static constexpr size_t kChunkSize = 256;
+
+  bool fill_chunk(const TopicEncoding& encoding) {
+    while (chunk_.values.size() < chunk_size_) {
+      const auto value = py::reinterpret_steal<py::object>(PyIter_Next(iterator_.ptr()));
+      if (!value) break;
+      const py::object key = key_of_.is_none() ? py::none() : key_of_(value);
+      if (!timestamp_of_.is_none()) timestamp_ = timestamp_of_(value).cast<std::optional<int64_t>>();
+      chunk_.add(TopicEncoding::encode(encoding.key, key.ptr()), encoding.encode_value(value.ptr()));
+    }
+    if (PyErr_Occurred() != nullptr) throw py::error_already_set();
+    return !chunk_.values.empty();
+  }
+
+  void offer_chunk(const char* topic) {
+    offer([&](ottla_producer* producer, int64_t wait_ms, uint64_t tag, size_t& taken) {
+      const size_t at = chunk_sent_;
+      ottla_error* error = nullptr;
+      if (timestamp_) {
+        error = ottla_producer_send_with_headers(producer, topic, -1, *timestamp_, chunk_.keys[at],
+                                                 chunk_.key_sizes[at], chunk_.values[at], chunk_.value_sizes[at], 0,
+                                                 nullptr, nullptr, nullptr, wait_ms, tag);
+        taken = error == nullptr ? 1 : 0;
+      } else {
+        error = ottla_producer_send_many(producer, topic, -1, chunk_.values.size() - at, &chunk_.keys[at],
+                                         &chunk_.key_sizes[at], &chunk_.values[at], &chunk_.value_sizes[at], wait_ms,
+                                         tag, &taken);
+      }
+      chunk_sent_ += taken;
+      return error;
+    });
+  }
+
+  const py::tuple encoding_;
+  py::object iterator_;
+  py::object key_of_;
+  py::object timestamp_of_;
+  size_t chunk_size_ = 1;
+  Chunk chunk_;
+  size_t chunk_sent_ = 0;
+  std::optional<int64_t> timestamp_;  // of the chunk's only record
+};
+
 // A table comes as a capsule of Arrow's C interface. `key` and `timestamp` name columns.
-std::unique_ptr<TableSending> json_table(PythonProducer& producer, std::string topic, const py::capsule& stream,
-                                         const std::string& key, const std::string& timestamp) {
+std::unique_ptr<Sending> json_table(PythonProducer& producer, std::string topic, const py::capsule& stream,
+                                    const std::string& key, const std::string& timestamp) {
   return std::make_unique<TableSending>(producer, std::move(topic), Table(stream_in(stream), key, timestamp));
 }
 
-std::unique_ptr<TableSending> record_table(PythonProducer& producer, std::string topic, const py::capsule& stream,
-                                           const Schema* key, const std::optional<std::string>& key_message,
-                                           const Schema* value, const std::optional<std::string>& value_message) {
+std::unique_ptr<Sending> record_table(PythonProducer& producer, std::string topic, const py::capsule& stream,
+                                      const Schema* key, const std::optional<std::string>& key_message,
+                                      const Schema* value, const std::optional<std::string>& value_message) {
   return std::make_unique<TableSending>(
       producer, std::move(topic),
       Table::of_records(stream_in(stream), key, value, key_message.value_or(""), value_message.value_or("")));
@@ -513,27 +557,28 @@ std::unique_ptr<TableSending> record_table(PythonProducer& producer, std::string
 
 }  // namespace
 
-const Producer& unwrap_producer(const py::handle& object) { return object.cast<const PythonProducer&>().producer(); }
-
 void add_producer(py::module_& module) {
   add_delivery(module);
-  py::class_<TableSending>(module, "TableSending")
-      .def("send", &TableSending::send, py::arg("row_count"))
-      .def("has_failed", &TableSending::has_failed)
-      .def("wait", &TableSending::wait, py::arg("wait_ms"))
-      .def("outcome", &TableSending::outcome);
+  py::class_<Sending>(module, "Sending")
+      .def("send", &Sending::send)
+      .def("is_offering", &Sending::is_offering)
+      .def("has_failed", &Sending::has_failed)
+      .def("wait", &Sending::wait)
+      .def("outcome", &Sending::outcome);
+  py::class_<ValueSending, Sending>(module, "ValueSending")
+      .def(py::init<PythonProducer&, py::tuple>(), py::keep_alive<1, 2>())
+      .def("feed", &ValueSending::feed);
   py::class_<PythonProducer>(module, "Producer")
       .def(py::init<const PythonClient&, py::object, int64_t, const std::string&>(), py::arg("client"),
            py::arg("delivery_type"), py::arg("block_ms"), py::arg("transactional_id"))
       .def_property_readonly("send", &PythonProducer::send_function)
-      .def("send_many", &PythonProducer::send_many, py::arg("encoding"), py::arg("values"), py::arg("key_of"))
+      .def("notify_writable", &PythonProducer::notify_writable)
       .def("json_table", &json_table, py::keep_alive<0, 1>(), py::arg("topic"), py::arg("stream"), py::arg("key"),
            py::arg("timestamp"))
       .def("record_table", &record_table, py::keep_alive<0, 1>(), py::arg("topic"), py::arg("stream"),
            py::arg("key_schema"), py::arg("key_message"), py::arg("value_schema"), py::arg("value_message"))
       .def("begin_transaction", &PythonProducer::begin_transaction)
-      .def("send_offset_to_transaction", &PythonProducer::send_offset_to_transaction, py::arg("consumer"),
-           py::arg("topic"), py::arg("partition"), py::arg("next_offset"))
+      .def("send_offsets_to_transaction", &PythonProducer::send_offsets_to_transaction)
       .def("send_group_offset_to_transaction", &PythonProducer::send_group_offset_to_transaction, py::arg("group"),
            py::arg("topic"), py::arg("partition"), py::arg("next_offset"))
       .def("end_transaction", &PythonProducer::end_transaction, py::arg("commit"))

@@ -9,7 +9,4 @@ namespace ottla::python {
 
 void add_producer(pybind11::module_& module);
 
-// Unwraps an object of Python's class Producer.
-const Producer& unwrap_producer(const pybind11::handle& object);
-
 }  // namespace ottla::python

@@ -79,27 +79,29 @@ py::object make_record(const py::object& type, const py::object& topic, int32_t 
 
 }  // namespace
 
-py::list records_of(const Batch& batch, const py::object& type, const py::object& topic) {
-  const size_t count = batch.size();
-  const int64_t* offsets = ottla_batch_offsets(batch.handle());
-  const int64_t* timestamps = ottla_batch_timestamps(batch.handle());
-  const bool have_headers = ottla_batch_header_bounds(batch.handle())[count] > 0;
+py::object record_of(const Batch& batch, size_t index, const py::handle& type, const py::handle& topic) {
   BytesColumnView keys;
   BytesColumnView values;
   ottla_batch_keys(batch.handle(), &keys.bounds, &keys.bytes, &keys.is_set);
   ottla_batch_values(batch.handle(), &values.bounds, &values.bytes, &values.is_set);
+  auto* record = make_object<RecordObject>(reinterpret_cast<PyTypeObject*>(type.ptr()));
+  auto made = py::reinterpret_steal<py::object>(reinterpret_cast<PyObject*>(record));
+  record->topic = topic.inc_ref().ptr();
+  record->partition = batch.partition();
+  record->offset = batch.offset(index);
+  record->timestamp = batch.timestamp(index);
+  record->key = keys.at(index);
+  record->value = values.at(index);
+  const int64_t* header_bounds = ottla_batch_header_bounds(batch.handle()) + index;
+  if (header_bounds[1] > header_bounds[0]) record->headers = headers_of(batch, index).release().ptr();
+  return made;
+}
+
+py::list records_of(const Batch& batch, const py::object& type, const py::object& topic) {
+  const size_t count = batch.size();
   py::list records(count);
   for (size_t i = 0; i < count; ++i) {
-    auto* record = make_object<RecordObject>(reinterpret_cast<PyTypeObject*>(type.ptr()));
-    PyList_SET_ITEM(records.ptr(), static_cast<Py_ssize_t>(i), reinterpret_cast<PyObject*>(record));
-    Py_INCREF(topic.ptr());
-    record->topic = topic.ptr();
-    record->partition = batch.partition();
-    record->offset = offsets[i];
-    record->timestamp = timestamps[i];
-    record->key = keys.at(i);
-    record->value = values.at(i);
-    if (have_headers) record->headers = headers_of(batch, i).release().ptr();
+    PyList_SET_ITEM(records.ptr(), static_cast<Py_ssize_t>(i), record_of(batch, i, type, topic).release().ptr());
   }
   return records;
 }

@@ -2,12 +2,10 @@
 
 #include <memory>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "python/src/client.h"
 #include "python/src/gil_release.h"
-#include "python/src/interruptible_call.h"
 #include "python/src/record.h"
 
 namespace py = pybind11;
@@ -15,67 +13,40 @@ namespace py = pybind11;
 namespace ottla::python {
 namespace {
 
-class TopicWorker {
- public:
-  TopicWorker(const PythonClient& client, const std::string& group, std::string topic, bool follow)
-      : topic_(std::move(topic)),
-        worker_(std::make_shared<Worker>(*client.client(), group, std::vector{topic_}, follow)) {}
-  ~TopicWorker() {
-    const GilRelease gil_release;
-    worker_.reset();
-  }
-  TopicWorker(const TopicWorker&) = delete;
-  TopicWorker& operator=(const TopicWorker&) = delete;
+std::shared_ptr<Worker> open_worker(const PythonClient& client, const std::string& group, const std::string& topic,
+                                    bool follow) {
+  return client.adopt(Worker(*client.client(), group, {topic}, follow));
+}
 
-  // Appends the next jobs to `into`, and returns whether the end is reached. They must be there before a signal handler
-  // can raise, or nobody would finish them.
-  [[nodiscard]] bool take(const py::object& type, const py::object& topic, size_t held_max, int64_t wait_ms,
-                          const py::object& into) const {
-    Batch batch;
-    poll_interruptibly(wait_ms, [&](int64_t slice_ms) {
-      batch = worker_->take(held_max, slice_ms);
-      return batch.size() > 0 || worker_->at_end();
-    });
-    if (batch.size() == 0) return worker_->at_end();
-    const py::list jobs = records_of(batch, type, topic);
-    const py::str attempt("attempt");
-    for (size_t i = 0; i < batch.size(); ++i) py::setattr(jobs[i], attempt, py::int_(batch.attempt(i)));
-    into.attr("extend")(jobs);
-    return false;
-  }
-  void finish(int32_t partition, int64_t offset, int32_t outcome) const {
-    worker_->finish(topic_, partition, offset, static_cast<JobOutcome>(outcome));
-  }
-  [[nodiscard]] bool holds(int32_t partition, int64_t offset) const {
-    return worker_->holds(topic_, partition, offset);
-  }
-  void commit(int64_t wait_ms) const {
-    wait_for([worker = worker_, wait_ms] { worker->commit(wait_ms); });
-  }
-  void close() const {
-    wait_for([worker = worker_] { worker->close(); });
-  }
-  [[nodiscard]] const Worker& worker() const { return *worker_; }
+// Appends the next jobs to `into`, and returns whether there are any. They must be there before a signal handler can
+// raise, or nobody would finish them.
+bool take_jobs(Worker& worker, const py::object& type, const py::object& topic, size_t held_max, const py::object& into,
+               int64_t wait_ms) {
+  const Batch batch = without_gil([&] { return worker.take(held_max, wait_ms); });
+  if (batch.size() == 0) return false;
+  const py::list jobs = records_of(batch, type, topic);
+  const py::str attempt("attempt");
+  for (size_t i = 0; i < batch.size(); ++i) py::setattr(jobs[i], attempt, py::int_(batch.attempt(i)));
+  into.attr("extend")(jobs);
+  return true;
+}
 
- private:
-  const std::string topic_;
-  std::shared_ptr<Worker> worker_;
-};
+void finish_job(const Worker& worker, const std::string& topic, int32_t partition, int64_t offset, int32_t outcome) {
+  worker.finish(topic, partition, offset, static_cast<JobOutcome>(outcome));
+}
 
 }  // namespace
 
-const Worker& unwrap_worker(const py::handle& object) { return object.cast<const TopicWorker&>().worker(); }
-
 void add_worker(py::module_& module) {
-  py::class_<TopicWorker>(module, "Worker")
-      .def(py::init<const PythonClient&, const std::string&, std::string, bool>(), py::arg("client"), py::arg("group"),
-           py::arg("topic"), py::arg("follow"))
-      .def("take", &TopicWorker::take, py::arg("type"), py::arg("topic"), py::arg("held_max"), py::arg("wait_ms"),
-           py::arg("into"))
-      .def("finish", &TopicWorker::finish, py::arg("partition"), py::arg("offset"), py::arg("outcome"))
-      .def("holds", &TopicWorker::holds, py::arg("partition"), py::arg("offset"))
-      .def("commit", &TopicWorker::commit, py::arg("wait_ms"))
-      .def("close", &TopicWorker::close);
+  py::class_<Worker, std::shared_ptr<Worker>>(module, "Worker")
+      .def(py::init(&open_worker))
+      .def("take", &take_jobs)
+      .def("at_end", &Worker::at_end)
+      .def("finish", &finish_job)
+      .def("holds", &Worker::holds)
+      .def("notify_readable", &Worker::notify_readable)
+      .def("commit", &Worker::commit_async)
+      .def("close", &Worker::close_async);
 }
 
 }  // namespace ottla::python

@@ -105,13 +105,13 @@ class RecordPrinter {
     for (const std::string& error : line.errors) (void)std::fprintf(stderr, "ottla: %s\n", error.c_str());
   }
 
-  void print(const RecordColumns& records) {
+  void print(const RecordColumns& records, size_t first, size_t count) {
     // Only these can get records that were written after the start.
     if (options_.follow || !options_.group.empty()) {
       if (keys_) keys_->forget_misses();
       if (values_) values_->forget_misses();
     }
-    for (size_t i = 0; i < records.size(); ++i) print(line_of(records, i));
+    for (size_t i = first; i < first + count; ++i) print(line_of(records, i));
     if (std::fflush(stdout) != 0) throw CommandError("cannot write the output");
   }
 
@@ -228,15 +228,20 @@ Partitions find_partitions(SharedClient& client, const ConsumeOptions& options) 
   return found;
 }
 
-template <class Reader, class Take>
-void read_all(Reader& reader, Take take) {
-  RecordColumns records;
+template <class Reader, class Poll, class Take>
+void poll_until_end(Reader& reader, Poll poll, Take take) {
   while (!is_interrupted()) {
-    const auto outcome = reader.poll(records, monotonic_now() + kPollInterval);
+    const auto outcome = await_records(reader, kPollInterval, poll);
     if (!outcome.ok()) throw CommandError(outcome.error().text);
-    if (*outcome == RecordReader::Outcome::end) return;
-    if (*outcome == RecordReader::Outcome::records) take(records);
+    if (*outcome == PollOutcome::end) return;
+    if (*outcome == PollOutcome::records) take();
   }
+}
+
+template <class Take>
+void read_all(RecordReader& reader, Take take) {
+  RecordColumns records;
+  poll_until_end(reader, [&] { return reader.poll(records); }, [&] { take(records); });
 }
 
 struct OutputLine {
@@ -283,11 +288,14 @@ void consume_as_group(const std::shared_ptr<SharedClient>& client, const ClientS
                       .topics = {options.topic},
                       .is_unbounded = options.follow,
                       .log = std::make_shared<CallbackSink>(warn, LogLevel::warn)});
-  read_all(reader, [&](const RecordColumns& records) {
-    printer.print(records);
-    reader.store_offset(records.partition, Offset(records.offsets.back() + 1));
-  });
-  const auto closed = reader.close(monotonic_now() + kRequestTimeout);
+  RecordSlice records;
+  const auto print = [&] {
+    printer.print(*records.columns, records.first, records.count);
+    reader.advance();
+    reader.ack_processed();
+  };
+  poll_until_end(reader, [&] { return reader.poll(SIZE_MAX, records); }, print);
+  const auto closed = await_close(reader, kRequestTimeout);
   if (!closed.ok()) throw CommandError(closed.error().text);
 }
 
@@ -303,7 +311,7 @@ void consume_ranges(const std::shared_ptr<SharedClient>& client, const ClientSet
     reader.add(partition, options.last > 0 ? bounds.end : bounds.first,
                options.follow ? std::nullopt : std::optional(bounds.end));
   }
-  read_all(reader, [&](const RecordColumns& records) { printer.print(records); });
+  read_all(reader, [&](const RecordColumns& records) { printer.print(records, 0, records.size()); });
 }
 
 void consume(const ConsumeOptions& options) {

@@ -205,9 +205,9 @@ void run_jobs(JobReader& reader, JobRunner& runner) {
   RecordColumns jobs;
   while (!is_interrupted()) {
     check_output();
-    const auto outcome = reader.take(1, jobs, monotonic_now() + kTakeInterval);
+    const auto outcome = await_records(reader, kTakeInterval, [&] { return reader.take(1, jobs); });
     if (!outcome.ok()) throw CommandError(outcome.error().text);
-    if (*outcome == RecordReader::Outcome::end) return;
+    if (*outcome == PollOutcome::end) return;
     for (size_t i = 0; i < jobs.size(); ++i)
       reader.finish(jobs.partition, Offset(jobs.offsets[i]), runner.run(jobs, i));
   }
@@ -227,10 +227,10 @@ void work(const WorkOptions& options) {
   try {
     run_jobs(reader, runner);
   } catch (const CommandError&) {
-    reader.close(kQueueTimeout);
+    (void)await_close(reader, kQueueTimeout);
     throw;
   }
-  reader.close(kQueueTimeout);
+  (void)await_close(reader, kQueueTimeout);
 }
 
 }  // namespace

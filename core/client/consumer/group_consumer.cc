@@ -8,6 +8,8 @@ namespace {
 
 constexpr Duration kCommitTimeout = Duration::from_s(5);
 constexpr Duration kCommitBackoff = Duration::from_ms(100);  // between auto-commits of an idle consumer
+constexpr size_t kRetainedSizeMax = size_t{8} << 20;
+constexpr size_t kRetainedCountMax = 1024;
 
 FetcherOptions group_fetcher_options(FetcherOptions options, bool is_unbounded) {
   options.reset.reset();            // the consumer applies auto.offset.reset itself
@@ -87,7 +89,7 @@ void GroupConsumer::fail(ErrorCode error, const std::string& what) {
 
 bool GroupConsumer::poll(PollResult& taken) {
   last_poll_ = network_.now();
-  delivery_pending_ = false;
+  put_back_undelivered();
   if (is_closing_) return false;
   resume_requests();
   if (member_.fatal_error() != ErrorCode::none) {
@@ -102,7 +104,7 @@ bool GroupConsumer::poll(PollResult& taken) {
   if (member_state_ != MemberState::joined) return false;
   if (changes_.empty()) confirm_changes(std::exchange(unconfirmed_changes_, {}));
   reconcile_assignment();
-  if (has_changes() || revoke_deadline_ || committing_start_ || !member_.is_session_valid()) return false;
+  if (!may_deliver()) return false;
   while (fetcher_.take(taken.fetched)) {
     const TopicPartition& partition = taken.fetched.partition;
     const auto at = partitions_.find(partition);
@@ -112,12 +114,13 @@ bool GroupConsumer::poll(PollResult& taken) {
       on_out_of_range(taken.fetched, state);
       continue;
     }
+    taken.fetched.position = std::max(taken.fetched.position, state.unacked.next());  // a rewind may repeat a fetch
+    retain(taken.fetched);
     state.epochs.forget_below(state.unacked.committable());
     state.epochs.add(taken.fetched);
     taken.end = state.end;
     taken.assignment_id = state.assignment_id;
-    polled_ = {partition, state.assignment_id, taken.fetched.next(), taken.fetched.is_drained};
-    delivery_pending_ = true;
+    polled_ = {partition, &state, taken.fetched.next(), taken.fetched.is_drained};
     return true;
   }
   // The consumer has caught up. It commits soon, so that the group's lag reaches zero before the next auto-commit.
@@ -133,47 +136,77 @@ void GroupConsumer::set_waiting(bool waits) {
 }
 
 bool GroupConsumer::is_readable() const {
-  const bool has_records = fetcher_.has_buffered() && member_.is_session_valid() && !committing_start_;
-  return has_records || has_changes() || error_.code != ErrorCode::none || member_.fatal_error() != ErrorCode::none ||
-         is_closing_ || (!options_.is_unbounded && reached_all_end_offsets());
+  const bool has_records = (fetcher_.has_buffered() && may_deliver()) || deliverable();
+  const bool awaits_poll = has_fatal_error_ || member_state_ == MemberState::left ||
+                           (member_state_ == MemberState::joined && !unconfirmed_changes_.empty());
+  return has_records || awaits_poll || has_changes() || error_.code != ErrorCode::none ||
+         member_.fatal_error() != ErrorCode::none || is_closing_ ||
+         (!options_.is_unbounded && reached_all_end_offsets());
 }
 
-void GroupConsumer::rewind() {
-  TopicPartitionState* state = find(polled_.partition, polled_.assignment_id);
-  delivery_pending_ = false;
-  if (state != nullptr) update_fetcher(polled_.partition, *state);
+bool GroupConsumer::may_deliver() const {
+  return member_state_ == MemberState::joined && member_.fatal_error() == ErrorCode::none && !has_changes() &&
+         unconfirmed_changes_.empty() && !revoke_deadline_ && !committing_start_ && member_.is_session_valid();
 }
 
-bool GroupConsumer::deliver(std::span<const int64_t> offsets, bool all) {
-  TopicPartitionState* state = find(polled_.partition, polled_.assignment_id);
-  if (!delivery_pending_ || state == nullptr) return delivery_pending_ = false;
-  if (!member_.is_session_valid()) {
-    rewind();  // the session may have expired since the poll
+std::optional<Offset> GroupConsumer::deliverable() const {
+  if (!has_undelivered() || !may_deliver()) return std::nullopt;
+  return polled_.state->unacked.next();
+}
+
+bool GroupConsumer::deliver(std::span<const int64_t> offsets) {
+  const std::optional<Offset> end = polled_.state != nullptr ? polled_.state->end : std::nullopt;
+  if (!deliver_below(std::min(polled_.next, end.value_or(polled_.next)), offsets)) return false;
+  polled_.is_delivered = true;
+  polled_.state->reached_end |= end && (polled_.next >= *end || polled_.is_drained);
+  return true;
+}
+
+bool GroupConsumer::deliver_below(Offset next, std::span<const int64_t> offsets) {
+  if (!deliverable()) {
+    fetch_again();
     return false;
   }
-  delivery_pending_ = false;
+  TopicPartitionState& state = *polled_.state;
+  last_poll_ = network_.now();
   lost_acked_offsets_ = false;  // only these records matter from here on
   times_fenced_at_delivery_ = times_fenced_;
-  if (!all) {
-    state->unacked.add(offsets, Offset(offsets.back()) + 1);
-    rewind();
-    return true;
+  const bool has_current = std::exchange(state.advance_count, advance_count_) == advance_count_;
+  state.current_from = has_current ? std::min(state.current_from, state.unacked.next()) : state.unacked.next();
+  state.unacked.add(offsets, next);
+  return true;
+}
+
+void GroupConsumer::put_back_undelivered() {
+  if (!has_undelivered()) return;
+  CompletedFetch rest = retained_.back();
+  rest.position = std::exchange(polled_.state, nullptr)->unacked.next();
+  fetcher_.put_back(std::move(rest));
+}
+
+void GroupConsumer::retain(const CompletedFetch& fetched) {
+  while (!retained_.empty()) {
+    const CompletedFetch& oldest = retained_.front();
+    const bool is_full = retained_size_ > kRetainedSizeMax || retained_.size() >= kRetainedCountMax;
+    if (!is_full && !partitions_.at(oldest.partition).unacked.empty()) break;
+    retained_size_ -= oldest.records.size();
+    retained_.pop_front();
   }
-  state->unacked.add(offsets, state->end ? std::min(polled_.next, *state->end) : polled_.next);
-  state->reached_end |= state->end && (polled_.next >= *state->end || polled_.is_drained);
-  return true;
+  retained_size_ += fetched.records.size();
+  retained_.push_back(fetched);
 }
 
-bool GroupConsumer::deliver_first(std::span<const int64_t> offsets, CompletedFetch fetched) {
-  return deliver_below(Offset(offsets.back()) + 1, offsets, std::move(fetched));
+// The fetcher no longer continues after the partition's earlier fetches.
+void GroupConsumer::forget_fetches(const TopicPartition& partition) {
+  if (polled_.partition == partition) polled_.state = nullptr;
+  std::erase_if(retained_, [&](const CompletedFetch& fetched) {
+    if (fetched.partition == partition) retained_size_ -= fetched.records.size();
+    return fetched.partition == partition;
+  });
 }
 
-bool GroupConsumer::deliver_below(Offset next, std::span<const int64_t> offsets, CompletedFetch fetched) {
-  fetched.position = polled_.next = next;
-  polled_.is_drained = false;
-  if (!deliver(offsets)) return false;
-  fetcher_.put_back(std::move(fetched));
-  return true;
+void GroupConsumer::fetch_again() {
+  if (has_undelivered()) update_fetcher(polled_.partition, *polled_.state);
 }
 
 bool GroupConsumer::holds(const TopicPartition& partition, uint64_t assignment_id) const {
@@ -196,6 +229,82 @@ void GroupConsumer::store_offset(const TopicPartition& partition, Offset next) {
 void GroupConsumer::ack(const TopicPartition& partition, Offset offset) {
   last_poll_ = network_.now();
   if (const auto at = partitions_.find(partition); at != partitions_.end()) at->second.unacked.ack(offset);
+}
+
+std::optional<Offset> GroupConsumer::first_current(const TopicPartitionState& state) const {
+  return state.advance_count == advance_count_ ? state.unacked.first_from(state.current_from) : std::nullopt;
+}
+
+void GroupConsumer::advance() {
+  ++advance_count_;
+  has_lost_processed_ |= std::exchange(has_lost_current_, false);
+}
+
+void GroupConsumer::ack_processed() {
+  last_poll_ = network_.now();
+  lost_acked_offsets_ |= std::exchange(has_lost_processed_, false) && !is_assignment_valid();
+  for (auto& [partition, state] : partitions_) {
+    state.unacked.ack_below(first_current(state).value_or(state.unacked.next()));
+  }
+}
+
+void GroupConsumer::rewind(bool processed_too) {
+  has_lost_current_ = false;
+  has_lost_processed_ &= !processed_too;
+  std::map<TopicPartition, Offset> rewound;  // within what is retained
+  for (auto& [partition, state] : partitions_) {
+    state.in_transaction.reset();
+    const std::optional<Offset> first = processed_too ? state.unacked.first_from(Offset(0)) : first_current(state);
+    if (!first) continue;
+    state.reached_end = false;
+    const auto oldest = std::ranges::find(retained_, partition, &CompletedFetch::partition);
+    if (oldest == retained_.end() || oldest->position > *first) {
+      seek(partition, *first);
+      continue;
+    }
+    state.unacked.seek(*first);
+    rewound[partition] = *first;
+  }
+  if (rewound.empty()) return;
+  const CompletedFetch& last = retained_.back();
+  const auto [partition, first] = *rewound.begin();
+  if (rewound.size() == 1 && polled_.state != nullptr && partition == last.partition && first >= last.position) {
+    polled_.is_delivered = false;  // the caller need not decode it again
+    return;
+  }
+  put_back_undelivered();
+  polled_.state = nullptr;
+  for (auto fetched = retained_.rbegin(); fetched != retained_.rend(); ++fetched) {
+    const auto at = rewound.find(fetched->partition);
+    if (at != rewound.end() && (fetched->next() > at->second || fetched->is_drained)) fetcher_.put_back(*fetched);
+  }
+  for (const auto& [each, from] : rewound) forget_fetches(each);
+}
+
+std::optional<MemberOffsets> GroupConsumer::offsets_for_transaction() {
+  if (has_lost_current_ || has_lost_processed_) return std::nullopt;
+  MemberOffsets ends;
+  for (auto& [partition, state] : partitions_) {
+    if (state.unacked.empty()) continue;
+    state.in_transaction = state.unacked.next();
+    ends[partition] = state.epochs.at(state.unacked.next());
+  }
+  return ends;
+}
+
+void GroupConsumer::mark_committed() {
+  for (auto& [partition, state] : partitions_) {
+    if (const auto next = std::exchange(state.in_transaction, std::nullopt)) mark_committed(partition, *next);
+  }
+}
+
+// The partition's next owner reads these records.
+void GroupConsumer::drop_unacked(TopicPartitionState& state) {
+  if (state.unacked.empty()) return;
+  const std::optional<Offset> current = first_current(state);
+  has_lost_current_ |= current.has_value();
+  has_lost_processed_ |= current != state.unacked.committable();
+  state.unacked.seek(state.unacked.committable());
 }
 
 std::function<ConsumerGroupMetadata()> GroupConsumer::group_metadata() const {
@@ -252,7 +361,8 @@ void GroupConsumer::record_poll_timeout() {
   const auto has_unacked = [](const auto& entry) { return !entry.second.unacked.empty(); };
   auto at = partitions_.find(polled_.partition);  // it was polled last, so the caller is probably stuck there
   if (at == partitions_.end() || !has_unacked(*at)) at = std::ranges::find_if(partitions_, has_unacked);
-  if (at != partitions_.end()) poll_timeout_ = {at->first, at->second.unacked.committable()};
+  if (at != partitions_.end())
+    poll_timeout_ = {at->first, first_current(at->second).value_or(at->second.unacked.committable())};
 }
 
 // --- Commits
@@ -275,7 +385,7 @@ bool GroupConsumer::ready_to_revoke(const MemberPartitions& lost) {
 MemberOffsets GroupConsumer::uncommitted() const {
   MemberOffsets offsets;
   for (const auto& [partition, state] : partitions_) {
-    if (state.step != Step::fetching) continue;
+    if (state.step != Step::fetching || state.in_transaction) continue;
     const Offset done = state.unacked.committable();
     if (done > state.committed) offsets[partition] = state.epochs.at(done);
   }
@@ -361,7 +471,10 @@ GroupConsumer::TopicPartitionState* GroupConsumer::find(const TopicPartition& pa
 void GroupConsumer::lose_all_partitions() {
   ++times_fenced_;
   unconfirmed_changes_.clear();
-  for (const auto& [partition, state] : partitions_) report_change(partition, Change::lost);
+  for (auto& [partition, state] : partitions_) {
+    drop_unacked(state);
+    report_change(partition, Change::lost);
+  }
   forget(owned_partitions());
 }
 
@@ -379,9 +492,7 @@ void GroupConsumer::reconcile_assignment() {
     const bool revokes = state.was_revoked || !member_.assigned().contains(partition);
     if (revokes != std::exchange(state.is_revoking, revokes)) update_fetcher(partition, state);
     if (revokes && reports_rebalances()) report_change(partition, Change::revoked);
-    const bool is_released = reports_rebalances()
-                                 ? state.is_released
-                                 : state.unacked.empty() && !(delivery_pending_ && polled_.partition == partition);
+    const bool is_released = reports_rebalances() ? state.is_released : state.unacked.empty();
     if (revokes && is_released) lost.insert(partition);
   }
   if (!ready_to_revoke(lost)) return;
@@ -397,7 +508,7 @@ void GroupConsumer::reconcile_assignment() {
 
 void GroupConsumer::forget(const MemberPartitions& partitions) {
   for (const TopicPartition& partition : partitions) {
-    fetcher_.remove(partition);
+    stop_fetching(partition);
     partitions_.erase(partition);
   }
 }
@@ -446,7 +557,7 @@ void GroupConsumer::on_out_of_range(const CompletedFetch& fetched, TopicPartitio
 }
 
 void GroupConsumer::reset(const TopicPartition& partition, TopicPartitionState& state) {
-  fetcher_.remove(partition);
+  stop_fetching(partition);
   state.unacked = UnackedRecords();
   state.committed = Offset(-1);
   const OffsetReset& reset = options_.reset;
@@ -513,10 +624,16 @@ void GroupConsumer::read(const TopicPartition& partition, TopicPartitionState& s
 void GroupConsumer::update_fetcher(const TopicPartition& partition, const TopicPartitionState& state) {
   if (state.step != Step::fetching || state.is_revoking || state.is_paused || state.must_commit_start ||
       (state.reached_end && state.unacked.next() >= state.end)) {
-    return fetcher_.remove(partition);
+    return stop_fetching(partition);
   }
+  forget_fetches(partition);
   const OffsetAndEpoch position = state.epochs.at(state.unacked.next());
   fetcher_.assign(partition, position.offset, state.end, position.epoch);
+}
+
+void GroupConsumer::stop_fetching(const TopicPartition& partition) {
+  fetcher_.remove(partition);
+  forget_fetches(partition);
 }
 
 // --- Rebalance events
@@ -554,7 +671,7 @@ void GroupConsumer::confirm_changes(const std::vector<PartitionChange>& changes)
     if (change == Change::assigned && state.step == Step::awaiting_callback) state.step = Step::initializing;
     if (change != Change::revoked) continue;
     state.is_released = true;
-    state.unacked.seek(state.unacked.committable());  // the next owner reads the unacknowledged records
+    drop_unacked(state);
   }
 }
 
@@ -563,9 +680,8 @@ void GroupConsumer::confirm_changes(const std::vector<PartitionChange>& changes)
 // The client must have had its first tick().
 void GroupConsumer::assign(MemberPartitions partitions) {
   for (auto& [partition, state] : partitions_) {
-    if (!partitions.contains(partition)) state.unacked.seek(state.unacked.committable());
+    if (!partitions.contains(partition)) drop_unacked(state);
   }
-  if (delivery_pending_) rewind();  // the partition may stay, and then those records are fetched again
   member_.assign(std::move(partitions));
   reconcile_assignment();
 }
@@ -580,7 +696,7 @@ GroupConsumer::TopicPartitionState* GroupConsumer::invalidate_fetches(const Topi
     resume_requests();
   }
   at->second.assignment_id = next_assignment_id_++;
-  fetcher_.remove(partition);
+  stop_fetching(partition);
   return &at->second;
 }
 

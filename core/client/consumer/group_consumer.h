@@ -7,6 +7,9 @@
 //     consumer.store_offset(partition, next);
 //   }
 //
+// This class alone knows which records the caller has. A delivered record is *current* until advance(), *processed*
+// from then on, and *acknowledged* by ack_processed(). A caller may also acknowledge any delivered record by its offset.
+//
 // A partition is revoked only when the caller has acknowledged all its delivered records. So the caller never loses a
 // partition while it processes a record, unless it exceeds max.poll.interval.ms. Then the member leaves the group, and
 // rejoins at the next poll.
@@ -15,6 +18,7 @@
 // and pause partitions.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -68,21 +72,23 @@ class GroupConsumer {
   };
   // Takes the next fetched records of one partition. False: there are none yet.
   bool poll(PollResult& taken);
-  // Marks the records at these offsets, out of the last poll(), as delivered to the caller. False: the partition was
-  // lost meanwhile, so the caller must drop them. Unless these are `all` of them, the rest is fetched again.
-  bool deliver(std::span<const int64_t> offsets, bool all = true);
-  // The same for the first few of them. The next poll() returns the rest without another fetch.
-  bool deliver_first(std::span<const int64_t> offsets, CompletedFetch fetched);
-  // The same for those below `next`, which becomes the position. There may be none.
-  bool deliver_below(Offset next, std::span<const int64_t> offsets, CompletedFetch fetched);
+  // The offset from which the records of the last poll() may be delivered now. Nothing if all are delivered, or if
+  // the member has other work first, or has lost or moved the partition.
+  [[nodiscard]] std::optional<Offset> deliverable() const;
+  // Marks the records at these offsets, the rest of the last poll(), as delivered to the caller. False: they were not
+  // deliverable, so the caller must drop them.
+  bool deliver(std::span<const int64_t> offsets);
+  // The same for those below `next`, which becomes the position. There may be none. The rest stays deliverable
+  // until the next poll(), which returns it without another fetch.
+  bool deliver_below(Offset next, std::span<const int64_t> offsets);
+  // The caller could not decode the rest of the last poll(), so those records are fetched again.
+  void fetch_again();
   // poll() returns nothing that begins at or beyond these offsets, until the next call replaces them. Unlike pause()
   // this keeps what was fetched.
   void hold_from(std::map<TopicPartition, Offset> offsets) { fetcher_.hold_from(std::move(offsets)); }
-  // The caller could not decode the last poll(), so those records are fetched again.
-  void rewind();
   // While the caller waits for is_readable(), max.poll.interval.ms does not expire.
   void set_waiting(bool waits);
-  // Whether poll() would return records or an error. Unlike poll() this does not reset the poll timer.
+  // Whether the caller should poll: for records, for an error, or so that the member goes on. Unlike poll() this does not reset the poll timer.
   [[nodiscard]] bool is_readable() const;
   // Whether the member has owned the partition ever since that assignment.
   [[nodiscard]] bool holds(const TopicPartition& partition, uint64_t assignment_id) const;
@@ -92,7 +98,7 @@ class GroupConsumer {
   ConsumerError take_error() { return std::exchange(error_, {}); }
   // max.poll.interval.ms has expired, so the member leaves the group. Reported once each time.
   struct PollTimeout {
-    std::optional<TopicPartition> partition;  // of the first unacknowledged record, if there is one
+    std::optional<TopicPartition> partition;  // of the record that the caller is probably working on, if there is one
     Offset offset{-1};
   };
   std::optional<PollTimeout> take_poll_timeout() { return std::exchange(poll_timeout_, std::nullopt); }
@@ -106,11 +112,19 @@ class GroupConsumer {
   // Acknowledge all records below `next`, or a single one. Both reset the poll timer.
   void store_offset(const TopicPartition& partition, Offset next);
   void ack(const TopicPartition& partition, Offset offset);
+  // The caller has processed the current records.
+  void advance();
+  void ack_processed();
+  // Delivers the unacknowledged records again: the current ones, or also the processed ones. Unless they are many, they
+  // need no other fetch, and come in the same order.
+  void rewind(bool processed_too);
+  // The offsets after the unacknowledged records, for a transaction to commit. Nothing if the member has lost some of
+  // these records. Until mark_committed() or rewind() the consumer begins no commit for their partitions, because that
+  // would replace the transaction's offsets with older ones.
+  std::optional<MemberOffsets> offsets_for_transaction();
+  void mark_committed();
   // False if the member was fenced since the last delivery. Other members then get its unacknowledged records.
   [[nodiscard]] bool is_assignment_valid() const { return times_fenced_at_delivery_ == times_fenced_; }
-  // The member's incarnation at the last delivery, counted from 1. It rises each time the member is fenced. Records of
-  // earlier incarnations belong to other members now.
-  [[nodiscard]] int64_t member_incarnation() const { return static_cast<int64_t>(times_fenced_at_delivery_) + 1; }
   // For TxnOffsetCommit: returns a getter for the member's id and epoch. After the member was fenced it returns the old
   // ones, so that the coordinator rejects the commit.
   [[nodiscard]] std::function<ConsumerGroupMetadata()> group_metadata() const;
@@ -174,6 +188,9 @@ class GroupConsumer {
     uint64_t assignment_id = 0;  // responses for earlier ones are ignored
     Step step = Step::initializing;
     UnackedRecords unacked{};
+    uint64_t advance_count = 0;  // at its last delivery; if that is still the count, it has current records
+    Offset current_from{0};      // where they begin
+    std::optional<Offset> in_transaction{};
     PositionEpochs epochs{};
     OffsetAndEpoch truncated_from{};  // the position before the last truncation
     Offset start{-1};                 // the initial position
@@ -187,6 +204,14 @@ class GroupConsumer {
     bool is_released = false;        // the caller has handled the revocation
   };
   using PartitionStates = std::map<TopicPartition, TopicPartitionState>;
+
+  [[nodiscard]] bool may_deliver() const;
+  [[nodiscard]] bool has_undelivered() const { return polled_.state != nullptr && !polled_.is_delivered; }
+  void put_back_undelivered();
+  void retain(const CompletedFetch& fetched);
+  void forget_fetches(const TopicPartition& partition);
+  [[nodiscard]] std::optional<Offset> first_current(const TopicPartitionState& state) const;
+  void drop_unacked(TopicPartitionState& state);
 
   void reconcile_assignment();
   void lose_all_partitions();
@@ -210,6 +235,7 @@ class GroupConsumer {
   void begin(const TopicPartition& partition, TopicPartitionState& state, OffsetAndEpoch from);
   void read(const TopicPartition& partition, TopicPartitionState& state, OffsetAndEpoch from);
   void update_fetcher(const TopicPartition& partition, const TopicPartitionState& state);
+  void stop_fetching(const TopicPartition& partition);
 
   [[nodiscard]] MemberOffsets uncommitted() const;
   void commit_next();
@@ -235,12 +261,18 @@ class GroupConsumer {
   // What the last poll() returned.
   struct PolledPartition {
     TopicPartition partition;
-    uint64_t assignment_id = 0;
+    TopicPartitionState* state = nullptr;  // null once these records cannot be delivered any more
     Offset next{0};
     bool is_drained = false;
+    bool is_delivered = false;
   };
   PolledPartition polled_;
-  bool delivery_pending_ = false;  // deliver() is still to come
+  // For rewind(): the latest polled fetches, up to the last one. Those of a partition have no gaps.
+  std::deque<CompletedFetch> retained_;
+  size_t retained_size_ = 0;
+  uint64_t advance_count_ = 1;
+  bool has_lost_current_ = false;  // records, with their partition
+  bool has_lost_processed_ = false;
 
   std::vector<PartitionChange> changes_;              // for the next poll_rebalance()
   std::vector<PartitionChange> unconfirmed_changes_;  // that the caller is handling

@@ -31,6 +31,12 @@ void UnackedRecords::seek(Offset next) {
   next_ = next;
 }
 
+std::optional<Offset> UnackedRecords::first_from(Offset offset) const {
+  const auto first = std::find_if(std::ranges::lower_bound(delivered_, offset.value()), delivered_.end(),
+                                  [this](int64_t delivered) { return !acked_.contains(delivered); });
+  return first == delivered_.end() ? std::nullopt : std::optional(Offset(*first));
+}
+
 void UnackedRecords::drop_acked_prefix() {
   while (!delivered_.empty() && acked_.erase(delivered_.front()) > 0) delivered_.pop_front();
 }

@@ -26,6 +26,8 @@ class UnackedRecords {
   [[nodiscard]] bool empty() const { return delivered_.empty(); }
   // The position: the offset of the next record to deliver.
   [[nodiscard]] Offset next() const { return next_; }
+  // The first unacknowledged record from this offset on.
+  [[nodiscard]] std::optional<Offset> first_from(Offset offset) const;
   // Everything below it is acknowledged.
   [[nodiscard]] Offset committable() const { return delivered_.empty() ? next_ : Offset(delivered_.front()); }
 

@@ -348,6 +348,37 @@ TEST_P(GroupConsumers, deliver_nothing_to_a_caller_who_wakes_before_the_client) 
   EXPECT_FALSE(member.consumer().poll(taken));
 }
 
+TEST_P(GroupConsumers, deliver_rewound_records_again_without_a_fetch) {
+  Member member(cluster_, options());
+  member.holds_acks = true;
+  ASSERT_TRUE(member.takes(40));
+  member.consumer().advance();
+  const auto first = std::exchange(member.seen, {});
+  member.consumer().rewind(false);
+  member.take();
+  EXPECT_EQ(member.count(), 0U) << "none is current";
+  member.consumer().rewind(true);
+  member.take();
+  EXPECT_EQ(member.seen, first);
+  write(1);
+  ASSERT_TRUE(member.takes(44));
+}
+
+TEST_P(GroupConsumers, commit_nothing_in_partitions_whose_offsets_a_transaction_has) {
+  Member member(cluster_, options());
+  member.holds_acks = true;
+  ASSERT_TRUE(member.takes(40));
+  const std::optional<MemberOffsets> offsets = member.consumer().offsets_for_transaction();
+  ASSERT_TRUE(offsets && !offsets->empty());
+  const auto& [partition, next] = *offsets->begin();
+  member.consumer().store_offset(partition, Offset(3));
+  group().committed[partition] = next.offset;  // as the transaction does
+  cluster_.run(Duration::from_s(11));
+  member.consumer().mark_committed();
+  member.leave();
+  EXPECT_EQ(group().committed.at(partition), next.offset) << "the group reads the transaction's records again";
+}
+
 // A transaction would otherwise commit what another member has read and committed meanwhile.
 TEST_P(GroupConsumers, keep_the_old_group_metadata_for_records_of_an_earlier_incarnation) {
   Member member(cluster_, options());

@@ -53,7 +53,7 @@ class Truncation : public testing::Test {
       GroupConsumer::PollResult taken;
       if (!consumer_->poll(taken)) continue;
       if (taken.fetched.truncated_to) {
-        consumer_->rewind();
+        consumer_->fetch_again();
         return letters + "truncated to " + std::to_string(taken.fetched.truncated_to->offset.value());
       }
       std::vector<int64_t> offsets;

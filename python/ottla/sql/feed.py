@@ -93,9 +93,9 @@ class Link(Connection):
         self.check()
 
     async def _run_admin(self, operation: str, arguments: str, timeout_ms: int) -> tuple[int, str]:
-        completions = _native.CompletionQueue()
-        completions.admin(self._client, operation, arguments, timeout_ms, 0)
-        while not (done := completions.poll(_STOP_CHECK_MS)):
+        queue = _native.Queue(1)
+        self._client.admin(operation, arguments, timeout_ms, queue, 0)
+        while not (done := queue.poll(_STOP_CHECK_MS)):
             self.check()
         return done[0][1:]
 
