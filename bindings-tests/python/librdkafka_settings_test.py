@@ -54,10 +54,43 @@ def test_values_are_translated(theirs, ours):
     assert translate(theirs) == ours
 
 
-@pytest.mark.parametrize("theirs, missing", [({}, "partitioner"), ({"group.id": "g"}, "auto.offset.reset")])
-def test_a_default_that_differs_is_logged(caplog, theirs, missing):
-    translate(theirs)
-    assert [missing in record.message for record in caplog.records] == [True]
+@pytest.mark.parametrize("chosen", [{}, {"partitioner": "consistent_random"}, {"partitioner": "murmur2_random"}])
+def test_a_key_goes_where_librdkafka_sends_it(servers, kafka, name, chosen):
+    confluent_kafka = pytest.importorskip(
+        "confluent_kafka", reason="confluent-kafka could not be fetched: the package registry does not answer"
+    )
+    configuration = {"bootstrap.servers": servers, **chosen}
+    keys = [bytes([255 - size]) * size for size in range(1, 50)]
+    kafka.create_topic(name, partitions=7)
+    producer = confluent_kafka.Producer(configuration)
+    for key in keys:
+        producer.produce(name, b"theirs", key)
+    assert producer.flush(SECONDS) == 0
+    with ottla.connect(configuration) as other:
+        topic = other.topic(name, key="bytes")
+        theirs = {record.key: record.partition for record in topic.read()}
+        deliveries = {key: topic.send(b"ours", key=key) for key in keys}
+        assert {key: delivery.result().partition for key, delivery in deliveries.items()} == theirs
+
+
+def test_empty_keys_are_spread_as_by_librdkafka(servers, name):
+    with ottla.connect({"bootstrap.servers": servers, "batch.size": 1}) as kafka:
+        kafka.create_topic(name, partitions=2)
+        assert {kafka.topic(name).send(b"tea", key="").result().partition for _ in range(20)} == {0, 1}
+
+
+def test_a_new_group_starts_at_the_end_unless_something_says_otherwise(servers, kafka, name, tmp_path):
+    def values(group, configuration, **options):
+        with ottla.connect({"bootstrap.servers": servers, **configuration}, **options) as other:
+            with other.topic(name).consume(f"{name}-{group}", follow=False) as records:
+                return [record.value for record in records]
+
+    kafka.topic(name).send(b"tea").result()
+    (tmp_path / "file").write_text("auto.offset.reset=earliest")
+    assert values("default", {}) == []
+    assert values("dictionary", {"auto.offset.reset": "smallest"}) == [b"tea"]
+    assert values("keyword", {}, auto_offset_reset="earliest") == [b"tea"]
+    assert values("file", {}, config=tmp_path / "file") == [b"tea"]
 
 
 def test_the_files_of_a_certificate_are_read(tmp_path):
@@ -69,15 +102,14 @@ def test_the_files_of_a_certificate_are_read(tmp_path):
 
 @pytest.mark.parametrize("setting, value", [("group.id", "g"), ("error_cb", print), ("socket.keepalive.enable", True)])
 def test_a_setting_without_effect_is_logged(servers, caplog, setting, value):
-    defaults = {"partitioner": "murmur2_random", "auto.offset.reset": "end"}
-    ottla.connect({"bootstrap.servers": servers, **defaults, setting: value}).close()
+    ottla.connect({"bootstrap.servers": servers, setting: value}).close()
     assert [f"{setting} has no effect" in record.message for record in caplog.records] == [True]
 
 
 @pytest.mark.parametrize(
     "setting, value",
     [
-        ("partitioner", "consistent_random"),
+        ("partitioner", "fnv1a"),
         ("enable.auto.offset.store", False),
         ("enable.ssl.certificate.verification", False),
         ("ssl.crl.location", "revoked.pem"),

@@ -201,7 +201,7 @@ Producer::Run RecordWriter::first_run(std::span<const RecordToAppend> records, b
                                       std::span<const int32_t> partitions) const {
   const auto is_unkeyed = [&](const RecordToAppend& record) {
     return has_partition || options_.partitioning == Partitioning::ignore_keys ||
-           (options_.partitioning == Partitioning::by_key && !record.key);
+           (options_.partitioning != Partitioning::round_robin && !record.key);
   };
   const size_t run_size_max =
       is_unkeyed(records.front()) ? std::min(options_.batch_size, options_.request_size_max) / 4 : 0;

@@ -234,10 +234,13 @@ ProducerOptions ClientSettings::producer() const {
   ProducerOptions options;
   options.acks = acks_of(producer_.get(settings::kAcks));
   options.idempotent = producer_.get(settings::kEnableIdempotence) && options.acks == -1;
-  if (producer_.find(settings::kPartitionerClass)) {  // the table of settings allows no other class
+  const std::string_view partitioner = trim_whitespace(producer_.find(settings::kPartitionerClass).value_or(""));
+  if (partitioner == "roundrobin" || partitioner.ends_with("RoundRobinPartitioner")) {
     options.partitioning = Partitioning::round_robin;
   } else if (producer_.get(settings::kPartitionerIgnoreKeys)) {
     options.partitioning = Partitioning::ignore_keys;
+  } else if (partitioner == "consistent_random") {
+    options.partitioning = Partitioning::by_crc32;
   }
   options.batch_size = static_cast<size_t>(producer_.get(settings::kBatchSize));
   options.linger = milliseconds(producer_, settings::kLingerMs);

@@ -16,6 +16,9 @@ from ottla.errors import SettingError
 
 _log = logging.getLogger("ottla")
 
+# The defaults of librdkafka that decide where a record goes, and which records a new group gets.
+DEFAULTS = {"partitioner.class": "consistent_random", "auto.offset.reset": "latest"}
+
 _NAMES = {
     "auto.commit.enable": "enable.auto.commit",
     "compression.codec": "compression.type",
@@ -26,6 +29,7 @@ _NAMES = {
     "message.send.max.retries": "retries",
     "message.timeout.ms": "delivery.timeout.ms",
     "metadata.broker.list": "bootstrap.servers",
+    "partitioner": "partitioner.class",
     "queue.buffering.max.kbytes": "buffer.memory",
     "queue.buffering.max.ms": "linger.ms",
     "request.required.acks": "acks",
@@ -67,7 +71,6 @@ _FIXED: dict[str, tuple[tuple[str, ...], str]] = {
     "oauth_cb": ((), 'sasl.jaas.config takes a token, as token="...";'),
     "on_commit": ((), "commit() raises if it fails"),
     "on_delivery": ((), "send(...).add_done_callback() takes it"),
-    "partitioner": (("murmur2_random",), "keys go where murmur2_random sends them, and send() takes a partition"),
     **{
         f"{part}.{role}": ((), f"topic(name, {part}=...) takes a serializer")
         for part in ("key", "value")
@@ -134,15 +137,6 @@ def _add(settings: dict[str, Any], name: str, value: Any) -> None:
         raise SettingError(ErrorCode.BAD_SETTING, f"{name}: another name has given {kafkas} another value; keep one")
 
 
-def _warn_of_defaults(given: Mapping[str, Any]) -> None:
-    """Two defaults differ in ways that show only in the data. A configuration with a group is a consumer's."""
-    if "group.id" in given:
-        if "auto.offset.reset" not in given:
-            _log.warning("auto.offset.reset is not set: a new group starts at the earliest offset, unlike librdkafka's")
-    elif "partitioner" not in given:
-        _log.warning("keys go to other partitions than by librdkafka's default; set partitioner=murmur2_random in both")
-
-
 def translate(configuration: Mapping[str, Any]) -> dict[str, Any]:
     """Returns the settings by Kafka's names. Logs those without effect, and refuses those that it cannot obey."""
     given = {**(configuration.get("default.topic.config") or {}), **configuration, "default.topic.config": None}
@@ -159,7 +153,6 @@ def translate(configuration: Mapping[str, Any]) -> dict[str, Any]:
             _log.warning("%s has no effect: only librdkafka has it", name)
         else:
             _add(settings, name, value)
-    _warn_of_defaults(given)
     if _OF_CLASSIC_GROUPS & settings.keys():
         settings.setdefault("group.protocol", "classic")
     return settings

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Union
 
 from ottla import _native
-from ottla._librdkafka import translate
+from ottla._librdkafka import DEFAULTS, translate
 
 SettingValue = Union[str, int, float, "os.PathLike[str]", Iterable[Union[str, int, "os.PathLike[str]"]], None]
 """The value of a setting. None means the default."""
@@ -108,7 +108,7 @@ def client_settings(
     """Merges the arguments of `connect`. Later pairs override earlier ones."""
     base = {} if config is None else read_properties(config)
     if isinstance(servers, Mapping):
-        base.update(pairs_of(None, translate(servers), {}))
+        base = {**DEFAULTS, **base, **dict(pairs_of(None, translate(servers), {}))}
     elif servers is not None:
         base["bootstrap.servers"] = text_of("bootstrap_servers", servers)
     if not base.get("bootstrap.servers"):

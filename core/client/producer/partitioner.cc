@@ -1,8 +1,28 @@
 #include "core/client/producer/partitioner.h"
 
+#include <array>
+
 #include "core/base/assert.h"
 
 namespace ottla {
+namespace {
+
+// The CRC-32 of IEEE 802.3, which is not the CRC-32C of record batches.
+uint32_t crc32_of_key(BytesView key) {
+  static constexpr std::array<uint32_t, 256> kTable = [] {
+    std::array<uint32_t, 256> table{};
+    for (uint32_t byte = 0; byte < table.size(); ++byte) {
+      table[byte] = byte;
+      for (int bit = 0; bit < 8; ++bit) table[byte] = table[byte] >> 1 ^ (table[byte] & 1) * 0xedb88320;
+    }
+    return table;
+  }();
+  uint32_t crc = UINT32_MAX;
+  for (const uint8_t byte : key) crc = crc >> 8 ^ kTable[(crc ^ byte) & 0xff];
+  return ~crc;
+}
+
+}  // namespace
 
 int32_t murmur2(BytesView bytes) {
   constexpr uint32_t kFactor = 0x5bd1e995;
@@ -36,6 +56,9 @@ PartitionIndex Partitioner::choose(std::span<const ClientPartition> partitions, 
   const size_t count = partitions.size();
   const auto has_leader = [&](size_t index) { return partitions[index].leader != kNoBroker; };
   if (key && partitioning_ == Partitioning::by_key) return partition_of_key(*key, count);
+  if (key && !key->empty() && partitioning_ == Partitioning::by_crc32) {
+    return PartitionIndex(static_cast<int32_t>(crc32_of_key(*key) % count));
+  }
   const bool in_turn = partitioning_ == Partitioning::round_robin;
   if (sticky_ >= count || polled_ >= batch_size_ || in_turn) {
     size_t next = in_turn && sticky_ < count ? (sticky_ + 1) % count : prng.below(count);

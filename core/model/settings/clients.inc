@@ -58,3 +58,7 @@ producer_and_consumer("bearer.auth.token", password, nullptr, "A bearer token fo
 producer_and_consumer("schema.registry.ssl.truststore.location", string, nullptr,
                       "A PEM file with the certificates that vouch for the schema registry. Without it, those that vouch "
                       "for the brokers do.").built(),
+producer("auto.register.schemas", boolean, "true",
+         "Lets a typed topic in Python register its schema. Otherwise the subject must have that schema already.").built(),
+producer("use.latest.version", boolean, "false",
+         "Makes a typed topic in Python write with the latest version of its subject, and register nothing.").built(),

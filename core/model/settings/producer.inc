@@ -28,8 +28,10 @@ producer("metadata.max.idle.ms", int64, "300000",
     .at_least(5000),
 producer("partitioner.class", class_name, nullptr,
          "How partitions are chosen. By default the key decides, and records without one fill a batch for one partition "
-         "after the other. Round robin takes the next partition for each record, whatever its key.")
-    .one_of("roundrobin org.apache.kafka.clients.producer.RoundRobinPartitioner").built(),
+         "after the other. Round robin takes the next partition for each record, whatever its key. "
+         "`murmur2_random` is the default, as in Kafka's Java client. `consistent_random` hashes keys with CRC32, as "
+         "librdkafka does by default.")
+    .one_of("murmur2_random consistent_random roundrobin org.apache.kafka.clients.producer.RoundRobinPartitioner").built(),
 producer("partitioner.ignore.keys", boolean, "false", "Treats all records as if they had no key when it chooses partitions.")
     .built(),
 producer("partitioner.adaptive.partitioning.enable", boolean, "true",

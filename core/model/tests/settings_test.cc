@@ -82,6 +82,7 @@ TEST(Settings, rows_that_kafka_does_not_define_are_known) {
       known.emplace(scope, name);
     }
   }
+  for (const char* name : {"auto.register.schemas", "use.latest.version"}) known.emplace(SettingScope::producer, name);
   for (const char* name :
        {"confluent.key.schema.validation", "confluent.key.subject.name.strategy", "confluent.value.schema.validation",
         "confluent.value.subject.name.strategy"}) {  // Confluent's broker
