@@ -9,7 +9,7 @@ import uuid
 from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Generic, Literal, NamedTuple, TypeVar, Union
 
-from ottla import _native
+from ottla import _native, _pandas
 from ottla._base_connection import BaseConnection, Disconnected, OffsetBounds
 from ottla._consumer import Consumption
 from ottla._display import Displayable, Page
@@ -62,26 +62,20 @@ class PartitionState(NamedTuple):
     end_offset: int | None
 
 
-def _nanoseconds_error(column: str) -> ValueError:
-    return ValueError(
-        f"column {column} has nanoseconds, which its rows would lose in Python; cast it to microseconds or to text"
-    )
-
-
 def _check_microseconds(frame: Any) -> None:
     """The rows of a polars frame have Python's times, whose resolution is a microsecond."""
     for name, kind in frame.schema.items():
         if re.search(r"'ns'|(^|[( ])Time\b", str(kind)) and (
             kind.is_nested() or (frame[name].to_physical() % 1000 != 0).any()
         ):
-            raise _nanoseconds_error(name)
+            raise _pandas.nanoseconds_error(name)
 
 
 def _duckdb_rows(relation: Any) -> Iterable[Any]:
     names = relation.columns
     for name, kind in zip(names, relation.types):
         if re.search(r"\b(TIME|TIMESTAMP|TIMESTAMPTZ)_NS\b", str(kind)):
-            raise _nanoseconds_error(name)
+            raise _pandas.nanoseconds_error(name)
     return (dict(zip(names, row)) for row in relation.fetchall())
 
 
@@ -125,10 +119,14 @@ def key_function(key: str | Callable[[Any], Any] | None, serde: Serde) -> Callab
 
 
 def _is_table(values: Any) -> bool:
+    if _pandas.is_a(values, "DataFrame", "Series"):
+        return _pandas.is_exact_in_arrow(values)
     return hasattr(values, "__arrow_c_stream__") and not isinstance(values, Range)
 
 
 def rows_of(values: Any) -> Iterable[Any]:
+    if _pandas.is_a(values, "DataFrame"):
+        return _pandas.rows_of_frame(values)
     if not _is_table(values):
         return values  # type: ignore[no-any-return]
     if hasattr(type(values), "fetchall"):  # a DuckDB relation, whose instance also has an attribute for each column
@@ -137,7 +135,7 @@ def rows_of(values: Any) -> Iterable[Any]:
         _check_microseconds(values)
         return values.iter_rows(named=True)  # type: ignore[no-any-return]
     if hasattr(values, "to_batches"):
-        return (row for batch in values.to_batches() for row in batch.to_pylist())
+        return _pandas.rows_of_pyarrow(values)
     raise TypeError(f"cannot iterate over the rows of a {type(values).__name__}; wrap it in polars.DataFrame(...)")
 
 
@@ -150,6 +148,7 @@ def _send_table(sending: _native.TableSending, waits: bool) -> None:
 
 
 def arrow_stream(table: Any) -> Any:
+    table = _pandas.for_arrow(table)
     if not hasattr(table, "__arrow_c_stream__"):
         raise TypeError(f"table: expects a data frame or another Arrow table, not {type(table).__name__}")
     return table.__arrow_c_stream__()
@@ -188,8 +187,8 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
     ) -> Delivery:
         """Sends a record in the background, and returns its delivery.
 
-        Keys are partitioned as by Kafka's Java producer. A `value` of None is a null: a tombstone in a compacted
-        topic. If the buffer is full, this blocks for up to max.block.ms.
+        By default keys are partitioned as by Kafka's Java producer. A `value` of None is a null: a tombstone in a
+        compacted topic. If the buffer is full, this blocks for up to max.block.ms.
 
         timestamp   milliseconds since 1970, or a datetime from then on; a naive one is local time. Fractions of a
                     millisecond are dropped, with a warning

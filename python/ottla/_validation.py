@@ -54,13 +54,6 @@ def check_values(values: Any) -> None:
         raise TypeError(f"send_many expects several values, not a single {type(values).__name__}; send() takes one")
     if type(values).__name__ == "LazyFrame":
         raise TypeError("send_many expects rows, and a LazyFrame has none yet; collect() it first")
-    if (
-        hasattr(values, "columns") and hasattr(values, "iloc") and not hasattr(values, "__arrow_c_stream__")
-    ):  # pandas before 2.2
-        raise TypeError(
-            "send_many expects rows, and a loop over this data frame gives the names of its columns; "
-            'to_dict("records") has the rows'
-        )
 
 
 def check_key(key: Any) -> None:

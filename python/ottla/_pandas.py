@@ -1,0 +1,132 @@
+"""Turns the frames of pandas, and the tables of pyarrow, into rows or into Arrow without a change of their values.
+
+A frame's own export to Arrow is not used. Whether that keeps the index depends on the index's values, and it guesses
+one type for a column of Python objects.
+"""
+
+from __future__ import annotations
+
+import importlib.util
+import sys
+from collections.abc import Iterator
+from typing import Any
+
+_ROWS_AT_ONCE = 10_000  # that exist as Python objects
+
+
+def nanoseconds_error(column: str) -> ValueError:
+    return ValueError(
+        f"column {column} has nanoseconds, which its rows would lose in Python; cast it to microseconds or to text"
+    )
+
+
+def is_a(value: Any, *classes: str, module: str = "pandas") -> bool:
+    """It imports nothing: without the module there are no such values."""
+    return isinstance(value, tuple(getattr(sys.modules.get(module), name, ()) for name in classes))
+
+
+def _columns(frame: Any) -> dict[str, Any]:
+    """The named levels of the index, and then the columns. An index of integers without a name only numbers rows."""
+    pandas = sys.modules["pandas"]
+    if frame.columns.nlevels > 1:
+        raise ValueError("the frame's columns have several levels; give each column one name")
+    own = {str(name): frame.iloc[:, at].reset_index(drop=True) for at, name in enumerate(frame.columns)}
+    if len(own) < len(frame.columns):
+        raise ValueError(f"the frame has several columns with the same name: {list(frame.columns)!r:.200}")
+    levels: dict[str, Any] = {}
+    for at, name in enumerate(frame.index.names):
+        level = pandas.Series(frame.index.get_level_values(at))
+        if name is None:
+            if len(level) and level.dtype.kind not in "iu":
+                raise ValueError(
+                    "the frame's index has labels but no name; rename_axis(...) makes it a column, and "
+                    "reset_index(drop=True) leaves it out"
+                )
+        elif (same := own.get(str(name), levels.get(str(name)))) is None:
+            levels[str(name)] = level
+        elif not level.equals(same):
+            raise ValueError(f"the frame's index {name} differs from its column {name}; rename one, or drop the index")
+    return {**levels, **own}
+
+
+def _has_arrow_type(column: Any) -> bool:
+    pandas = sys.modules["pandas"]
+    if isinstance(column.dtype, pandas.CategoricalDtype):
+        return pandas.api.types.infer_dtype(column.dtype.categories) in ("string", "integer")
+    if isinstance(column.dtype, pandas.SparseDtype):
+        return False
+    if column.dtype == object:
+        return bool(pandas.api.types.infer_dtype(column, skipna=True) == "string")
+    return column.dtype.kind in "biufM" or isinstance(column.dtype, (pandas.StringDtype, pandas.ArrowDtype))
+
+
+def is_exact_in_arrow(values: Any) -> bool:
+    """Otherwise its rows must pass through Python. A series has values, and no rows."""
+    if is_a(values, "Series") or importlib.util.find_spec("pyarrow") is None:
+        return False
+    columns = _columns(values)
+    return bool(columns) and all(map(_has_arrow_type, columns.values()))
+
+
+def _check_types(table: Any) -> None:
+    for field in table.schema:
+        if "extension<pandas." in str(field.type):  # Arrow has only the number of a period, without its unit
+            raise TypeError(f"column {field.name} has periods or intervals of pandas; cast it to text")
+
+
+def for_arrow(table: Any) -> Any:
+    """Any other table is returned as it is."""
+    if is_a(table, "DataFrame"):
+        import pyarrow  # type: ignore
+
+        columns = _columns(table).items()
+        table = pyarrow.table({name: pyarrow.array(column, from_pandas=True) for name, column in columns})
+    if is_a(table, "Table", "RecordBatch", "RecordBatchReader", module="pyarrow"):
+        _check_types(table)
+    return table
+
+
+def _plain(value: Any, column: str) -> Any:
+    """The value in Python's own types."""
+    if type(value) in (str, int, float, bool):
+        return value
+    if type(value) is dict:
+        return {name: _plain(part, column) for name, part in value.items()}
+    is_exact = is_a(value, "generic", "ndarray", module="numpy") and value.dtype.kind in "biufOU"
+    if is_exact and value.dtype.char != "g":  # a long double
+        value = value.tolist()
+    if type(value) is list:
+        return [_plain(part, column) for part in value]
+    if is_a(value, "Timestamp", "Timedelta"):
+        if value.nanosecond if is_a(value, "Timestamp") else value.nanoseconds:
+            raise nanoseconds_error(column)
+        return value.to_pydatetime() if is_a(value, "Timestamp") else value.to_pytimedelta()
+    return str(value) if is_a(value, "Period", "Interval") else value
+
+
+def rows_of_frame(frame: Any) -> Iterator[dict[str, Any]]:
+    """What pandas calls missing is None: NaN, NaT and NA."""
+    columns = _columns(frame)
+    for name, column in columns.items():
+        if "time64[ns]" in str(column.dtype):
+            raise nanoseconds_error(name)
+    for start in range(0, len(frame), _ROWS_AT_ONCE):
+        rows: list[dict[str, Any]] = [{} for _ in range(min(_ROWS_AT_ONCE, len(frame) - start))]
+        for name, column in columns.items():
+            part = column.iloc[start : start + _ROWS_AT_ONCE]
+            # Through objects, because the integers of a categorical would become floats beside a missing value.
+            for row, value, is_missing in zip(rows, part.astype(object).tolist(), part.isna().tolist()):
+                row[name] = None if is_missing else _plain(value, name)
+        yield from rows
+
+
+def rows_of_pyarrow(table: Any) -> Iterator[dict[str, Any]]:
+    _check_types(table)
+    fine = [field for field in table.schema if "[ns" in str(field.type)]
+    for field in fine:
+        if "time64[ns]" in str(field.type):
+            raise nanoseconds_error(field.name)
+    for batch in table.to_batches():
+        for row in batch.to_pylist():
+            row.update({field.name: _plain(row[field.name], field.name) for field in fine})
+            yield row
