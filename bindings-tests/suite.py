@@ -27,6 +27,20 @@ def count(usual, under_stress):
     return stress(usual, under_stress) if options.count is None else options.count
 
 
+def examples(usual, under_stress):
+    """The settings of a Hypothesis test. Only with --stress does each run try other examples."""
+    import hypothesis.configuration
+
+    hypothesis.configuration.set_hypothesis_home_dir(ROOT / "build/.hypothesis")
+    return hypothesis.settings(
+        max_examples=count(usual, under_stress),
+        derandomize=not options.stress,
+        database=None,
+        deadline=None,
+        suppress_health_check=list(hypothesis.HealthCheck),  # they measure time
+    )
+
+
 @functools.cache
 def cmake_variable(name):
     cache = BUILD / "CMakeCache.txt"

@@ -194,6 +194,7 @@ def test_a_topic_knows_the_types_of_its_records(mypy):
             assert_type(kafka.topic("x", key="int", value="float"), ottla.Topic[Any, float])
             assert_type(kafka.topic("x", value=(encode, decode)), ottla.Topic[str, uuid.UUID])
             assert_type(kafka.topic("x", value=Order), ottla.Topic[str, Order])
+            assert_type(kafka.topic("x", value=ottla.Json(Order)), ottla.Topic[str, Order])
             assert_type(other.topic("x", key=Order, value=Order), ottla.aio.Topic[Order, Order])
             assert_type(kafka.topic("x", value=kafka.subject("x-value").schema()), ottla.Topic[str, Any])
             assert_type(await other.subject("x-value").versions(), list[int])

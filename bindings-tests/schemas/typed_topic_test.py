@@ -36,6 +36,7 @@ from typed_classes import (
     Order,
     Size,
     Tree,
+    protobuf_classes,
     values,
 )
 
@@ -122,24 +123,6 @@ def test_a_plain_value_does_not_become_the_wrong_member(kafka, name):
     assert values(topic) == [cls(crossed.A, 1.0)]
     with pytest.raises(ValueError, match="field a: expects a member"):
         topic.send(cls("A", 1))
-
-
-def test_pydantic_reads_what_was_sent_or_is_refused_at_once(kafka, name):
-    class Numbers(pydantic.RootModel[list[int]]):
-        pass
-
-    def aliased(**config):
-        return pydantic.dataclasses.dataclass(record_of(a=(int, 3)), config={"alias_generator": str.upper, **config})
-
-    for at, sent in enumerate([Numbers([1]), aliased(validate_by_name=True)(A=1)]):
-        topic = kafka.topic(f"{name}-{at}", value=type(sent))
-        topic.send(sent)
-        assert values(topic) == [sent]
-    with pytest.raises(TypeError, match="would ignore a"):
-        kafka.topic(name, value=aliased())
-    for hint in pydantic.Base64Bytes, Optional[pydantic.Base64Str], pydantic.Json[list[int]]:
-        with pytest.raises(TypeError, match="would decode a value again"):
-            kafka.topic(name, value=pydantic.create_model("One", a=(hint, ...)))
 
 
 def test_keys_have_a_subject_of_their_own(kafka, name):
@@ -257,6 +240,58 @@ def test_a_subject_lists_checks_and_deletes_its_versions(kafka, name):
     assert subject.delete(permanent=True) == [1, 2]
     with pytest.raises(ottla.RegistryError, match="40401"):
         subject.versions()
+
+
+@pytest.mark.parametrize("value", [Order(1, "tea"), BILL])
+def test_without_auto_registration_a_topic_only_looks_its_schema_up(shared_cluster, kafka, name, value):
+    async def from_loop():
+        async with ottla.aio.connect(shared_cluster.bootstrap_servers, auto_register_schemas=False) as other:
+            await other.topic(name, value=type(value)).send(value)
+
+    with ottla.connect(shared_cluster.bootstrap_servers, settings={"auto.register.schemas": "FALSE"}) as other:
+        topic, subjects = other.topic(name, value=type(value)), kafka.subjects()
+        for send in (lambda: topic.send(value), lambda: asyncio.run(from_loop())):
+            with pytest.raises(ottla.RegistryError, match="4040.*auto.register.schemas is false"):
+                send()
+        assert kafka.subjects() == subjects
+        other.subject(f"{name}-value").register(type(value))
+        topic.send(value)
+        assert values(topic) == [value]
+
+
+def test_a_class_writes_with_a_latest_version_that_is_not_its_own(shared_cluster, kafka, name):
+    fields = [{"name": "item", "type": "string"}, {"name": "id", "type": "int"}]
+    fields.append({"name": "note", "type": "string", "default": "none"})
+    subject = kafka.subject(f"{name}-value")
+    subject.register(json.dumps({"type": "record", "name": "shop.Order", "fields": fields}))
+    with ottla.connect(shared_cluster.bootstrap_servers, use_latest_version=True) as other:
+        topic = other.topic(name, value=Order)
+        topic.send(Order(1, "tea"))
+        with pytest.raises(ValueError, match="field id: expects an int from"):
+            topic.send(Order(2**31, "tea"))
+        with pytest.raises(ValueError, match="field product: the schema has no such field"):
+            other.topic(name, value=NewOrder).send(NewOrder(1, "tea"))
+        with pytest.raises(ottla.RegistryError, match="it is AVRO, not PROTOBUF"):
+            other.topic(name, value=First).send(First())
+        assert values(topic) == [Order(1, "tea")]
+    assert values(kafka.topic(name, value="registry")) == [{"item": "tea", "id": 1, "note": "none"}]
+    assert subject.versions() == [1]
+
+
+def test_a_protobuf_class_must_be_compatible_with_the_latest_version(shared_cluster, kafka, name):
+    for topic, kind in (name, "int32"), (f"{name}-other", "string"):
+        text = f'syntax = "proto3"; package shop; message Other {{}} message One {{ {kind} id = 1; }}'
+        kafka.subject(f"{topic}-value").register(text)
+    one = protobuf_classes("""
+        name: "one.proto" package: "shop" syntax: "proto3"
+        message_type { name: "One" field { name: "id" number: 1 type: TYPE_INT32 label: LABEL_OPTIONAL } }
+        message_type { name: "Other" }
+    """)("shop.One")
+    with ottla.connect(shared_cluster.bootstrap_servers, use_latest_version=True) as other:
+        other.topic(name, value=one).send(one(id=7))
+        with pytest.raises(ottla.RegistryError, match="cannot use version 1"):
+            other.topic(f"{name}-other", value=one).send(one(id=7))
+    assert values(kafka.topic(name, value="registry")) == [{"id": 7}]
 
 
 def test_defaults_of_every_type_fill_old_records(kafka, name):

@@ -21,6 +21,7 @@ from ottla._error_codes import ErrorCode
 from ottla._group import Group, GroupMember, GroupProgress
 from ottla._native import version as _version
 from ottla._producer import Delivery, RecordMetadata
+from ottla._pydantic import Json
 from ottla._queue import Job, Queue
 from ottla._range import Range
 from ottla._record import Record
@@ -78,6 +79,7 @@ __all__ = [
     "GroupProgress",
     "InUseError",
     "Job",
+    "Json",
     "LogCallback",
     "LoggedRequest",
     "LostRecords",

@@ -13,12 +13,13 @@ import types
 import typing
 import uuid
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any
 
-from ottla._plain_json import Binding
+from ottla._plain_json import Binding, Serialized
+from ottla._pydantic import is_pydantic_class
+from ottla._pydantic_shapes import NO_DEFAULT, Field, Shapes, is_avro_name, made_by
 from ottla._schema import Avro
 
-_NO_DEFAULT: Any = object()
 _UNIONS = (typing.Union, getattr(types, "UnionType", typing.Union))
 _SCALARS: dict[Any, dict[str, Any]] = {
     type(None): {"type": "null"},
@@ -47,71 +48,44 @@ _FORMS = (
 )
 
 
-class _Field(NamedTuple):
-    name: str
-    hint: Any
-    default: Any = _NO_DEFAULT
-    may_be_absent: bool = False
+class _HasPydanticClass(Exception):
+    """Pydantic must treat the whole value."""
 
 
 def _is_typed_dict(cls: Any) -> bool:
     return issubclass(cls, dict) and hasattr(cls, "__required_keys__")
 
 
-def _is_model(cls: Any) -> bool:
-    return hasattr(cls, "model_fields") and hasattr(cls, "model_validate")
-
-
 def is_record_class(cls: Any) -> bool:
     return (
         isinstance(cls, type)
         and typing.get_origin(cls) is None
-        and (dataclasses.is_dataclass(cls) or _is_typed_dict(cls) or _is_model(cls))
+        and (dataclasses.is_dataclass(cls) or _is_typed_dict(cls) or is_pydantic_class(cls))
     )
 
 
-def _made_by(factory: Any) -> Any:
-    """Any other factory, such as uuid4, may give another value each time, and with it another schema."""
-    return factory() if factory in (list, dict) else _NO_DEFAULT
-
-
-def _dataclass_fields(cls: Any, hints: dict[str, Any]) -> Iterator[_Field]:
+def _dataclass_fields(cls: Any, hints: dict[str, Any]) -> Iterator[Field]:
     fields = dataclasses.fields(cls)
-    config = getattr(cls, "__pydantic_config__", {})
-    for name, info in getattr(cls, "__pydantic_fields__", {}).items():
-        takes_name = config.get("validate_by_name") or config.get("populate_by_name")
-        if info.validation_alias not in (None, name) and not takes_name:
-            raise TypeError(f"{cls.__name__}() would ignore {name}, which has an alias; set validate_by_name=True")
     for name, parameter in inspect.signature(cls).parameters.items():
         is_required = parameter.default is parameter.empty and "VAR" not in parameter.kind.name
         if is_required and all(field.name != name for field in fields):
             raise TypeError(f"{cls.__name__}() needs {name}, which is no field, so no record could be read")
     for field in fields:
-        default = _made_by(field.default_factory) if field.default is dataclasses.MISSING else field.default
-        yield _Field(field.name, hints[field.name], default)
+        default = made_by(field.default_factory) if field.default is dataclasses.MISSING else field.default
+        yield Field(field.name, hints[field.name], default)
 
 
-def _typed_dict_fields(cls: Any, hints: dict[str, Any]) -> Iterator[_Field]:
+def _typed_dict_fields(cls: Any, hints: dict[str, Any]) -> Iterator[Field]:
     for name, hint in hints.items():
         # __required_keys__ does not see into postponed annotations.
         marker = getattr(typing.get_origin(hint), "_name", None)
         if marker == "NotRequired" or (marker != "Required" and name not in cls.__required_keys__):
-            yield _Field(name, hint, None, may_be_absent=True)
+            yield Field(name, hint, None, may_be_absent=True)
         else:
-            yield _Field(name, hint)
+            yield Field(name, hint)
 
 
-def _model_fields(cls: Any) -> Iterator[_Field]:
-    if "by_name" not in inspect.signature(cls.model_validate).parameters:
-        raise TypeError(f"{cls.__name__}: a model needs Pydantic 2.11 or later")
-    cls.model_rebuild(raise_errors=False)
-    for name, field in cls.model_fields.items():
-        default = _made_by(field.default_factory) if field.is_required() or field.default_factory else field.default
-        annotated: Any = typing.Annotated
-        yield _Field(name, annotated[(field.annotation, None, *field.metadata)], default)
-
-
-def _record_binding(cls: Any, fields: list[_Field], absent_if_null: list[str]) -> Binding:
+def _record_binding(cls: Any, fields: list[Field], absent_if_null: list[str]) -> Binding:
     names = [field.name for field in fields]
     if _is_typed_dict(cls):
 
@@ -123,25 +97,12 @@ def _record_binding(cls: Any, fields: list[_Field], absent_if_null: list[str]) -
 
         return Binding(dict, make_dict, dict, [field.name for field in fields if not field.may_be_absent])
 
-    is_model = _is_model(cls)
-
     def parts(value: Any) -> dict[str, Any]:
-        """Also those that a subclass adds and those that a model allows as extras, which the schema then refuses."""
+        """Also those that a subclass adds, which the schema then refuses."""
         if type(value) is cls:
-            found = {name: getattr(value, name) for name in names}
-        elif is_model:
-            found = {name: getattr(value, name) for name in type(value).model_fields}
-        else:
-            found = {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
-        return {**found, **value.model_extra} if is_model and value.model_extra else found
+            return {name: getattr(value, name) for name in names}
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
 
-    if is_model:
-        is_root = cls.__pydantic_root_model__
-
-        def validate(values: dict[str, Any]) -> Any:
-            return cls.model_validate(values["root"] if is_root else values, by_alias=False, by_name=True)
-
-        return Binding(cls, validate, parts)
     late = [field.name for field in dataclasses.fields(cls) if not field.init]
 
     def make(values: dict[str, Any]) -> Any:
@@ -155,7 +116,7 @@ def _record_binding(cls: Any, fields: list[_Field], absent_if_null: list[str]) -
 
 
 def _symbol_finder(members: dict[str, Any]) -> Callable[[Any], str | None]:
-    """A table has the names of the members, and a model with use_enum_values their values. What is both is refused."""
+    """A row may have the symbol of a member, or its value. What is both is refused."""
     by_member = {member: name for name, member in members.items() if isinstance(member, enum.Enum)}
     plain: dict[Any, str | None] = {name: name for name in members}
     for member, name in by_member.items():
@@ -165,25 +126,7 @@ def _symbol_finder(members: dict[str, Any]) -> Callable[[Any], str | None]:
 
 
 def _attributes_in(metadata: Iterable[Any]) -> dict[str, Any]:
-    """Those of `ottla.Avro`, and what Pydantic's Field says about a decimal."""
-    found: dict[str, Any] = {}
-    for annotation in metadata:
-        if type(annotation).__module__ == "pydantic.types" and type(annotation).__name__ in (
-            "EncodedBytes",
-            "EncodedStr",
-            "Json",
-        ):
-            raise TypeError(
-                f"Pydantic's {type(annotation).__name__} would decode a value again when it is read; leave it out"
-            )
-        if isinstance(annotation, Avro):
-            found.update(annotation._attributes)
-        elif isinstance(getattr(annotation, "metadata", None), list):
-            found.update(_attributes_in(annotation.metadata))
-        for theirs, ours in (("max_digits", "precision"), ("decimal_places", "scale")):
-            if getattr(annotation, theirs, None) is not None:
-                found[ours] = getattr(annotation, theirs)
-    return found
+    return {name: value for one in metadata if isinstance(one, Avro) for name, value in one._attributes.items()}
 
 
 def _unwrapped(hint: Any) -> tuple[Any, dict[str, Any]]:
@@ -210,7 +153,7 @@ def _full_name(named: dict[str, Any]) -> str:
 
 
 def _checked_name(name: Any, where: str) -> str:
-    if not (isinstance(name, str) and re.fullmatch(r"[A-Za-z_][A-Za-z0-9_]*", name)):
+    if not (isinstance(name, str) and is_avro_name(name)):
         raise TypeError(f"{where}: Avro has no form for {name!r}; its names have only ASCII letters, digits and _")
     return name
 
@@ -218,14 +161,15 @@ def _checked_name(name: Any, where: str) -> str:
 class _Deriver:
     """A type is a dict as Avro writes it, or a list for a union. All uses of a named type share one dict."""
 
-    def __init__(self) -> None:
+    def __init__(self, shapes: Shapes | None) -> None:
+        self._shapes = shapes
         self.bindings: dict[str, Binding] = {}  # by full name
         self._named: dict[Any, dict[str, Any]] = {}  # by class
         self._names: set[str] = set()
         self._defaults: list[tuple[dict[str, Any], Any, str]] = []
 
     def derive(self, cls: type) -> Any:
-        top = self._record(cls, "")
+        top = self._type(cls if self._shapes is None else self._shapes.hint, cls.__name__, "")
         for field, value, where in self._defaults:  # all types are complete by now
             try:
                 index, field["default"] = self._first_fit(field["type"], value)
@@ -256,12 +200,15 @@ class _Deriver:
         if origin in (dict, Mapping) and arguments and _unwrapped(arguments[0])[0] is str:
             return {"type": "map", "values": self._type(arguments[1], where, namespace)}
         if origin is typing.Literal:
-            name = where.replace(".", "_")
+            name = re.sub(r"\W", "_", where)
             return self._enum(
                 hint, {"name": name, "namespace": namespace}, {symbol: symbol for symbol in arguments}, where
             )
         if origin is None and isinstance(hint, type) and issubclass(hint, enum.Enum):
-            return self._enum(hint, _names_of(hint, namespace), {member.name: member for member in hint}, where)
+            members = {member.name if self._shapes is None else member.value: member for member in hint}
+            return self._enum(hint, _names_of(hint, namespace), members, where)
+        if self._shapes is None and is_pydantic_class(hint):
+            raise _HasPydanticClass
         if is_record_class(hint):
             return self._record(hint, namespace)
         raise TypeError(f"{where}: Avro has no form for {hint!r}; expects {_FORMS}")
@@ -293,19 +240,22 @@ class _Deriver:
             where = f"{name.rpartition('.')[2]}.{field.name}"
             hint, attributes = _unwrapped(field.hint)
             own: dict[str, Any] = {key: attributes.pop(key) for key in ("aliases", "doc") if key in attributes}
+            if field.aliases:
+                own["aliases"] = list(dict.fromkeys([*own.get("aliases", ()), *field.aliases]))
             made = self._type(hint, where, name.rpartition(".")[0], attributes)
             if field.may_be_absent and not (isinstance(made, list) and made[0]["type"] == "null"):
                 made = _union([_SCALARS[type(None)], made])
                 absent_if_null.append(field.name)
             record["fields"].append({"name": _checked_name(field.name, where), "type": made, **own})
-            if field.default is not _NO_DEFAULT:
+            if field.default is not NO_DEFAULT:
                 self._defaults.append((record["fields"][-1], field.default, where))
-        self.bindings[name] = _record_binding(cls, fields, absent_if_null)
+        bind = _record_binding if self._shapes is None else self._shapes.binding
+        self.bindings[name] = bind(cls, fields, absent_if_null)
         return record
 
-    def _fields_of(self, cls: Any) -> list[_Field]:
-        if _is_model(cls):
-            return list(_model_fields(cls))
+    def _fields_of(self, cls: Any) -> list[Field]:
+        if self._shapes is not None:
+            return list(self._shapes.fields(cls))
         known = {**vars(cls), **{named.__name__: named for named in self._named if isinstance(named, type)}}
         try:
             local = {name: named for name, named in known.items() if isinstance(named, type)}
@@ -334,7 +284,8 @@ class _Deriver:
             return [self._first_fit(avro["items"], element)[1] for element in value]
         if kind == "map" and isinstance(value, Mapping) and all(isinstance(key, str) for key in value):
             return {key: self._first_fit(avro["values"], element)[1] for key, element in value.items()}
-        if kind in ("record", "enum") and isinstance(value, (binding := self.bindings[_full_name(avro)]).cls):
+        cls = value.cls if isinstance(value, Serialized) else type(value)
+        if kind in ("record", "enum") and issubclass(cls, (binding := self.bindings[_full_name(avro)]).cls):
             if (parts := binding.parts(value)) is None or kind == "enum":
                 return self._default({"type": "string"}, parts)
             return {
@@ -351,7 +302,11 @@ class _Deriver:
 
 def _names_of(cls: type, namespace: str) -> dict[str, Any]:
     """The module is no part of the name, because moving a class must not change its schema."""
-    return {"name": cls.__name__, "namespace": namespace, **_attributes_in([vars(cls).get("__avro__")])}
+    generic = getattr(cls, "__pydantic_generic_metadata__", {}).get("origin")
+    name = cls.__name__
+    if generic is not None:  # Page[list[shop.Order]] is called Page_list_Order
+        name = "_".join(re.findall(r"\w+", re.sub(r"[\w<>]+\.", "", name)))
+    return {"name": name, "namespace": namespace, **_attributes_in([vars(generic or cls).get("__avro__")])}
 
 
 def _scalar(hint: type, attributes: dict[str, Any], where: str) -> dict[str, Any]:
@@ -415,7 +370,15 @@ def _written(avro: Any, namespace: str, defined: set[str]) -> Any:
     return made["type"] if len(made) == 1 else made
 
 
-def avro_of(cls: type) -> tuple[dict[str, Any], dict[str, Binding]]:
-    """The schema, and the classes of its named types. A TypeError names the field that Avro has no form for."""
-    deriver = _Deriver()
-    return deriver.derive(cls), deriver.bindings
+def avro_of(cls: type) -> tuple[Any, dict[str, Binding], Shapes | None]:
+    """The schema, the classes of its named types, and Pydantic's view if the class is or contains one of Pydantic's.
+
+    A TypeError names the field that Avro has no form for.
+    """
+    try:
+        deriver = _Deriver(None)
+        return deriver.derive(cls), deriver.bindings, None
+    except _HasPydanticClass:
+        pass
+    deriver = _Deriver(shapes := Shapes(cls))
+    return deriver.derive(cls), deriver.bindings, shapes

@@ -100,7 +100,7 @@ class BaseConnection:
         with _lock:
             client = self._client
             if self._created_registry is None:
-                self._created_registry = Registry(client, self._registry_wait_ms)
+                self._created_registry = Registry(client, self._registry_wait_ms, dict(self._settings))
             return self._created_registry
 
     # --- Shutdown

@@ -5,12 +5,14 @@ from __future__ import annotations
 import base64
 import functools
 import importlib
+import json
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from ottla import _native
 from ottla._avro_classes import avro_of, is_record_class
 from ottla._plain_json import Binding
+from ottla._pydantic_shapes import Shapes
 from ottla._registry import Imports
 from ottla._schema import SCHEMA_TYPES, Schema
 from ottla.errors import Error
@@ -23,6 +25,7 @@ class Definition(NamedTuple):
     imports: Imports = Imports(())
     bindings: Mapping[str, Binding] = {}
     message_class: Any = None  # of Protobuf
+    shapes: Shapes | None = None  # of Pydantic
 
 
 def _file_schema(file: Any, message: str | None = None) -> tuple[Schema, Imports]:
@@ -61,13 +64,13 @@ def _class_definition(cls: Any) -> Definition:
     if not is_record_class(cls):
         hint = f'; the serde is called "{cls.__name__}", in quotes' if cls in (bytes, str, int, float) else ""
         raise TypeError(f"expects a dataclass, a TypedDict, a Pydantic model or a Protobuf class, not {cls!r}{hint}")
-    avro, bindings = avro_of(cls)
-    schema = Schema(avro, "AVRO")
+    avro, bindings, shapes = avro_of(cls)
+    schema = Schema(json.dumps(avro), "AVRO")
     try:
         parse_offline(schema, Imports(()))
     except Error as error:
         raise TypeError(f"Avro has no form for {cls.__name__}: {error.message}") from None
-    return Definition(schema, bindings=bindings)
+    return Definition(schema, bindings=bindings, shapes=shapes)
 
 
 def definition_of(spec: Any) -> Definition:

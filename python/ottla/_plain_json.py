@@ -42,6 +42,14 @@ class Binding(NamedTuple):
     required: Sequence[str] = ()  # the keys that a TypedDict must have
 
 
+class Serialized(dict[str, Any]):
+    """The fields that Pydantic has written for an object of a class."""
+
+    def __init__(self, cls: type, fields: dict[str, Any]) -> None:
+        super().__init__(fields)
+        self.cls = cls
+
+
 class _Misfit(Exception):
     """A value that cannot be converted. Each enclosing value adds to the path."""
 
@@ -399,6 +407,8 @@ class _Choice(_Type):
             try:
                 return name, self._branches[name].write(value)
             except _Misfit as misfit:
+                if isinstance(value, Serialized) and value.cls in self._branches[name].owns:
+                    raise  # it must not become an object of another class
                 misfits.append((misfit, self._branches[name]))
         if misfits and (len(misfits) == 1 or isinstance(value, misfits[0][1].owns)):
             raise misfits[0][0]
@@ -425,7 +435,8 @@ def _rank(branch: _Type, value: Any) -> tuple[bool, bool, bool]:
     """The branch of the value's own class comes first. An enumeration comes last, unless the value is a member."""
     is_owned = isinstance(value, branch.owns)
     is_guess = isinstance(branch, _Enumeration) and (branch.binding is None or not is_owned)
-    return type(value) not in branch.owns, not is_owned, is_guess
+    cls = value.cls if isinstance(value, Serialized) else type(value)
+    return cls not in branch.owns, not is_owned, is_guess
 
 
 _TYPES: dict[str, type[_Type]] = {
@@ -455,7 +466,12 @@ class Converter:
 
     def __init__(self, description: bytes, bindings: Mapping[str, Binding] = {}) -> None:
         described = json.loads(description)
-        types = [_TYPES[entry["kind"]](entry, bindings.get(entry.get("name"))) for entry in described]
+        # A registered schema may have another namespace than the class. Avro ignores that, too.
+        unqualified = {name.rpartition(".")[2]: binding for name, binding in bindings.items()}
+        types = []
+        for entry in described:
+            name = entry.get("name", "")
+            types.append(_TYPES[entry["kind"]](entry, bindings.get(name) or unqualified.get(name.rpartition(".")[2])))
         for value_type in types:
             children = [
                 (child.get("name", ""), types[child["type"]]) for child in value_type.described.get("children", ())

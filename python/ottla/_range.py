@@ -141,7 +141,7 @@ class Range(Generic[K, V], AttributeHints):
 
     def _export(self, starts: dict[int, int]) -> Any:
         topic = self._topic
-        are_text = (serde.name in ("str", "json") for serde in (topic._key, topic._value))
+        are_text = (serde.is_text for serde in (topic._key, topic._value))
         if not self._decoders:
             self._decoders = [
                 typed.table_decoder() if typed else None for typed in (topic._typed_key, topic._typed_value)

@@ -46,9 +46,12 @@ def _schema_in(response: dict[str, Any]) -> Schema:
 
 
 class Registry:
-    def __init__(self, client: _native.Client, wait_ms: int) -> None:
+    def __init__(self, client: _native.Client, wait_ms: int, settings: dict[str, str]) -> None:
         self.native = _native.Registry(client, wait_ms)
         self.wait_ms = wait_ms
+        # The library has checked both values.
+        self._registers = settings.get("auto.register.schemas", "true").strip().lower() == "true"
+        self._uses_latest = settings.get("use.latest.version", "false").strip().lower() == "true"
         # What topics have registered, by subject. Each has the bytes that precede the payload of a Protobuf class.
         self.writers: dict[tuple[str, Schema, Imports], tuple[_native.Codec, bytes]] = {}
 
@@ -82,6 +85,28 @@ class Registry:
                 raise
         self.request("POST", f"{subject_path(subject)}/versions", body, about=f"subject {subject}")
         return self._look_up(subject, body)
+
+    def writer_schema(self, subject: str, schema: Schema, imports: Imports, is_protobuf_class: bool) -> Schema:
+        """The version that a typed topic writes with."""
+        if self._uses_latest:
+            latest = self.version(subject, None)
+            if latest.type != schema.type:
+                reasons = [f"it is {latest.type}, not {schema.type}"]
+            else:  # the version itself checks all other values, because it encodes them
+                reasons = self.incompatibilities(subject, schema, imports) if is_protobuf_class else []
+            if reasons:
+                text = f"subject {subject}: use.latest.version cannot use version {latest.version}: {reasons[0]}"
+                raise RegistryError(_CODES[409], text, error_code=409)
+            return latest
+        if self._registers:
+            return self.register(subject, schema, imports)
+        try:
+            return self._look_up(subject, self._registered_body(schema, imports))
+        except RegistryError as error:
+            if error.code != ErrorCode.RESOURCE_NOT_FOUND:
+                raise
+            advice = "auto.register.schemas is false, so register the schema first, or set use.latest.version=true"
+            raise RegistryError(error.code, f"{error.message}; {advice}", error_code=error.error_code) from None
 
     def incompatibilities(self, subject: str, schema: Schema, imports: Imports) -> list[str]:
         target = f"/compatibility{subject_path(subject)}/versions?verbose=true"

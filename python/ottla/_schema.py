@@ -87,6 +87,10 @@ class Schema:
         return f"<ottla.Schema {self.type}{'' if self.id is None else f', id {self.id}, version {self.version}'}>"
 
 
+def _same(value: Any) -> Any:
+    return value
+
+
 class Avro:
     """Attributes, by Avro's names, that refine the schema of a class.
 
@@ -109,6 +113,14 @@ class Avro:
 
     def __init__(self, **attributes: Any) -> None:
         self._attributes = attributes
+
+    def __get_pydantic_core_schema__(self, source: Any, handler: Any) -> Any:
+        """Keeps the attributes in Pydantic's description of the annotated type."""
+        schema = handler(source)
+        if "ref" in schema or "schema_ref" in schema:  # other fields share it
+            schema = {"type": "function-after", "function": {"type": "no-info", "function": _same}, "schema": schema}
+        metadata = schema.get("metadata", {})
+        return {**schema, "metadata": {**metadata, "Avro": {**metadata.get("Avro", {}), **self._attributes}}}
 
     def __repr__(self) -> str:
         return f"ottla.Avro({', '.join(f'{name}={value!r}' for name, value in self._attributes.items())})"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import datetime
 import decimal
+import functools
 import json
 import operator
 import re
@@ -14,6 +15,7 @@ import uuid
 from collections.abc import Callable
 from typing import Any, NamedTuple, TypeVar, Union
 
+from ottla._pydantic import Json, Model, is_pydantic_class
 from ottla._schema import Schema
 
 T = TypeVar("T")
@@ -30,6 +32,7 @@ class Serde(NamedTuple):
     decode: Callable[[bytes], Any]
     # What `decode` raises when the bytes are wrong. Anything else comes from a signal handler, and is not wrapped.
     failures: tuple[type[Exception], ...] = (ValueError, struct.error, RecursionError)
+    is_text: bool = False  # in a table
 
 
 # Java's Long and Double: eight bytes, big-endian.
@@ -68,6 +71,8 @@ def _json_default(value: Any) -> Any:
         raise _HasDecimal
     if isinstance(value, uuid.UUID):
         return str(value)
+    if is_pydantic_class(type(value)):
+        return Model.dumped(functools.partial(value.__pydantic_serializer__.to_python, mode="json"), value)
     if _is_dataclass_object(value):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     if _has_numpy_numbers(value):
@@ -145,8 +150,8 @@ def _built_in_serdes(what: str) -> dict[str, Serde]:
 
     serdes = (
         Serde("bytes", bytes_of, bytes),
-        Serde("str", text_bytes, bytes.decode),
-        Serde("json", _json_bytes, json.loads),
+        Serde("str", text_bytes, bytes.decode, is_text=True),
+        Serde("json", _json_bytes, json.loads, is_text=True),
         Serde("int", packed(_long, "an int of at most 8 bytes"), lambda data: _long.unpack(data)[0]),
         Serde("float", double_bytes, lambda data: _double.unpack(data)[0]),
     )
@@ -165,9 +170,11 @@ def serde_of(spec: SerdeSpec, what: str) -> Serde:
     """Returns the serde for a name, or for a pair of functions."""
     if isinstance(spec, str) and spec in SERDES[what]:
         return SERDES[what][spec]
+    if isinstance(spec, Json):
+        return Serde(repr(spec), *spec, failures=(Exception,), is_text=True)
     if isinstance(spec, tuple) and len(spec) == 2 and all(callable(part) for part in spec):
         return Serde("custom", *spec, failures=(Exception,))
     raise ValueError(
         f"{what}: expects {', '.join(SERDES[what])} or a pair of functions (encode, decode), not {spec!r}; "
-        'a typed topic takes a class, an ottla.Schema or "registry"'
+        'a typed topic takes a class, an ottla.Schema or "registry", and ottla.Json(...) any type of Pydantic'
     )

@@ -65,6 +65,7 @@ class TypedSerde:
             raise TypeError(f"{what}: {error}") from None
         self._message = None if self._definition is None else self._definition.schema.message
         self._class: Any = None if self._definition is None else self._definition.message_class
+        self._shapes = None if self._definition is None else self._definition.shapes
         self._converters: dict[bytes, Converter] = {}  # by the description of a type
         self._forget_handles()
         if self._definition is None:
@@ -114,7 +115,7 @@ class TypedSerde:
         return self._writer is not None
 
     def prepare_writes(self) -> None:
-        """Registers the schema, or fetches the subject's latest version."""
+        """Registers the schema or looks it up, or fetches the subject's latest version."""
         if self.can_write():
             return
         registry = self._registry()
@@ -123,7 +124,7 @@ class TypedSerde:
             self._write_with(latest, registry.codec(self._subject, latest), b"")
             return
         key = self._subject, self._definition.schema, self._definition.imports
-        registered = registry.register(*key)
+        registered = registry.writer_schema(*key, is_protobuf_class=self._class is not None)
         codec, prefix = registry.codec(self._subject, registered), b""
         if self._class is not None:
             file = registry.version(self._subject, registered.version, "?format=serialized")
@@ -148,7 +149,7 @@ class TypedSerde:
 
     def _to_json(self, converter: Converter, value: Any) -> bytes:
         try:
-            return converter.to_json(value)
+            return converter.to_json(value if self._shapes is None else self._shapes.serialize(value))
         except (TypeError, ValueError) as error:
             if self._class is not None and not isinstance(value, dict):
                 raise TypeError(f"{self._what}: expects a {self._message}, not {value!r:.50}") from None
@@ -225,8 +226,14 @@ class TypedSerde:
     def decode(self, data: bytes, header: bytes | None = None) -> Any:
         if self._class is not None:
             return self._decode_message(data, header)
-        text, description = self._decode_to_json(data, header)
-        return self._converter(description).from_json(text)
+        try:
+            text, description = self._decode_to_json(data, header)
+        except ValueError as error:
+            if header is None and data.startswith((b"{", b"[")):
+                raise ValueError(f'{error}. For plain JSON, use {self._what}="json" or ottla.Json(YourClass)') from None
+            raise
+        value = self._converter(description).from_json(text)
+        return value if self._shapes is None else self._shapes.validate(value)
 
     def _decode_message(self, data: bytes, header: bytes | None) -> Any:
         """The class parses the payload, so it keeps the fields of a newer version."""

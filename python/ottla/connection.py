@@ -75,8 +75,8 @@ class ClientApi(AttributeHints):
     def topic(self, name: str, *, key: SerdeSpec = "str", value: SerdeSpec = "bytes") -> Topic[Any, Any]:
         """Returns a topic to send to and to read from.
 
-        key, value   their serdes: "bytes", "str", "json", "int" or "float" (Java's Long and Double), or a pair of
-                     functions (encode, decode)
+        key, value   their serdes: "bytes", "str", "json", "int" or "float" (Java's Long and Double), a pair of
+                     functions (encode, decode), or `Json(Model)` for a Pydantic model as plain JSON
 
         A typed topic keeps its schemas in the registry, and its records are in Confluent's wire format. Its serde is a
         dataclass, a TypedDict, a Pydantic model, a Protobuf class, a `Schema` or its text. The first record that is
@@ -444,7 +444,8 @@ def connect(
     """Connects to a cluster.
 
     In place of the addresses it takes the whole configuration of a confluent-kafka client, as a dictionary with
-    librdkafka's names. What that leaves out has this client's default, also the hash of keys.
+    librdkafka's names. As in librdkafka, keys are then hashed with CRC32 and a new group starts at the latest offset,
+    unless the dictionary says otherwise. All other defaults are this client's.
 
     config            a client properties file, such as `ottla user add` writes, with the cluster's address and the
                       credentials. The other arguments override it

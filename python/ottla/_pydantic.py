@@ -1,0 +1,106 @@
+"""Lets Pydantic validate and serialize the values of a type. Only a program that has such a type imports Pydantic."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable
+from typing import Any, Generic, TypeVar, overload
+
+T = TypeVar("T")
+
+
+def is_pydantic_class(cls: Any) -> bool:
+    """A model, or a dataclass of Pydantic."""
+    return isinstance(cls, type) and hasattr(cls, "__pydantic_serializer__")
+
+
+@functools.lru_cache(maxsize=256)
+def _class_adapter(cls: type) -> Any:
+    return _adapter(cls)
+
+
+def _adapter(hint: Any) -> Any:
+    try:
+        import pydantic
+    except ModuleNotFoundError as error:
+        raise ModuleNotFoundError("ottla.Json needs Pydantic: pip install pydantic", name="pydantic") from error
+
+    if tuple(map(int, pydantic.VERSION.split(".")[:2])) < (2, 12):
+        raise TypeError(f"this needs Pydantic 2.12 or later, not {pydantic.VERSION}")
+    try:
+        if hasattr(hint, "model_rebuild"):
+            hint.model_rebuild()
+        adapter = pydantic.TypeAdapter(hint)
+        adapter.rebuild()
+    except (pydantic.PydanticUserError, NameError) as error:
+        raise TypeError(f"Pydantic cannot use {hint!r}: {error}") from None
+    return adapter
+
+
+class Model:
+    """A type as Pydantic treats it. A value that it refuses raises a ValueError."""
+
+    def __init__(self, hint: Any) -> None:
+        self.adapter = _adapter(hint)
+        self._cls = hint if isinstance(hint, type) else None
+        config = getattr(hint, "model_config", None) or getattr(hint, "__pydantic_config__", {})
+        # By default Pydantic ignores an unknown key, so a misspelt column would be stored as a default.
+        self._extra = None if "extra" in config else "forbid"
+
+    def checked(self, value: Any) -> tuple[Any, Any]:
+        """Returns an object of the type, and its adapter. Anything else, such as the row of a table, is validated."""
+        cls: Any = type(value)
+        if cls is self._cls:
+            return value, self.adapter
+        if self._cls in cls.__mro__ and is_pydantic_class(cls):
+            return value, _class_adapter(cls)  # a subclass may hide more
+        return self.adapter.validate_python(value, extra=self._extra), self.adapter
+
+    @staticmethod
+    def dumped(dump: Callable[..., T], value: Any) -> T:
+        """Where Pydantic would warn of a value that does not fit its field, this raises."""
+        from pydantic_core import PydanticSerializationError
+
+        try:
+            return dump(value, by_alias=True, warnings="error")
+        except PydanticSerializationError as error:
+            raise ValueError(str(error)) from error
+
+    def to_json(self, value: Any) -> bytes:
+        value, adapter = self.checked(value)
+        return self.dumped(adapter.dump_json, value)  # type: ignore[no-any-return]
+
+
+class Json(tuple[Callable[[object], bytes], Callable[[bytes], T]], Generic[T]):
+    """The serde for a Pydantic model as plain JSON, without a schema registry. It takes any other type that Pydantic
+    knows, too: a dataclass, `list[Order]`, a union of models.
+
+    Values are written as by `model_dump_json(by_alias=True)`, and read as by `model_validate_json`. A dict that is sent
+    is validated first.
+
+    >>> import pydantic
+    >>> class Order(pydantic.BaseModel):
+    ...     total_cents: int = pydantic.Field(alias="totalCents")
+    >>> orders = kafka.topic("orders", value=ottla.Json(Order))
+    >>> _ = orders.send(Order(totalCents=1990))
+    >>> [(record.value, record.value_bytes) for record in orders.read()]
+    [(Order(total_cents=1990), b'{"totalCents":1990}')]
+    """
+
+    _hint: Any
+
+    @overload
+    def __new__(cls, model: type[T]) -> Json[T]: ...
+    @overload
+    def __new__(cls, model: Any) -> Json[Any]: ...
+    def __new__(cls, model: Any) -> Json[Any]:
+        used = Model(model)
+        made = tuple.__new__(cls, (used.to_json, used.adapter.validate_json))
+        made._hint = model
+        return made
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Json, (self._hint,)
+
+    def __repr__(self) -> str:
+        return f"ottla.Json({self._hint.__name__ if isinstance(self._hint, type) else self._hint})"
