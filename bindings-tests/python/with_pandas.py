@@ -57,6 +57,10 @@ def sent(kafka, frame, value="json", **options):
     return [record.value for record in topic.read()]
 
 
+def arrow_backed(cells, kind=None):
+    return pyarrow.table({"a": pyarrow.array(cells, kind)}).to_pandas(types_mapper=pandas.ArrowDtype)
+
+
 @pytest.fixture(params=[{}, {"key": lambda row: None}], ids=["in Arrow", "in Python"])
 def way(request):
     return request.param
@@ -80,6 +84,12 @@ def way(request):
             [{"a": "2026-01-01"}, {"a": "2026-01-01T12:00:00"}],
         ),
         (pyarrow.table({"a": [["x"], []]}).to_pandas(), [{"a": ["x"]}, {"a": []}]),
+        (arrow_backed([{"x": 2**53 + 1}, {"x": None}]), [{"a": {"x": 2**53 + 1}}, {"a": {"x": None}}]),
+        (arrow_backed([[2**53 + 1, None], None]), [{"a": [2**53 + 1, None]}, {"a": None}]),
+        (
+            arrow_backed([{"x": 1000}], pyarrow.struct([("x", pyarrow.timestamp("ns"))])),
+            [{"a": {"x": "1970-01-01T00:00:00.000001"}}],
+        ),
         (pandas.Series([{"x": 1}, {"y": 2}]), [{"x": 1}, {"y": 2}]),
     ],
 )
@@ -124,7 +134,8 @@ def test_typed_topics_take_frames(servers, kafka, name):
         ("2", None),
     ]
     fine = frame.assign(at=pandas.Timestamp(1, tz="UTC"))
-    for table in (fine, pyarrow.table(fine)):
+    in_map = pyarrow.array([[("k", 1)]], pyarrow.map_(pyarrow.string(), pyarrow.timestamp("ns")))
+    for table in (fine, pyarrow.table(fine), pyarrow.table({"at": in_map})):
         with pytest.raises(ValueError, match="column at has nanoseconds"):
             sent(kafka, table, ottla.Json(Order))
 

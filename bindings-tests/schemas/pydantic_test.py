@@ -112,6 +112,32 @@ def test_they_hold_with_the_serde_json(kafka, name):
     assert values(topic) == [STORED, [1, STORED, {"user": "ada"}]]
 
 
+def test_the_serde_json_keeps_what_a_plain_dataclass_adds_to_one_of_pydantic(kafka, name):
+    @pydantic.dataclasses.dataclass
+    class Login:
+        password: str = Field(exclude=True)
+
+    topic = kafka.topic(name, value="json")
+    topic.send(dataclasses.make_dataclass("Visit", [("page", str, "")], bases=(Login,))("secret", "home"))
+    assert values(topic) == [{"page": "home"}]
+
+
+@pytest.mark.parametrize("way", ["blocking", "send", "send_many"])
+@pytest.mark.parametrize("serde", [lambda cls: cls, ottla.Json], ids=["Avro", "JSON"])
+def test_a_dict_is_validated_once(shared_cluster, kafka, name, serde, way):
+    async def from_loop():
+        async with ottla.aio.connect(shared_cluster.bootstrap_servers) as other:
+            topic = other.topic(name, value=serde(cls))
+            await (topic.send(sent) if way == "send" else topic.send_many([sent]))
+
+    cls, sent = model(list[int]), {"a": map(int, "12")}
+    if way == "blocking":
+        kafka.topic(name, value=serde(cls)).send(sent)
+    else:
+        asyncio.run(from_loop())
+    assert values(kafka.topic(name, value=serde(cls))) == [cls(a=[1, 2])]
+
+
 def test_the_serializer_of_a_subclass_holds(topics):
     class Shy(Cat):
         @pydantic.field_serializer("name")

@@ -317,3 +317,12 @@ def test_a_float_takes_the_texts_of_nan_and_infinity(kafka):
     kafka.sql("CREATE STREAM d (x DOUBLE); INSERT INTO d VALUES ('NaN'), ('-Infinity')")
     assert list(map(str, kafka.sql("FROM d")["x"])) == ["nan", "-inf"]
     refused(kafka, "INSERT INTO d VALUES ('1e999')", "cannot hold")
+
+
+def test_inserted_values_have_the_partitions_that_send_gives_their_keys(servers):
+    with ottla.connect({"bootstrap.servers": servers}) as kafka:
+        kafka.sql("CREATE TABLE users (id VARCHAR PRIMARY KEY, age INT) WITH (partitions = 7)")
+        kafka.sql("INSERT INTO users VALUES ('ann', 1), ('bob', 2), ('eve', 3)")
+        topic = kafka.topic("users")
+        inserted = {record.key: record.partition for record in topic.read()}
+        assert inserted == {key: topic.send(None, key=key).result().partition for key in ("ann", "bob", "eve")}

@@ -95,13 +95,20 @@ def _plain(value: Any, column: str) -> Any:
     is_exact = is_a(value, "generic", "ndarray", module="numpy") and value.dtype.kind in "biufOU"
     if is_exact and value.dtype.char != "g":  # a long double
         value = value.tolist()
-    if type(value) is list:
-        return [_plain(part, column) for part in value]
+    if type(value) in (list, tuple):
+        return type(value)(_plain(part, column) for part in value)
     if is_a(value, "Timestamp", "Timedelta"):
         if value.nanosecond if is_a(value, "Timestamp") else value.nanoseconds:
             raise nanoseconds_error(column)
         return value.to_pydatetime() if is_a(value, "Timestamp") else value.to_pytimedelta()
     return str(value) if is_a(value, "Period", "Interval") else value
+
+
+def _cells(column: Any) -> Any:
+    if is_a(column.dtype, "ArrowDtype"):  # through numpy, the integers and times in a struct or a list would change
+        return column.array.__arrow_array__().to_pylist()
+    # Through objects, because the integers of a categorical would become floats beside a missing value.
+    return column.astype(object).tolist()
 
 
 def rows_of_frame(frame: Any) -> Iterator[dict[str, Any]]:
@@ -114,8 +121,7 @@ def rows_of_frame(frame: Any) -> Iterator[dict[str, Any]]:
         rows: list[dict[str, Any]] = [{} for _ in range(min(_ROWS_AT_ONCE, len(frame) - start))]
         for name, column in columns.items():
             part = column.iloc[start : start + _ROWS_AT_ONCE]
-            # Through objects, because the integers of a categorical would become floats beside a missing value.
-            for row, value, is_missing in zip(rows, part.astype(object).tolist(), part.isna().tolist()):
+            for row, value, is_missing in zip(rows, _cells(part), part.isna().tolist()):
                 row[name] = None if is_missing else _plain(value, name)
         yield from rows
 

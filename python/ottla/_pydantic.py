@@ -37,6 +37,15 @@ def _adapter(hint: Any) -> Any:
     return adapter
 
 
+def json_value_of(value: Any) -> Any:
+    """What Pydantic writes for an object of one of its classes, in Python's types."""
+    cls = type(value)
+    # A plain dataclass inherits the serializer of its base, which does not know the fields that it adds.
+    own = vars(cls).get("__pydantic_serializer__")
+    dump = _class_adapter(cls).dump_python if own is None else own.to_python
+    return Model.dumped(functools.partial(dump, mode="json"), value)
+
+
 class Model:
     """A type as Pydantic treats it. A value that it refuses raises a ValueError."""
 

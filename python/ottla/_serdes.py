@@ -5,7 +5,6 @@ from __future__ import annotations
 import dataclasses
 import datetime
 import decimal
-import functools
 import json
 import operator
 import re
@@ -15,7 +14,7 @@ import uuid
 from collections.abc import Callable
 from typing import Any, NamedTuple, TypeVar, Union
 
-from ottla._pydantic import Json, Model, is_pydantic_class
+from ottla._pydantic import Json, is_pydantic_class, json_value_of
 from ottla._schema import Schema
 
 T = TypeVar("T")
@@ -72,7 +71,7 @@ def _json_default(value: Any) -> Any:
     if isinstance(value, uuid.UUID):
         return str(value)
     if is_pydantic_class(type(value)):
-        return Model.dumped(functools.partial(value.__pydantic_serializer__.to_python, mode="json"), value)
+        return json_value_of(value)
     if _is_dataclass_object(value):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     if _has_numpy_numbers(value):

@@ -219,6 +219,13 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         parts = (self._typed_key, key), (self._typed_value, value)
         return [typed for typed, part in parts if typed is not None and part is not None and not typed.can_write()]
 
+    def _dumped(self, value: Any, key: Any) -> tuple[Any, Any]:
+        """The two in a form that can be checked first and encoded later."""
+        return (
+            value if value is None or self._typed_value is None else self._typed_value.dumped(value),
+            key if key is None or self._typed_key is None else self._typed_key.dumped(key),
+        )
+
     def _prepare_later(
         self, value: Any, key: Any, headers: Headers | None, partition: int | None, timestamp: Position
     ) -> Callable[[], Delivery]:

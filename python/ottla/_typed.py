@@ -11,7 +11,7 @@ import functools
 import os
 import weakref
 from collections.abc import Callable, Iterable
-from typing import Any
+from typing import Any, NamedTuple
 
 from ottla import _native
 from ottla._definitions import Definition, definition_of, message_indexes, parse_offline
@@ -51,6 +51,12 @@ def _indexes_end(data: bytes, at: int) -> int:
     for _ in range(count):
         _, at = _varint_at(data, at)
     return at
+
+
+class _Dumped(NamedTuple):
+    """What Pydantic has made of a value."""
+
+    parts: Any
 
 
 class TypedSerde:
@@ -143,19 +149,33 @@ class TypedSerde:
 
     def snapshot(self, value: Any) -> Any:
         """A copy to encode later. It is checked as far as that needs no registry."""
+        value = self.dumped(value)
         if self._own is not None and not (self._class is not None and isinstance(value, self._class)):
             self._to_json(self._own, value)
-        return copy.deepcopy(value)
+        return value if isinstance(value, _Dumped) else copy.deepcopy(value)
+
+    def dumped(self, value: Any) -> Any:
+        """Pydantic gets a value only once, because validation may use up an iterator or change a dict."""
+        if self._shapes is None or isinstance(value, _Dumped):
+            return value
+        try:
+            return _Dumped(self._shapes.serialize(value))
+        except (TypeError, ValueError) as error:
+            raise self._refusal(error) from None
+
+    def _refusal(self, error: Exception) -> Exception:
+        return (TypeError if isinstance(error, TypeError) else ValueError)(f"{self._what}: {error}")
 
     def _to_json(self, converter: Converter, value: Any) -> bytes:
         try:
-            return converter.to_json(value if self._shapes is None else self._shapes.serialize(value))
+            return converter.to_json(value.parts if isinstance(value, _Dumped) else value)
         except (TypeError, ValueError) as error:
             if self._class is not None and not isinstance(value, dict):
                 raise TypeError(f"{self._what}: expects a {self._message}, not {value!r:.50}") from None
-            raise (TypeError if isinstance(error, TypeError) else ValueError)(f"{self._what}: {error}") from None
+            raise self._refusal(error) from None
 
     def encode(self, value: Any) -> bytes:
+        value = self.dumped(value)
         while self._writer is None:
             self.snapshot(value)  # a wrong value registers nothing
             self.prepare_writes()

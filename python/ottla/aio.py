@@ -508,6 +508,7 @@ class Topic(Generic[K, V]):
             time = None if timestamp is None else _row_timestamp(value[timestamp])
             record = value, None if key_of is None else key_of(value), None, None, time
             if self._inner._typed and (unprepared := self._inner._unprepared(*record[:2])):
+                record = (*self._inner._dumped(*record[:2]), *record[2:])
                 self._inner._prepare_later(*record)  # a wrong value registers nothing
                 for typed in unprepared:
                     await connection._call(typed.prepare_writes)

@@ -50,7 +50,10 @@ class Session:
         self.pid = os.getpid()
         self._flush: Callable[[], None] = connection.flush if flushes else lambda: None
         self._closing = threading.Event()
-        self.link = Link(connection, self._closing, auto_offset_reset="earliest")
+        # INSERT ... VALUES puts a key where send() puts it. Queries do not, because any worker may run them.
+        has_crc32 = dict(connection._settings).get("partitioner.class", "").strip() == "consistent_random"
+        partitioner = "consistent_random" if has_crc32 else "murmur2_random"
+        self.link = Link(connection, self._closing, auto_offset_reset="earliest", partitioner_class=partitioner)
         self.catalog = Catalog(self.link)
         self.store = Store()
         self.puller = Puller(self.link, self.store)
