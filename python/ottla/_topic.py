@@ -164,6 +164,10 @@ def arrow_stream(table: Any) -> Any:
     return table.__arrow_c_stream__()
 
 
+def _constant(result: Any) -> Callable[[Any], Any]:
+    return lambda _: result
+
+
 def _identity(encoded: Any) -> Any:
     return encoded
 
@@ -228,6 +232,13 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         """The serdes that must ask the schema registry before they can encode this record."""
         parts = (self._typed_key, key), (self._typed_value, value)
         return [typed for typed, part in parts if typed is not None and part is not None and not typed.can_write()]
+
+    def _dumped(self, value: Any, key: Any) -> tuple[Any, Any]:
+        """The two in a form that can be checked first and encoded later."""
+        return (
+            value if value is None or self._typed_value is None else self._typed_value.dumped(value),
+            key if key is None or self._typed_key is None else self._typed_key.dumped(key),
+        )
 
     def _prepare_later(
         self, value: Any, key: Any, headers: Headers | None, partition: int | None, timestamp: Position
@@ -302,11 +313,13 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
             values = iter(values)
             for value in values:
                 key = None if key_of is None else key_of(value)
+                time = None if timestamp_of_value is None else timestamp_of_value(value)
                 if unprepared := self._unprepared(value, key):
+                    value, key = self._dumped(value, key)
                     self._prepare_later(value, key, None, None, None)  # a wrong value registers nothing
                     for typed in unprepared:
                         await self._connection._call(typed.prepare_writes)
-                sending.feed([value], lambda _, key=key: key, timestamp_of_value)  # type: ignore[misc]
+                sending.feed([value], _constant(key), _constant(time))
                 await self._connection._send_all(producer, sending, False)
                 if sending.has_failed() or all(typed.can_write() for typed in encoders):
                     break
