@@ -45,9 +45,9 @@
  *    never closes it. A queue has a bound, and an operation that would exceed it fails at once with
  *    OTTLA_ERROR_QUEUE_FULL.
  *
- * 8. BATCHES. Records are read in batches (ottla_batch), so a record needs no call of its own. A batch is a table of columns
- *    (offsets, timestamps, keys, ...). One call returns one column as arrays that belong to the batch and are valid
- *    until it is destroyed. Records are written one by one, and the library gathers them into batches.
+ * 8. BATCHES. Records are read in batches (ottla_batch), so a record needs no call of its own. A batch is a table of
+ *    columns (offsets, timestamps, keys, ...). One call returns one column as arrays that belong to the batch and are
+ *    valid until it is destroyed. Records are written one by one, and the library gathers them into batches.
  *
  * 9. ARROW. The structures of Arrow's C interfaces (ArrowSchema, ArrowArray, ArrowArrayStream) are the only ones with
  *    public members. Each has the release callback that Arrow defines.
@@ -633,6 +633,10 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_poll(ottla_consumer* consu
 /* Marks the current records as processed. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_advance(ottla_consumer* consumer) OTTLA_NOEXCEPT;
 
+/* Whether any processed record is not acknowledged yet. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_has_processed(ottla_consumer* consumer,
+                                                                    bool* has_any) OTTLA_NOEXCEPT;
+
 /* Acknowledges the processed records. If they have led to records that are sent, wait until those are stored.
  * (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_ack_processed(ottla_consumer* consumer) OTTLA_NOEXCEPT;
@@ -644,7 +648,7 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_rewind(ottla_consumer* con
 
 /* Whether the records of the last poll are still assigned to this member. If not, because its session or
  * max.poll.interval.ms has expired, another member gets them too, and the caller should skip the rest of the batch.
- * (since 0.1) */
+ * For a caller that uses ottla_consumer_advance, the answer covers all current records. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_is_assignment_valid(ottla_consumer* consumer,
                                                                           bool* is_valid) OTTLA_NOEXCEPT;
 

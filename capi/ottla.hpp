@@ -603,6 +603,11 @@ class Consumer {
   }
   // The polled records are processed (ottla_consumer_advance).
   void advance() const { throw_if(ottla_consumer_advance(handle_.get())); }
+  [[nodiscard]] bool has_processed() const {
+    bool has_any = false;
+    throw_if(ottla_consumer_has_processed(handle_.get(), &has_any));
+    return has_any;
+  }
   void ack_processed() const { throw_if(ottla_consumer_ack_processed(handle_.get())); }
   // The next polls return unacknowledged records again (ottla_consumer_rewind).
   void rewind(bool processed_too) const { throw_if(ottla_consumer_rewind(handle_.get(), processed_too)); }

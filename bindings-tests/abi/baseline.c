@@ -165,6 +165,7 @@ SIGNATURE(ottla_consumer_open, ottla_error*, ottla_client*, const char*, size_t,
           ottla_consumer**);
 SIGNATURE(ottla_consumer_poll, ottla_error*, ottla_consumer*, size_t, int64_t, ottla_batch**, bool*);
 SIGNATURE(ottla_consumer_advance, ottla_error*, ottla_consumer*);
+SIGNATURE(ottla_consumer_has_processed, ottla_error*, ottla_consumer*, bool*);
 SIGNATURE(ottla_consumer_ack_processed, ottla_error*, ottla_consumer*);
 SIGNATURE(ottla_consumer_rewind, ottla_error*, ottla_consumer*, bool);
 SIGNATURE(ottla_consumer_is_assignment_valid, ottla_error*, ottla_consumer*, bool*);

@@ -364,3 +364,18 @@ def test_send_many_does_not_take_a_time_out_of_its_values_for_a_full_buffer(run)
             await orders.send_many(values())
 
     run(test)
+
+
+def test_a_commit_of_another_task_leaves_out_a_batch_that_is_not_full_yet(run):
+    async def test(kafka, orders):
+        await orders.send_many(range(3))
+        async with orders.consume(orders.name) as records:
+            assert len(await records.batches(3, timeout=SECONDS).__anext__()) == 3
+            filling = asyncio.ensure_future(records.batches(10, timeout=SECONDS).__anext__())
+            for _ in range(20):
+                await asyncio.sleep(0)
+            await records.commit()
+            filling.cancel()
+        assert await kafka.group(orders.name).lag(orders.name) == 3
+
+    run(test)

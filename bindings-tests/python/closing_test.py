@@ -101,3 +101,30 @@ with ottla.Cluster() as cluster:
 """
     )
     program.end()
+
+
+def test_a_task_that_polls_ends_while_the_listener_of_the_close_waits(servers, kafka, name):
+    kafka.topic(name).send(b"tea").result()
+
+    async def poll_for_ever(consumer):
+        while True:
+            await consumer.poll()
+
+    async def main():
+        async with ottla.aio.connect(servers) as own:
+            consumer = await own.consumer(name)
+            consumer.subscribe(name, on_revoked=lambda _: asyncio.wait({task}))
+            assert await consumer.poll(SECONDS)
+            task = asyncio.ensure_future(poll_for_ever(consumer))
+        assert isinstance(task.exception(), ottla.ClosedError)
+
+    asyncio.run(asyncio.wait_for(main(), SECONDS))
+
+
+def test_a_listener_that_raises_does_not_end_the_close_of_a_connection(servers, kafka, name, caplog):
+    kafka.topic(name).send(b"tea").result()
+    with ottla.connect(servers) as own:
+        consumer = own.consumer(name)
+        consumer.subscribe(name, on_revoked=lambda _: 1 / 0)
+        assert consumer.poll(SECONDS)
+    assert "ZeroDivisionError" in caplog.text and not kafka.group(name).members()

@@ -261,3 +261,6 @@ def test_a_commit_after_a_seek_has_the_new_position(kafka, numbers, name):
         consumer.seek((name, 0), 8)
         consumer.commit()
         assert consumer.committed((name, 0)) == 8
+        consumer.seek((name, 0), "latest")
+        consumer.commit()
+        assert consumer.committed((name, 0)) == 10

@@ -89,6 +89,14 @@ ottla_error* ottla_consumer_advance(ottla_consumer* consumer) noexcept {
   return nullptr;
 }
 
+ottla_error* ottla_consumer_has_processed(ottla_consumer* consumer, bool* has_any) noexcept {
+  if (has_any == nullptr) return null_argument_error(__func__, "the output pointer for the result");
+  *has_any = false;
+  if (ottla_error* error = check_consumer(consumer, __func__)) return error;
+  *has_any = consumer->reader.has_processed();
+  return nullptr;
+}
+
 ottla_error* ottla_consumer_ack_processed(ottla_consumer* consumer) noexcept {
   if (ottla_error* error = check_consumer(consumer, __func__)) return error;
   consumer->reader.ack_processed();

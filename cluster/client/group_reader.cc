@@ -80,7 +80,7 @@ Result<PollOutcome, ClientError> GroupReader::poll(size_t count_max, RecordSlice
         }
         if (records.count > 0) return PollOutcome::records;
       }
-      consumer_->hold_from({});
+      consumer_->hold_from(ends_ = {});
       OTTLA_TRY(const PollOutcome outcome, take_fetch(client, taken));
       if (outcome != PollOutcome::records) return outcome;
     }
@@ -138,7 +138,7 @@ Result<PollOutcome, ClientError> GroupReader::poll_many(size_t count_max, const 
     {
       SharedClient::Locked client = client_->lock();
       client->update_time(monotonic_now());
-      consumer_->hold_from(ends);
+      consumer_->hold_from(ends_ = ends);
       auto took = take_fetch(client, taken);
       if (!took.ok() && partitions.empty()) return took;
       if (!took.ok()) {
@@ -221,6 +221,11 @@ void GroupReader::ack(const TopicPartition& partition, Offset offset) {
 void GroupReader::advance() {
   const SharedClient::Locked client = client_->lock();
   consumer_->advance();
+}
+
+bool GroupReader::has_processed() const {
+  const SharedClient::Locked client = client_->lock();
+  return consumer_->has_processed();
 }
 
 void GroupReader::ack_processed() {
@@ -317,7 +322,7 @@ void GroupReader::on_turn() {
 
 void GroupReader::update_waiting() {
   waiting_.forget_abandoned();
-  if (!waiting_.empty() && (error_ || consumer_->is_readable())) waiting_.notify(ErrorCode::none);
+  if (!waiting_.empty() && (error_ || consumer_->is_readable() || is_at_end(ends_))) waiting_.notify(ErrorCode::none);
   const bool waits = !waiting_.empty();
   if (std::exchange(is_waiting_, waits) != waits) consumer_->set_waiting(waits);
 }

@@ -70,6 +70,7 @@ class GroupReader final : SharedClient::Observer {
   void store_offset(const TopicPartition& partition, Offset next);
   void ack(const TopicPartition& partition, Offset offset);
   void advance();
+  [[nodiscard]] bool has_processed() const;
   void ack_processed();
   void rewind(bool processed_too);
   [[nodiscard]] bool is_assignment_valid() const;
@@ -87,7 +88,7 @@ class GroupReader final : SharedClient::Observer {
 
   // Commits the acknowledged offsets. It tries for `timeout`, but at least for some seconds.
   void commit(Duration timeout, Waiter waiter);
-  // Commits them, and leaves the group. The event has the result of the commit, and comes at the latest after `timeout`.
+  // Commits them, and leaves the group. The event has the result of the commit, and comes within `timeout`.
   void close(Duration timeout, Waiter waiter);
 
   // --- Manual control. See GroupConsumer.
@@ -141,6 +142,7 @@ class GroupReader final : SharedClient::Observer {
   GroupConsumer* consumer_;
   TakeoverIds::Held takeover_id_;     // until it is closed
   std::optional<ClientError> error_;  // for the next poll
+  Ends ends_;  // of the last poll
   Waiters waiting_;                   // for notify_readable()
   bool is_waiting_ = false;           // as the consumer was told
   Waiters close_waiters_;

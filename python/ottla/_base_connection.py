@@ -188,6 +188,8 @@ class BaseConnection:
                 raise
             except Error as error:  # the records that are not committed come again
                 _log.error("%s", error)
+            except Exception:
+                _log.exception("a rebalance listener has raised")
 
     def _flush_at_exit(self, timeout: float | None) -> None:
         """Any thread may call this when the process exits."""

@@ -66,11 +66,15 @@ class BaseConsumer:
         self._name = "this consumer" if group is None else f"group {group}"
         self._closed = False
         self._stopped = False
+        self._is_polling = False  # the current records are not the caller's yet
         self._thread: int | None = None
+
+    def _closed_error(self) -> ClosedError:
+        return ClosedError(ErrorCode.CLOSED, f"{self._name}: this member has left", fatal=True)
 
     def _check_usable(self) -> None:
         if self._closed:
-            raise ClosedError(ErrorCode.CLOSED, f"{self._name}: this member has left", fatal=True)
+            raise self._closed_error()
         current = threading.get_ident()
         if self._thread is None:
             self._thread = current
@@ -135,19 +139,20 @@ class BaseConsumer:
             _log.error("%s", close_error)  # it must not hide the error that ends the block
 
 
-class _RewindOnError:
-    """Nobody gets the records of a poll that raises, for instance because it is cancelled, or by a signal handler."""
+class _Polling:
+    """The time until the caller has the records. Nobody gets them if the poll raises or is cancelled."""
 
     def __init__(self, consumer: BaseConsumer) -> None:
-        self._native = consumer._native
+        self._consumer = consumer
 
     def __enter__(self) -> None:
-        pass
+        self._consumer._is_polling = True
 
     def __exit__(self, kind: type[BaseException] | None, *_: Any) -> None:
+        self._consumer._is_polling = False
         if kind is not None:
             with contextlib.suppress(ClosedError):
-                self._native.rewind(False)
+                self._consumer._native.rewind(False)
 
 
 class _SerdesByTopic(dict[str, TopicSerdes]):
@@ -219,6 +224,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
         self._max_poll_records = int(dict(connection._settings).get("max.poll.records", 500))
         self._assigned: set[TopicPartition] = set()  # as the listeners were told
         self._listeners: dict[int, RebalanceListener | None] = {}
+        self._looked_up: set[TopicPartition] = set()  # a commit waits for the offsets that these have sought
         self._unawaited: Any = None  # a queue for the results of commit(wait=False)
         self._open(_native.Consumer(connection._client, group, bool(auto_ack)))
 
@@ -295,7 +301,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
         check_int("size", size, 1)
         poll = functools.partial(self._native.poll, Record, self._topics, size or self._max_poll_records)
         self._ack_polled()
-        with _RewindOnError(self):
+        with _Polling(self):
             records: list[Record[K, V]] = await self._poll_and_rebalance(poll, timeout) or []
             if self._topics.is_typed:
                 await self._connection._load_schemas(records)
@@ -339,7 +345,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
             return any(after > before for _, _, _, before, after, _ in polled.partitions())
 
         self._ack_polled()
-        with _RewindOnError(self):
+        with _Polling(self):
             await self._poll_and_rebalance(poll, seconds)
             return RecordBatch(polled)
 
@@ -367,6 +373,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
             special = _SPECIAL_TIMESTAMPS.get(position) if isinstance(position, str) else None
             timestamp = timestamp_of(position, "position") if special is None else special
             self._native.seek_to_timestamp(topic, index, timestamp)
+            self._looked_up.add(partition)
 
     def pause(self, partition: TopicPartition) -> None:
         """Returns no records of the partition until `resume()`. It stays assigned."""
@@ -416,6 +423,9 @@ class Consumer(BaseConsumer, Generic[K, V]):
             raise Error(ErrorCode.INVALID_GROUP_ID, text)
         if offsets is None:
             self._ack_polled()
+            for partition in self._looked_up & self._assigned if wait else ():
+                await self._position(partition)
+                self._looked_up.discard(partition)
             operations: list[tuple[Any, ...]] = [(self._native.commit, _COMMIT_MS)]
         elif not isinstance(offsets, Mapping):
             raise TypeError(
@@ -445,7 +455,8 @@ class Consumer(BaseConsumer, Generic[K, V]):
 
     def _ack_polled(self) -> None:
         """The caller is back, so it has processed the records of the last poll()."""
-        self._native.advance()
+        if not self._is_polling:  # another task may commit meanwhile
+            self._native.advance()
         self._native.ack_processed()
         self._log_failed_commits()
 
@@ -470,6 +481,8 @@ class Consumer(BaseConsumer, Generic[K, V]):
         while (found := await self._poll(poll_either, deadline)) is changes:
             await self._on_rebalance(changes)
             changes.clear()
+        if self._stopped:  # a close is calling the listener
+            raise self._closed_error()
         return found
 
     async def _on_rebalance(self, changes: list[tuple[int, TopicPartition]]) -> None:
@@ -587,7 +600,8 @@ class Consumption(BaseConsumer, Generic[K, V]):
         """Commits now. This acknowledges the current record, unless `auto_ack` is False."""
         timeout_ms = milliseconds(timeout)
         self._check_usable()
-        self._native.advance()
+        if not self._is_polling:  # another task may commit meanwhile
+            self._native.advance()
         await self._ack_processed()
         await self._connection._result(self._native.commit, timeout_ms, timeout=timeout)
 
@@ -643,8 +657,12 @@ class Consumption(BaseConsumer, Generic[K, V]):
             await self._ack_processed()
         batch: list[Record[K, V]] = []
         deadline = math.inf
-        with _RewindOnError(self):
+        with _Polling(self):
             while len(batch) < size and (records := await self._fetch(size - len(batch), deadline)):
+                if batch and not self._in_transaction and not self._native.is_assignment_valid():
+                    self._native.rewind(False)  # other members get the earlier ones, so the batch begins anew
+                    batch, deadline = [], math.inf
+                    continue
                 batch += records
                 deadline = min(deadline, time.monotonic() + timeout)
             if self._topic._typed:
@@ -662,7 +680,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
     async def _ack_processed(self) -> None:
         """What the handlers have sent must be stored first."""
         self._ack_at = time.monotonic() + self._ack_interval_s
-        if not self._auto_ack or self._in_transaction:
+        if not self._auto_ack or self._in_transaction or not self._native.has_processed():
             return
         try:
             await self._connection._flush()

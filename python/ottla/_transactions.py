@@ -249,11 +249,11 @@ class TransactionalProducer:
             code, interruption = int(ErrorCode.CLOSED), None
         if code and not isinstance(cause, (FencedError, ClosedError)):
             _log.error("the transaction of %s could not be aborted: %s", self._id, ErrorCode(code).name)
-        if records is not None:
+        if records is not None and code:
+            # Only the committed offsets show how the transaction has ended. The next member starts from them.
+            await records._close()
+        elif records is not None:
             records._end_transaction(is_committed=False)
-            if code:
-                # Only the committed offsets show how the transaction has ended. The next member starts from them.
-                await records._close()
         if interruption is not None:
             raise interruption
 

@@ -235,6 +235,8 @@ void add_client(py::module_& module) {
       .def("advance", &Consumer::advance)
       .def("rewind", &Consumer::rewind)
       .def("ack", &Consumer::ack)
+      .def("has_processed", &Consumer::has_processed)
+      .def("is_assignment_valid", &Consumer::is_assignment_valid)
       .def("ack_processed", &Consumer::ack_processed)
       .def("mark_committed", &Consumer::mark_committed)
       .def("commit", &Consumer::commit_async)

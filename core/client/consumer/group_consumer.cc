@@ -240,9 +240,19 @@ void GroupConsumer::advance() {
   has_lost_processed_ |= std::exchange(has_lost_current_, false);
 }
 
+bool GroupConsumer::is_assignment_valid() const {
+  return times_fenced_at_delivery_ == times_fenced_ && !(has_lost_current_ && advance_count_ > 1);
+}
+
+bool GroupConsumer::has_processed() const {
+  return has_lost_processed_ || std::ranges::any_of(partitions_, [this](const auto& entry) {
+           return !entry.second.unacked.empty() && first_current(entry.second) != entry.second.unacked.committable();
+         });
+}
+
 void GroupConsumer::ack_processed() {
   last_poll_ = network_.now();
-  lost_acked_offsets_ |= std::exchange(has_lost_processed_, false) && !is_assignment_valid();
+  lost_acked_offsets_ |= std::exchange(has_lost_processed_, false) && times_fenced_at_delivery_ != times_fenced_;
   for (auto& [partition, state] : partitions_) {
     state.unacked.ack_below(first_current(state).value_or(state.unacked.next()));
   }

@@ -8,7 +8,7 @@
 //   }
 //
 // This class alone knows which records the caller has. A delivered record is *current* until advance(), *processed*
-// from then on, and *acknowledged* by ack_processed(). A caller may also acknowledge any delivered record by its offset.
+// from then on, and *acknowledged* by ack_processed(). A caller may also acknowledge a record by its offset.
 //
 // A partition is revoked only when the caller has acknowledged all its delivered records. So the caller never loses a
 // partition while it processes a record, unless it exceeds max.poll.interval.ms. Then the member leaves the group, and
@@ -88,7 +88,8 @@ class GroupConsumer {
   void hold_from(std::map<TopicPartition, Offset> offsets) { fetcher_.hold_from(std::move(offsets)); }
   // While the caller waits for is_readable(), max.poll.interval.ms does not expire.
   void set_waiting(bool waits);
-  // Whether the caller should poll: for records, for an error, or so that the member goes on. Unlike poll() this does not reset the poll timer.
+  // Whether the caller should poll: for records, for an error, or so that the member goes on. Unlike poll() this does
+  // not reset the poll timer.
   [[nodiscard]] bool is_readable() const;
   // Whether the member has owned the partition ever since that assignment.
   [[nodiscard]] bool holds(const TopicPartition& partition, uint64_t assignment_id) const;
@@ -114,6 +115,7 @@ class GroupConsumer {
   void ack(const TopicPartition& partition, Offset offset);
   // The caller has processed the current records.
   void advance();
+  [[nodiscard]] bool has_processed() const;  // that are not acknowledged
   void ack_processed();
   // Delivers the unacknowledged records again: the current ones, or also the processed ones. Unless they are many, they
   // need no other fetch, and come in the same order.
@@ -124,7 +126,8 @@ class GroupConsumer {
   std::optional<MemberOffsets> offsets_for_transaction();
   void mark_committed();
   // False if the member was fenced since the last delivery. Other members then get its unacknowledged records.
-  [[nodiscard]] bool is_assignment_valid() const { return times_fenced_at_delivery_ == times_fenced_; }
+  // After the first advance() this covers all current records.
+  [[nodiscard]] bool is_assignment_valid() const;
   // For TxnOffsetCommit: returns a getter for the member's id and epoch. After the member was fenced it returns the old
   // ones, so that the coordinator rejects the commit.
   [[nodiscard]] std::function<ConsumerGroupMetadata()> group_metadata() const;
