@@ -14,7 +14,10 @@
 //   other negative numbers, and those that the request's version does not have: UNSUPPORTED_VERSION
 //
 // Version 0 lists the offsets at which segments begin, newest first. A segment's time is that of its latest record
-// there. Not supported: requests from followers (NOT_LEADER_OR_FOLLOWER).
+// there.
+//
+// Every replica id but -2 is a consumer's, because our followers send no ListOffsets. kafka-python 3.0.0 to 3.0.11
+// sends 0. Kafka takes that for a follower, and returns the log end, which the consumer may not read yet.
 
 #include <algorithm>
 #include <optional>
@@ -295,9 +298,9 @@ class OffsetListing : public PartitionSteps<Request> {
         find(services_, topic, PartitionIndex(partition.partition_index), LeaderEpoch(partition.current_leader_epoch));
     if (access.error != ErrorCode::none) {
       OffsetLookup::fail(result, access.error);
-    } else if (request_.replica_id >= 0 || !access.replica->ready()) {
+    } else if (!access.replica->ready()) {
       OffsetLookup::fail(result, ErrorCode::not_leader_or_follower);
-      if (request_.replica_id < 0) waits_.push_back(access.number);
+      waits_.push_back(access.number);
     } else if (const auto search = OffsetLookup(request_, *context_).find(partition, *access.replica, result)) {
       searches_[search_count_++] = *search;
     }

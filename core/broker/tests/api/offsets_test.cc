@@ -32,7 +32,7 @@ class Offsets : public testing::Test {
     topics[0].name = "t";
     topics[0].partitions = partitions;
     wire::ListOffsetsRequest request;
-    request.replica_id = -1;
+    request.replica_id = replica_id;
     request.topics = topics;
     host.send(client, request, version);
     host.settle();
@@ -57,7 +57,19 @@ class Offsets : public testing::Test {
 
   BrokerHost host;
   ConnectionId client;
+  int32_t replica_id = -1;
 };
+
+// kafka-python 3.0.0 to 3.0.11 sends the id 0.
+TEST_F(Offsets, are_listed_for_a_consumer_with_a_brokers_id) {
+  produce(1000, 3);
+  for (const int32_t id : {0, 1, 7}) {
+    replica_id = id;
+    EXPECT_EQ(list(-2).offset, 0) << id;
+    EXPECT_EQ(list(-1).offset, 3) << id;
+    EXPECT_EQ(list(1000).offset, 0) << id;
+  }
+}
 
 TEST_F(Offsets, are_listed_for_special_timestamps) {
   EXPECT_EQ(list(-1).offset, 0);
