@@ -15,7 +15,7 @@
 //   xy, x|y, (x), (?:x), (?P<name>x), (?<name>x), (?i) (?s) (?m) (?U) and (?i:x), each of them off behind a -
 //   x*, x+, x?, x{n}, x{n,}, x{n,m} and their lazy forms, which mean the same here; ^, $, \A, \z, \b, \B
 //
-// Refused by name: \p{...} and \C. RE2 has no back references and no look-around either.
+// \p{...} has the classes of letters, digits and punctuation. \C is refused, as are back references and look-around.
 #pragma once
 
 #include <cstddef>

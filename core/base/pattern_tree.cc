@@ -57,6 +57,20 @@ constexpr NamedSet kNamedSets[] = {
     {"xdigit", sum(kDigits, range('a', 'f'), range('A', 'F'))},
 };
 
+// The ASCII characters of the Unicode classes that describe names.
+constexpr NamedSet kUnicodeSets[] = {
+    {"Any", range('\0', '\x7f')},
+    {"L", sum(kLower, kUpper)},
+    {"Latin", sum(kLower, kUpper)},
+    {"Ll", kLower},
+    {"Lu", kUpper},
+    {"N", kDigits},
+    {"Nd", kDigits},
+    {"P", any_of("!\"#%&'()*,-./:;?@[\\]_{}")},
+    {"Pc", any_of("_")},
+    {"Pd", any_of("-")},
+};
+
 // The characters that \d and its like stand for; nothing if the letter has no such meaning.
 std::optional<Set> class_of(char letter) {
   switch (letter) {
@@ -321,9 +335,21 @@ class Parser {
   }
   std::optional<Set> escaped_class() {
     if (at_ + 1 >= text_.size() || peek() != '\\') return std::nullopt;
+    if (take("\\p")) return unicode_class();
+    if (take("\\P")) return unicode_class().inverted();
     const auto set = class_of(text_[at_ + 1]);
     if (set) at_ += 2;
     return set;
+  }
+  // L, {Lu} or {^Lu}.
+  Set unicode_class() {
+    for (const NamedSet& known : kUnicodeSets) {
+      const std::string name(known.name);
+      if ((name.size() == 1 && take(name)) || take("{" + name + "}")) return known.set;
+      if (take("{^" + name + "}")) return known.set.inverted();
+    }
+    fail("the Unicode class is none of Any, L, Latin, Ll, Lu, N, Nd, P, Pc and Pd");
+    return {};
   }
   uint32_t escaped_character() {
     ++at_;
@@ -337,8 +363,6 @@ class Parser {
       case 't': ++at_; return '\t';
       case 'v': ++at_; return '\v';
       case 'x': ++at_; return hexadecimal();
-      case 'p':
-      case 'P': return fail("Unicode classes (\\p) are not supported"), 0;
       case 'C': return fail("single bytes (\\C) are not supported"), 0;
       default: break;
     }

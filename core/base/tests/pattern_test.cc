@@ -24,6 +24,17 @@ std::string compile_error(std::string_view pattern) {
   return compiled.ok() ? "none" : compiled.error().text;
 }
 
+TEST(Pattern, has_the_unicode_classes_that_describe_names) {
+  EXPECT_TRUE(matches("\\p{Lu}\\pL+\\p{Pd}[\\p{Nd}\\pP]+", "Orders-2.1_0"));
+  EXPECT_FALSE(matches("\\p{Lu}+", "Orders"));
+  EXPECT_TRUE(matches("(?i)\\p{Lu}+", "Orders"));
+  for (const char* no_letter : {"\\PL", "\\P{L}", "\\p{^L}", "[^\\pL]"}) {
+    EXPECT_TRUE(matches(no_letter, "7")) << no_letter;
+    EXPECT_FALSE(matches(no_letter, "a")) << no_letter;
+  }
+  for (const char* wrong : {"\\p", "\\p{L", "[\\p{}]", "[a-\\pL]"}) EXPECT_NE(compile_error(wrong), "none") << wrong;
+}
+
 TEST(Pattern, matches_whole_names_only) {
   EXPECT_TRUE(matches("orders", "orders"));
   EXPECT_FALSE(matches("orders", "orders-v2"));
@@ -101,7 +112,8 @@ TEST(Pattern, error_texts_name_the_mistake_and_its_place) {
   EXPECT_EQ(compile_error("a\\"), "a \\ has nothing to escape, at 2");
   EXPECT_EQ(compile_error("\\y"), "there is no such escape, at 1");
   EXPECT_EQ(compile_error("(a)\\1"), "back references are not supported, at 5");
-  EXPECT_EQ(compile_error("\\pN"), "Unicode classes (\\p) are not supported, at 1");
+  EXPECT_EQ(compile_error("\\p{Greek}"),
+            "the Unicode class is none of Any, L, Latin, Ll, Lu, N, Nd, P, Pc and Pd, at 2");
   EXPECT_EQ(compile_error("(?=a)"), "there is no such group or flag, at 2");
   EXPECT_EQ(compile_error("(?<!a)"), "a group has no valid name, at 3");
   EXPECT_EQ(compile_error("\\x{110000}"), "\\x is not followed by the code of a character, at 10");
