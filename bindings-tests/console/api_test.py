@@ -86,7 +86,7 @@ def test_the_reference_has_every_operation_with_its_arguments(api):
             "produce",
             {"topic": "T", "value": "{}", "valueFormat": "schema"},
             404,
-            "not found (schema registry error 40401)",
+            "not found. (schema registry error 40401)",
         ),
         ("produce", {"topic": "T", "value": "x" * (2 << 20)}, 409, "max.request.size allows 1048576"),
         ("reset_offsets", {"group": "g", "topic": "T", "to": "7"}, 409, "has the offsets 0 to 0"),

@@ -26,6 +26,7 @@ QUICK_FILES = (
     "own_client",
     "several_nodes",
     "inject",
+    "messages",
 )
 SECURITY_FILES = ("certificates", "sasl", "authorization", "secure", "tokens")
 SETTINGS = {"group.share.min.record.lock.duration.ms": 1000}

@@ -110,7 +110,9 @@ def test_a_topics_settings_are_set_shown_and_removed(node):
     assert "  cleanup.policy=delete sensitive=false synonyms={DEFAULT_CONFIG:" in configs(
         node, "--describe", *of_topic, "--all"
     )
-    assert 'unknown topic setting "no.such"' in configs(node, "--alter", *of_topic, "--add-config", "no.such=1", code=1)
+    assert "Unknown topic config name: no.such" in configs(
+        node, "--alter", *of_topic, "--add-config", "no.such=1", code=1
+    )
     assert "max.message.bytes" in configs(node, "--alter", *of_topic, "--add-config", "max.message.bytes=many", code=1)
 
 

@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "core/controller/partition_change.h"
+#include "core/model/quoted.h"
 #include "core/model/settings_handles.h"
 #include "core/model/topic_name.h"
 #include "core/wire/records/metadata_settings.h"
@@ -60,6 +61,25 @@ ErrorCode refusal_code(const ConfigResource& resource, std::string_view name, st
   const Setting* row = find_setting(SettingScope::client_metrics, name);
   const bool is_out_of_range = row != nullptr && row->type == SettingType::int32 && read_integer(value);
   return row == nullptr || is_out_of_range ? ErrorCode::invalid_request : ErrorCode::invalid_config;
+}
+
+// The text of a SettingError, with Kafka's phrase in place of its beginning. Tests of applications look for it.
+std::string refusal_message(SettingScope scope, std::string_view name, std::string_view value,
+                            const std::string& text) {
+  const auto without_quotes = [](const std::string& shown) { return shown.substr(1, shown.size() - 2); };
+  const Setting* row = find_setting(scope, name);
+  if (row == nullptr && (scope == SettingScope::topic || scope == SettingScope::group)) {
+    const std::string shown = quoted(name);
+    const size_t at = text.find(shown);
+    const std::string advice = at == std::string::npos ? "" : text.substr(at + shown.size());
+    return "Unknown " + std::string(scope_name(scope)) + " config name: " + without_quotes(shown) +
+           (advice.starts_with(" is ") ? "; it" : "") + advice;
+  }
+  constexpr std::string_view kInvalid = " is not valid; ";
+  const size_t at = text.rfind(kInvalid);
+  if (row == nullptr || row->is_sensitive() || at == std::string::npos) return text;
+  return "Invalid value " + without_quotes(quoted(value)) + " for configuration " + std::string(name) + ": " +
+         text.substr(at + kInvalid.size());
 }
 
 // Finds settings that contradict each other.
@@ -164,17 +184,17 @@ SettingScope scope_of(ConfigResource::Type type) {
 
 ApiError authorize_alter_configs(Operation& operation, int8_t type, std::string_view name) {
   constexpr AclOperation kChange = AclOperation::alter_configs;
-  const std::string why = "This needs permission to ALTER_CONFIGS.";
+  const std::string why = " authorization failed. This needs permission to ALTER_CONFIGS.";
   switch (static_cast<ConfigResource::Type>(type)) {
     case ConfigResource::Type::topic:
       if (operation.authorize(kChange, ResourceType::topic, name)) return {};
-      return {ErrorCode::topic_authorization_failed, why};
+      return {ErrorCode::topic_authorization_failed, "Topic" + why};
     case ConfigResource::Type::group:
       if (operation.authorize(kChange, ResourceType::group, name)) return {};
-      return {ErrorCode::group_authorization_failed, why};
+      return {ErrorCode::group_authorization_failed, "Group" + why};
     default:
       if (operation.authorize(kChange, ResourceType::cluster, kClusterResourceName)) return {};
-      return {ErrorCode::cluster_authorization_failed, why};
+      return {ErrorCode::cluster_authorization_failed, "Cluster" + why};
   }
 }
 
@@ -185,7 +205,7 @@ ApiError check_resource(const MetadataImage& image, int8_t type, std::string_vie
       if (name.empty()) return invalid("The topic has no name. Defaults for all topics are settings of brokers.");
       if (const auto fault = validate_topic_name(name)) {
         return {ErrorCode::invalid_topic_exception,
-                "The topic name " + std::string(topic_name_error_message(*fault)) + "."};
+                "Topic name is invalid: it " + std::string(topic_name_error_message(*fault)) + "."};
       }
       if (image.find_topic(name) == nullptr) {
         return {ErrorCode::unknown_topic_or_partition, "The topic '" + std::string(name) + "' does not exist."};
@@ -232,7 +252,8 @@ ApiError check_changes(const Operation& operation, const ConfigResource& resourc
   for (const auto& [name, value] : changes) {
     if (!value) continue;
     const auto set = values.set(name, *value, source);
-    if (!set.ok()) return {refusal_code(resource, name, *value), set.error().text};
+    if (!set.ok())
+      return {refusal_code(resource, name, *value), refusal_message(scope, name, *value, set.error().text)};
   }
   return check_consistency(resource, values, changes);
 }

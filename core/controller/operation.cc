@@ -69,7 +69,8 @@ void run_forwarded(Operation& operation, const ForwardedRequest& forwarded, Cont
   const bool changes_cluster =
       std::ranges::find(kClusterAlterApiKeys, forwarded.api_key) != std::end(kClusterAlterApiKeys);
   if (changes_cluster && !operation.authorize(AclOperation::alter, ResourceType::cluster, kClusterResourceName)) {
-    return refuse(response, ErrorCode::cluster_authorization_failed, "This needs permission to ALTER the cluster.");
+    return refuse(response, ErrorCode::cluster_authorization_failed,
+                  "Cluster authorization failed. This needs permission to ALTER the cluster.");
   }
   switch (forwarded.api_key) {
     case 19: return run(operation, create_topics, forwarded, response);

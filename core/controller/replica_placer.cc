@@ -137,19 +137,17 @@ const BrokerImage* ReplicaPlacer::take(Rack& rack, const std::vector<BrokerId>& 
 ApiError ReplicaPlacer::place(int replica_count, std::vector<BrokerId>& replicas) {
   replicas.clear();
   if (replica_count <= 0) return {ErrorCode::invalid_replication_factor, "The replication factor must be positive."};
-  if (cordoned_count_ > 0 && static_cast<size_t>(replica_count) > broker_count_) {
-    return {ErrorCode::invalid_replication_factor,
-            "A replication factor of " + std::to_string(replica_count) +
-                " cannot be reached: " + std::to_string(broker_count_) + " broker(s) take replicas, and " +
-                std::to_string(cordoned_count_) + " are cordoned (cordoned.log.dirs)."};
-  }
-  if (unfenced_count_ == 0) {
-    return {ErrorCode::invalid_replication_factor, "Every broker is fenced, so none can take the partition."};
-  }
-  if (static_cast<size_t>(replica_count) > broker_count_) {
-    return {ErrorCode::invalid_replication_factor, "A replication factor of " + std::to_string(replica_count) +
-                                                       " cannot be reached: " + std::to_string(broker_count_) +
-                                                       " broker(s) are registered."};
+  const bool has_too_few = static_cast<size_t>(replica_count) > broker_count_;
+  if (has_too_few || unfenced_count_ == 0) {
+    const std::string wanted = std::to_string(replica_count);
+    std::string why = "The target replication factor of " + wanted + " cannot be reached because only " +
+                      std::to_string(broker_count_) + " broker(s) ";
+    if (has_too_few && cordoned_count_ > 0) {
+      why += "take replicas, and " + std::to_string(cordoned_count_) + " are cordoned (cordoned.log.dirs).";
+    } else {
+      why = unfenced_count_ == 0 ? "All brokers are currently fenced." : why + "are registered.";
+    }
+    return {ErrorCode::invalid_replication_factor, "Unable to replicate the partition " + wanted + " time(s): " + why};
   }
   // The leader is from the first rack with an unfenced broker, the other replicas from the racks after it in turn. Each
   // rack gives its next unfenced broker, and a fenced one only when it has no other. A fenced broker on another
@@ -203,7 +201,8 @@ ApiError check_assignment(const Operation& operation, std::span<const BrokerId> 
   for (size_t at = 0; at < sorted.size(); ++at) {
     const std::string id = std::to_string(sorted[at].value());
     const BrokerImage* broker = operation.image.find_broker(sorted[at]);
-    if (broker == nullptr) return refuse("The assignment names broker " + id + ", which is not registered.");
+    if (broker == nullptr)
+      return refuse("The manual partition assignment includes broker " + id + ", but no such broker is registered.");
     if (broker->directories.empty()) {
       return refuse("The assignment names node " + id + ", which is only a controller and keeps no partitions.");
     }

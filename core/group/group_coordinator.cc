@@ -79,10 +79,14 @@ ErrorCode GroupCoordinator::check_commit(const Committer& committer) const {
   return committer.supports_newer_errors() ? ErrorCode::group_id_not_found : ErrorCode::illegal_generation;
 }
 
+// A simple group has only offsets. It gets a record before it loses any, here and with a deleted topic. So it stays
+// until the next check for expired groups, as in Kafka, and a DeleteGroups that follows finds it.
 void GroupCoordinator::delete_offsets(const wire::OffsetDeleteRequest& request, GroupReplyPtr reply) {
   const std::string_view id = request.group_id.view();
   ErrorCode validation_error = exists(id) ? ErrorCode::none : ErrorCode::group_id_not_found;
   if (const GroupKind* kind = kind_of(id)) validation_error = kind->check_offset_delete(id);
+  if (validation_error == ErrorCode::none && kind_of(id) == nullptr)
+    validation_error = client_error_of_write(classic_.create_empty({std::string(id)}));
   offsets_.remove(request, validation_error, offset_usage(id), std::move(reply));
 }
 
@@ -92,7 +96,13 @@ OffsetUsage GroupCoordinator::offset_usage(std::string_view id) const {
 }
 
 void GroupCoordinator::on_topics_deleted(const std::set<std::string, std::less<>>& topics) {
-  (void)offsets_.remove_topics(topics);  // offsets that could not be removed expire
+  const std::vector<OffsetKey> keys = hard_state_.offset_keys_in(topics);
+  std::set<std::string> simple_groups;
+  for (const OffsetKey& key : keys) {
+    if (kind_of(key.group) == nullptr) simple_groups.insert(key.group);
+  }
+  (void)classic_.create_empty(simple_groups);  // a group without a record only ends with its last offset
+  (void)offsets_.remove_all(keys);             // offsets that could not be removed expire
   shares_.offsets().schedule_cleanup(now_);
 }
 
@@ -237,7 +247,7 @@ void GroupCoordinator::describe(std::string_view id, wire::Version version, wire
   out.group_state = has_only_offsets ? "Empty" : "Dead";
   if (has_only_offsets || version < kGroupIdNotFoundMinVersion) return;
   out.error_code = static_cast<int16_t>(ErrorCode::group_id_not_found);
-  out.error_message = wire::String("There is no such group.");
+  out.error_message = arena.copy(GroupError::not_found(id).message);
 }
 
 std::vector<ListedGroup> GroupCoordinator::list() const {

@@ -34,6 +34,10 @@ struct GroupError {
   std::string message = {};
 
   static GroupError invalid(std::string why) { return {ErrorCode::invalid_request, std::move(why)}; }
+  // Kafka's words, which tests of applications look for.
+  static GroupError not_found(std::string_view group) {
+    return {ErrorCode::group_id_not_found, "Group " + std::string(group) + " not found."};
+  }
   explicit operator bool() const { return error != ErrorCode::none; }
 };
 

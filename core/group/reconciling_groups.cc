@@ -40,7 +40,7 @@ template <class Protocol>
 GroupError ReconcilingGroups<Protocol>::check_membership(const Request& request) const {
   if (request.member_epoch == 0) return {};
   const MemberKeyView key(request.group_id.view(), request.member_id.view());
-  if (!has(key.group)) return {ErrorCode::group_id_not_found, "There is no such group."};
+  if (!has(key.group)) return GroupError::not_found(key.group);
   if (GroupError failure = check_instance(key, request.instance_id)) return failure;
   if (state_.members.find(key) == nullptr)
     return {ErrorCode::unknown_member_id, "The group does not know this member."};

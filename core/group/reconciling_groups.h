@@ -145,7 +145,8 @@ class ReconcilingGroups : public GroupKind {
     out.group_id = group;
     if (!has(group)) {
       out.error_code = static_cast<int16_t>(ErrorCode::group_id_not_found);
-      out.error_message = arena.copy("There is no such " + std::string(Protocol::kProtocolType) + " group.");
+      out.error_message = arena.copy(GroupError::not_found(group).message + " No " +
+                                     std::string(Protocol::kProtocolType) + " group has this id.");
       return false;
     }
     out.group_state = state(group);

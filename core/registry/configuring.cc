@@ -16,8 +16,12 @@ JsonValue mode_json(Mode mode) {
 }
 
 Failure<Refusal> not_configured(const Operation& operation, Code code, std::string_view what) {
-  return refuse(code, "Subject " + quoted(operation.subject) + " has no " + std::string(what) + " of its own" +
-                          (code == Code::no_subject ? "" : "; defaultToGlobal=true shows the one that applies"));
+  return refuse(code, subject_text(operation.subject) + " does not have subject-level " + std::string(what) +
+                          " configured. defaultToGlobal=true shows the one that applies.");
+}
+
+Failure<Refusal> nothing_to_delete(const Operation& operation, const std::string& what) {
+  return refuse(Code::no_subject, subject_text(operation.subject) + " not found. It has no " + what + " of its own.");
 }
 
 OrRefusal<void> require_room_for_setting(const Operation& operation) {
@@ -57,7 +61,7 @@ Answer get_config(Operation& operation) {
   const Config* own = operation.state.own_config(scope);
   Config config = operation.state.config(scope);
   if (!scope.empty() && !operation.flag("defaultToGlobal")) {
-    if (own == nullptr) return not_configured(operation, Code::no_config, "config");
+    if (own == nullptr) return not_configured(operation, Code::no_config, "compatibility");
     config = {config.level, own->normalize, own->alias, own->group};  // clients rely on a level
   }
   return config_json(config, "compatibilityLevel");
@@ -80,7 +84,7 @@ Answer put_config(Operation& operation) {
 Answer delete_config(Operation& operation) {
   const std::string& scope = operation.subject;
   if (!scope.empty() && operation.state.own_config(scope) == nullptr) {
-    return not_configured(operation, Code::no_subject, "config");
+    return nothing_to_delete(operation, "config");
   }
   OTTLA_TRY_DONE(operation.require_writable());
   write_config(operation.records, scope, std::nullopt);
@@ -109,7 +113,8 @@ Answer put_mode(Operation& operation) {
         split_subject(scope).name.empty() ? state.versions_with_prefix(scope) : state.versions(scope);
     const bool is_empty = std::ranges::all_of(versions, &Version::is_deleted);
     if (!is_empty && state.mode(scope) != Mode::importing && !operation.flag("force")) {
-      return refuse(Code::not_permitted, "Cannot import where schemas exist; delete them, or add force=true");
+      return refuse(Code::not_permitted,
+                    "Cannot import since found existing subjects. Delete them, or add force=true.");
     }
   }
   if (state.own_mode(scope) == nullptr) OTTLA_TRY_DONE(require_room_for_setting(operation));
@@ -120,7 +125,7 @@ Answer put_mode(Operation& operation) {
 Answer delete_mode(Operation& operation) {
   const std::string& scope = operation.subject;
   const Mode* own = operation.state.own_mode(scope);
-  if (!scope.empty() && own == nullptr) return not_configured(operation, Code::no_subject, "mode");
+  if (!scope.empty() && own == nullptr) return nothing_to_delete(operation, "mode");
   write_mode(operation.records, scope, std::nullopt);
   return mode_json(own == nullptr ? Mode::read_write : *own);
 }

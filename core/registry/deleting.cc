@@ -9,6 +9,9 @@
 namespace ottla::registry {
 namespace {
 
+constexpr char kNotDeletedFirst[] =
+    " was not deleted first before being permanently deleted. Leave permanent=true out.";
+
 // A soft-deleted schema still needs its references, so it prevents their hard delete.
 OrRefusal<void> require_unreferenced(Operation& operation, const Version& version, bool is_hard,
                                      bool is_whole_subject) {
@@ -17,7 +20,8 @@ OrRefusal<void> require_unreferenced(Operation& operation, const Version& versio
     const std::string name = operation.may_read(referrer->subject)
                                  ? "version " + std::to_string(referrer->number) + " of " + quoted(referrer->subject)
                                  : "another subject";
-    return refuse(Code::referenced, "Version " + std::to_string(version.number) + " of " + quoted(version.subject) +
+    return refuse(Code::referenced, "One or more references exist to the schema. Version " +
+                                        std::to_string(version.number) + " of " + quoted(version.subject) +
                                         " is referenced by " + name + "; delete that " +
                                         (is_hard ? "permanently first" : "first"));
   }
@@ -44,11 +48,10 @@ Answer delete_subject(Operation& operation) {
   OTTLA_TRY_DONE(operation.require_subject(true));
   const bool is_live = operation.state.latest(subject, false) != nullptr;
   if (!is_hard && !is_live) {
-    return refuse(Code::subject_deleted, "Subject " + quoted(subject) + " was soft deleted; permanent=true removes it");
+    return refuse(Code::subject_deleted, subject_text(subject) + " was soft deleted. permanent=true removes it.");
   }
   if (is_hard && is_live) {
-    return refuse(Code::subject_not_deleted,
-                  "Subject " + quoted(subject) + " was not deleted first; delete it without permanent=true");
+    return refuse(Code::subject_not_deleted, subject_text(subject) + kNotDeletedFirst);
   }
   OTTLA_TRY_DONE(operation.require_writable());
   const Versions versions = operation.state.versions(subject);
@@ -78,12 +81,12 @@ Answer delete_context(Operation& operation) {
 Answer delete_version(Operation& operation) {
   const bool is_hard = operation.flag("permanent");
   OTTLA_TRY(const VersionPtr version, operation.find_version(is_hard || operation.arguments.version != kLatestVersion));
-  const std::string name = "Version " + std::to_string(version->number) + " of " + quoted(version->subject);
+  const std::string name = subject_text(version->subject) + " Version " + std::to_string(version->number);
   if (!is_hard && version->is_deleted) {
-    return refuse(Code::version_deleted, name + " was soft deleted; permanent=true removes it");
+    return refuse(Code::version_deleted, name + " was soft deleted. permanent=true removes it.");
   }
   if (is_hard && !version->is_deleted) {
-    return refuse(Code::version_not_deleted, name + " was not deleted first; delete it without permanent=true");
+    return refuse(Code::version_not_deleted, name + kNotDeletedFirst);
   }
   OTTLA_TRY_DONE(operation.require_writable());
   OTTLA_TRY_DONE(require_unreferenced(operation, *version, is_hard, false));

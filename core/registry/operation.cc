@@ -56,14 +56,14 @@ OrRefusal<void> Operation::finish_analysis() {
 OrRefusal<void> Operation::require_subject(bool with_deleted) const {
   if (state.latest(subject, with_deleted) != nullptr) return {};
   const bool is_deleted = state.latest(subject, true) != nullptr;
-  return refuse(Code::no_subject, "Subject " + quoted(subject) + " not found" +
-                                      (is_deleted ? "; it is soft-deleted, and deleted=true shows it" : ""));
+  return refuse(Code::no_subject, subject_text(subject) + " not found." +
+                                      (is_deleted ? " It is soft-deleted, and deleted=true shows it." : ""));
 }
 
 OrRefusal<void> Operation::require_writable() const {
   const Mode mode = state.mode(subject);
   if (mode != Mode::read_only && mode != Mode::read_only_override) return {};
-  return refuse(Code::not_permitted, (subject.empty() ? "The registry" : "Subject " + quoted(subject)) +
+  return refuse(Code::not_permitted, (subject.empty() ? "The registry" : "Subject " + subject) +
                                          " is in read-only mode; a change needs the mode READWRITE");
 }
 
@@ -72,8 +72,9 @@ OrRefusal<VersionPtr> Operation::find_version(bool with_deleted) const {
   VersionPtr version = number == kLatestVersion ? state.latest(subject, with_deleted) : state.find(subject, number);
   if (version != nullptr && (with_deleted || !version->is_deleted)) return version;
   OTTLA_TRY_DONE(require_subject(with_deleted));
-  return refuse(Code::no_version, "Version " + std::to_string(number) + " not found in the subject " + quoted(subject) +
-                                      (version != nullptr ? "; it is soft-deleted, and deleted=true shows it" : ""));
+  return refuse(Code::no_version, "Version " + std::to_string(number) + " not found. " + subject_text(subject) +
+                                      (version != nullptr ? " has it soft-deleted, and deleted=true shows it."
+                                                          : " has no such version."));
 }
 
 OrRefusal<std::vector<SchemaContentPtr>> Operation::formatted(const Versions& versions) {

@@ -43,6 +43,10 @@ template <class T>
 using OrRefusal = Result<T, Refusal>;
 inline Failure<Refusal> refuse(Code code, std::string message) { return Failure(Refusal{code, std::move(message)}); }
 
+// A message about a subject begins as Confluent's does, because tests of applications look for those words. The name
+// must have passed check_scope_name().
+inline std::string subject_text(const std::string& name) { return "Subject '" + name + "'"; }
+
 // What a request's target says.
 struct Arguments {
   HttpTarget target;

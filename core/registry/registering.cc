@@ -350,7 +350,7 @@ Answer find_or_add_version(Operation& operation) {
   }
   OTTLA_TRY_DONE(operation.require_writable());
   if (is_import || id) {
-    return refuse(Code::not_permitted, "Subject " + quoted(subject) +
+    return refuse(Code::not_permitted, "Subject " + subject +
                                            (id ? " is not in import mode; leave \"id\" out, or set the mode IMPORT"
                                                : " is in import mode; give an \"id\", or set the mode READWRITE"));
   }

@@ -115,7 +115,9 @@ def test_the_replicas_of_a_dead_node_are_rebuilt_unless_it_had_the_only_one(flee
 def test_a_topic_gets_more_partitions_and_another_replication_factor(fleet):
     nodes = fleet().start()
     fill(nodes, "orders", "--partitions", "3", "--replication-factor", "1")
-    assert "no increase" in refusal(nodes, "topic", "alter", "orders", "--partitions", "2", "--replication-factor", "3")
+    assert "would not be an increase" in refusal(
+        nodes, "topic", "alter", "orders", "--partitions", "2", "--replication-factor", "3"
+    )
     assert "needs 4 replicas" in refusal(nodes, "topic", "alter", "orders", "--replication-factor", "4")
     assert "needs --partitions or" in refusal(nodes, "topic", "alter", "orders")
     assert 'no topic "order"' in refusal(nodes, "topic", "alter", "order", "--replication-factor", "2")

@@ -100,7 +100,7 @@ class ConfigDescriber {
   void describe_topic(const Request::Resource& resource, Response::Resource& result) {
     if (const auto fault = validate_topic_name(resource.resource_name)) {
       return refuse(result, ErrorCode::invalid_topic_exception,
-                    join("The topic name ", topic_name_error_message(*fault)));
+                    join("Topic name is invalid: it ", topic_name_error_message(*fault)));
     }
     const TopicImage* topic = auth_.find_topic(AclOperation::describe_configs, resource.resource_name.view()).image;
     if (topic == nullptr) return refuse(result, ErrorCode::unknown_topic_or_partition, wire::null);

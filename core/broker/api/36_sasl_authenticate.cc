@@ -14,9 +14,9 @@ namespace {
 
 void respond_with_step(RequestContext& context, const std::string& mechanism, const SaslStep& step) {
   wire::SaslAuthenticateResponse response;
-  const std::string refused =
-      "Authentication with " + mechanism + " failed: " +
-      (mechanism == kBearerMechanism ? "the token is refused; the node's log says why." : "wrong user or password.");
+  const std::string refused = mechanism == kBearerMechanism
+                                  ? "Authentication failed: the token is refused; the node's log says why."
+                                  : "Authentication failed: wrong user or password for " + mechanism + ".";
   if (step.outcome == SaslStep::Outcome::refused) {
     response.error_code = static_cast<int16_t>(ErrorCode::sasl_authentication_failed);
     response.error_message = std::string_view(refused);

@@ -79,9 +79,10 @@ void handle(Services& services, RequestContextPtr context, const wire::DescribeC
   Response response;
   Filter filter;
   const bool allowed = RequestAuthorizer(services, *context).cluster(AclOperation::describe_configs);
-  const FilterError refusal = allowed ? filter.read(request, context->arena())
-                                      : FilterError{ErrorCode::cluster_authorization_failed,
-                                                    "This needs permission to DESCRIBE_CONFIGS of the cluster."};
+  const FilterError refusal =
+      allowed ? filter.read(request, context->arena())
+              : FilterError{ErrorCode::cluster_authorization_failed,
+                            "Cluster authorization failed. This needs permission to DESCRIBE_CONFIGS of the cluster."};
   if (refusal.error != ErrorCode::none) {
     response.error_code = static_cast<int16_t>(refusal.error);
     response.error_message = refusal.why;

@@ -11,7 +11,8 @@ void handle(Services& services, RequestContextPtr context, const wire::Unregiste
   // the voters are.
   if (!RequestAuthorizer(services, *context).cluster(AclOperation::alter)) {
     return respond_with_top_level_error<wire::UnregisterBrokerResponse>(
-        *context, request, ErrorCode::cluster_authorization_failed, "This needs permission to ALTER the cluster.");
+        *context, request, ErrorCode::cluster_authorization_failed,
+        "Cluster authorization failed. This needs permission to ALTER the cluster.");
   }
   forward<wire::UnregisterBrokerRequest, respond_with_top_level_error<wire::UnregisterBrokerResponse>>(
       services, std::move(context), request, kControllerWaitMs);

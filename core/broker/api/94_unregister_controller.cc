@@ -11,7 +11,7 @@ void handle(Services& services, RequestContextPtr context, const wire::Unregiste
       respond_with_top_level_error<wire::UnregisterControllerResponse, wire::UnregisterControllerRequest>;
   if (!RequestAuthorizer(services, *context).cluster(AclOperation::alter))
     return kRefuse(*context, request, ErrorCode::cluster_authorization_failed,
-                   "This needs permission to ALTER the cluster.");
+                   "Cluster authorization failed. This needs permission to ALTER the cluster.");
   forward<wire::UnregisterControllerRequest, kRefuse>(services, std::move(context), request, kControllerWaitMs);
 }
 

@@ -100,7 +100,8 @@ QuotaResponse alter_client_quotas(Operation& operation, const QuotaRequest& requ
   size_t count = operation.image.client_quota_count();
   const auto alter = [&](const QuotaRequest::Entry& entry) -> ApiError {
     if (!is_allowed)
-      return {ErrorCode::cluster_authorization_failed, "This needs permission to ALTER_CONFIGS of the cluster."};
+      return {ErrorCode::cluster_authorization_failed,
+              "Cluster authorization failed. This needs permission to ALTER_CONFIGS of the cluster."};
     const auto entity = canonical_entity(operation, entry);
     if (!entity.ok()) return {ErrorCode::invalid_request, entity.error()};
     if (mentions[entity->record_key({})] > 1)

@@ -92,7 +92,7 @@ ScramResponse alter_scram_credentials(Operation& operation, const ScramRequest& 
     const auto validate = [&]() -> ApiError {
       if (ApiError error = check_name(deletion.name, deletion.mechanism)) return error;
       if (find_credential(operation.image, static_cast<ScramMechanism>(deletion.mechanism), deletion.name)) return {};
-      return {ErrorCode::resource_not_found, "The user has no such credential."};
+      return {ErrorCode::resource_not_found, "Attempt to delete a user credential that does not exist."};
     };
     result(deletion.name, validate, [&] { remove(operation, deletion); });
   }

@@ -23,9 +23,12 @@ class PartitionCreator {
 
   ApiError add_partitions(const NewPartitions& requested) {
     if (!operation_.authorize(AclOperation::alter, ResourceType::topic, requested.name))
-      return refuse(ErrorCode::topic_authorization_failed, "This needs permission to ALTER the topic.");
+      return refuse(ErrorCode::topic_authorization_failed,
+                    "Topic authorization failed. This needs permission to ALTER the topic.");
     const TopicImage* topic = operation_.image.find_topic(requested.name.view());
-    if (topic == nullptr) return refuse(ErrorCode::unknown_topic_or_partition, "No topic has this name.");
+    if (topic == nullptr)
+      return refuse(ErrorCode::unknown_topic_or_partition,
+                    "This server does not host this topic-partition. No topic has this name.");
     if (topic->name == kSchemasTopic)
       return refuse(ErrorCode::invalid_partitions, "The topic holds the schema registry, which has one partition.");
     if (topic->name == kOffsetsTopic || topic->name == kTransactionStateTopic) {
@@ -35,12 +38,12 @@ class PartitionCreator {
     }
     const size_t existing = topic->partitions.size();
     if (requested.count < 0 || static_cast<size_t>(requested.count) < existing) {
-      return refuse(ErrorCode::invalid_partitions, "The topic has " + std::to_string(existing) + " partition(s), and " +
-                                                       std::to_string(requested.count) + " is no increase.");
+      return refuse(ErrorCode::invalid_partitions, "The topic " + topic->name + " currently has " +
+                                                       std::to_string(existing) + " partition(s); " +
+                                                       std::to_string(requested.count) + " would not be an increase.");
     }
     if (static_cast<size_t>(requested.count) == existing) {
-      return refuse(ErrorCode::invalid_partitions,
-                    "The topic has " + std::to_string(existing) + " partition(s) already.");
+      return refuse(ErrorCode::invalid_partitions, "Topic already has " + std::to_string(existing) + " partition(s).");
     }
     const size_t more = static_cast<size_t>(requested.count) - existing;
     if (requested.assignments && requested.assignments->size() != more) {
@@ -91,9 +94,10 @@ wire::CreatePartitionsResponse create_partitions(Operation& operation, const wir
     const NewPartitions& requested = request.topics[index];
     results[index].name = requested.name;
     const size_t before = operation.records.size();
-    const ApiError error = names[requested.name] > 1
-                               ? ApiError{ErrorCode::invalid_request, "The request names the topic more than once."}
-                               : creator.add_partitions(requested);
+    const ApiError error =
+        names[requested.name] > 1
+            ? ApiError{ErrorCode::invalid_request, "Duplicate topic name. The request names it more than once."}
+            : creator.add_partitions(requested);
     if (error) operation.records.truncate(before);
     error.write_to(results[index], operation);
   }

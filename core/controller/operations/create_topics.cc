@@ -126,25 +126,26 @@ class TopicCreator {
 
   [[nodiscard]] ApiError check_name(std::string_view name) const {
     if (duplicate_names_.contains(name))
-      return {ErrorCode::invalid_request, "The request names the topic more than once."};
+      return {ErrorCode::invalid_request, "Duplicate topic name. The request names it more than once."};
     if (!operation_.is_authorized(AclOperation::create, ResourceType::cluster, kClusterResourceName) &&
         !operation_.authorize(AclOperation::create, ResourceType::topic, name)) {
-      return {ErrorCode::topic_authorization_failed, "This needs permission to CREATE the topic."};
+      return {ErrorCode::topic_authorization_failed,
+              "Authorization failed. This needs permission to CREATE the topic."};
     }
     if (name == kMetadataTopic || (name == kSchemasTopic && !operation_.client->is_internal)) {
       return {ErrorCode::invalid_request, "The topic " + std::string(name) + " is the cluster's own."};
     }
     if (const auto fault = validate_topic_name(name)) {
       return {ErrorCode::invalid_topic_exception,
-              "The topic name " + std::string(topic_name_error_message(*fault)) + "."};
+              "Topic name is invalid: it " + std::string(topic_name_error_message(*fault)) + "."};
     }
     if (operation_.image.find_topic(name) != nullptr) {
       return {ErrorCode::topic_already_exists, "Topic '" + std::string(name) + "' already exists."};
     }
     std::string prefix;
     if (const TopicImage* other = colliding_topic(operation_.image, name, prefix)) {
-      return {ErrorCode::invalid_topic_exception, "Topic '" + std::string(name) + "' collides with the topic '" +
-                                                      other->name + "': their metrics would have one name."};
+      return {ErrorCode::invalid_topic_exception, "Topic '" + std::string(name) + "' collides with existing topic: " +
+                                                      other->name + ". Their metrics would have one name."};
     }
     if (names_.contains(normalize_collision_chars(name))) {
       return {ErrorCode::invalid_topic_exception,
@@ -162,7 +163,8 @@ class TopicCreator {
         changes.insert_or_assign(std::string(config.name.view()), std::string(config.value->view()));
       }
     }
-    if (!nulls.empty()) return {ErrorCode::invalid_config, "These settings have no value: " + nulls + "."};
+    if (!nulls.empty())
+      return {ErrorCode::invalid_config, "Null value not supported for topic configs: " + nulls + "."};
     if (changes.empty()) return {};
     return check_changes(operation_, {ConfigResource::Type::topic, std::string(requested.name.view())}, changes);
   }
@@ -210,10 +212,12 @@ class TopicCreator {
 
   ApiError place_by_count(const NewTopic& requested, TopicImage& topic) {
     if (requested.replication_factor < -1 || requested.replication_factor == 0) {
-      return {ErrorCode::invalid_replication_factor, "The replication factor must be positive, or -1 for the default."};
+      return {ErrorCode::invalid_replication_factor,
+              "Replication factor must be larger than 0, or -1 to use the default value."};
     }
     if (requested.num_partitions < -1 || requested.num_partitions == 0) {
-      return {ErrorCode::invalid_partitions, "The number of partitions must be positive, or -1 for the default."};
+      return {ErrorCode::invalid_partitions,
+              "Number of partitions was set to an invalid non-positive value. Use at least 1, or -1 for the default."};
     }
     const int64_t count =
         requested.num_partitions == -1 ? operation_.node.get(settings::kNumPartitions) : requested.num_partitions;

@@ -51,10 +51,12 @@ class TopicDeleter {
     if (named.name && !named.id.is_zero()) return invalid("A topic is named by its name or by its id, not by both.");
     const TopicImage* topic = nullptr;
     if (named.name) {
-      if (names_[named.name->view()] > 1) return invalid("The request names the topic more than once.");
+      if (names_[named.name->view()] > 1) return invalid("Duplicate topic name. The request names it more than once.");
       if (!may_describe(named.name->view())) return forbidden();
       topic = operation_.image.find_topic(named.name->view());
-      if (topic == nullptr) return {ErrorCode::unknown_topic_or_partition, "No topic has this name."};
+      if (topic == nullptr)
+        return {ErrorCode::unknown_topic_or_partition,
+                "This server does not host this topic-partition. No topic has this name."};
       if (!may_delete(topic->name)) return forbidden();
       if (ids_.contains(topic->id)) return invalid("The request names the topic by its id too.");
     } else {
@@ -82,7 +84,8 @@ class TopicDeleter {
            operation_.authorize(AclOperation::remove, ResourceType::topic, topic);
   }
   static ApiError forbidden() {
-    return {ErrorCode::topic_authorization_failed, "This needs permission to DELETE the topic."};
+    return {ErrorCode::topic_authorization_failed,
+            "Topic authorization failed. This needs permission to DELETE the topic."};
   }
 
   Operation& operation_;

@@ -204,7 +204,8 @@ TEST_F(Configs, groups_settings_stay_within_the_limits_of_the_node) {
   EXPECT_TRUE(settings(ConfigResource::Type::group, "readers").empty());
   EXPECT_EQ(change(kGroup, "readers", {{"consumer.session.timeout.ms", kSet, "1"}}), ErrorCode::invalid_config);
   EXPECT_EQ(message,
-            "consumer.session.timeout.ms: 1 is not valid; group.consumer.min.session.timeout.ms allows at least 45000");
+            "Invalid value 1 for configuration consumer.session.timeout.ms: "
+            "group.consumer.min.session.timeout.ms allows at least 45000");
   for (const char* reset : {"earliest", "latest", "by_duration:P3D", "by_duration:PT1H30M", "by_duration:PT0.5S"}) {
     EXPECT_EQ(change(kGroup, "readers", {{"share.auto.offset.reset", kSet, reset}}), ErrorCode::none) << reset;
   }

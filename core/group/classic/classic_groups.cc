@@ -49,7 +49,20 @@ void ClassicGroups::describe(const ClassicGroup& group, wire::Arena& arena, wire
   out.members = members;
 }
 
-// --- Deletion, upgrade and downgrade
+// --- Creation, deletion, upgrade and downgrade
+
+ErrorCode ClassicGroups::create_empty(const std::set<std::string>& ids) {
+  constexpr size_t kGroupsPerBatch = 50;  // so many of the longest ids fit
+  const ClassicGroupRecord empty;
+  for (auto next = ids.begin(); next != ids.end();) {
+    auto id = next;
+    CoordinatorRecords records;
+    for (; next != ids.end() && records.size() < kGroupsPerBatch; ++next) add_classic_group(records, *next, empty);
+    if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) return error;
+    for (; id != next; ++id) soft_state_.groups.try_emplace(*id, *id, empty, now_);
+  }
+  return ErrorCode::none;
+}
 
 ErrorCode ClassicGroups::remove(std::string_view group) {
   const std::string id(group);

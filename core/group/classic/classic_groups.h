@@ -40,6 +40,8 @@ class ClassicGroups final : public GroupKind {
   [[nodiscard]] const ClassicGroup* find(std::string_view group) const;
   // `out` keeps views of the group: they are valid until the next turn.
   static void describe(const ClassicGroup& group, wire::Arena& arena, wire::DescribeGroupsResponse::Group& out);
+  // Writes an empty group for each id, which must have no group of any kind. The error is the writer's.
+  ErrorCode create_empty(const std::set<std::string>& ids);
 
   // --- Upgrade and downgrade. The caller writes the records.
   // The group has become a consumer group. Requests that wait here get REBALANCE_IN_PROGRESS.

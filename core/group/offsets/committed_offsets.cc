@@ -196,10 +196,6 @@ void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCod
   respond_with(response, writer_, std::move(reply));
 }
 
-bool CommittedOffsets::remove_topics(const std::set<std::string, std::less<>>& topics) {
-  return remove_all(hard_state_.offset_keys_in(topics));
-}
-
 // Kafka's rule. An offset in a subscribed topic does not expire. The age of any other counts from the moment when the
 // group became empty, or from the commit where the group never had members or still has some.
 bool CommittedOffsets::expire(OffsetKey& from, const OffsetUsage& use, Timestamp wall) {

@@ -5,7 +5,6 @@
 #pragma once
 
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -47,7 +46,7 @@ class CommittedOffsets {
               GroupReplyPtr reply);
   // These three write in batches. False: a batch could not be written, and the rest is still there.
   bool remove_group(std::string_view group) { return remove_all(hard_state_.offset_keys(group)); }
-  bool remove_topics(const std::set<std::string, std::less<>>& topics);
+  bool remove_all(const std::vector<OffsetKey>& keys_to_delete);
   // Checks some offsets of one group from `from` on, and removes the expired ones. Advances `from` to the next
   // unchecked offset, or to the next group when this one is done.
   bool expire(OffsetKey& from, const OffsetUsage& use, Timestamp wall);
@@ -62,7 +61,6 @@ class CommittedOffsets {
   void fetch_partition(const OffsetKeyView& key, bool require_stable, wire::OffsetFetchResponse::Partition& out) const;
   void fetch_all(std::string_view group, bool require_stable, wire::Arena& arena,
                  wire::OffsetFetchResponse::Group& out) const;
-  bool remove_all(const std::vector<OffsetKey>& keys_to_delete);
 
   const GroupContext& context_;
   CoordinatorWriter& writer_;

@@ -12,7 +12,6 @@ namespace ottla {
 namespace {
 
 constexpr size_t kShareAssignmentMin = 64;  // partitions of a topic for each subscriber
-constexpr std::string_view kNoSuchShareGroup = "There is no such share group.";
 
 GroupError validate_share_heartbeat(const wire::ShareGroupHeartbeatRequest& request, const GroupReply& client) {
   const auto invalid = GroupError::invalid;
@@ -146,7 +145,7 @@ GroupError ShareGroups::check_member(const Heartbeat& request) const {
             "The group is full: group.share.max.size is " + std::to_string(size_max) + "."};
   }
   const ShareGroup* group = hard_state_.groups.find(key.group);
-  if (group == nullptr) return {ErrorCode::group_id_not_found, std::string(kNoSuchShareGroup)};
+  if (group == nullptr) return GroupError::not_found(key.group);
   if (!is_member) return {ErrorCode::unknown_member_id, "The group does not know this member."};
   if (request.member_epoch > group->epoch)
     return {ErrorCode::fenced_member_epoch, "The member's epoch is above the group's."};
@@ -238,7 +237,7 @@ void ShareGroups::send_response(const Heartbeat& request, GroupReplyPtr reply) {
 // --- Administration
 
 GroupError ShareGroups::check_empty(std::string_view group) const {
-  if (!has(group)) return {ErrorCode::group_id_not_found, std::string(kNoSuchShareGroup)};
+  if (!has(group)) return GroupError::not_found(group);
   if (!is_empty(group)) return {ErrorCode::non_empty_group, "The group has members. Stop them first."};
   return {};
 }
@@ -287,7 +286,7 @@ void ShareGroups::describe(std::string_view id, wire::Arena& arena,
   const ShareGroup* group = hard_state_.groups.find(id);
   if (group == nullptr) {
     out.error_code = static_cast<int16_t>(ErrorCode::group_id_not_found);
-    out.error_message = wire::String(kNoSuchShareGroup);
+    out.error_message = arena.copy(GroupError::not_found(id).message + " No share group has this id.");
     return;
   }
   out.group_state = state_of(id);

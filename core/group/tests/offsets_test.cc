@@ -170,6 +170,28 @@ TEST(GroupOffsets, are_deleted_with_their_topic) {
   EXPECT_EQ(fixture.groups().hard_state().offsets.size(), 1U);
 }
 
+TEST(GroupOffsets, leave_a_group_that_never_had_members_until_it_is_deleted_or_expires) {
+  GroupFixture fixture;
+  constexpr size_t kOfTopicB = 120;  // more than one batch
+  fixture.commit_offset(kStandalone, kTopicA, 0, 5);
+  for (size_t i = 0; i < kOfTopicB; ++i)
+    fixture.commit_offset({.group = "h" + std::to_string(i), .id = ""}, kTopicB, 0, 6);
+  fixture.delete_offset("g", kTopicA, 0);
+  fixture.groups().on_topics_deleted({kTopicB});
+  fixture.commit();
+  EXPECT_TRUE(fixture.groups().hard_state().offsets.empty());
+  EXPECT_EQ(fixture.groups().list().size(), 1 + kOfTopicB);
+  EXPECT_EQ(fixture.state_of("g"), "Empty");
+  EXPECT_EQ(fixture.delete_group("g"), ErrorCode::none);
+  EXPECT_EQ(fixture.delete_group("g"), ErrorCode::group_id_not_found);
+  fixture.fail_over();
+  EXPECT_EQ(fixture.delete_group("h0"), ErrorCode::none);
+  EXPECT_EQ(fixture.state_of("h1"), "Empty");
+  fixture.advance_time(fixture.context.settings.offset_check_interval * 2);
+  EXPECT_EQ(fixture.groups().hard_state().dump(), "");
+  fixture.expect_replay_matches_at_every_batch();
+}
+
 // Writes the marker that ends the transaction.
 void end_transaction(GroupFixture& fixture, int64_t producer, bool commit) {
   const auto exchange = std::make_shared<Exchange>();
@@ -252,7 +274,7 @@ TEST(GroupOffsets, that_were_deleted_do_not_come_back_when_a_transaction_ends) {
   EXPECT_EQ(fixture.groups().hard_state().dump(), "");
   fixture.commit_in_transaction(8, kStandalone, kTopicA, 1, 10);
   fixture.groups().on_topics_deleted({kTopicA});
-  fixture.commit();
+  fixture.advance_time(fixture.context.settings.offset_check_interval);
   EXPECT_EQ(fixture.groups().hard_state().dump(), "");
   fixture.expect_replay_matches_at_every_batch();
 }
