@@ -3,8 +3,10 @@
 import json
 import shutil
 import subprocess
+import threading
 import time
 
+import ottla
 import pytest
 from clients import STARTED
 
@@ -168,3 +170,26 @@ def test_offsets_are_listed(confluent, admin, node):
     for request, offset in ((spec.earliest(), 4), (spec.latest(), 10), (spec.max_timestamp(), 6)):
         [found] = done(admin.list_offsets({confluent.TopicPartition("listed-offsets", 0): request})).values()
         assert found.offset == offset
+
+
+def test_transactions_go_on_after_an_outage_with_the_documented_setting(confluent):
+    """docs/guides/exactly-once.md explains why librdkafka 2.16 hangs without it."""
+    with ottla.Cluster() as cluster:
+        cluster.create_topic("orders", partitions=1)
+        servers = {"bootstrap.servers": cluster.bootstrap_servers}
+        with confluent.Consumer(servers | {"group.id": "billing"}) as consumer:
+            membership = consumer.consumer_group_metadata()
+        producer = confluent.Producer(servers | {"transactional.id": "billing", "metadata.recovery.strategy": "none"})
+        producer.init_transactions(60)
+        committed = threading.Event()
+
+        def commit(offset):
+            producer.begin_transaction()
+            producer.send_offsets_to_transaction([confluent.TopicPartition("orders", 0, offset)], membership, 60)
+            producer.commit_transaction(60)
+
+        commit(1)
+        cluster.nodes[0].kill()
+        cluster.nodes[0].restart()
+        threading.Thread(target=lambda: (commit(2), committed.set()), daemon=True).start()  # a hang ignores timeouts
+        assert committed.wait(60)

@@ -12,7 +12,12 @@ def run(servers, stop):
         "auto.offset.reset": "earliest",
         "enable.auto.commit": False,
     }
-    with Producer(common | {"transactional.id": "billing-1"}) as producer:
+    transactional = {
+        "transactional.id": "billing-1",
+        # Without this, librdkafka 2.16 may hang after all nodes were down.
+        "metadata.recovery.strategy": "none",
+    }
+    with Producer(common | transactional) as producer:
         retry(producer.init_transactions)
         while not stop.is_set():
             # After an abort, a new consumer starts at the committed offsets.
