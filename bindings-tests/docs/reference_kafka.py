@@ -15,6 +15,7 @@ KAFKA_TESTS = ROOT / "bindings-tests/kafka"
 sys.path.append(str(KAFKA_TESTS))
 import protocol  # noqa: E402
 from clients import CLIENTS  # noqa: E402
+from fetched import OLD_RELEASES  # noqa: E402
 from node import PROGRAM, Node, Nodes  # noqa: E402
 
 METRICS = """\
@@ -63,6 +64,15 @@ The ApiVersions response leaves out these APIs of Kafka.
 {others}
 Ottla's nodes talk to each other in a protocol of their own. So they also serve none of the APIs that only Kafka's
 controllers have, and cannot form one cluster with Kafka's nodes.
+"""
+OLD_CLIENTS = """
+## Old releases
+
+These releases run one scenario with their defaults. They create a topic, send with each codec, read in a group, commit,
+and look up offsets. Those that have transactions abort one and commit one.
+
+| Client | Version |
+| --- | --- |
 """
 CLIENT_MATRIX = """\
 # Tested clients
@@ -190,4 +200,4 @@ def clients():
         for (test, tested), words in variants.items():
             behaviour = test.replace("_", " ").capitalize().replace(" groups offsets", " group's offsets")
             page += f"| {behaviour}{': ' if words else ''}{', '.join(words)} | {tested} |\n"
-    return page
+    return page + OLD_CLIENTS + "".join(f"| {old.client} | {old.version} |\n" for old in OLD_RELEASES)

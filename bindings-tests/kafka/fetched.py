@@ -9,10 +9,13 @@ the clients.
 
 import concurrent.futures
 import dataclasses
+import functools
 import hashlib
 import pathlib
+import re
 import shutil
 import sys
+import tarfile
 import zipfile
 
 import languages
@@ -24,6 +27,7 @@ OF_REGISTRY = "../../schemas/clients"  # from SOURCES: the clients of the schema
 OF_CONSOLE = "../../console/tools"  # what checks the console's pages
 JARS = BUILD / "kafka-tools"
 DEPENDENCY_PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1"
+SHORT_LIVED_JVM = ("-Xmx256M", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
 
 
 def need(program):
@@ -35,10 +39,9 @@ def need(program):
 # --- the groups
 
 
-def copy_jars(what, pom, to):
-    run(
-        what, ["mvn", "-q", "-B", "-f", HERE / pom, f"{DEPENDENCY_PLUGIN}:copy-dependencies", f"-DoutputDirectory={to}"]
-    )
+def copy_jars(what, pom, to, *options):
+    copy = [f"{DEPENDENCY_PLUGIN}:copy-dependencies", f"-DoutputDirectory={to}", *options]
+    run(what, ["mvn", "-q", "-B", "-f", HERE / pom, *copy])
 
 
 def make_tools(to):
@@ -67,6 +70,27 @@ def make_python(to):
             requirements,
         ],
     )
+
+
+def pinned(manifest, pattern):
+    return re.search(pattern, (SOURCES / manifest).read_text())[1]
+
+
+def make_kafka_python_tests(to):
+    release = "kafka-python==" + pinned("python/requirements.txt", r"kafka-python.*==(.*)")
+    pip = [sys.executable, "-m", "pip", "download", "-q", "--no-input", "--no-deps", "--no-binary=kafka-python"]
+    run("kafka-python's tests", [*pip, "-d", to, release])
+    (archive,) = to.glob("*.tar.gz")
+    (to / "test/integration").mkdir(parents=True)
+    with tarfile.open(archive) as files:
+        for file in files:
+            if found := re.fullmatch(r"[^/]+/(test/(integration/\w+|testutil)\.py)", file.name):
+                (to / found[1]).write_bytes(files.extractfile(file).read())
+    archive.unlink()
+    (to / "pytest.ini").touch()  # otherwise pytest would take our own configuration
+    # The distribution lacks these two. The tests need a service only to start a broker of their own.
+    (to / "test/__init__.py").touch()
+    (to / "test/service.py").write_text("from unittest.mock import Mock as ExternalService\nSpawnedService = None\n")
 
 
 def make_java(to):
@@ -147,6 +171,38 @@ def make_rust(to):
 
 
 @dataclasses.dataclass(frozen=True)
+class OldRelease:
+    client: str
+    version: str
+    python_last: tuple = (4,)  # the newest Python that it runs on, or has a wheel for
+
+    def __str__(self):
+        return f"{self.client}-{self.version}"
+
+
+OLD_RELEASES = (
+    OldRelease("confluent-kafka", "2.0.2", python_last=(3, 11)),
+    OldRelease("java", "2.8.2"),
+    OldRelease("java", "3.4.1"),
+    OldRelease("kafka-python", "2.0.2", python_last=(3, 11)),
+    OldRelease("kafka-python", "3.0.11"),
+    OldRelease("sarama", pinned("old/go.mod", r"/sarama v(.*)")),
+)
+
+
+def make_old_release(release, to):
+    if release.client == "java":
+        copy_jars(release, "drivers/old/pom.xml", to, f"-Dkafka={release.version}")
+    elif release.client == "sarama":
+        make_go(to, "old")
+    elif sys.version_info[:2] > release.python_last:
+        raise Missing(f"this machine cannot: its Python is too new for {release}")
+    else:
+        pip = [sys.executable, "-m", "pip", "install", "-q", "--no-input", "--no-compile", "--only-binary=:all:"]
+        run(release, [*pip, "--no-deps", "--target", to, f"{release.client}=={release.version}"])
+
+
+@dataclasses.dataclass(frozen=True)
 class Group:
     folder: pathlib.Path  # what it is made into
     needs: tuple  # programs that the set-up installs
@@ -172,6 +228,19 @@ GROUPS = {
     "registry_go": Group(
         CLIENTS / "registry-go", (), (f"{OF_REGISTRY}/go/*",), lambda to: make_go(to, f"{OF_REGISTRY}/go")
     ),
+    "kafka_python_tests": Group(
+        CLIENTS / "kafka-python-tests", (), ("python/requirements.txt",), make_kafka_python_tests
+    ),
+}
+GROUPS |= {
+    str(release): Group(
+        CLIENTS / str(release),
+        ("javac", "mvn") if release.client == "java" else (),
+        ("old/pom.xml", "old/go.*", "old/*/*.go"),
+        functools.partial(make_old_release, release),
+        lambda: sys.version_info[:2],
+    )
+    for release in OLD_RELEASES
 }
 
 
@@ -219,7 +288,7 @@ def java(program, *classpath, logging=None):
 
     Its compiler is limited, since such programs are short-lived.
     """
-    options = ["-Xmx256M", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
+    options = [*SHORT_LIVED_JVM]
     options += [
         f"-Dorg.slf4j.simpleLogger.{name}={level}" for name, level in (logging or {"defaultLogLevel": "off"}).items()
     ]
