@@ -219,7 +219,10 @@ Future<ChangedTopic> delete_topic(Admin admin, std::string topic, bool may_be_mi
     return Done();
   };
   return admin.send<Request, wire::DeleteTopicsResponse>({.is_change = true}, build, read).then([admin, topic](Done) {
-    return await_metadata(admin.within(kMetadataLagMax), topic, false);
+    return await_metadata(admin.within(kMetadataLagMax), topic, false).then([admin](const ChangedTopic& deleted) {
+      admin.scheduler->client().metadata().forget_topic(deleted.name);
+      return deleted;
+    });
   });
 }
 

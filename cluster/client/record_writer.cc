@@ -76,6 +76,7 @@ void RecordWriter::on_turn() {
   if (init_tag_ && (producer_->is_ready() || producer_->fatal_error() != ErrorCode::none)) {
     queue_->add(*std::exchange(init_tag_, std::nullopt), producer_->fatal_error(), {});
   }
+  if (!waiters_.empty() && !blocked_topic_.empty()) metadata_->need_topic(blocked_topic_);
   if (!waiters_.empty() && can_retry_send()) {
     for (const auto& [queue, tag] : std::exchange(waiters_, {})) queue->add(tag, ErrorCode::none, {});
   }
@@ -308,7 +309,7 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
       if (is_forbidden ||
           (topic_state.creation == AutoCreation::responded && monotonic_now() >= topic_state.creation_deadline)) {
         topic_state.creation = AutoCreation::none;
-        client->metadata().remove_topic(name);  // otherwise every metadata request would include the topic
+        client->metadata().forget_topic(name);
         const char* why = is_forbidden ? "this user may not create it" : "the cluster does not auto-create topics";
         return Failure(ClientError{ErrorCode::unknown_topic_or_partition,
                                    "there is no topic " + name + ", and " + why + "; create it first"});
@@ -319,7 +320,7 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
     if (const ErrorCode error = client->metadata().topic_error(name); error != ErrorCode::none) {
       return Failure(ClientError{error, "topic " + name + ": " + std::string(error_info(error).description)});
     }
-    client->metadata().add_topic(name);
+    client->metadata().need_topic(name);
     if (!client.await_turn(deadline.deadline())) {
       return Failure(queue_full_error("there is no metadata yet for topic " + name));
     }

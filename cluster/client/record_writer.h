@@ -111,7 +111,7 @@ class RecordWriter final : SharedClient::Observer {
   const Duration block_max_;  // max.block.ms: limits the end of a transaction
   // Guarded by the client's lock:
   Producer* producer_ = nullptr;
-  const ClientMetadata* metadata_ = nullptr;
+  ClientMetadata* metadata_ = nullptr;
   TopicStates topics_;
   std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);  // for responses that arrive after destruction
   std::vector<Delivery> deliveries_;

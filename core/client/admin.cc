@@ -64,7 +64,7 @@ const typename Response::Partition* only_partition(const Response& response) {
 template <class Request, class Response, class Outcome, class Build, class Read>
 void ClientAdmin::send_with_retries(std::optional<TopicPartition> partition, Duration timeout, Build build, Read read,
                                     std::function<void(const Outcome&)> done) {
-  if (partition) metadata_.add_topic(partition->topic);
+  if (partition) metadata_.need_topic(partition->topic);
   auto send = [this, build = std::move(build), read = std::move(read), done](BrokerId broker, TaskIterator task) {
     const auto version = network_.version_for<Request>(broker);
     if (!version) return false;
@@ -119,6 +119,7 @@ BrokerId ClientAdmin::find(const ClientTarget& to) {
   if (const auto* partition = std::get_if<TopicPartition>(&to)) {
     const ClientPartition* known = metadata_.find(*partition);
     if (known == nullptr) {
+      metadata_.need_topic(partition->topic);
       metadata_.refresh();
       return kNoBroker;
     }
@@ -137,7 +138,7 @@ BrokerId ClientAdmin::find(const ClientTarget& to) {
 
 void ClientAdmin::call(const wire::Message& message, Duration timeout, RequestBuilder build, ResponseHandler done,
                        wire::Version highest, ClientTarget to) {
-  if (const auto* partition = std::get_if<TopicPartition>(&to)) metadata_.add_topic(partition->topic);
+  if (const auto* partition = std::get_if<TopicPartition>(&to)) metadata_.need_topic(partition->topic);
   auto send = [this, &message, build = std::move(build), done, highest](BrokerId broker, TaskIterator task) {
     const auto version = network_.version_for(broker, message, highest);
     if (!version) return false;

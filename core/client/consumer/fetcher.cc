@@ -35,7 +35,7 @@ BytesView whole_batches(BytesView bytes) {
 void Fetcher::assign(const TopicPartition& partition, std::optional<Offset> from, std::optional<Offset> end,
                      LeaderEpoch epoch) {
   OTTLA_ASSERT(from || options_.reset);
-  metadata_.add_topic(partition.topic);
+  metadata_.need_topic(partition.topic);
   drop_fetched(partition);
   FetchState& fetch_state = fetch_states_[partition];
   fetch_state = FetchState();
@@ -117,6 +117,7 @@ void Fetcher::tick() {
   for (auto& [partition, fetch_state] : fetch_states_) {
     const ClientPartition* known = metadata_.find(partition);
     if (known == nullptr && !fetch_state.has_failed) {
+      metadata_.need_topic(partition.topic);
       const ErrorCode topic_error = metadata_.topic_error(partition.topic);
       if (topic_error != ErrorCode::none) fail_partition(partition, fetch_state, topic_error);
     }

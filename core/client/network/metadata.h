@@ -1,9 +1,10 @@
 // The client's metadata cache: the brokers, and the partitions and leaders of the topics that the client uses. It is
 // refreshed when a topic is added, when it was found to be stale (refresh()), and after metadata.max.age.ms.
+//
+// A topic that does not exist may be created later. The cache asks for it again only while somebody waits for it.
 #pragma once
 
 #include <map>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -40,8 +41,13 @@ class ClientMetadata {
   void tick();
   [[nodiscard]] Instant next_deadline() const;
 
+  // Tracks the topic until remove_topic(), also while it does not exist. That suits a subscription.
   void add_topic(std::string_view topic);
   void remove_topic(std::string_view topic);
+  // Tracks the topic until a response says that it does not exist. A caller that waits for it calls this in each turn.
+  void need_topic(std::string_view topic);
+  // The topic was deleted, so what is cached must not be used for another one of its name.
+  void forget_topic(std::string_view topic);
   // Marks the cache as stale, so that it is refreshed soon.
   void refresh() { stale_ = true; }
 
@@ -62,6 +68,10 @@ class ClientMetadata {
   [[nodiscard]] uint64_t refresh_count() const { return refreshes_; }
 
  private:
+  enum class Tracking : uint8_t { while_it_exists, always };
+
+  void track_new_topic(std::string_view topic, Tracking tracking);
+  void ask_again_for_missing_topics();
   void send_request(BrokerId broker);
   void on_response(const ClientResponse& raw_response);
 
@@ -69,7 +79,7 @@ class ClientMetadata {
   Options options_;
   std::map<std::string, ClientTopic, std::less<>> topics_;  // the wanted topics that are known
   std::map<TopicId, std::string> names_;
-  std::set<std::string, std::less<>> tracked_topics_;
+  std::map<std::string, Tracking, std::less<>> tracked_topics_;
   std::map<BrokerId, ClientEndpoint> brokers_;
   BrokerId controller_ = kNoBroker;
   std::string cluster_id_;
@@ -82,6 +92,8 @@ class ClientMetadata {
   uint64_t refreshes_ = 0;
   Instant last_response_at_;
   Instant expires_ = Instant::never();
+  uint64_t misses_in_a_row_ = 0;  // responses in which a topic did not exist
+  Instant ask_again_at_ = Instant::never();
 };
 
 }  // namespace ottla

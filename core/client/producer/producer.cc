@@ -110,7 +110,7 @@ ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint
     recent_ = &at->second;
     if (made) {
       recent_->partition = partition;
-      metadata_.add_topic(partition.topic);
+      metadata_.need_topic(partition.topic);
     }
   }
   PartitionQueue& queue = *recent_;
@@ -183,6 +183,7 @@ void Producer::tick() {
     if (queue.in_flight_count == 0) queue.muted = false;
     needs_producer_id |= !queue.batches.empty();
     const ClientPartition* known = metadata_.find(partition);
+    if (known == nullptr && !queue.batches.empty()) metadata_.need_topic(partition.topic);
     if (known == nullptr || queue.batches.empty()) continue;
     if (std::find(brokers.begin(), brokers.end(), known->leader) == brokers.end()) brokers.push_back(known->leader);
   }

@@ -181,6 +181,39 @@ TEST(Producer, needs_no_response_with_acks_0) {
   EXPECT_EQ(cluster.broker().values("t", 0).size(), 3U);
 }
 
+TEST(Metadata, asks_for_a_missing_topic_only_while_somebody_waits_for_it) {
+  FakeCluster cluster(7);
+  ClientMetadata& metadata = cluster.client().metadata();
+  Writer writer(cluster);
+  writer.write(0);
+  cluster.run(Duration::from_s(5));
+  uint64_t before = metadata.refresh_count();
+  cluster.run(Duration::from_s(10));
+  EXPECT_GE(metadata.refresh_count() - before, 5U);
+  EXPECT_LE(metadata.refresh_count() - before, 11U);
+
+  writer.producer().abort_batches(ErrorCode::closed);
+  cluster.run(Duration::from_s(2));
+  before = metadata.refresh_count();
+  cluster.run(Duration::from_s(10));
+  EXPECT_EQ(metadata.refresh_count(), before);
+
+  cluster.broker().create_topic("t", 1);
+  writer.write(0);
+  ASSERT_TRUE(writer.finish());
+  EXPECT_EQ(writer.count_of(ErrorCode::none), 1U);
+}
+
+TEST(Metadata, finds_a_subscribed_topic_that_is_created_much_later) {
+  FakeCluster cluster(7);
+  cluster.client().metadata().add_topic("t");
+  cluster.run(Duration::from_s(30));
+  EXPECT_LE(cluster.client().metadata().refresh_count(), 55U);
+  cluster.broker().create_topic("t", 1);
+  cluster.run(Duration::from_s(2));
+  EXPECT_NE(cluster.client().metadata().find({"t", PartitionIndex(0)}), nullptr);
+}
+
 TEST(Network, reconnects_with_exponential_backoff) {
   FakeCluster cluster(7);
   cluster.accepts = false;
