@@ -1,15 +1,18 @@
 #include "cluster/faults/request_faults.h"
 
 #include <algorithm>
+#include <charconv>
 #include <set>
 #include <utility>
 
 #include "cluster/faults/requests/interceptor.h"
 #include "cluster/faults/requests/layouts.h"
+#include "cluster/node/registry_port.h"
 #include "core/broker/api/served.h"
 #include "core/model/edit_distance.h"
 #include "core/model/quoted.h"
 #include "core/os/posix_clock.h"
+#include "core/registry/registry.h"
 
 namespace ottla::faults {
 namespace {
@@ -19,6 +22,14 @@ using intercept::LoggedRequest;
 // How long a connection is silent after a drop, unless the fault has a delay. Clients would wait for 30 s or more.
 constexpr Duration kSilenceAfterDrop = Duration::from_s(1);
 
+// The name that `inject` takes for the HTTP requests of the schema registry.
+constexpr std::string_view kRegistryApi = "SchemaRegistry";
+
+struct RegistryRule {
+  intercept::RulePtr frequency;
+  int32_t error;  // an HTTP status, or a code of the registry, which begins with its status
+};
+
 struct RequestState final : State {
   RequestState() { shared->is_exempt = is_exempt_client; }
   void configure(size_t, NodeOptions& options) override {
@@ -26,6 +37,7 @@ struct RequestState final : State {
   }
 
   const std::shared_ptr<intercept::Interception> shared = std::make_shared<intercept::Interception>();
+  std::vector<RegistryRule> registry_rules;  // the oldest first
 };
 
 intercept::Interception& interception(const Context& context) { return *context.state<RequestState>().shared; }
@@ -50,7 +62,8 @@ intercept::Interception& interception(const Context& context) { return *context.
 const wire::ApiInfo* read_api(const Arguments& given) {
   if (given.find("api") == nullptr) return nullptr;
   const std::string name = given.text("api");
-  std::vector<std::string_view> known;
+  if (name == kRegistryApi) refuse_arguments("the request log has no requests of the schema registry");
+  std::vector<std::string_view> known{kRegistryApi};
   for (const SupportedApi& served : supported_apis()) {
     if (known.emplace_back(served.api().name) == name) return &served.api();
   }
@@ -136,6 +149,8 @@ std::string read_rule_frequency(const Arguments& given, intercept::Rule& rule) {
     rule.hits_max = given.count("times", 1, 1, INT32_MAX);
     words = ", " + admin::count_text(rule.hits_max, "time");
   }
+  rule.passes_left = given.count("after", 0, 0, INT32_MAX);
+  if (rule.passes_left > 0) words += ", after " + admin::count_text(rule.passes_left, "request");
   const JsonValue* probability = given.find("probability");
   if (probability == nullptr && given.find("seed") != nullptr) refuse_arguments("a seed needs a probability");
   if (probability == nullptr) return words;
@@ -169,7 +184,53 @@ std::string describe_request_filter(const intercept::Filter& filter) {
   return words;
 }
 
+int32_t read_registry_error(const Arguments& given) {
+  for (const char* name :
+       {"node", "topic", "partition", "group", "clientId", "delayMs", "throttleMs", "drop", "disconnect", "applied"}) {
+    const JsonValue* value = given.find(name);
+    if (value != nullptr && (!value->is_boolean() || value->is_true()))
+      refuse_arguments(std::string(kRegistryApi) + " takes an error with times, after and probability, but not " +
+                       name);
+  }
+  const std::string text = given.find("error") == nullptr ? "" : given.find("error")->text();
+  int32_t error = 0;
+  const bool is_number =
+      std::from_chars(text.data(), text.data() + text.size(), error).ptr == text.data() + text.size();
+  const int32_t status = error < 1000 ? error : error / 100;
+  if (!is_number || status < 400 || status > 599)
+    Arguments::refuse("error", "an HTTP status from 400 to 599, or a code of the registry such as 40401 or 50001");
+  return error;
+}
+
+std::string inject_registry_error(Context& context, const Arguments& given) {
+  const RegistryRule rule{std::make_shared<intercept::Rule>(), read_registry_error(given)};
+  const std::string frequency = read_rule_frequency(given, *rule.frequency);
+  std::vector<RegistryRule>* rules = &context.state<RequestState>().registry_rules;
+  const auto undo = [rules, rule](Context& later) {
+    later.on_loop([&](LocalNodes&) {
+      std::erase_if(*rules, [&](const RegistryRule& other) { return other.frequency == rule.frequency; });
+    });
+  };
+  const auto respond = [rules]() -> std::optional<HttpResponse> {
+    for (const RegistryRule& each : *rules) {
+      if (each.frequency->draw()) return registry::error_response(each.error, "A test has injected this error.");
+    }
+    return std::nullopt;
+  };
+  return context.on_loop([&](LocalNodes& nodes) {
+    const Fault fault = context.registry().add(
+        {.description = "error " + std::to_string(rule.error) + " for " + std::string(kRegistryApi) + frequency,
+         .undo = undo,
+         .hits = Hits(rule.frequency, &rule.frequency->hits),
+         .affects_only_clients = true});
+    rules->push_back(rule);
+    nodes.registry()->set_interceptor(respond);
+    return to_json(fault);
+  });
+}
+
 std::string run_inject(Context& context, const Arguments& given) {
+  if (given.text("api", "") == kRegistryApi) return inject_registry_error(context, given);
   const auto rule = std::make_shared<intercept::Rule>();
   rule->filter = read_request_filter(context, given);
   read_rule_action(given, *rule);
@@ -309,13 +370,15 @@ intercept::Rules& request_rules(const Context& context) { return interception(co
 
 Subject request_faults() {
   const std::vector<Parameter> of_inject = with_request_filter({
-      {"error", Parameter::text, "Answers with this error, such as NOT_LEADER_OR_FOLLOWER."},
+      {"error", Parameter::text,
+       "Answers with this error, such as NOT_LEADER_OR_FOLLOWER, or 503 for the API SchemaRegistry."},
       {"delayMs", Parameter::duration, "Holds each request for this long."},
       {"throttleMs", Parameter::duration, "Throttles the client for this long, as a quota does."},
       {"drop", Parameter::text, "Loses the request or the response. The connection closes after the delay, or 1 s."},
       {"disconnect", Parameter::flag, "Closes the connection."},
       {"applied", Parameter::flag, "The request takes effect, and the fault hits only its response."},
       {"times", Parameter::number, "Hits at most this many requests in the whole cluster."},
+      {"after", Parameter::number, "Lets this many matching requests pass first."},
       {"probability", Parameter::real, "Hits each request with this probability."},
       {"seed", Parameter::number, "Seeds the probability."},
   });

@@ -105,6 +105,8 @@ void RegistryPort::remove(const BrokerHandler& handler) {
 }
 
 void RegistryPort::handle(HttpCallId id, HttpRequest request, const ClientAddress& address) {
+  if (auto injected = interceptor_ ? interceptor_() : std::nullopt)
+    return port_->server.respond(id, std::move(*injected));
   // A node that is not ready lets the request wait, and so does one that is cut off from the quorum.
   const auto rank = [](const Member& each) {
     return std::pair(each.handler->ready(), each.handler->quorum_leader() != kNoBroker);

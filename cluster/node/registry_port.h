@@ -4,6 +4,7 @@
 // The port has the TLS and the authentication of the first client listener.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,6 +41,10 @@ class RegistryPort {
   void add(BrokerHandler& handler, Host& host);
   void remove(const BrokerHandler& handler);
 
+  // For the faults of a test cluster. If it returns a response, no node gets the request.
+  using Interceptor = std::function<std::optional<HttpResponse>()>;
+  void set_interceptor(Interceptor interceptor) { interceptor_ = std::move(interceptor); }
+
  private:
   struct Member {
     BrokerHandler* handler;
@@ -56,6 +61,7 @@ class RegistryPort {
   std::vector<std::string> host_names_;
   RegistryAddress address_;
   std::unique_ptr<HttpPort> port_;
+  Interceptor interceptor_;
   std::vector<Member> members_;
   std::unordered_map<uint64_t, const BrokerHandler*> calls_;
 };

@@ -43,14 +43,13 @@ bool try_to_hit(Rule& rule, Request& request) {
     return !is_error || (!target.has_failed() && find_error_depth(request, target, rule.error).has_value());
   };
   if (is_error && has_failed_whole(request)) return false;
-  if (std::ranges::none_of(request.targets, matches) || rule.random.fraction() >= rule.probability) return false;
+  if (std::ranges::none_of(request.targets, matches) || !rule.draw()) return false;
   for (Target& target : request.targets) {
     if (!is_error || !matches(target)) continue;
     target.error = rule.error;
     target.error_depth = find_error_depth(request, target, rule.error).value_or(0);
     target.is_applied = rule.is_applied;
   }
-  ++rule.hits;
   return true;
 }
 
@@ -59,6 +58,16 @@ bool try_to_hit(Rule& rule, Request& request) {
 bool Filter::matches_header(int16_t api_key, BrokerId receiver, std::string_view sender) const {
   return (api_keys.empty() || std::ranges::count(api_keys, api_key) > 0) && (!node || *node == receiver) &&
          (!client_id || *client_id == sender);
+}
+
+bool Rule::draw() {
+  if (passes_left > 0) {
+    --passes_left;
+    return false;
+  }
+  if (hits >= hits_max || random.fraction() >= probability) return false;
+  ++hits;
+  return true;
 }
 
 void Rules::remove(const RulePtr& rule) {

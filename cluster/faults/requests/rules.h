@@ -38,6 +38,7 @@ struct Filter {
 struct Rule {
   std::string description;  // for the log
   Filter filter;
+  uint64_t passes_left = 0;  // matching requests that it lets pass before its first hit
   uint64_t hits_max = UINT64_MAX;
   double probability = 1;
   Prng random{0};
@@ -52,6 +53,9 @@ struct Rule {
 
   std::atomic<uint64_t> hits = 0;  // any thread may read it
   bool is_removed = false;
+
+  // Whether it hits a request that matches. It counts the pass or the hit.
+  bool draw();
 };
 using RulePtr = std::shared_ptr<Rule>;
 

@@ -67,6 +67,8 @@ class LocalNodes {
 
   // The URL of the schema registry, whose port this opens if it is not open yet. Empty if it is off.
   Result<std::string, StartError> open_registry();
+  // Null if a node on another thread has it.
+  [[nodiscard]] RegistryPort* registry() const { return registry_.get(); }
 
   // The links between the nodes.
   [[nodiscard]] LocalNetwork& network() { return network_; }
