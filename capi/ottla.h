@@ -843,15 +843,21 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_take(ottla_worker* worker, s
 /* For a worker's batch: how often the group has delivered each job, from 1 on. NULL for other batches. (since 0.1) */
 OTTLA_API const int32_t* ottla_batch_attempts(const ottla_batch* batch) OTTLA_NOEXCEPT;
 
-#define OTTLA_JOB_DONE   1 /* it is accepted */
-#define OTTLA_JOB_RETRY  2 /* it is released, and comes again unless this was its last attempt */
-#define OTTLA_JOB_REJECT 3 /* it is given up, and goes to the dead-letter topic if the group has one */
+#define OTTLA_JOB_DONE      1 /* it is accepted */
+#define OTTLA_JOB_RETRY     2 /* it is released, and comes again unless this was its last attempt */
+#define OTTLA_JOB_REJECT    3 /* it is given up, and goes to the dead-letter topic if the group has one */
+#define OTTLA_JOB_UNSTARTED 5 /* it is released before its work began, and Ottla does not count the attempt */
 
 /* Gives a job its outcome: one of OTTLA_JOB_... The outcome leaves with the next fetch, or within 100 ms. The call has
  * no effect if the worker does not hold the job. If the worker has lost the job and taken it again, the outcome counts
  * for the new attempt. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_finish(ottla_worker* worker, const char* topic, int32_t partition,
                                                            int64_t offset, int32_t outcome) OTTLA_NOEXCEPT;
+
+/* Finishes a job with OTTLA_JOB_REJECT, and gives a reason in UTF-8, which is cut to 1000 bytes. Ottla writes it into
+ * the header __dlq.errors.message of the dead letter, unless the partition's leader changes first. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_reject(ottla_worker* worker, const char* topic, int32_t partition,
+                                                           int64_t offset, const char* reason) OTTLA_NOEXCEPT;
 
 /* Whether the worker still holds a job, as far as it knows. If not, another worker may have the job, and the caller
  * should skip it. (since 0.1) */
@@ -862,7 +868,8 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_holds(ottla_worker* worker, 
  * since the last commit. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_commit(ottla_worker* worker, int64_t wait_ms) OTTLA_NOEXCEPT;
 
-/* Sends the outcomes, releases the other jobs, and leaves the group. Closing twice is allowed. (since 0.1) */
+/* Sends the outcomes, releases the other jobs, and leaves the group. Those lose an attempt, so first finish the ones
+ * that were not begun with OTTLA_JOB_UNSTARTED. Closing twice is allowed. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_worker_close(ottla_worker* worker) OTTLA_NOEXCEPT;
 
 /* For event loops, which must not wait. Adds one event with the tag to the queue as soon as ottla_worker_take should be

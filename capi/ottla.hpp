@@ -669,7 +669,12 @@ class Consumer {
   bool at_end_ = false;
 };
 
-enum class JobOutcome : int32_t { done = OTTLA_JOB_DONE, retry = OTTLA_JOB_RETRY, reject = OTTLA_JOB_REJECT };
+enum class JobOutcome : int32_t {
+  done = OTTLA_JOB_DONE,
+  retry = OTTLA_JOB_RETRY,
+  reject = OTTLA_JOB_REJECT,
+  unstarted = OTTLA_JOB_UNSTARTED
+};
 
 // A worker of a queue (ottla_worker). One thread at a time may take jobs; any thread may finish them.
 class Worker {
@@ -694,6 +699,9 @@ class Worker {
   void finish(const Batch& jobs, size_t index, JobOutcome outcome) const {
     throw_if(ottla_worker_finish(handle_.get(), ottla_batch_topic(jobs.handle()), jobs.partition(), jobs.offset(index),
                                  static_cast<int32_t>(outcome)));
+  }
+  void reject(const std::string& topic, int32_t partition, int64_t offset, const std::string& reason) const {
+    throw_if(ottla_worker_reject(handle_.get(), topic.c_str(), partition, offset, reason.c_str()));
   }
   [[nodiscard]] bool holds(const std::string& topic, int32_t partition, int64_t offset) const {
     bool is_held = false;

@@ -154,6 +154,7 @@ SIGNATURE(ottla_worker_open, ottla_error*, ottla_client*, const char*, size_t, c
 SIGNATURE(ottla_worker_take, ottla_error*, ottla_worker*, size_t, int64_t, ottla_batch**, bool*);
 SIGNATURE(ottla_batch_attempts, const int32_t*, const ottla_batch*);
 SIGNATURE(ottla_worker_finish, ottla_error*, ottla_worker*, const char*, int32_t, int64_t, int32_t);
+SIGNATURE(ottla_worker_reject, ottla_error*, ottla_worker*, const char*, int32_t, int64_t, const char*);
 SIGNATURE(ottla_worker_holds, ottla_error*, ottla_worker*, const char*, int32_t, int64_t, bool*);
 SIGNATURE(ottla_worker_commit, ottla_error*, ottla_worker*, int64_t);
 SIGNATURE(ottla_worker_close, ottla_error*, ottla_worker*);
@@ -266,6 +267,7 @@ CONSTANT(OTTLA_PARTITION_LOST, 3);
 CONSTANT(OTTLA_JOB_DONE, 1);
 CONSTANT(OTTLA_JOB_RETRY, 2);
 CONSTANT(OTTLA_JOB_REJECT, 3);
+CONSTANT(OTTLA_JOB_UNSTARTED, 5);
 CONSTANT(OTTLA_TIMESTAMP_LATEST, -1);
 CONSTANT(OTTLA_TIMESTAMP_EARLIEST, -2);
 

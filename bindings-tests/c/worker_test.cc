@@ -58,6 +58,18 @@ TEST_F(CWorker, only_a_retried_job_comes_again) {
   EXPECT_TRUE(worker.at_end());
 }
 
+TEST_F(CWorker, an_unstarted_job_keeps_its_attempt) {
+  ottla::Worker worker(client, "workers", {"jobs"}, false);
+  const ottla::Batch jobs = worker.take(10, kWaitMs);
+  ASSERT_EQ(jobs.size(), 3U);
+  worker.finish(jobs, 0, ottla::JobOutcome::unstarted);
+  worker.reject("jobs", 0, 1, "no such customer");
+  const ottla::Batch again = worker.take(10, kWaitMs);
+  ASSERT_EQ(again.size(), 1U);
+  EXPECT_EQ(again.value(0), "0");
+  EXPECT_EQ(again.attempt(0), 1);
+}
+
 TEST_F(CWorker, an_event_announces_the_job_for_which_a_place_became_free) {
   ottla::Worker worker(client, "workers", {"jobs"});
   ASSERT_EQ(worker.take(2, kWaitMs).size(), 2U);

@@ -3,6 +3,7 @@
 import asyncio
 import concurrent.futures
 import pickle
+import re
 import subprocess
 import sys
 import threading
@@ -32,7 +33,9 @@ def rest(jobs):
 def test_the_example_runs(servers):
     command = [sys.executable, ROOT / "examples/python/work_queue.py", servers]
     done = subprocess.run(command, capture_output=True, text=True, timeout=2 * SECONDS)
-    assert (done.stdout, done.stderr) == ("small-cat.png small-dog.png small-owl.png\n", "")
+    assert done.stdout == "small-cat.png small-dog.png small-owl.png\n"
+    # The example rejects a job. Only Ottla tells a worker that it has no dead letter.
+    assert re.fullmatch(r"(.*offset 2 of pictures-0 is dead, and the group has no dead-letter topic.*\n)?", done.stderr)
 
 
 def test_a_job_is_retried_until_its_attempts_are_spent(jobs, name):

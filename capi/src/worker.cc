@@ -20,7 +20,8 @@ using ottla::capi::start_operation;
 using JobOutcome = ottla::ShareConsumer::Outcome;
 
 static_assert(JobOutcome{OTTLA_JOB_DONE} == JobOutcome::accept && JobOutcome{OTTLA_JOB_RETRY} == JobOutcome::release &&
-              JobOutcome{OTTLA_JOB_REJECT} == JobOutcome::reject);
+              JobOutcome{OTTLA_JOB_REJECT} == JobOutcome::reject &&
+              JobOutcome{OTTLA_JOB_UNSTARTED} == JobOutcome::unstarted);
 
 struct ottla_worker : ottla::capi::Handle {
   static constexpr const char* kTypeName = "ottla_worker";
@@ -79,11 +80,21 @@ ottla_error* ottla_worker_finish(ottla_worker* worker, const char* topic, int32_
                                  int32_t outcome) noexcept {
   if (ottla_error* error = check_worker(worker, __func__)) return error;
   if (topic == nullptr) return null_argument_error(__func__, "the topic");
-  if (outcome < OTTLA_JOB_DONE || outcome > OTTLA_JOB_REJECT) {
-    return fail(ErrorCode::invalid_argument, std::string(__func__) + ": expects OTTLA_JOB_DONE, OTTLA_JOB_RETRY or " +
-                                                 "OTTLA_JOB_REJECT, not " + std::to_string(outcome));
+  if ((outcome < OTTLA_JOB_DONE || outcome > OTTLA_JOB_REJECT) && outcome != OTTLA_JOB_UNSTARTED) {
+    return fail(ErrorCode::invalid_argument, std::string(__func__) + ": expects OTTLA_JOB_DONE, OTTLA_JOB_RETRY, " +
+                                                 "OTTLA_JOB_REJECT or OTTLA_JOB_UNSTARTED, not " +
+                                                 std::to_string(outcome));
   }
   worker->reader.finish({topic, PartitionIndex(partition)}, Offset(offset), static_cast<JobOutcome>(outcome));
+  return nullptr;
+}
+
+ottla_error* ottla_worker_reject(ottla_worker* worker, const char* topic, int32_t partition, int64_t offset,
+                                 const char* reason) noexcept {
+  if (ottla_error* error = check_worker(worker, __func__)) return error;
+  if (topic == nullptr) return null_argument_error(__func__, "the topic");
+  if (reason == nullptr) return null_argument_error(__func__, "the reason");
+  worker->reader.finish({topic, PartitionIndex(partition)}, Offset(offset), JobOutcome::reject, reason);
   return nullptr;
 }
 

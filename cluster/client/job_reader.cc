@@ -36,6 +36,13 @@ std::string lost_jobs_text(const LostRecords& lost) {
          std::string(lost.reason);
 }
 
+std::string dropped_jobs_text(const DroppedRecords& dropped) {
+  const std::string place = "offset " + std::to_string(dropped.last.value()) + " of " + dropped.partition.text();
+  const std::string jobs = dropped.count == 1 ? "the job at " + place + " is"
+                                              : std::to_string(dropped.count) + " jobs up to " + place + " are";
+  return jobs + " dead, and the group has no dead-letter topic" + (dropped.reason.empty() ? "" : ": " + dropped.reason);
+}
+
 std::string unconfirmed_text(const std::string& group, ErrorCode error) {
   if (error == ErrorCode::none) return {};
   return "group " + group +
@@ -68,6 +75,7 @@ JobReader::~JobReader() {
 
 void JobReader::on_turn() {
   for (const LostRecords& lost : consumer_->take_lost()) warn(lost_jobs_text(lost));
+  for (const DroppedRecords& dropped : consumer_->take_dropped()) warn(dropped_jobs_text(dropped));
   if (is_readable()) {
     notify_all(waiting_, ErrorCode::none);
   } else if (held_max_ > 0 && !is_step_running_) {
@@ -203,13 +211,14 @@ void JobReader::check_ends() {
 
 // --- Outcomes
 
-void JobReader::finish(const TopicPartition& partition, Offset offset, ShareConsumer::Outcome outcome) {
+void JobReader::finish(const TopicPartition& partition, Offset offset, ShareConsumer::Outcome outcome,
+                       std::string_view reason) {
   const SharedClient::Locked client = client_->lock();
   if (held_max_ > 0 || !consumer_->is_lingering()) {
     client->update_time(monotonic_now());
     client.wake();
   }
-  consumer_->acknowledge(partition, offset, outcome);
+  consumer_->acknowledge(partition, offset, outcome, reason);
 }
 
 bool JobReader::holds(const TopicPartition& partition, Offset offset) const {

@@ -37,7 +37,8 @@ class JobReader final : SharedClient::Observer {
   // deadline, it keeps asking for them, until a call with a `held_max` of 0.
   Result<RecordReader::Outcome, ClientError> take(int32_t held_max, RecordColumns& jobs, Instant deadline);
   // It has no effect on a job that the worker does not hold.
-  void finish(const TopicPartition& partition, Offset offset, ShareConsumer::Outcome outcome);
+  void finish(const TopicPartition& partition, Offset offset, ShareConsumer::Outcome outcome,
+              std::string_view reason = {});
   [[nodiscard]] bool holds(const TopicPartition& partition, Offset offset) const;
   // Waits until the outcomes so far are confirmed. Fails if a job was lost since the last commit.
   Result<void, ClientError> commit(Instant deadline);

@@ -110,6 +110,8 @@ void SharePartition::give_up(Range& range, DeadLetterCause cause) {
 
 void SharePartition::finish(Range& range) {
   if (range.status.state == State::dead) dead_count_ += range.end - range.first;
+  if (range.status.state == State::dead && !rules_.has_dead_letters)
+    dropped_ = {dropped_.count + (range.end - range.first), range.end - 1};
   unfinished_count_ -= range.end - range.first;
   range.status.state = State::finished;
   request_save();
@@ -208,6 +210,10 @@ void SharePartition::apply(Range& range, Verdict verdict, Instant now) {
       count(verdict == Verdict::gap ? ShareOutcome::skipped : ShareOutcome::accepted, range.end - range.first);
       return finish(range);
     case Verdict::release: return release(range, ShareOutcome::released, now);
+    case Verdict::unstarted:
+      count(ShareOutcome::released, range.end - range.first);
+      --range.status.delivery_count;
+      return make_available(range);
     case Verdict::reject: return give_up(range, DeadLetterCause::rejected);
     case Verdict::renew:
       count(ShareOutcome::renewed, range.end - range.first);
@@ -286,6 +292,11 @@ std::vector<UnfinishedRange> SharePartition::due_dead_letters() const {
     if (range.status.state == State::dead && is_committed(range.status.dead_since)) append_merged(due, range);
   }
   return due;
+}
+
+bool SharePartition::is_dead(Offset offset) const {
+  const size_t at = index_of(offset);
+  return at < ranges_.size() && ranges_[at].first <= offset && ranges_[at].status.state == State::dead;
 }
 
 void SharePartition::dead_letters_committed(std::span<const UnfinishedRange> written) {

@@ -73,11 +73,19 @@ class SharePartition {
     bool is_exact = true;  // otherwise the count is rounded up to the end of a batch
     bool has_records = false;
   };
-  enum class Verdict : int8_t { gap, accept, release, reject, renew };  // with the protocol's numbers
+  // All but the last have the protocol's numbers. `unstarted` is a release that takes the attempt back.
+  enum class Verdict : int8_t { gap, accept, release, reject, renew, unstarted };
   struct Acknowledgement {
     Offset first;
     Offset end;
     Verdict verdict;
+  };
+  // Records that have died while the group has no dead-letter topic.
+  struct Dropped {
+    int64_t count = 0;
+    Offset last{0};
+
+    friend auto operator<=>(const Dropped&, const Dropped&) = default;
   };
   struct Refusal {
     ErrorCode error = ErrorCode::none;
@@ -135,6 +143,7 @@ class SharePartition {
   // --- Dead letters
   // The dead records that a committed save lists as such.
   [[nodiscard]] std::vector<UnfinishedRange> due_dead_letters() const;
+  [[nodiscard]] bool is_dead(Offset offset) const;
   void dead_letters_committed(std::span<const UnfinishedRange> written);
   // Returns whether the problem is another one than before.
   bool set_dead_letter_problem(std::string_view problem);
@@ -154,7 +163,12 @@ class SharePartition {
   // Whether nothing is lost if the object is dropped: all is saved, and every unfinished record is available.
   [[nodiscard]] bool is_idle() const;
   // What has happened since the last call.
-  ShareOutcomeCounts take_counts() { return std::exchange(counts_, {}); }
+  ShareOutcomeCounts take_counts() {
+    dropped_ = Dropped();
+    return std::exchange(counts_, {});
+  }
+  // Since the last take_counts().
+  [[nodiscard]] Dropped dropped() const { return dropped_; }
 
   friend auto operator<=>(const SharePartition&, const SharePartition&) = default;
 
@@ -187,6 +201,7 @@ class SharePartition {
   SaveSequence begun_ = 0;
   SaveSequence committed_ = 0;
   ShareOutcomeCounts counts_{};
+  Dropped dropped_;
 };
 
 }  // namespace ottla

@@ -46,6 +46,9 @@ class TopicWorker {
   void finish(int32_t partition, int64_t offset, int32_t outcome) const {
     worker_->finish(topic_, partition, offset, static_cast<JobOutcome>(outcome));
   }
+  void reject(int32_t partition, int64_t offset, const std::string& reason) const {
+    worker_->reject(topic_, partition, offset, reason);
+  }
   [[nodiscard]] bool holds(int32_t partition, int64_t offset) const {
     return worker_->holds(topic_, partition, offset);
   }
@@ -73,6 +76,7 @@ void add_worker(py::module_& module) {
       .def("take", &TopicWorker::take, py::arg("type"), py::arg("topic"), py::arg("held_max"), py::arg("wait_ms"),
            py::arg("into"))
       .def("finish", &TopicWorker::finish, py::arg("partition"), py::arg("offset"), py::arg("outcome"))
+      .def("reject", &TopicWorker::reject, py::arg("partition"), py::arg("offset"), py::arg("reason"))
       .def("holds", &TopicWorker::holds, py::arg("partition"), py::arg("offset"))
       .def("commit", &TopicWorker::commit, py::arg("wait_ms"))
       .def("close", &TopicWorker::close);

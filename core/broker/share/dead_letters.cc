@@ -10,6 +10,7 @@ namespace ottla {
 namespace {
 
 constexpr size_t kDeadLettersSize = 256 * limits::kKiB;  // about what one job reads and writes
+constexpr std::string_view kDeadLetterHeaderPrefix = "__dlq.errors.";
 
 Result<const TopicImage*, std::string> find_dead_letter_topic(const Services& services,
                                                               const DeadLetterSource& source) {
@@ -57,7 +58,8 @@ Result<std::unique_ptr<DeadLetterJob>, std::string> DeadLetterJob::prepare(const
               .batch_size_max = std::min(services.topic_log_config(*topic).batch_size_max, limits::kBatchSizeMax),
               .now = services.wall,
               .due = std::move(due),
-              .bare_end = source.log.log_end()};
+              .bare_end = source.log.log_end(),
+              .reasons = source.reasons};
   // A write would wait for the election, and take one of the node's few places from other groups meanwhile.
   if (topic->find(input.partition)->leader == kNoBroker) {
     return Failure("the topic " + source.settings.dead_letter_topic + " has a partition without a leader");
@@ -105,27 +107,35 @@ bool DeadLetterJob::add_copies(const BatchView& source) {
     const auto more = records.next(record);
     if (!more.ok()) return false;
     add_bare(*more ? record.offset() : source.next_offset());
-    if (*more && wants_below(record.offset() + 1)) add({input_.now, record.key(), record.value()});
+    if (*more && wants_below(record.offset() + 1)) add({input_.now, record.key(), record.value()}, record.headers());
   }
   return true;
 }
 
-void DeadLetterJob::add(RecordToAppend letter) {
+std::string_view DeadLetterJob::message() const {
+  if (due_.front().dead_letter != DeadLetterCause::rejected) return "Offset delivery count exceeded the threshold.";
+  const auto reason = input_.reasons.upper_bound(next_);
+  if (reason == input_.reasons.end() || reason->second.first > next_) return "Offset rejected by client.";
+  return reason->second.text;
+}
+
+void DeadLetterJob::add(RecordToAppend letter, HeadersView of_record) {
   const auto header = [](std::string_view key, std::string_view value) {
     return HeaderView{BytesView::of(key), BytesView::of(value)};
   };
   const std::string partition = std::to_string(input_.source.partition.value());
   const std::string offset = std::to_string(next_.value());
   const std::string count = std::to_string(due_.front().delivery_count);
-  const bool is_rejected = due_.front().dead_letter == DeadLetterCause::rejected;
-  const HeaderView headers[] = {
-      header("__dlq.errors.topic", input_.source.topic),
-      header("__dlq.errors.partition", partition),
-      header("__dlq.errors.offset", offset),
-      header("__dlq.errors.group", input_.group),
-      header("__dlq.errors.delivery.count", count),
-      header("__dlq.errors.message",
-             is_rejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold.")};
+  std::vector<HeaderView> headers;
+  for (const HeaderView& own : of_record) {
+    if (2 * headers.size() > input_.batch_size_max) break;  // a header takes two bytes, so the letter does not fit
+    // The record may be a dead letter itself.
+    if (!own.key.text().starts_with(kDeadLetterHeaderPrefix)) headers.push_back(own);
+  }
+  headers.insert(headers.end(),
+                 {header("__dlq.errors.topic", input_.source.topic), header("__dlq.errors.partition", partition),
+                  header("__dlq.errors.offset", offset), header("__dlq.errors.group", input_.group),
+                  header("__dlq.errors.delivery.count", count), header("__dlq.errors.message", message())});
   letter.headers = headers;
   const bool fits = builder_.uncompressed_size() + BatchBuilder::record_size_max(letter) <= input_.batch_size_max;
   if (!fits || builder_.uncompressed_size() >= kDeadLettersSize) {

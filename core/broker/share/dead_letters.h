@@ -2,6 +2,7 @@
 // attempts. The broker writes them without asking ACLs, so their topic must have opted in.
 #pragma once
 
+#include <map>
 #include <span>
 #include <string>
 #include <vector>
@@ -13,11 +14,20 @@
 
 namespace ottla {
 
+// Why a consumer has rejected records, in its own words.
+struct RejectionReason {
+  Offset first;
+  Offset end;
+  std::string text;
+};
+using RejectionReasons = std::map<Offset, RejectionReason>;  // by their `end`
+
 struct DeadLetterSource {
   std::string_view group;
   const ShareSettings& settings;
   Log& log;
   SliceReader& reader;
+  const RejectionReasons& reasons;
 };
 
 // Makes one batch of letters for the first of the due records. It is a job because it may have much to decompress.
@@ -35,6 +45,7 @@ class DeadLetterJob final : public Job {
     std::vector<UnfinishedRange> due;
     Offset bare_end;  // the records below it get no key and no value
     Bytes stored{};   // the log's batches from there on
+    RejectionReasons reasons{};
   };
   explicit DeadLetterJob(Input input);
   // Checks the topic and reads the log. Null: a cold read runs. The error tells operators what is wrong.
@@ -56,7 +67,8 @@ class DeadLetterJob final : public Job {
   [[nodiscard]] bool wants_below(Offset end) const { return !due_.empty() && next_ < end; }
   void add_bare(Offset end);
   bool add_copies(const BatchView& source);
-  void add(RecordToAppend letter);
+  void add(RecordToAppend letter, HeadersView of_record = {});
+  [[nodiscard]] std::string_view message() const;
   void advance();
 
   const Input input_;

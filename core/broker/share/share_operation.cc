@@ -29,8 +29,9 @@ bool ShareOperation::check_request(size_t partition_count) {
          refuse(ErrorCode::invalid_request, "The request names more partitions than a share session can have.");
 }
 
-void ShareOperation::read_batch(Part& part, int64_t first, int64_t last, wire::Array<int8_t> types, bool may_renew) {
+void ShareOperation::read_batch(Part& part, const Batch& batch, bool may_renew) {
   using Verdict = SharePartition::Verdict;
+  const auto& [first, last, types, is_unstarted, reason] = batch;
   const auto malformed = [&](std::string_view why) { part.acknowledge_error = {ErrorCode::invalid_request, why}; };
   auto& list = part.acknowledgements;
   part.has_acknowledgements = true;
@@ -43,14 +44,18 @@ void ShareOperation::read_batch(Part& part, int64_t first, int64_t last, wire::A
   }
   Offset from(first);
   for (const int8_t type : types) {
-    const auto verdict = static_cast<Verdict>(type);
+    auto verdict = static_cast<Verdict>(type);
     if (verdict < Verdict::gap || verdict > Verdict::renew) return malformed("An acknowledge type must be 0 to 4.");
     if (verdict == Verdict::renew && !may_renew) return malformed("The acknowledge type Renew needs IsRenewAck.");
+    if (verdict == Verdict::release && is_unstarted) verdict = Verdict::unstarted;
     if (list.empty() || list.back().end != from || list.back().verdict != verdict)
       list.push_back({from, from, verdict});
     from += types.size() == 1 ? count : 1;
     list.back().end = from;
   }
+  if (reason.empty()) return;
+  if (reason.size() > limits::kRecordErrorSizeMax) return malformed("The reason of a rejection is too long.");
+  part.reasons.push_back({Offset(first), from, std::string(reason)});
 }
 
 bool ShareOperation::continue_session(int32_t epoch) {
@@ -77,6 +82,7 @@ void ShareOperation::acknowledge() {
   for (auto& [id, part] : parts_) {
     if (part.has_acknowledgements) part.acknowledge_error = acknowledge(id, part);
     part.acknowledgements = std::vector<SharePartition::Acknowledgement>();  // a fetch may wait for long
+    part.reasons = std::vector<RejectionReason>();
   }
 }
 
@@ -87,8 +93,11 @@ ShareOperation::Refusal ShareOperation::acknowledge(const ShareTopicPartition& i
   SharePartition* state = leader.change();
   if (state == nullptr) return {ErrorCode::invalid_record_state, "The session holds no records of the partition."};
   services_.budget.spend(1 + static_cast<int64_t>((state->ranges().size() + part.acknowledgements.size()) / 64));
+  const int64_t dropped_before = state->dropped().count;
   const auto save = state->acknowledge(session_->id, part.acknowledgements, services_.now);
   if (!save.ok()) return save.error();
+  part.dropped = {state->dropped().count - dropped_before, state->dropped().last};
+  for (RejectionReason& reason : part.reasons) leader.keep(std::move(reason));
   part.awaits_confirmation = !state->is_committed(*save);
   await_save(part, leader, *save);
   return {};

@@ -25,7 +25,9 @@ class ShareOperation : public ShareWaiter, public std::enable_shared_from_this<S
     SharePartitionLeader* leader = nullptr;  // pinned
     bool has_acknowledgements = false;
     std::vector<SharePartition::Acknowledgement> acknowledgements;
+    std::vector<RejectionReason> reasons;
     bool awaits_confirmation = false;  // of the acknowledgements
+    SharePartition::Dropped dropped;   // by the acknowledgements
     Refusal acknowledge_error;
     ErrorCode fetch_error = ErrorCode::none;
     Acquisition acquisition;
@@ -62,7 +64,14 @@ class ShareOperation : public ShareWaiter, public std::enable_shared_from_this<S
   void on_available(SharePartitionLeader&) override {}
   void on_save_ended(SharePartitionLeader& partition, bool is_committed) override;
   bool check_request(size_t partition_count);
-  static void read_batch(Part& part, int64_t first, int64_t last, wire::Array<int8_t> types, bool may_renew);
+  struct Batch {
+    int64_t first;
+    int64_t last;
+    wire::Array<int8_t> types;
+    bool is_unstarted;
+    std::string_view reason;
+  };
+  static void read_batch(Part& part, const Batch& batch, bool may_renew);
   Refusal acknowledge(const ShareTopicPartition& id, Part& part);
   [[nodiscard]] int32_t lock_duration_ms() const;
   [[nodiscard]] CurrentLeader current_leader(const ShareTopicPartition& id) const;
@@ -81,7 +90,10 @@ bool ShareOperation::read_request(const Request& request) {
     for (const auto& partition : topic.partitions) {
       Part& part = parts_[{topic.topic_id, PartitionIndex(partition.partition_index)}];
       for (const auto& batch : partition.acknowledgement_batches) {
-        read_batch(part, batch.first_offset, batch.last_offset, batch.acknowledge_types, request.is_renew_ack);
+        read_batch(part,
+                   {batch.first_offset, batch.last_offset, batch.acknowledge_types, batch.ottla_is_unstarted,
+                    batch.ottla_reason.view()},
+                   request.is_renew_ack);
       }
     }
   }
@@ -104,6 +116,10 @@ Response ShareOperation::make_response(Fill fill) {
   for (auto& [id, part] : parts_) {
     partition->partition_index = id.second.value();
     fill(part, *partition);
+    if (part.dropped.count > 0 && part.acknowledge_error.error == ErrorCode::none) {
+      partition->ottla_dropped_count = part.dropped.count;
+      partition->ottla_dropped_last = part.dropped.last.value();
+    }
     if (part.fetch_error == ErrorCode::not_leader_or_follower ||
         part.acknowledge_error.error == ErrorCode::not_leader_or_follower) {
       const CurrentLeader hint = current_leader(id);

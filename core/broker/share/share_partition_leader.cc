@@ -6,7 +6,6 @@
 #include "core/broker/metrics.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/peers/share_router.h"
-#include "core/broker/share/dead_letters.h"
 #include "core/log/read/offset_for_time.h"
 #include "core/share/truncation.h"
 
@@ -105,6 +104,11 @@ void SharePartitionLeader::await_save(SaveSequence save, std::shared_ptr<ShareWa
   request_poll();
 }
 
+void SharePartitionLeader::keep(RejectionReason reason) {
+  const Offset end = reason.end;
+  if (state_->is_dead(end - 1)) reasons_.try_emplace(end, std::move(reason));
+}
+
 // --- The replica
 
 // Brings the state up to date with the image, the settings and the log's start.
@@ -135,6 +139,7 @@ void SharePartitionLeader::drop() {
   must_reload_ |= state_.has_value() && settings_.rules.has_dead_letters && !state_->is_idle();
   acquirer_.reset();
   state_.reset();
+  reasons_.clear();
   loaded_.reset();
   is_loading_ = false;
   load_error_ = ErrorCode::none;
@@ -265,6 +270,7 @@ void SharePartitionLeader::poll() {
   prepare_dead_letters(replica.value()->log());
   save(replica.value()->log());
   poll_at(std::min(state_->next_deadline(), next_token_check_));
+  report_dropped(**replica);
   std::ranges::transform(context_.outcomes, state_->take_counts(), context_.outcomes.begin(), std::plus());
   context_.budget.spend(static_cast<int64_t>(state_->ranges().size() / 64));
 }
@@ -327,10 +333,12 @@ void SharePartitionLeader::save(const Log& log) {
 void SharePartitionLeader::prepare_dead_letters(Log& log) {
   constexpr Duration kWaitForOthers = Duration::from_ms(20);
   if (now() < next_dead_letters_) return poll_at(next_dead_letters_);
+  std::erase_if(reasons_, [this](const auto& reason) { return !state_->is_dead(reason.first - 1); });
   const std::vector<UnfinishedRange> due = state_->due_dead_letters();
   if (due.empty()) return (void)state_->set_dead_letter_problem("");
   if (context_.dead_letter_write_count >= limits::kDeadLetterWritesMax) return poll_at(now() + kWaitForOthers);
-  auto job = DeadLetterJob::prepare(context_.services, {key_.group, settings_, log, dead_letter_reader_}, due);
+  auto job =
+      DeadLetterJob::prepare(context_.services, {key_.group, settings_, log, dead_letter_reader_, reasons_}, due);
   if (!job.ok()) return report_dead_letter_problem(job.error());
   if (*job == nullptr) return;
   context_.budget.spend(8 + static_cast<int64_t>(job.value()->input().stored.size() / 4096));
@@ -362,6 +370,16 @@ void SharePartitionLeader::report_dead_letter_problem(const std::string& problem
   if (!state_->set_dead_letter_problem(problem) || !context_.warnings.try_acquire(now())) return;
   context_.services.sink->warn("dead letters cannot be written, so their records stay unfinished",
                                {{"group", key_.group}, {"reason", problem}});
+}
+
+void SharePartitionLeader::report_dropped(const Replica& replica) {
+  const SharePartition::Dropped dropped = state_->dropped();
+  if (dropped.count == 0 || !context_.warnings.try_acquire(now())) return;
+  context_.services.sink->warn("a share group has given records up, and has no dead-letter topic",
+                               {{"group", key_.group},
+                                {"partition", replica.partition().text()},
+                                {"count", dropped.count},
+                                {"last_offset", dropped.last.value()}});
 }
 
 }  // namespace ottla

@@ -9,12 +9,12 @@
 #include <optional>
 #include <vector>
 
+#include "core/broker/share/dead_letters.h"
 #include "core/broker/share/record_acquirer.h"
 #include "core/broker/share/share_context.h"
 
 namespace ottla {
 
-class DeadLetterJob;
 class Replica;
 
 // A request that waits.
@@ -57,6 +57,8 @@ class SharePartitionLeader {
   // Rises when the state is dropped.
   [[nodiscard]] uint64_t generation() const { return *generation_; }
   void await_save(SaveSequence save, std::shared_ptr<ShareWaiter> waiter);
+  // Keeps a reason until the dead letters of its records are written. It is not saved. The state must be loaded.
+  void keep(RejectionReason reason);
 
   // --- For the owner
   void request_poll();
@@ -93,6 +95,7 @@ class SharePartitionLeader {
   void prepare_dead_letters(Log& log);
   void send_dead_letters(const DeadLetterJob& letters);
   void report_dead_letter_problem(const std::string& problem);
+  void report_dropped(const Replica& replica);
   void poll_at(Instant at);
   [[nodiscard]] Instant now() const { return context_.services.now; }
 
@@ -114,6 +117,7 @@ class SharePartitionLeader {
   bool is_busy_ = false;
   Instant next_save_;
   Instant next_token_check_;
+  RejectionReasons reasons_;
   SliceReader dead_letter_reader_;
   Instant next_dead_letters_;  // never() while some are in flight
 

@@ -7,7 +7,8 @@ namespace {
 
 void append_merged(std::vector<HeldRecords::Acknowledgement>& all,
                    const HeldRecords::Acknowledgement& acknowledgement) {
-  if (!all.empty() && all.back().end == acknowledgement.first && all.back().outcome == acknowledgement.outcome) {
+  if (!all.empty() && all.back().end == acknowledgement.first && all.back().outcome == acknowledgement.outcome &&
+      all.back().reason == acknowledgement.reason) {
     all.back().end = acknowledgement.end;
   } else {
     all.push_back(acknowledgement);
@@ -22,7 +23,7 @@ void HeldRecords::add(const Lock& lock) {
   count_ += lock.end - lock.first;
 }
 
-int64_t HeldRecords::remove(Offset first, Offset end, const Outcome* outcome) {
+int64_t HeldRecords::remove(Offset first, Offset end, const Outcome* outcome, std::string_view reason) {
   if (first >= end) return 0;
   const int64_t before = count_;
   auto at = std::ranges::upper_bound(locks_, first, {}, &Lock::end);
@@ -31,7 +32,7 @@ int64_t HeldRecords::remove(Offset first, Offset end, const Outcome* outcome) {
     below.end = std::max(first, at->first);
     at->first = std::min(end, at->end);
     count_ -= at->first - below.end;
-    if (outcome != nullptr) append_merged(acknowledgements_, {below.end, at->first, *outcome});
+    if (outcome != nullptr) append_merged(acknowledgements_, {below.end, at->first, *outcome, std::string(reason)});
     if (at->first == at->end) at = locks_.erase(at);
     if (below.first < below.end) at = locks_.insert(at, below) + 1;
   }

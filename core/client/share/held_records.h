@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/base/time.h"
@@ -12,8 +14,8 @@ namespace ottla {
 
 class HeldRecords {
  public:
-  // The protocol's acknowledge types.
-  enum class Outcome : int8_t { gap = 0, accept = 1, release = 2, reject = 3, renew = 4 };
+  // The protocol's acknowledge types, and `unstarted`: a release that only Ottla does not count as an attempt.
+  enum class Outcome : int8_t { gap = 0, accept = 1, release = 2, reject = 3, renew = 4, unstarted = 5 };
 
   struct Lock {
     Offset first;
@@ -25,13 +27,16 @@ class HeldRecords {
     Offset first;
     Offset end;
     Outcome outcome;
+    std::string reason{};  // of a reject
   };
 
   // Replaces older locks on the same offsets.
   void add(const Lock& lock);
   // Both give up the locks in this range, and return how many there were.
-  int64_t acknowledge(Offset first, Offset end, Outcome outcome) { return remove(first, end, &outcome); }
-  int64_t forget(Offset first, Offset end) { return remove(first, end, nullptr); }
+  int64_t acknowledge(Offset first, Offset end, Outcome outcome, std::string_view reason = {}) {
+    return remove(first, end, &outcome, reason);
+  }
+  int64_t forget(Offset first, Offset end) { return remove(first, end, nullptr, {}); }
   void renew(Instant expires_at);
 
   [[nodiscard]] bool contains(Offset offset) const;
@@ -42,7 +47,7 @@ class HeldRecords {
   std::vector<Acknowledgement> take_acknowledgements();
 
  private:
-  int64_t remove(Offset first, Offset end, const Outcome* outcome);
+  int64_t remove(Offset first, Offset end, const Outcome* outcome, std::string_view reason);
 
   std::vector<Lock> locks_;  // they ascend and do not overlap
   int64_t count_ = 0;

@@ -25,8 +25,10 @@ std::span<Batch> acknowledgement_batches(const std::vector<HeldRecords::Acknowle
   const auto batches = arena.array<Batch>(all.size());
   const auto types = arena.array<int8_t>(all.size());
   for (size_t i = 0; i < all.size(); ++i) {
-    types[i] = static_cast<int8_t>(all[i].outcome);
-    batches[i] = {all[i].first.value(), all[i].end.value() - 1, types.subspan(i, 1)};
+    const bool is_unstarted = all[i].outcome == HeldRecords::Outcome::unstarted;
+    types[i] = static_cast<int8_t>(is_unstarted ? HeldRecords::Outcome::release : all[i].outcome);
+    batches[i] = {all[i].first.value(), all[i].end.value() - 1, types.subspan(i, 1), is_unstarted,
+                  std::string_view(all[i].reason)};
   }
   return batches;
 }
@@ -132,7 +134,12 @@ void LeaderSession::flush(bool at_once) {
 bool LeaderSession::close() {
   // A fetch that only waits for records ends with its connection.
   if (is_fetching()) return first_sent_ == kNoSequence && first_unsent_ == kNoSequence && held_count() == 0;
-  if (epoch_ != 0 && can_send()) send_acknowledge(Request::close);
+  if (epoch_ != 0 && can_send()) {
+    // The end of the session would release them, too. But only the response to a release tells which ones have died.
+    for (auto& [name, partition] : partitions_)
+      partition.held.acknowledge(Offset(0), Offset(INT64_MAX), HeldRecords::Outcome::release);
+    send_acknowledge(Request::close);
+  }
   return epoch_ == 0;
 }
 
@@ -156,6 +163,8 @@ void LeaderSession::on_response(const ClientResponse& raw_response) {
     for (const auto& data : topic.partitions) {
       Entry* entry = find(topic.topic_id, data.partition_index);
       if (entry == nullptr) continue;
+      if (data.ottla_dropped_count > 0)
+        report_dropped(*entry, data.ottla_dropped_count, Offset(data.ottla_dropped_last));
       if constexpr (std::is_same_v<Response, wire::ShareFetchResponse>) {
         on_acknowledged(*entry, error_from_wire(data.acknowledge_error_code), kind);
         on_fetched(*entry, data, raw_response.frame);
@@ -181,6 +190,12 @@ void LeaderSession::on_acknowledged(Entry& entry, ErrorCode error, Request kind)
   if (error != ErrorCode::none) return lose_sent(entry, error);
   if (kind == Request::renew) entry.second.held.renew(network_.now() + lock_duration_);
   entry.second.sent.clear();
+}
+
+void LeaderSession::report_dropped(const Entry& entry, int64_t count, Offset last) {
+  const auto& sent = entry.second.sent;
+  const auto of_last = std::ranges::upper_bound(sent, last, {}, &HeldRecords::Acknowledgement::end);
+  listener_.on_dropped({entry.first, count, last, of_last == sent.end() ? std::string() : of_last->reason});
 }
 
 void LeaderSession::on_fetched(Entry& entry, const wire::ShareFetchResponse::Partition& data, const Bytes& frame) {
@@ -209,9 +224,9 @@ void LeaderSession::back_off(ErrorCode error, std::string_view topic) {
 // --- Locks
 
 int64_t LeaderSession::acknowledge(const TopicPartition& partition, Offset first, Offset end,
-                                   HeldRecords::Outcome outcome, uint64_t sequence) {
+                                   HeldRecords::Outcome outcome, uint64_t sequence, std::string_view reason) {
   const auto at = partitions_.find(partition);
-  const int64_t count = at == partitions_.end() ? 0 : at->second.held.acknowledge(first, end, outcome);
+  const int64_t count = at == partitions_.end() ? 0 : at->second.held.acknowledge(first, end, outcome, reason);
   if (count == 0) return 0;
   first_unsent_ = std::min(first_unsent_, sequence);
   flush_at_ = std::min(flush_at_, network_.now() + kAcknowledgementLinger);

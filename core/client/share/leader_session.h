@@ -7,6 +7,7 @@
 
 #include <map>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -39,6 +40,14 @@ struct LostRecords {
   std::string_view reason;  // a static text
 };
 
+// Records that are dead after an acknowledgement, in a group without a dead-letter topic. Only Ottla reports them.
+struct DroppedRecords {
+  TopicPartition partition;
+  int64_t count;
+  Offset last;
+  std::string reason;  // for which the caller has rejected the last one
+};
+
 class LeaderSession {
  public:
   static constexpr wire::Version kVersion = 2;  // the first with renewals and an exact limit of records
@@ -48,6 +57,7 @@ class LeaderSession {
     virtual ~Listener() = default;
     virtual void on_acquired(AcquiredFetch acquired) = 0;
     virtual void on_lost(const LostRecords& lost) = 0;
+    virtual void on_dropped(DroppedRecords dropped) = 0;
     // A request or one of its partitions has failed. The topic is empty for the whole request.
     virtual void on_error(ErrorCode error, std::string_view topic) = 0;
   };
@@ -67,7 +77,7 @@ class LeaderSession {
 
   // Returns how many records of the range it held. `sequence` rises from call to call.
   int64_t acknowledge(const TopicPartition& partition, Offset first, Offset end, HeldRecords::Outcome outcome,
-                      uint64_t sequence);
+                      uint64_t sequence, std::string_view reason = {});
   // Whether all acknowledgements up to this one are confirmed or have failed.
   [[nodiscard]] bool has_settled(uint64_t sequence) const { return sequence < std::min(first_unsent_, first_sent_); }
   // Sends the pending acknowledgements in a request of their own, if they are due or `at_once` is set.
@@ -111,6 +121,7 @@ class LeaderSession {
   template <class Response>
   void on_response(const ClientResponse& raw_response);
   void on_acknowledged(Entry& entry, ErrorCode error, Request kind);
+  void report_dropped(const Entry& entry, int64_t count, Offset last);
   void on_fetched(Entry& entry, const wire::ShareFetchResponse::Partition& data, const Bytes& frame);
   Entry* find(const TopicId& topic_id, int32_t index);
   void check_locks(Entry& entry);

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/utf8.h"
+#include "core/model/limits.h"
+
 namespace ottla {
 namespace {
 
@@ -14,6 +17,16 @@ std::string share_error_text(ErrorCode error) {
   if (error == ErrorCode::group_id_not_found) return "it is not a share group; give the queue a group of its own";
   if (error == ErrorCode::unsupported_version) return "queues need share groups, as Apache Kafka has them since 4.2";
   return std::string(error_info(error).description);
+}
+
+// Cuts between two characters, and marks the cut.
+std::string cut_rejection_reason(std::string_view reason) {
+  constexpr std::string_view kMark = "...";
+  if (reason.size() <= limits::kRecordErrorSizeMax) return std::string(reason);
+  size_t size = 0;
+  for (size_t next = 0; next + kMark.size() <= limits::kRecordErrorSizeMax; next += utf8_step(reason.substr(next)).size)
+    size = next;
+  return std::string(reason.substr(0, size)).append(kMark);
 }
 
 }  // namespace
@@ -170,12 +183,13 @@ void ShareConsumer::on_lost(const LostRecords& lost) {
 
 // --- Acknowledging and closing
 
-bool ShareConsumer::acknowledge(const TopicPartition& partition, Offset offset, Outcome outcome) {
+bool ShareConsumer::acknowledge(const TopicPartition& partition, Offset offset, Outcome outcome,
+                                std::string_view reason) {
   int64_t count = 0;
   // After a failover, both the old and the new leader's session may hold the record.
   for (auto& [leader, session] : sessions_) {
     if (session.holds(partition, offset))
-      count += session.acknowledge(partition, offset, offset + 1, outcome, ++sequence_);
+      count += session.acknowledge(partition, offset, offset + 1, outcome, ++sequence_, cut_rejection_reason(reason));
   }
   return count > 0;
 }
@@ -206,6 +220,12 @@ void ShareConsumer::close(Duration timeout) {
 }
 
 void ShareConsumer::continue_close() {
+  for (const AcquiredFetch& acquired : std::exchange(buffer_, {})) {
+    LeaderSession& session = sessions_.find(acquired.leader)->second;
+    for (const auto& range : acquired.ranges)
+      session.acknowledge(acquired.fetched.partition, Offset(range.first_offset), Offset(range.last_offset + 1),
+                          Outcome::unstarted, ++sequence_);
+  }
   bool are_closed = true;
   for (auto& [leader, session] : sessions_) are_closed &= session.close();
   // A member that fails to leave holds no record back, so that is not worth a long wait.

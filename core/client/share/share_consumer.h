@@ -6,7 +6,7 @@
 //   consumer.acknowledge(partition, offset, ShareConsumer::Outcome::accept);
 //
 // It fetches only on request, and from one leader at a time. A record that is fetched ahead would lie idle here while
-// other members have nothing to do, and giving it back would cost it a delivery attempt.
+// other members have nothing to do, and giving it back would cost it a delivery attempt on Apache Kafka.
 //
 // It renews locks at half their duration, for up to max.poll.interval.ms.
 #pragma once
@@ -46,9 +46,10 @@ class ShareConsumer final : LeaderSession::Listener {
   ConsumerError take_error() { return std::exchange(error_, {}); }
   // The caller must take them regularly.
   std::vector<LostRecords> take_lost() { return std::exchange(lost_, {}); }
+  std::vector<DroppedRecords> take_dropped() { return std::exchange(dropped_, {}); }
 
-  // False if it does not hold the record.
-  bool acknowledge(const TopicPartition& partition, Offset offset, Outcome outcome);
+  // False if it does not hold the record. The reason of a reject is cut to limits::kRecordErrorSizeMax bytes.
+  bool acknowledge(const TopicPartition& partition, Offset offset, Outcome outcome, std::string_view reason = {});
   [[nodiscard]] bool holds(const TopicPartition& partition, Offset offset) const;
   // Whether a tick is due soon to send acknowledgements. It will see those that follow, too.
   [[nodiscard]] bool is_lingering() const;
@@ -56,6 +57,7 @@ class ShareConsumer final : LeaderSession::Listener {
   // first records that were lost since the last commit.
   void commit(std::function<void(ErrorCode)> done) { commits_.push_back({sequence_, std::move(done)}); }
   // Sends the acknowledgements, releases all other records, and leaves the group. It gives up after the timeout.
+  // The records that the caller has not taken are released as unstarted.
   void close(Duration timeout);
   // Closes its connections at once.
   void abandon();
@@ -74,6 +76,7 @@ class ShareConsumer final : LeaderSession::Listener {
 
   void on_acquired(AcquiredFetch acquired) override;
   void on_lost(const LostRecords& lost) override;
+  void on_dropped(DroppedRecords dropped) override { dropped_.push_back(std::move(dropped)); }
   void on_error(ErrorCode error, std::string_view topic) override;
   void fail(ErrorCode error, const std::string& what);
   void check_membership();
@@ -102,6 +105,7 @@ class ShareConsumer final : LeaderSession::Listener {
   std::deque<Commit> commits_;
   ErrorCode commit_error_ = ErrorCode::none;
   std::vector<LostRecords> lost_;
+  std::vector<DroppedRecords> dropped_;
   ConsumerError error_;
   Instant close_deadline_ = Instant::never();
   bool is_closed_ = false;

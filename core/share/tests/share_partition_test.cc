@@ -87,13 +87,14 @@ class History {
     if (records_.empty()) return;
     const int64_t first = std::next(records_.begin(), below(std::ssize(records_)))->first;
     const int64_t end = first + 1 + below(3);
-    const SharePartition::Acknowledgement acknowledgement{Offset(first), Offset(end), static_cast<Verdict>(below(5))};
+    const SharePartition::Acknowledgement acknowledgement{Offset(first), Offset(end), static_cast<Verdict>(below(6))};
     bool is_held = true;
     for (int64_t at = first; at < end; ++at) is_held &= records_.contains(at) && records_[at].holder == session;
     EXPECT_EQ(real_.acknowledge(session, {&acknowledgement, 1}, now_).ok(), is_held);
     for (int64_t at = first; at < end && is_held; ++at) {
       switch (acknowledgement.verdict) {
         case Verdict::release: release(records_[at]); break;
+        case Verdict::unstarted: records_[at] = {records_[at].count - 1}; break;
         case Verdict::renew: records_[at].until = now_ + kRules.lock_duration; break;
         default: records_[at].is_finished = true;
       }

@@ -15,10 +15,16 @@ struct ShareAcknowledgeRequest {
     int64_t first_offset = 0;
     int64_t last_offset = 0;          // inclusive
     Array<int8_t> acknowledge_types;  // one for all or one each: 0 gap, 1 accept, 2 release, 3 reject, 4 renew
+    bool ottla_is_unstarted = false;  // for a release: the work never began, so the attempt does not count
+    String ottla_reason = {};         // for a reject: the message of the dead letters
 
     static constexpr auto fields() {
       using M = AcknowledgementBatch;
-      return wire::fields(field<&M::first_offset>(), field<&M::last_offset>(), field<&M::acknowledge_types>());
+      return wire::fields(field<&M::first_offset>(),
+                          field<&M::last_offset>(),
+                          field<&M::acknowledge_types>(),
+                          field<&M::ottla_is_unstarted>().tagged(kFirstOttlaTag),
+                          field<&M::ottla_reason>().tagged(kFirstOttlaTag + 1));
     }
   };
 
@@ -76,13 +82,17 @@ struct ShareAcknowledgeResponse {
     int16_t error_code = 0;
     Nullable<String> error_message;
     LeaderIdAndEpoch current_leader;  // set with NOT_LEADER_OR_FOLLOWER
+    int64_t ottla_dropped_count = 0;  // records that the acknowledgements have left dead, without a dead letter
+    int64_t ottla_dropped_last = 0;   // the last one's offset
 
     static constexpr auto fields() {
       using M = Partition;
       return wire::fields(field<&M::partition_index>(),
                           field<&M::error_code>(),
                           field<&M::error_message>().nullable(),
-                          field<&M::current_leader>());
+                          field<&M::current_leader>(),
+                          field<&M::ottla_dropped_count>().tagged(kFirstOttlaTag),
+                          field<&M::ottla_dropped_last>().tagged(kFirstOttlaTag + 1));
     }
   };
 
