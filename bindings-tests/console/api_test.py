@@ -54,7 +54,7 @@ def test_an_operation_returns_what_the_program_prints_as_json(cluster, api, topi
         command = [OTTLA, *words, "--json", "--bootstrap-server", cluster.bootstrap_servers]
         printed = subprocess.run(command, capture_output=True, check=True).stdout
         assert result() == [json.loads(line) for line in printed.splitlines()] != []
-    assert json.loads(api.request("GET", "/api/v1/list_topics")[2]) == cluster.admin("list_topics")
+    assert json.loads(api.request("GET", "/api/v1/list_topics")[2]) == cluster.admin.run("list_topics")
 
 
 def test_the_reference_has_every_operation_with_its_arguments(api):
@@ -350,7 +350,7 @@ def test_the_activity_has_what_happened_before_anybody_looked():
             return sum(event["partitions"] or 1 for event in api.describe_activity()["events"] if event["kind"] == kind)
 
         assert eventually(lambda: (count("nodeDown"), count("isrShrink"), count("election")) == (1, 6, 2))
-        events = {event["kind"]: event for event in cluster.admin("describe_activity")["events"]}
+        events = {event["kind"]: event for event in cluster.admin.run("describe_activity")["events"]}
         assert (events["isrShrink"]["node"], events["isrShrink"]["topic"]) == (dead.number, "orders")
         assert abs(events["nodeDown"]["timestamp"] / 1000 - time.time()) < 120
         assert eventually(
@@ -375,7 +375,7 @@ def test_a_node_that_is_cut_off_does_not_bring_its_old_metadata_into_a_page(node
         others = {1, 2, 3} - {node}
         assert eventually(
             lambda: all(
-                node not in cluster.admin("metadata", {"node": other})["topics"][0]["partitions"][0]["isr"]
+                node not in cluster.admin.run("metadata", {"node": other})["topics"][0]["partitions"][0]["isr"]
                 for other in others
             )
         )

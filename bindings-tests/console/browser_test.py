@@ -252,7 +252,9 @@ def test_a_streams_group_shows_its_tasks(nodes, tab):
     join = {"groupId": "counter", "memberId": "m", "processId": "p", "rebalanceTimeoutMs": 60_000}
     join |= dict.fromkeys(("activeTasks", "standbyTasks", "warmupTasks"), [])
     join["topology"] = {"subtopologies": [{"subtopologyId": "0", "sourceTopics": ["words"]}]}
-    assert eventually(lambda: nodes.kafka.request("StreamsGroupHeartbeat", join, to="group counter")["activeTasks"])
+    assert eventually(
+        lambda: nodes.kafka.admin.send_request("StreamsGroupHeartbeat", join, to="group counter")["activeTasks"]
+    )
     tab.go("/groups/counter").sees("streams group", "words-1", "Standby tasks", "0_0, 0_1").audit()
 
 

@@ -221,7 +221,7 @@ def test_a_page_of_another_site_gets_nothing(cluster, api):
 
 def test_in_a_secure_embedded_cluster_faults_need_the_right_to_alter_it():
     with ottla.Cluster(secure=True) as cluster:
-        cluster.admin("set_password", {"user": "guest", "password": "guest"})
+        cluster.admin.run("set_password", {"user": "guest", "password": "guest"})
         guest = Api(cluster.console().url, logs_in=False).log_in(user="guest", password="guest")
         assert guest.status("fault/kill", {"node": 1}) == guest.status("fault/requests", {}) == 403
         password = re.search(r'password="(\w+)"', cluster.config.read_text())[1]
@@ -231,7 +231,7 @@ def test_in_a_secure_embedded_cluster_faults_need_the_right_to_alter_it():
             assert cluster.nodes[0].state == state
         acl = {"user": "guest", "operation": "alter", "type": "cluster"}
         for change, status in (("create_acl", 409), ("delete_acl", 403)):  # a permission counts from now on
-            cluster.admin(change, acl)
+            cluster.admin.run(change, acl)
             assert eventually(lambda: guest.status("fault/resume", {"node": 1}) == status)
 
 

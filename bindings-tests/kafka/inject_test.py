@@ -514,7 +514,9 @@ def test_faults_work_with_tls_and_sasl_and_the_log_has_no_secrets(mechanism):
             assert kafka.topic("a").send(b"hush").result(30).offset == 0
             names = ("ssl.key.password", "listener.name.x.plain.sasl.jaas.config")
             configs = [{"name": name, "value": "hush"} for name in names] + [{"name": "retention.ms", "value": "5"}]
-            kafka.request("IncrementalAlterConfigs", {"resources": [{"resourceType": 4, "configs": configs}]})
+            kafka.admin.send_request(
+                "IncrementalAlterConfigs", {"resources": [{"resourceType": 4, "configs": configs}]}
+            )
         assert [fault.hits for fault in lost] == [1, 1]
         steps = cluster.requests("SaslAuthenticate")
         assert {step.auth_bytes for step in steps} == {steps[-1].response.auth_bytes} == {"[hidden]"}

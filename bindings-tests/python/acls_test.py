@@ -32,7 +32,7 @@ class SecureCluster:
             "operation": operation,
             "permissionType": 3,
         }
-        assert self.cluster.request("CreateAcls", {"creations": [acl]})["results"][0]["errorCode"] == 0
+        assert self.cluster.admin.send_request("CreateAcls", {"creations": [acl]})["results"][0]["errorCode"] == 0
 
     def allow_nothing(self):
         everything = {
@@ -44,7 +44,10 @@ class SecureCluster:
             "operation": ANY,
             "permissionType": ANY,
         }
-        assert self.cluster.request("DeleteAcls", {"filters": [everything]})["filterResults"][0]["errorCode"] == 0
+        assert (
+            self.cluster.admin.send_request("DeleteAcls", {"filters": [everything]})["filterResults"][0]["errorCode"]
+            == 0
+        )
 
     def stays_quiet(self):
         """Whether the broker's log, which has a line for each denied request, gets no more of them."""

@@ -60,12 +60,14 @@ def test_an_expired_transactional_id_is_fatal_for_its_producer(cluster):
 def sizes(cluster):
     """The bytes that each node has of the topic t."""
     request = {"topics": [{"topic": "t", "partitions": [0]}]}
-    responses = [cluster.request("DescribeLogDirs", request, to=f"broker {node.number}") for node in cluster.nodes]
+    responses = [
+        cluster.admin.send_request("DescribeLogDirs", request, to=f"broker {node.number}") for node in cluster.nodes
+    ]
     return [response["results"][0]["topics"][0]["partitions"][0]["partitionSize"] for response in responses]
 
 
 def transaction_state(cluster):
-    response = cluster.request("DescribeTransactions", {"transactionalIds": ["x"]}, to="transaction x")
+    response = cluster.admin.send_request("DescribeTransactions", {"transactionalIds": ["x"]}, to="transaction x")
     [state] = response["transactionStates"]
     return state["transactionState"] or ottla.ErrorCode(state["errorCode"]).name
 
@@ -167,7 +169,7 @@ def test_a_transaction_times_out_and_holds_nothing_back(cluster):
 @one_node
 def test_a_partition_forgets_an_idle_producer_which_can_still_write(cluster):
     def producer_count():
-        response = cluster.request("DescribeProducers", {"topics": [{"name": "t", "partitionIndexes": [0]}]})
+        response = cluster.admin.send_request("DescribeProducers", {"topics": [{"name": "t", "partitionIndexes": [0]}]})
         return len(response["topics"][0]["partitions"][0]["activeProducers"])
 
     topic = create(cluster)

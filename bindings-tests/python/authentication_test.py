@@ -69,7 +69,10 @@ def test_an_outage_is_not_blamed_on_a_password_that_was_wrong_earlier():
         with pytest.raises(ottla.Error, match="SASL_AUTHENTICATION_FAILED"):
             kafka._client.connect(30_000)
         assert (
-            cluster.request("AlterUserScramCredentials", {"upsertions": [credential]})["results"][0]["errorCode"] == 0
+            cluster.admin.send_request("AlterUserScramCredentials", {"upsertions": [credential]})["results"][0][
+                "errorCode"
+            ]
+            == 0
         )
         kafka.topics()
         cluster.nodes[0].kill()
@@ -86,8 +89,14 @@ def test_a_new_controller_does_not_bring_the_first_password_back(tmp_path):
             node.kill()
             node.restart()
         with ottla.connect(cluster.bootstrap_servers, config=admin) as kafka:
-            assert "Remove the voter first" in kafka.request("UnregisterBroker", {"brokerId": 2})["errorMessage"]
-            assert "Remove the voter" in kafka.request("UnregisterController", {"controllerId": 2})["errorMessage"]
+            assert (
+                "Remove the voter first"
+                in kafka.admin.send_request("UnregisterBroker", {"brokerId": 2})["errorMessage"]
+            )
+            assert (
+                "Remove the voter"
+                in kafka.admin.send_request("UnregisterController", {"controllerId": 2})["errorMessage"]
+            )
 
 
 def test_a_log_directory_stays_secure(tmp_path):

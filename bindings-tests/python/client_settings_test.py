@@ -63,7 +63,9 @@ def test_a_loop_with_max_poll_records_reads_to_the_end(servers, numbers):
 
 def test_transaction_timeout_ms(servers, kafka, name, caplog):
     with ottla.connect(servers, transaction_timeout_ms=12_345) as own, own.transactional(name):
-        response = kafka.request("DescribeTransactions", {"transactionalIds": [name]}, to=f"transaction {name}")
+        response = kafka.admin.send_request(
+            "DescribeTransactions", {"transactionalIds": [name]}, to=f"transaction {name}"
+        )
         assert response["transactionStates"][0]["transactionTimeoutMs"] == 12_345
     assert caplog.text == ""
 

@@ -59,7 +59,7 @@ def values(topic):
 
 
 def ask_each_node(cluster, api, body):
-    return [cluster.request(api, body, to=f"broker {node.number}") for node in cluster.nodes]
+    return [cluster.admin.send_request(api, body, to=f"broker {node.number}") for node in cluster.nodes]
 
 
 def partitions_on_each_node(cluster, name):
@@ -136,7 +136,7 @@ def test_an_unclean_election_loses_records_that_a_consumer_has_read(three, topic
         with three.slow_follower(3, 600):
             topic.send_many([b"lost", b"too"])
             eventually(lambda: sorted(topic.partitions()[0].isr) == [1, 2])
-            assert len(three.request("Metadata", {"topics": []})["brokers"]) == 3
+            assert len(three.admin.send_request("Metadata", {"topics": []})["brokers"]) == 3
             assert [consumer.poll(SECONDS).value() for _ in range(3)] == [b"first", b"lost", b"too"]
             with pytest.raises(ottla.Error, match="node 2 is not behind"):
                 three.unclean_election(topic, to=2)
@@ -194,7 +194,7 @@ def test_a_member_revokes_in_a_rebalance_and_loses_its_partitions_in_an_eviction
 def heartbeats_of(cluster, api, group):
     def heartbeat(member_id, epoch, **fields):
         body = {"groupId": group, "memberId": member_id, "memberEpoch": epoch, **fields}
-        return cluster.request(api, body, to=f"group {group}")
+        return cluster.admin.send_request(api, body, to=f"group {group}")
 
     return heartbeat
 

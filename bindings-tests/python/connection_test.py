@@ -257,14 +257,15 @@ def test_a_topic_that_the_cluster_does_not_create_is_refused_at_once():
 
 
 def test_any_request_can_be_sent(kafka):
-    assert kafka.request("DescribeCluster")["brokers"][0]["host"] == "127.0.0.1"
+    assert kafka.admin.send_request("DescribeCluster")["brokers"][0]["host"] == "127.0.0.1"
     assert (
-        kafka.request("DescribeGroups", {"groups": ["nobody"]}, to="group nobody")["groups"][0]["groupId"] == "nobody"
+        kafka.admin.send_request("DescribeGroups", {"groups": ["nobody"]}, to="group nobody")["groups"][0]["groupId"]
+        == "nobody"
     )
     with pytest.raises(ottla.Error, match="there is no request Describe"):
-        kafka.request("Describe")
+        kafka.admin.send_request("Describe")
     with pytest.raises(ottla.Error, match="group: DescribeGroupsRequest has no such field"):
-        kafka.request("DescribeGroups", {"group": "nobody"})
+        kafka.admin.send_request("DescribeGroups", {"group": "nobody"})
 
 
 def test_a_cluster_offers_the_same():

@@ -61,11 +61,13 @@ def values(cluster, topic="t"):
 
 
 def partition_of(cluster, topic="t"):
-    return cluster.request("DescribeTopicPartitions", {"topics": [{"name": topic}]})["topics"][0]["partitions"][0]
+    return cluster.admin.send_request("DescribeTopicPartitions", {"topics": [{"name": topic}]})["topics"][0][
+        "partitions"
+    ][0]
 
 
 def directory_of(cluster, node):
-    return cluster.request("DescribeLogDirs", {"topics": None}, to=f"broker {node}")["results"][0]
+    return cluster.admin.send_request("DescribeLogDirs", {"topics": None}, to=f"broker {node}")["results"][0]
 
 
 @contextlib.contextmanager

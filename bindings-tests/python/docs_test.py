@@ -17,8 +17,9 @@ from helpers import ROOT
 PAGE = ROOT / "docs" / "guides" / "from-confluent-kafka.md"
 
 MAIN_METHODS = {
-    ottla.Cluster: "leader cut wait",
-    ottla.Connection: "topic create_topic delete_topic topics groups group consumer transactional request flush sql",
+    ottla.Admin: "run send_request",
+    ottla.Cluster: "leader cut wait reset",
+    ottla.Connection: "topic create_topic delete_topic topics groups group consumer transactional admin flush sql",
     ottla.Consumer: "subscribe assign poll seek commit",
     ottla.Consumption: "ack batches",
     ottla.Queue: "batches",
@@ -111,7 +112,7 @@ def test_the_tables_for_users_of_confluent_kafka_run_from_top_to_bottom():
         with names["kafka"], names["consumer"]:
             assert names["record"].value == {"id": 1} and len(names["batch"]) == 1
             assert len(names["orders"].partitions()) == 3
-            assert [config["value"] for config in names["response"]["results"][0]["configs"]] == ["3600000"]
+            assert [row["value"] for row in names["settings"] if row["name"] == "retention.ms"] == ["3600000"]
             assert cluster.topics() == ["orders", "refunds"]
 
 

@@ -30,7 +30,7 @@ def group(kafka, name):
 
 @pytest.fixture
 def new_broker(kafka):
-    versions = kafka.request("ApiVersions", {"clientSoftwareName": "test", "clientSoftwareVersion": "1"})
+    versions = kafka.admin.send_request("ApiVersions", {"clientSoftwareName": "test", "clientSoftwareVersion": "1"})
     if STREAMS_GROUP_DESCRIBE not in [api["apiKey"] for api in versions["apiKeys"]]:
         pytest.skip("this broker has no share groups and no streams groups")
 
@@ -96,7 +96,7 @@ def test_the_lag_of_a_share_group_counts_the_records_that_are_not_finished(
         ]
         assert f"{name} share stable" in command("list")
         assert f"Share group {name} is stable, with 1 member. Its total lag is 1." in command("describe", name)
-        assert "DELETE" in kafka.admin("describe_permissions", {"group": name})["group"]
+        assert "DELETE" in kafka.admin.run("describe_permissions", {"group": name})["group"]
         with pytest.raises(ottla.TimedOutError, match="1 offsets behind"):
             group.wait_until_caught_up(timeout=0)
         for change in (group.delete, lambda: group.reset("latest")):
@@ -127,7 +127,7 @@ def test_a_share_group_says_why_its_dead_letters_are_stuck(kafka, servers, group
 def test_a_streams_group_shows_its_tasks_and_their_inputs(new_broker, kafka, group, name, command):
     def heartbeat(epoch, **fields):
         body = {"groupId": name, "memberId": "member", "memberEpoch": epoch, **fields}
-        response = kafka.request("StreamsGroupHeartbeat", body, to=f"group {name}")
+        response = kafka.admin.send_request("StreamsGroupHeartbeat", body, to=f"group {name}")
         assert response["errorCode"] == 0, response
         return response
 
@@ -141,7 +141,7 @@ def test_a_streams_group_shows_its_tasks_and_their_inputs(new_broker, kafka, gro
     eventually(lambda: last["activeTasks"] or last.update(heartbeat(last["memberEpoch"])))
 
     assert [member.partitions for member in group.members()] == [[(name, 0), (name, 1), (narrow, 0)]]
-    assert sorted(kafka.admin("group_members", {"group": name})[0]["activeTasks"]) == ["0_0", "0_1"]
+    assert sorted(kafka.admin.run("group_members", {"group": name})[0]["activeTasks"]) == ["0_0", "0_1"]
     assert [(progress.topic, progress.lag) for progress in group.progress()] == [(name, 3), (name, 0), (narrow, 0)]
     shown = command("describe", name)
     assert f"Streams group {name} is stable, with 1 member. Its total lag is 3." in shown

@@ -28,7 +28,9 @@ def kill(*numbers):
 
 def cut_until_fenced(cluster):
     cluster.cut(1)
-    while any(1 in partition["isr"] for partition in cluster.admin("metadata", {"node": 2})["topics"][0]["partitions"]):
+    while any(
+        1 in partition["isr"] for partition in cluster.admin.run("metadata", {"node": 2})["topics"][0]["partitions"]
+    ):
         time.sleep(0.1)
 
 

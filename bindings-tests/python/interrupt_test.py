@@ -37,7 +37,7 @@ WAITS = {
     "commit": (f"{JOINED}; {GONE}", "records.commit()"),
     "wait_until_caught_up": ("", "kafka.group('nobody').wait_until_caught_up(timeout=1000)"),
     "connect": ("", "ottla.connect('127.0.0.1:1', timeout=1000)"),
-    "request": (GONE, "kafka.request('Metadata', timeout=1000)"),
+    "request": (GONE, "kafka.admin.send_request('Metadata', timeout=1000)"),
     "future": (GONE, "some.send(b'y').future().result()"),
     "create_topic": (GONE, "kafka.create_topic('other')"),
     "poll": (
@@ -84,7 +84,7 @@ def test_ctrl_c_in_a_consuming_loop_leaves_the_group(script):
 import ottla
 with ottla.Cluster() as cluster:
     cluster.topic("some").send(b"x").result()
-    members = lambda: cluster.request(
+    members = lambda: cluster.admin.send_request(
         "ConsumerGroupDescribe", {"groupIds": ["g"]}, to="group g"
     )["groups"][0]["members"]
     try:

@@ -99,7 +99,7 @@ def test_a_user_connects_with_tls_and_a_password():
     salted = base64.b64encode(hashlib.pbkdf2_hmac("sha256", password.encode(), b"salt", 4096)).decode()
     credential = {"name": "alice", "mechanism": 1, "iterations": 4096, "salt": "c2FsdA==", "saltedPassword": salted}
     with ottla.Cluster(secure=True) as cluster:
-        cluster.request("AlterUserScramCredentials", {"upsertions": [credential]})
+        cluster.admin.send_request("AlterUserScramCredentials", {"upsertions": [credential]})
         configuration = {
             "bootstrap.servers": cluster.bootstrap_servers,
             "security.protocol": "sasl_ssl",

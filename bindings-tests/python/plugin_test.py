@@ -274,3 +274,31 @@ def test_the_faults_of_a_fixture_last_as_long_as_it_does(run):
         assert [fault.id for fault in ottla_cluster.faults()] == [slow.id]
         assert len(ottla_cluster.requests("CreateTopics")) == 0 and ottla_cluster.topics() == []
     """)
+
+
+def test_an_asynchronous_test_gets_a_connection_in_its_own_loop(run):
+    run("""
+    import asyncio, ottla
+
+    used = []
+
+    @pytest.fixture
+    def anyio_backend():
+        return "asyncio"
+
+    @pytest.mark.anyio
+    async def test_with_a_plugin(ottla_aio, ottla_topic):
+        ottla_aio.topic(ottla_topic).send(b"tea")
+        assert len(await ottla_aio.topic(ottla_topic).read(count=1)) == 1
+        used.append(ottla_aio)
+
+    def test_without_one(ottla_aio):
+        async def main():
+            (await ottla_aio.create_topic("orders")).send(b"not awaited")
+
+        asyncio.run(main())
+
+    def test_it_was_flushed_and_closed(ottla_cluster, ottla_aio):
+        assert len(ottla_cluster.topic("orders").read()) == 1
+        assert "closed" in repr(used[0])
+    """)

@@ -3,6 +3,7 @@
 With --stress the first test has a million jobs, and a failover may pause for 500 ms, which needs an idle machine.
 """
 
+import asyncio
 import dataclasses
 import signal
 import time
@@ -10,7 +11,7 @@ import time
 import ottla
 import pytest
 import suite
-from helpers import SECONDS
+from helpers import SECONDS, eventually
 
 JOBS = suite.stress(10_000, 1_000_000)
 PAUSE_SECONDS = suite.stress(20, 0.5)
@@ -214,3 +215,66 @@ def test_no_job_is_lost_and_no_confirmed_one_returns_while_nodes_fail(partitions
                 asked_at = time.monotonic()
         print(f"the longest pause took {max(pauses[1:]):.3f} s")
         assert seen == set(range(120)) and max(pauses[1:]) < PAUSE_SECONDS
+
+
+@pytest.mark.parametrize("ending", ["stop", "exception", "no close"])
+def test_prefetched_jobs_lose_no_attempt_when_their_worker_ends(cluster, ending):
+    jobs = cluster.create_topic("jobs", 2, value="int")
+    for number in range(10):
+        jobs.send(number, partition=number % 2)
+    cluster.flush()
+    for _ in range(3):
+        queue = jobs.queue("workers", prefetch=10, attempts=2, backoff=0)
+        next(iter(queue)).done()
+        if ending == "stop":
+            queue.stop()
+            queue.close()
+        elif ending == "exception":
+            with pytest.raises(KeyError), queue:
+                raise KeyError
+        del queue
+    assert [job.attempt for job in jobs.queue("workers", follow=False)] == [1] * 7
+
+
+def test_a_dead_letter_has_the_headers_of_its_job_and_the_reason(cluster):
+    jobs, own = cluster.topic("jobs", value="int"), [("trace", b"1"), ("trace", None)]
+    reasons = ["no such customer", "", KeyError("id"), "\0\ud800", "ü" * 600]
+    for number in range(len(reasons)):
+        jobs.send(number, headers=[*own, ("__dlq.errors.offset", "of an earlier death")])
+    with jobs.queue("workers", follow=False, prefetch=10, dead_letters="dlq.jobs") as queue:
+        for job in queue:
+            pytest.raises(TypeError, job.reject, 7).match("reason: expects a str or an exception")
+            job.reject(reasons[job.value])
+    letters = sorted(cluster.topic("dlq.jobs", value="int").read(), key=lambda letter: letter.value)
+    assert [(letter.headers[:2], len(letter.headers)) for letter in letters] == [(own, 8)] * len(reasons)
+    assert [dict(letter.headers)["__dlq.errors.message"].decode() for letter in letters] == [
+        "no such customer",
+        "Offset rejected by client.",
+        "KeyError: 'id'",
+        "\\x00\\ud800",
+        "ü" * 498 + "...",
+    ]
+
+
+def test_a_job_that_dies_without_a_dead_letter_topic_is_logged(caplog):
+    lines = []
+    with ottla.Cluster(log=lambda _, line: lines.append(line)) as cluster:
+        jobs = cluster.topic("jobs", value="int")
+        jobs.send_many(range(2))
+
+        async def reject_first():
+            async with ottla.aio.connect(cluster.bootstrap_servers) as kafka:
+                async with kafka.topic(jobs).queue("workers", attempts=2, backoff=0) as queue:
+                    await (await queue.__aiter__().__anext__()).reject("no such customer")
+
+        asyncio.run(reject_first())
+        for _ in range(2):
+            with pytest.raises(KeyError), jobs.queue("workers") as queue:
+                next(iter(queue))
+                raise KeyError
+        eventually(lambda: sum("has no dead-letter topic" in line and "workers" in line for line in lines) == 2)
+        eventually(lambda: len(caplog.messages) == 2)
+    assert [message.partition("group workers: ")[2].rstrip('"') for message in caplog.messages] == [
+        "the job at offset 0 of jobs-0 is dead, and the group has no dead-letter topic: no such customer",
+        "the job at offset 1 of jobs-0 is dead, and the group has no dead-letter topic",
+    ]

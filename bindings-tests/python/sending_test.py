@@ -360,7 +360,7 @@ def test_the_first_record_for_a_new_partition_is_stored(servers, kafka, name):
                 await connection.topic(name).send(b"old")
                 kafka.topic(name).send(b"old").result()
                 growth = {"name": name, "count": count, "assignments": None}
-                kafka.request("CreatePartitions", {"topics": [growth], "timeoutMs": 30_000})
+                kafka.admin.send_request("CreatePartitions", {"topics": [growth], "timeoutMs": 30_000})
                 assert kafka.topic(name).send(b"new", partition=count - 1).result().offset == 0
                 assert (await connection.topic(name).send(b"new", partition=count - 1)).offset == 1
                 with pytest.raises(ottla.UnknownTopicError, match=f"has no partition {count}"):

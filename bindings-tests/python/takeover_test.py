@@ -86,7 +86,7 @@ def test_a_transactional_worker_leaves_for_good(servers, kafka, name, protocol):
 
 def test_the_consumers_of_one_transactional_worker_do_not_replace_each_other(servers, kafka, name):
     def instances():
-        [group] = kafka.request("ConsumerGroupDescribe", {"groupIds": [name]}, to=f"group {name}")["groups"]
+        [group] = kafka.admin.send_request("ConsumerGroupDescribe", {"groupIds": [name]}, to=f"group {name}")["groups"]
         return {member["memberId"]: member["instanceId"] for member in group["members"] if member["instanceId"]}
 
     kafka.topic(name).send_many([b"tea"])

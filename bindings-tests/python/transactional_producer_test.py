@@ -167,7 +167,10 @@ def test_a_transaction_takes_only_what_consume_returns(kafka):
 def test_transactions_of_older_clusters():
     with ottla.Cluster() as kafka:
         update = {"feature": "transaction.version", "maxVersionLevel": 1, "upgradeType": 2}
-        assert kafka.request("UpdateFeatures", {"timeoutMs": 10_000, "featureUpdates": [update]})["errorCode"] == 0
+        assert (
+            kafka.admin.send_request("UpdateFeatures", {"timeoutMs": 10_000, "featureUpdates": [update]})["errorCode"]
+            == 0
+        )
         kafka.create_topic("orders", partitions=3)
         with ottla.connect(kafka.bootstrap_servers) as connection, connection.transactional("older") as producer:
             orders = connection.topic("orders", value="int")

@@ -33,7 +33,7 @@ def get(url, path="/schemas/types", **headers):
 
 
 def told_url(kafka, **options):
-    return kafka.request("DescribeCluster", {"ottlaIncludeSchemaRegistryUrl": True}, **options).get(
+    return kafka.admin.send_request("DescribeCluster", {"ottlaIncludeSchemaRegistryUrl": True}, **options).get(
         "ottlaSchemaRegistryUrl", ""
     )
 
@@ -63,7 +63,7 @@ def node(folder, *words):
 def test_an_embedded_cluster_opens_the_port_when_asked():
     before = listening_count()
     with ottla.Cluster() as cluster, ottla.connect(cluster.bootstrap_servers) as kafka:
-        assert not kafka.request("DescribeCluster").get("ottlaSchemaRegistryUrl")
+        assert not kafka.admin.send_request("DescribeCluster").get("ottlaSchemaRegistryUrl")
         assert listening_count() == before + 1
         url = told_url(kafka)
         assert re.fullmatch(r"http://127\.0\.0\.1:\d+", url) and url == cluster.schema_registry_url
@@ -150,7 +150,7 @@ def test_the_program_takes_a_free_port_if_8081_is_taken(tmp_path):
 def test_nodes_on_threads_all_name_the_port_of_the_first(tmp_path):
     with node(tmp_path, "--nodes", "2", "--set", f"{LISTENER}=127.0.0.1:0") as (line, url):
         with ottla.connect(re.search(r"PLAINTEXT://([\d.:]+)", line)[1]) as kafka:
-            brokers = [broker["brokerId"] for broker in kafka.request("DescribeCluster")["brokers"]]
+            brokers = [broker["brokerId"] for broker in kafka.admin.send_request("DescribeCluster")["brokers"]]
             assert [told_url(kafka, to=f"broker {id}") for id in brokers] == [url, url]
         assert get(url)[0] == 200
 

@@ -22,7 +22,7 @@ ANY_PORT = {"ottla.schema.registry.listener": "127.0.0.1:0"}
 
 
 def topics_of(kafka):
-    return {topic["name"]: topic for topic in kafka.request("Metadata", {"topics": None})["topics"]}
+    return {topic["name"]: topic for topic in kafka.admin.send_request("Metadata", {"topics": None})["topics"]}
 
 
 def until(condition):
@@ -53,7 +53,7 @@ def test_only_a_write_that_succeeds_creates_the_topic():
 
 def test_clients_cannot_damage_the_topic():
     def error_of(api, body, member):
-        return cluster.request(api, body)[member][0]["errorCode"]
+        return cluster.admin.send_request(api, body)[member][0]["errorCode"]
 
     def policy(operation, value):
         configs = [{"name": "cleanup.policy", "configOperation": operation, "value": value}]
@@ -71,7 +71,9 @@ def test_clients_cannot_damage_the_topic():
             assert error_of("IncrementalAlterConfigs", change, "responses") == ottla.ErrorCode.INVALID_CONFIG
         replaced = {"resources": [{"resourceType": 2, "resourceName": TOPIC, "configs": []}]}
         assert error_of("AlterConfigs", replaced, "responses") == ottla.ErrorCode.INVALID_CONFIG
-        shortened = cluster.request("DeleteRecords", {"topics": [{"name": TOPIC, "partitions": [{"offset": 1}]}]})
+        shortened = cluster.admin.send_request(
+            "DeleteRecords", {"topics": [{"name": TOPIC, "partitions": [{"offset": 1}]}]}
+        )
         assert shortened["topics"][0]["partitions"][0]["errorCode"]
         # Kafka lets this client id write to internal topics.
         with ottla.connect(cluster.bootstrap_servers, client_id="__admin_client") as kafka:

@@ -272,7 +272,9 @@ def test_topics_without_schemas_leave_the_registry_alone(shell):
     assert sockets() == before
     assert shell("schema", "list") == "There are no subjects.\n"
     with ottla.connect(shell.cluster.bootstrap_servers) as kafka:
-        assert [topic["name"] for topic in kafka.request("Metadata", {"topics": None})["topics"]] == ["plain"]
+        assert [topic["name"] for topic in kafka.admin.send_request("Metadata", {"topics": None})["topics"]] == [
+            "plain"
+        ]
 
 
 def test_the_option_names_another_registry(shell, tmp_path):

@@ -100,7 +100,7 @@ def test_a_copy_forgets_deleted_records_and_misses_no_tombstone(kafka, polled, m
     kafka.sql(f"{PRICES}; INSERT INTO prices VALUES ('tea', 1), ('milk', 2)")
     assert len(prices(kafka)) == 2
     first = {"name": "prices", "partitions": [{"partitionIndex": 0, "offset": 1}]}
-    kafka.request("DeleteRecords", {"topics": [first], "timeoutMs": 30_000}, to="partition 0 of prices")
+    kafka.admin.send_request("DeleteRecords", {"topics": [first], "timeoutMs": 30_000}, to="partition 0 of prices")
     assert prices(kafka) == {"milk": 2} and sum(polled) == 2
     kafka.sql("INSERT INTO prices VALUES ('salt', 3)")
     later = time.time() + 600  # compaction may have removed a tombstone by then

@@ -56,12 +56,16 @@ def never_snapshot(monkeypatch):
 
 def delete_records(kafka, topic, offset):
     topics = [{"name": topic, "partitions": [{"partitionIndex": 0, "offset": offset}]}]
-    response = kafka.request("DeleteRecords", {"topics": topics, "timeoutMs": 10_000}, to=f"partition 0 of {topic}")
+    response = kafka.admin.send_request(
+        "DeleteRecords", {"topics": topics, "timeoutMs": 10_000}, to=f"partition 0 of {topic}"
+    )
     assert response["topics"][0]["partitions"][0]["errorCode"] == 0
 
 
 def add_partitions(kafka, topic, count):
-    response = kafka.request("CreatePartitions", {"topics": [{"name": topic, "count": count, "assignments": None}]})
+    response = kafka.admin.send_request(
+        "CreatePartitions", {"topics": [{"name": topic, "count": count, "assignments": None}]}
+    )
     assert response["results"][0]["errorCode"] == 0
     until(lambda: len(kafka.topic(topic).partitions()) == count, "the partitions exist")
 
@@ -265,7 +269,7 @@ def test_an_output_that_is_too_large_pauses_until_the_topic_takes_it(kafka):
     with pytest.raises(ottla.Error, match=r"paused.*raise max\.message\.bytes of topic texts"):
         query.wait()
     change = {"name": "max.message.bytes", "configOperation": 0, "value": "2000000"}
-    kafka.request(
+    kafka.admin.send_request(
         "IncrementalAlterConfigs", {"resources": [{"resourceType": 2, "resourceName": "texts", "configs": [change]}]}
     )
     until(lambda: task.topic_settings(kafka, "texts")["max.message.bytes"] == "2000000", "the limit is raised")

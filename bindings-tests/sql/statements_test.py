@@ -26,7 +26,7 @@ def refused(kafka, text, reason):
 
 def policy(kafka, topic):
     resource = {"resourceType": 2, "resourceName": topic, "configurationKeys": ["cleanup.policy"]}
-    return kafka.request("DescribeConfigs", {"resources": [resource]})["results"][0]["configs"][0]["value"]
+    return kafka.admin.send_request("DescribeConfigs", {"resources": [resource]})["results"][0]["configs"][0]["value"]
 
 
 def state_topics(kafka):
@@ -167,7 +167,7 @@ def test_or_replace_neither_doubles_nor_loses_the_rows_of_a_stream(kafka):
     kafka.sql(big("", 10)).wait()
     assert sorted(kafka.sql("FROM big")["id"]) == [1, 3]
     every = {"name": "orders", "partitions": [{"partitionIndex": at, "offset": -1} for at in (0, 1)]}
-    kafka.request("DeleteRecords", {"topics": [every], "timeoutMs": 30_000}, to="partition 0 of orders")
+    kafka.admin.send_request("DeleteRecords", {"topics": [every], "timeoutMs": 30_000}, to="partition 0 of orders")
     refused(kafka, big("", 0), "no longer has")
     query = kafka.sql(big("WITH (start = 'latest')", 0))
     kafka.sql("INSERT INTO orders VALUES (4, 'cy', 1)")

@@ -114,7 +114,7 @@ def test_killed_workers_and_leaders_lose_and_double_nothing(tmp_path, spawn):
         ]
 
         def is_in_sync():
-            metadata = kafka.request("Metadata", {"topics": None})
+            metadata = kafka.admin.send_request("Metadata", {"topics": None})
             return all(
                 len(partition["isrNodes"]) == 3 for topic in metadata["topics"] for partition in topic["partitions"]
             )
@@ -124,7 +124,9 @@ def test_killed_workers_and_leaders_lose_and_double_nothing(tmp_path, spawn):
             while worker_kills + leader_kills < KILLS:
                 until(is_in_sync, "all replicas are in sync")
                 leader = choice.choice(kafka.topic(choice.choice(topics)).partitions()).leader
-                found = kafka.request("FindCoordinator", {"keyType": 0, "coordinatorKeys": ["_ottla_sql_workers"]})
+                found = kafka.admin.send_request(
+                    "FindCoordinator", {"keyType": 0, "coordinatorKeys": ["_ottla_sql_workers"]}
+                )
                 is_coordinator = leader == found["coordinators"][0]["nodeId"]
                 busy = set(owners(catalog, ANY_STATE).values())
                 workers.sort(key=lambda worker: (worker.pid not in busy, choice.random()))

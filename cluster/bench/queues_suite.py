@@ -34,7 +34,7 @@ def work(peer, topic, job_count, record_size=100, **options):
     """Fills the topic, and lets a share group of the same name accept its jobs. Returns the sample of that window."""
     with ottla.connect(peer.address) as kafka:
         kafka.group(topic.name).reset(0, topic.name, share=True)
-        (found,) = kafka.request("Metadata", {"topics": [{"name": topic.name}]})["topics"]
+        (found,) = kafka.admin.send_request("Metadata", {"topics": [{"name": topic.name}]})["topics"]
     options |= {"size_max": job_count * record_size, "record_size": record_size, "batch_size": 16 << 10}
     workers = measure.start_load(topic, "share", topic_id=found["topicId"], workers=WORKERS, **options)
     usage = measure.Usage(topic.pids)

@@ -146,6 +146,7 @@ nav:
           - reference/python/cluster.md
           - reference/python/faults.md
           - reference/python/connection.md
+          - reference/python/admin.md
           - reference/python/schemas.md
           - reference/python/consumers.md
           - reference/python/queues.md

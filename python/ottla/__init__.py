@@ -14,6 +14,7 @@ examples of its classes, `kafka` is a connection to an empty cluster.
 from typing import TYPE_CHECKING as _TYPE_CHECKING
 from typing import Any as _Any
 
+from ottla._admin import Admin
 from ottla._arrow import RecordBatch, Records
 from ottla._console import Console
 from ottla._consumer import Consumer, Consumption
@@ -58,6 +59,7 @@ __version__ = _version()
 """The version of the package and its library."""
 
 __all__ = [
+    "Admin",
     "Avro",
     "Chaos",
     "ClosedError",

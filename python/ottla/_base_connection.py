@@ -17,11 +17,12 @@ from typing import Any, NamedTuple, Protocol, TypeVar
 
 from ottla import _native
 from ottla._child_exit import flush_when_child_exits
+from ottla._clock import monotonic
 from ottla._error_codes import ErrorCode
 from ottla._producer import SLOW_CLOSE_SECONDS, Producer, warn_of_slow_close
 from ottla._record import Record, TopicSerdes
 from ottla._registry import Registry
-from ottla._validation import check_name, milliseconds
+from ottla._validation import NamedTopic, check_name, milliseconds
 from ottla.errors import ClosedError, Error, error_with
 
 T = TypeVar("T")
@@ -52,6 +53,17 @@ class Disconnected:
         if name.startswith("__"):
             raise AttributeError(name)
         raise Error(ErrorCode.INVALID_STATE, "what was pickled has no connection; open one and ask it for the topic")
+
+
+def _json_of(arguments: Mapping[str, Any]) -> str:
+    def plain(value: Any) -> Any:
+        if isinstance(value, NamedTopic):
+            return value.name
+        if isinstance(value, Mapping):
+            return dict(value)
+        raise TypeError(f"expects names, numbers, topics, and lists and dictionaries of these, not {value!r}")
+
+    return json.dumps(arguments, default=plain)
 
 
 class BaseConnection:
@@ -203,14 +215,14 @@ class BaseConnection:
             await self._call(loader)
 
     async def _request(self, api: str, body: Mapping[str, Any] | None, to: str = "", timeout: float = 30) -> Any:
-        code, text = await self._send_request(api, json.dumps(body or {}), to, milliseconds(timeout))
+        code, text = await self._send_request(api, _json_of(body or {}), to, milliseconds(timeout))
         if code:
             raise error_with(code, f"{api}: {text or ErrorCode(code).name.lower().replace('_', ' ')}")
         return json.loads(text)
 
     async def _admin(self, operation: str, timeout: float = 30, /, **arguments: Any) -> Any:
         """Runs an operation of docs/reference/admin.md. The library retries it until the timeout."""
-        code, text = await self._run_admin(operation, json.dumps(arguments), milliseconds(timeout))
+        code, text = await self._run_admin(operation, _json_of(arguments), milliseconds(timeout))
         if code:
             raise error_with(code, text)
         return json.loads(text)
@@ -253,11 +265,11 @@ def close_connections() -> None:
 
 def _flush_connections(timeout: float | None) -> None:
     """Waits for the records of all connections. Failures are logged."""
-    deadline = time.monotonic() + (timeout or 0)
+    deadline = monotonic() + (timeout or 0)
     with _lock:
         flushes = [connection._flush_at_exit for connection in list(_open) if connection._pid == os.getpid()]
     for flush in (*flushes, *(producer.flush_at_exit for producer in _orphans)):
-        flush(None if timeout is None else max(0, deadline - time.monotonic()))
+        flush(None if timeout is None else max(0, deadline - monotonic()))
 
 
 def _after_fork() -> None:

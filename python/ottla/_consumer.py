@@ -8,7 +8,6 @@ import logging
 import math
 import re
 import threading
-import time
 import weakref
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from types import TracebackType
@@ -17,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 from ottla import _native
 from ottla._arrow import RecordBatch
 from ottla._base_connection import BaseConnection
+from ottla._clock import monotonic
 from ottla._error_codes import ErrorCode
 from ottla._group import Group
 from ottla._hints import keyword_hints
@@ -24,7 +24,7 @@ from ottla._range import Position, timestamp_of
 from ottla._record import Record, TopicSerdes
 from ottla._serdes import SerdeSpec
 from ottla._sync import blocking, run_blocking
-from ottla._validation import check_int, check_name, milliseconds
+from ottla._validation import NamedTopic, TopicOrName, check_int, check_name, milliseconds, topic_name
 from ottla.errors import ClosedError, Error, error_with
 
 if TYPE_CHECKING:
@@ -118,17 +118,26 @@ class _SerdesByTopic(dict[str, TopicSerdes]):
         self[name] = TopicSerdes(name, *self._arguments)
         return self[name]
 
+    def adopt(self, topics: Iterable[object]) -> None:
+        """A `Topic` brings its serdes along, where the consumer has the default ones."""
+        key, value, connection = self._arguments
+        for topic in topics:
+            if isinstance(topic, NamedTopic):
+                specs = topic._specs[0] if key == "str" else key, topic._specs[1] if value == "bytes" else value
+                self[topic.name] = TopicSerdes(topic.name, *specs, connection)
+                self.is_typed |= bool(self[topic.name]._typed)
+
 
 def _checked(partition: TopicPartition) -> TopicPartition:
     if not (
         isinstance(partition, tuple)
         and len(partition) == 2
-        and isinstance(partition[0], str)
+        and isinstance(partition[0], (str, NamedTopic))
         and isinstance(partition[1], int)
     ):
         raise TypeError(f'partition: expects a topic and a number, as in ("orders", 0), not {partition!r}')
     check_int("partition", partition[1], 0)
-    return partition
+    return topic_name(partition[0]), partition[1]
 
 
 def checked_offsets(what: str, offsets: Mapping[TopicPartition, int]) -> list[tuple[str, int, int]]:
@@ -186,7 +195,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
     @keyword_hints
     def subscribe(
         self,
-        topics: str | Iterable[str] | re.Pattern[str],
+        topics: TopicOrName | Iterable[TopicOrName] | re.Pattern[str],
         *,
         on_assigned: RebalanceListener | None = None,
         on_revoked: RebalanceListener | None = None,
@@ -199,7 +208,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
         on_revoked    gets the revoked ones, while their offsets can still be committed; also at the close
         on_lost       gets those that were lost because this member timed out. It defaults to on_revoked
 
-        `poll()` calls the listeners.
+        `poll()` calls the listeners. A `Topic` brings its serdes along, where the consumer has the default ones.
 
         >>> kafka.topic("orders").send_many([b"tea"])
         1
@@ -212,9 +221,10 @@ class Consumer(BaseConsumer, Generic[K, V]):
         if isinstance(topics, re.Pattern):
             self._native.subscribe_pattern(("(?i)" if topics.flags & re.IGNORECASE else "") + topics.pattern)
         else:
-            names = [topics] if isinstance(topics, str) else list(topics)
+            given = [topics] if isinstance(topics, (str, NamedTopic)) else list(topics)
+            names = [topic_name(topic) for topic in given]
+            self._topics.adopt(given)
             for name in names:
-                check_name("topic", name)
                 if name.startswith("^"):
                     raise ValueError(f"topics: expects names; a pattern is written re.compile({name[1:]!r})")
             self._native.subscribe(names)
@@ -223,14 +233,16 @@ class Consumer(BaseConsumer, Generic[K, V]):
     def assign(self, partitions: Iterable[TopicPartition]) -> None:
         """Assigns partitions manually. The next call replaces them; those that remain keep their positions.
 
-        >>> kafka.create_topic("orders", partitions=2)
+        >>> _ = kafka.create_topic("orders", partitions=2)
         >>> with kafka.consumer() as consumer:
         ...     consumer.assign([("orders", 1)])
         ...     consumer.assignment()
         {('orders', 1)}
         """
         self._check_usable()
+        partitions = list(partitions)
         assigned = {_checked(partition) for partition in partitions}
+        self._topics.adopt({topic for topic, _ in partitions})
         self._ack_delivered()
         self._native.assign(sorted(assigned))
         self._drop_buffered(self._assigned - assigned)
@@ -254,12 +266,12 @@ class Consumer(BaseConsumer, Generic[K, V]):
         self._check_usable()
         check_int("size", size, 1)
         self._ack_delivered()
-        deadline = time.monotonic() + timeout
+        deadline = monotonic() + timeout
         while not self._buffered:
             self._lacks_schemas = self._topics.is_typed
-            changes = await self._fetch(max(0, int((deadline - time.monotonic()) * 1000)))
+            changes = await self._fetch(max(0, int((deadline - monotonic()) * 1000)))
             await self._on_rebalance(changes)
-            if not changes and not self._buffered and time.monotonic() >= deadline:
+            if not changes and not self._buffered and monotonic() >= deadline:
                 break
         if self._lacks_schemas:
             await self._load_schemas(self._buffered)
@@ -296,7 +308,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
         self._check_usable()
         check_int("max_records", max_records, 1)
         limits = [] if ends is None else checked_offsets("ends", ends)
-        deadline = time.monotonic() + milliseconds(timeout) / 1000
+        deadline = monotonic() + milliseconds(timeout) / 1000
         self._ack_delivered()
         for partition, first in {
             (record.topic, record.partition): record.offset for record in reversed(self._buffered)
@@ -305,7 +317,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
         while True:
             polled: list[_native.Batches] = []
             try:
-                wait_ms = max(0, math.ceil((deadline - time.monotonic()) * 1000))
+                wait_ms = max(0, math.ceil((deadline - monotonic()) * 1000))
                 changes = await self._fetch_batches(max_records, limits, wait_ms, polled)
                 batch = RecordBatch(polled[-1])
             except BaseException:  # a signal handler may have raised, and nobody gets these records
@@ -332,7 +344,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
         (7, 3)
         """
         self._check_usable()
-        topic, index = _checked(partition)
+        topic, index = partition = _checked(partition)
         if isinstance(position, int):
             check_int("position", position, 0)
             self._native.seek(topic, index, position)
@@ -345,7 +357,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
     def pause(self, partition: TopicPartition) -> None:
         """Returns no records of the partition until `resume()`. It stays assigned."""
         self._check_usable()
-        topic, index = _checked(partition)
+        topic, index = partition = _checked(partition)
         first = self._first_buffered(partition)
         if first is not None:
             self._native.seek(topic, index, first)
@@ -382,7 +394,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
 
         wait    False: returns at once. A failure is logged
 
-        >>> kafka.create_topic("orders")
+        >>> _ = kafka.create_topic("orders")
         >>> with kafka.consumer("billing", auto_ack=False) as consumer:
         ...     consumer.assign([("orders", 0)])
         ...     consumer.commit({("orders", 0): 17})
@@ -556,8 +568,8 @@ class Consumption(BaseConsumer, Generic[K, V]):
         # The library commits the stored offsets. If none is stored for too long, it assumes that the caller is stuck.
         commit_interval_s = float(settings.get("auto.commit.interval.ms", 5000)) / 1000
         self._store_interval_s = min(commit_interval_s, self._max_poll_interval_s / 4)
-        self._next_store = time.monotonic() + self._store_interval_s
-        self._delivered_at = time.monotonic()  # when the loop got its current records
+        self._next_store = monotonic() + self._store_interval_s
+        self._delivered_at = monotonic()  # when the loop got its current records
         self._warned_for = 0.0  # the _delivered_at that the last warning was about
         self._buffered: collections.deque[Record[K, V]] = collections.deque()  # fetched, and not yet delivered
         self._partial_batch: list[Record[K, V]] = []
@@ -617,7 +629,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
                 and not self._stopped
                 and threading.get_ident() == self._thread
             ):
-                now = time.monotonic()
+                now = monotonic()
                 if now >= self._next_store:
                     break
                 self._delivered_at = now
@@ -667,7 +679,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
         await self._advance()
         if not await self._fill_buffer(None):
             return None
-        self._delivered_at = time.monotonic()
+        self._delivered_at = monotonic()
         return self._deliver_next()
 
     async def _next_batch(self, size: int, timeout: float) -> list[Record[K, V]]:
@@ -678,18 +690,18 @@ class Consumption(BaseConsumer, Generic[K, V]):
             while len(self._partial_batch) < size and await self._fill_buffer(deadline):
                 self._partial_batch.append(self._buffered[0])
                 self._buffered.popleft()
-                deadline = deadline or time.monotonic() + timeout
+                deadline = deadline or monotonic() + timeout
         except BaseException:
             self._requeue(self._partial_batch)  # they were not delivered
             raise
-        self._delivered, self._delivered_at = self._partial_batch, time.monotonic()
+        self._delivered, self._delivered_at = self._partial_batch, monotonic()
         return self._delivered
 
     async def _advance(self) -> None:
         """The loop asks for more, so it has processed its current records."""
         self._check_usable()
         self._ack_delivered()
-        if time.monotonic() >= self._next_store:
+        if monotonic() >= self._next_store:
             await self._store_offsets()
 
     async def _fill_buffer(self, deadline: float | None) -> bool:
@@ -700,11 +712,11 @@ class Consumption(BaseConsumer, Generic[K, V]):
                 continue
             if self._buffered:
                 return True
-            if deadline is not None and time.monotonic() >= deadline:
+            if deadline is not None and monotonic() >= deadline:
                 break
             wait_ms = STOP_CHECK_MS
             if deadline is not None:
-                wait_ms = max(0, min(wait_ms, int((deadline - time.monotonic()) * 1000)))
+                wait_ms = max(0, min(wait_ms, int((deadline - monotonic()) * 1000)))
             self._lacks_schemas = bool(self._topic._typed)
             if await self._fetch(wait_ms):
                 break
@@ -727,7 +739,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
                 self._acked.clear()  # these records are redelivered to the next member
                 await self._close()
                 raise
-        self._next_store = time.monotonic() + self._store_interval_s
+        self._next_store = monotonic() + self._store_interval_s
         for partition, offset in self._acked.items():
             self._native.store_offset(self._topic.name, partition, offset)
         self._acked.clear()
@@ -737,7 +749,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
     def _is_overdue(self) -> bool:
         if not self._delivered or self._warned_for == self._delivered_at:
             return False
-        return time.monotonic() - self._delivered_at > self._max_poll_interval_s / 2
+        return monotonic() - self._delivered_at > self._max_poll_interval_s / 2
 
     # --- The methods that block. `ottla.aio` overrides them (see _sync.py).
 

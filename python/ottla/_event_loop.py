@@ -18,6 +18,7 @@ from typing import Any, NamedTuple, TypeVar
 
 from ottla import _native
 from ottla._base_connection import BaseConnection
+from ottla._clock import monotonic
 from ottla._consumer import Consumer, Consumption, RebalanceListener, TopicPartition
 from ottla._error_codes import ErrorCode
 from ottla._producer import Delivery, Producer, timed_out
@@ -341,14 +342,14 @@ class LoopConnection(Connection):
         super()._flush_at_exit(timeout)
 
     def _send_backlog_blocking(self) -> None:
-        deadline = time.monotonic() + self._max_block_s
+        deadline = monotonic() + self._max_block_s
         while self._backlog:
             try:
                 for preparation in self._backlog[0].preparations:
                     preparation.result()
                 self._backlog[0].send()
             except Exception as error:
-                if isinstance(error, TimedOutError) and time.monotonic() < deadline:
+                if isinstance(error, TimedOutError) and monotonic() < deadline:
                     time.sleep(_RETRY_BACKOFF_S)
                     continue
                 _log.error("%s", error)
@@ -451,11 +452,11 @@ class LoopConsumer(Consumer[Any, Any]):
     async def _fetch_batches(
         self, max_records: int, ends: list[tuple[str, int, int]], wait_ms: int, into: list[_native.Batches]
     ) -> list[tuple[int, TopicPartition]]:
-        deadline = time.monotonic() + wait_ms / 1000
+        deadline = monotonic() + wait_ms / 1000
         while True:
             into.clear()
             changes = await super()._fetch_batches(max_records, ends, 0, into)
-            left_ms = math.ceil((deadline - time.monotonic()) * 1000)
+            left_ms = math.ceil((deadline - monotonic()) * 1000)
             if changes or not into[0].is_waiting() or left_ms <= 0:
                 return changes
             await self._readiness.wait(left_ms)

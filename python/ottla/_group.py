@@ -7,13 +7,14 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from ottla._base_connection import BaseConnection
+from ottla._clock import monotonic
 from ottla._display import Displayable, Page
 from ottla._error_codes import ErrorCode
 from ottla._range import Position, timestamp_of
-from ottla._settings import SettingValue, text_of
+from ottla._settings import SettingValue, changes_of
 from ottla._summaries import group_page, lag_of
 from ottla._sync import blocking, run_blocking
-from ottla._validation import check_int, check_name
+from ottla._validation import TopicOrName, check_int, check_name, topic_name
 from ottla.errors import TimedOutError
 
 
@@ -117,7 +118,7 @@ class Group(Displayable):
         return await self._committed()
 
     @blocking
-    async def lag(self, topic: str | None = None) -> int:
+    async def lag(self, topic: TopicOrName | None = None) -> int:
         """The distance from the committed to the last stable offsets: in one topic, or in all that have commits.
 
         The lag of a share group is the number of records that it has not finished.
@@ -132,19 +133,19 @@ class Group(Displayable):
         return [GroupProgress._make(map(row.get, fields)) for row in rows if row["topic"] is not None]
 
     @blocking
-    async def wait_until_caught_up(self, topic: str | None = None, timeout: float = 10) -> None:
+    async def wait_until_caught_up(self, topic: TopicOrName | None = None, timeout: float = 10) -> None:
         """Waits until the group has no lag in the topic; without a topic, in those for which it has committed offsets.
 
         It has to wait for the members' commits, and most clients commit every five seconds.
         """
         await self._connection._flush()
-        deadline = time.monotonic() + timeout
+        deadline = monotonic() + timeout
         while True:
             positions = await self._positions()
             lag = await self._lag(positions, topic) if topic is not None or positions else None
             if lag == 0:
                 return
-            if time.monotonic() >= deadline:
+            if monotonic() >= deadline:
                 reason = "it has committed nothing" if lag is None else f"it is {lag} offsets behind"
                 raise TimedOutError(
                     ErrorCode.TIMED_OUT,
@@ -155,7 +156,7 @@ class Group(Displayable):
 
     @blocking
     async def reset(
-        self, to: Position, topic: str | None = None, *, partition: int | None = None, share: bool = False
+        self, to: Position, topic: TopicOrName | None = None, *, partition: int | None = None, share: bool = False
     ) -> dict[tuple[str, int], int]:
         """Moves the offsets of a group without members, and returns the new ones.
 
@@ -170,8 +171,7 @@ class Group(Displayable):
         >>> kafka.group("billing").reset("latest", "orders")
         {('orders', 0): 2}
         """
-        if topic is not None:
-            check_name("topic", topic)
+        topic = None if topic is None else topic_name(topic)
         check_int("partition", partition, 0)
         await self._connection._flush()
         resets = await self._connection._admin(
@@ -198,10 +198,7 @@ class Group(Displayable):
         >>> kafka.group("workers").settings()["share.delivery.count.limit"]
         '3'
         """
-        if not isinstance(settings, Mapping):
-            raise TypeError(f"settings must be a dictionary, not {type(settings).__name__}")
-        texts = {name: None if value is None else text_of(name, value) for name, value in settings.items()}
-        await self._connection._admin("change_settings", kind="group", name=self.name, settings=texts)
+        await self._connection._admin("change_settings", kind="group", name=self.name, settings=changes_of(settings))
 
     async def _positions(self) -> dict[tuple[str, int], Any]:
         """Each has an offset, and for a share group a lag."""
@@ -211,9 +208,9 @@ class Group(Displayable):
     async def _committed(self) -> dict[tuple[str, int], int]:
         return {partition: position["offset"] for partition, position in (await self._positions()).items()}
 
-    async def _lag(self, positions: Mapping[tuple[str, int], Any], topic: str | None) -> int:
+    async def _lag(self, positions: Mapping[tuple[str, int], Any], topic: TopicOrName | None) -> int:
         lag = 0
-        for name in {name for name, _ in positions} if topic is None else {topic}:
+        for name in {name for name, _ in positions} if topic is None else {topic_name(topic)}:
             _, starts, ends = await self._connection._offset_bounds(name)
             lag += sum(lag_of(positions.get((name, index), {}), starts[index], end) for index, end in ends.items())
         return lag

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any, ClassVar, TypeVar, cast
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -29,13 +29,14 @@ class AttributeHints:
     """Adds a hint to an AttributeError. That slows down all attribute access, so records and topics do without it."""
 
     __slots__ = ()
+    _own_hints: ClassVar[Mapping[str, str]] = {}
 
     if not TYPE_CHECKING:  # a type checker would accept every attribute
 
         def __getattr__(self, name):
+            hint = self._own_hints.get(name) or _HINTS.get(name)
             raise AttributeError(
-                f"{type(self).__name__!r} object has no attribute {name!r}"
-                + (f"; {_HINTS[name]}" if name in _HINTS else "")
+                f"{type(self).__name__!r} object has no attribute {name!r}" + (f"; {hint}" if hint else "")
             )
 
 

@@ -86,7 +86,7 @@ class Delivery(_native.Delivery, AttributeHints):
     def exception(self, timeout: float | None = None) -> Error | None:
         """Waits like `result`, and returns the error; None if the record is stored.
 
-        >>> kafka.create_topic("small", settings={"max.message.bytes": 1000})
+        >>> _ = kafka.create_topic("small", settings={"max.message.bytes": 1000})
         >>> kafka.topic("small").send(bytes(2000)).exception().name
         'MESSAGE_TOO_LARGE'
         """

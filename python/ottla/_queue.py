@@ -7,7 +7,7 @@ import contextlib
 import enum
 import logging
 import math
-import time
+import os
 import weakref
 from collections.abc import Iterator
 from types import TracebackType
@@ -15,11 +15,12 @@ from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeVar
 
 from ottla import _native
 from ottla._base_connection import BaseConnection
+from ottla._clock import monotonic
 from ottla._consumer import STOP_CHECK_MS, BaseConsumer
 from ottla._error_codes import ErrorCode
 from ottla._record import Record, TopicSerdes
 from ottla._sync import blocking, run_blocking
-from ottla._validation import check_int, check_name, milliseconds
+from ottla._validation import TopicOrName, check_int, check_name, milliseconds, topic_name
 from ottla.errors import ClosedError, DeliveryError, Error
 
 if TYPE_CHECKING:
@@ -39,6 +40,7 @@ class Outcome(enum.IntEnum):
     DONE = 1
     RETRIED = 2
     REJECTED = 3
+    UNSTARTED = 5
 
 
 class QueueOptions(NamedTuple):
@@ -50,7 +52,7 @@ class QueueOptions(NamedTuple):
     prefetch: int
     attempts: int | None
     backoff: float | None
-    dead_letters: str | None
+    dead_letters: TopicOrName | None
 
     def check(self, topic: str) -> None:
         check_name("group", self.group)
@@ -60,9 +62,11 @@ class QueueOptions(NamedTuple):
         check_int("attempts", self.attempts, 2)
         if self.backoff is not None and not (isinstance(self.backoff, (int, float)) and 0 <= self.backoff < math.inf):
             raise ValueError(f"backoff: expects a number of seconds from 0 on, not {self.backoff!r}")
-        if self.dead_letters not in (None, ""):
-            check_name("dead_letters", self.dead_letters)
-        if self.dead_letters == topic:
+        if (
+            self.dead_letters is not None
+            and self.dead_letters != ""
+            and topic_name(self.dead_letters, "dead_letters") == topic
+        ):
             raise ValueError(f"dead_letters: expects another topic than {topic}, or a failed job would return for ever")
 
     async def apply(self, connection: BaseConnection, topic: str) -> None:
@@ -87,7 +91,14 @@ class BaseJob(Record[K, V]):
     _outcome: Outcome | None
     _queue: weakref.ref[Queue[Any, Any]] | None  # weak, so that a queue that nobody uses releases its jobs
 
-    async def _finish(self, outcome: Outcome) -> None:
+    async def _reject(self, reason: str | BaseException) -> None:
+        if not isinstance(reason, (str, BaseException)):
+            raise TypeError(f"reason: expects a str or an exception, not {type(reason).__name__}")
+        text = reason if isinstance(reason, str) else f"{type(reason).__name__}: {reason}"
+        # The library takes UTF-8, and would take a null character for the end.
+        await self._finish(Outcome.REJECTED, text.replace("\0", "\\x00").encode(errors="backslashreplace").decode())
+
+    async def _finish(self, outcome: Outcome, reason: str = "") -> None:
         if self._queue is None:
             raise Error(
                 ErrorCode.INVALID_STATE, f"{self._position()} is a copy; finish the job that the queue gave you"
@@ -99,7 +110,7 @@ class BaseJob(Record[K, V]):
         queue = self._queue()
         if queue is None or queue._closed:
             raise ClosedError(ErrorCode.CLOSED, f"{self._position()} comes again: its queue was closed", fatal=True)
-        await queue._finish([self], outcome)
+        await queue._finish([self], outcome, reason)
 
     async def _end_block(self, error: BaseException | None) -> None:
         if self._outcome is None and error is None:
@@ -152,9 +163,12 @@ class Job(BaseJob[K, V]):
         await self._finish(Outcome.RETRIED)
 
     @blocking
-    async def reject(self) -> None:
-        """Gives the job up. It goes to the dead-letter topic, if the group has one. It waits as `done()` does."""
-        await self._finish(Outcome.REJECTED)
+    async def reject(self, reason: str | BaseException = "") -> None:
+        """Gives the job up. It goes to the dead-letter topic, or else a warning is logged. It waits as `done()` does.
+
+        reason   for the header `__dlq.errors.message` of the dead letter. It is cut to 1000 bytes
+        """
+        await self._reject(reason)
 
     def __enter__(self: Self) -> Self:
         return self
@@ -196,6 +210,7 @@ class Queue(BaseConsumer, Generic[K, V]):
         super().__init__(connection, options.group)
         self._topic = topic
         self._options = options
+        self._pid = os.getpid()
         self._native = _native.Worker(connection._client, options.group, topic.name, bool(options.follow))
         self._buffered: collections.deque[Any] = collections.deque()  # acquired, and not yet delivered
         self._delivered: list[Any] = []  # the loop's current job or batch, with auto_ack
@@ -273,7 +288,7 @@ class Queue(BaseConsumer, Generic[K, V]):
         jobs: list[Any] = []
         try:
             self._is_waiting = True
-            if self._stopped or time.monotonic() >= self._flush_by or not self._connection._is_sending():
+            if self._stopped or monotonic() >= self._flush_by or not self._connection._is_sending():
                 await self._accept_processed()
             while not jobs and await self._fill_buffer(size, timeout):
                 jobs = self._deliver(size)
@@ -313,7 +328,7 @@ class Queue(BaseConsumer, Generic[K, V]):
         deadline, count = math.inf, None
         try:
             while len(self._buffered) < size and not self._stopped:
-                now = time.monotonic()
+                now = monotonic()
                 if self._buffered:
                     deadline = min(deadline, now + timeout)
                     if now >= deadline or any(job.attempt > 1 for job in self._buffered):
@@ -329,9 +344,9 @@ class Queue(BaseConsumer, Generic[K, V]):
         if self._processed:
             await self._finish(self._processed[:], Outcome.DONE)
             self._processed = [job for job in self._processed if job._outcome is None]
-            self._flush_by = time.monotonic() + _FLUSH_INTERVAL_S
+            self._flush_by = monotonic() + _FLUSH_INTERVAL_S
 
-    async def _finish(self, jobs: list[Any], outcome: Outcome) -> None:
+    async def _finish(self, jobs: list[Any], outcome: Outcome, reason: str = "") -> None:
         try:
             if outcome is not Outcome.RETRIED:
                 await self._connection._flush()
@@ -339,7 +354,7 @@ class Queue(BaseConsumer, Generic[K, V]):
         except Error:
             self._report(jobs, Outcome.RETRIED)
             raise
-        self._report(jobs, outcome)
+        self._report(jobs, outcome, reason)
 
     def _check_stored(self, jobs: list[Any]) -> None:
         """A record that is not stored may belong to any job that was running on its connection."""
@@ -351,15 +366,29 @@ class Queue(BaseConsumer, Generic[K, V]):
             if job._outcome is None and failure is not None and failure is not job._earlier_failure:
                 raise DeliveryError(failure.code, f"{job._position()} comes again: {failure}")
 
-    def _report(self, jobs: list[Any], outcome: Outcome) -> None:
+    def _report(self, jobs: list[Any], outcome: Outcome, reason: str = "") -> None:
         for job in jobs:
             if job._outcome is None:
                 if self._options.auto_ack or self._newest.get((job.partition, job.offset)) is job:
-                    self._native.finish(job.partition, job.offset, outcome)
+                    if reason:
+                        self._native.reject(job.partition, job.offset, reason)
+                    else:
+                        self._native.finish(job.partition, job.offset, outcome)
                 job._outcome = outcome
+
+    def _release_unstarted(self) -> None:
+        while self._buffered:
+            job = self._buffered.popleft()
+            self._native.finish(job.partition, job.offset, Outcome.UNSTARTED)
+
+    def __del__(self) -> None:
+        # An object without _buffered never joined. In a forked child, the jobs are the parent's.
+        if hasattr(self, "_buffered") and not self._closed and self._pid == os.getpid():
+            self._release_unstarted()
 
     async def _leave_group(self) -> None:
         try:
+            self._release_unstarted()
             await self._accept_processed()
         finally:
             await self._close_native()

@@ -9,10 +9,11 @@ import importlib
 import re
 import warnings
 from collections.abc import Awaitable, Callable, Iterator
-from typing import Any, Generic, TypeVar, Union
+from typing import Any, Generic, TypeVar, Union, overload
 
 from ottla import _native
 from ottla._base_connection import BaseConnection, Disconnected
+from ottla._clock import monotonic
 from ottla._hints import AttributeHints
 from ottla._record import Record, TopicSerdes
 from ottla._sync import run_blocking
@@ -24,6 +25,7 @@ Position = Union[int, str, datetime.datetime, datetime.timedelta, None]
 """An offset or a time. A timedelta counts back from now. `ottla.Topic.read` lists the texts."""
 
 _UNITS = {"s": "seconds", "m": "minutes", "h": "hours", "d": "days", "w": "weeks"}
+_ARRIVAL_CHECK_SECONDS = 0.005
 
 
 def timestamp_of(time: Position, what: str) -> int:
@@ -71,6 +73,9 @@ class Range(Generic[K, V], AttributeHints):
 
     Each loop reads the same records. With `follow` there is no end, and the loop waits for new records.
 
+    A range with an end is true if it has a record, and has a length and an index like a list. Those two fetch all its
+    records and keep them, while a loop keeps none.
+
     A range is also a table for every tool that reads Arrow: polars.DataFrame(recent), or
     duckdb.sql("select key, count(*) from recent group by key"). Its columns are partition, offset, timestamp, key,
     value and headers. Keys and values with the serde str or json are text. Those of a typed topic have the type of its
@@ -84,6 +89,8 @@ class Range(Generic[K, V], AttributeHints):
     1
     >>> [record.value for record in recent]
     [1, 2]
+    >>> len(recent), recent[-1].value
+    (2, 2)
     """
 
     def __init__(
@@ -104,13 +111,51 @@ class Range(Generic[K, V], AttributeHints):
         self._follow = follow
         self._bad_as_null = bad_as_null
         self._decoders: list[_native.Decoder | None] = []  # for tables; all of them have the same columns
+        self._kept: list[Record[K, V]] | None = None
 
     def __iter__(self) -> Iterator[Record[K, V]]:
-        if self._last is None:
-            return self._read(self._starts, self._follow)
-        # A table is read without an event loop, also if the connection has one.
-        poll = functools.partial(BaseConnection._poll_reader, self._connection)
-        return iter(self._with_schemas(run_blocking(self._newest(self._last, poll))))
+        return self._loop() if self._last is None else iter(self._all())
+
+    def _loop(self) -> Iterator[Record[K, V]]:
+        """`list()` may ask for the length after it has the iterator, and must not fetch the records twice."""
+        yield from self._read(self._starts, self._follow) if self._kept is None else self._kept
+
+    def _all(self) -> list[Record[K, V]]:
+        self._check_has_end()
+        if self._kept is None and self._last is not None:
+            # A table is read without an event loop, also if the connection has one.
+            poll = functools.partial(BaseConnection._poll_reader, self._connection)
+            self._kept = self._with_schemas(run_blocking(self._newest(self._last, poll)))
+        elif self._kept is None:
+            self._kept = list(self._read(self._starts))
+        return self._kept
+
+    def _check_has_end(self) -> None:
+        if self._follow:
+            raise TypeError(f"{self!r} has no end, so it only serves a loop; read(count=3) waits for three records")
+
+    def __len__(self) -> int:
+        return len(self._all())
+
+    def __bool__(self) -> bool:
+        self._check_has_end()
+        return next(iter(self), None) is not None
+
+    @overload
+    def __getitem__(self, index: int) -> Record[K, V]: ...
+    @overload
+    def __getitem__(self, index: slice) -> list[Record[K, V]]: ...
+    def __getitem__(self, index: int | slice) -> Record[K, V] | list[Record[K, V]]:
+        try:
+            return self._all()[index]
+        except IndexError:
+            raise IndexError(f"{self!r} has no record with the index {index}; it has {len(self)}") from None
+
+    def __eq__(self, other: object) -> bool:
+        """Otherwise `read() != []` would always hold."""
+        return self._all() == other if isinstance(other, list) else NotImplemented
+
+    __hash__ = object.__hash__
 
     def to_arrow(self) -> Any:
         """Fetches the records as a `pyarrow.Table`."""
@@ -206,6 +251,28 @@ class Range(Generic[K, V], AttributeHints):
             if len(found) == count or starts == self._starts:
                 return found[::-1]
             window *= 8
+
+    async def _keep_first(self, count: int, lowest: int, deadline: float) -> list[Record[K, V]]:
+        """Becomes the range of its first records from the offset `lowest` on, and waits for those that are missing.
+
+        The deadline ends only that wait, so the records that are there already always count.
+        """
+        found: list[Record[K, V]] = []
+        reader = self._open_reader(self._starts, False)
+        while len(found) < count and (records := await self._connection._poll_reader(reader, self._topic)) is not None:
+            found += records
+        if len(found) < count:
+            reader = self._open_reader(self._ends, True)
+        while len(found) < count and monotonic() < deadline:
+            if records := reader.poll(Record, self._topic, 0):
+                found += (record for record in records if record.offset >= lowest)
+            else:
+                await self._connection._sleep(_ARRIVAL_CHECK_SECONDS)
+        self._kept = found[:count]
+        self._starts = {**self._starts, **{record.partition: record.offset for record in reversed(self._kept)}}
+        self._ends = {**self._starts, **{record.partition: record.offset + 1 for record in self._kept}}
+        await self._connection._load_schemas(self._kept)
+        return self._kept
 
     def __reduce__(self) -> tuple[Any, ...]:
         return Range, (

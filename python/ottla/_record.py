@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 from ottla import _native
 from ottla._error_codes import ErrorCode
 from ottla._serdes import Serde, SerdeSpec, is_typed, serde_of
-from ottla._validation import check_name
+from ottla._validation import NamedTopic, check_name
 from ottla.errors import DecodeError
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ def _replay(value: Any, failure: str | None, _: bytes) -> Any:
     return value
 
 
-class TopicSerdes:
+class TopicSerdes(NamedTopic):
     """The name of a topic, with the serdes of its keys and values. All records of the topic share one."""
 
     def __init__(self, name: str, key: SerdeSpec, value: SerdeSpec, connection: Any = None) -> None:

@@ -36,6 +36,13 @@ def text_of(name: str, value: object) -> str:
     )
 
 
+def changes_of(settings: Mapping[str, SettingValue]) -> dict[str, str | None]:
+    """The texts of settings that are to be changed. None restores a default."""
+    if not isinstance(settings, Mapping):
+        raise TypeError(f"settings must be a dictionary, not {type(settings).__name__}")
+    return {name: None if value is None else text_of(name, value) for name, value in settings.items()}
+
+
 def pairs_of(
     path: str | os.PathLike[str] | None,
     settings: Mapping[str, SettingValue] | None,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import math
 import operator
 import re
 import uuid
@@ -11,19 +12,20 @@ from typing import TYPE_CHECKING, Any, Generic, Literal, NamedTuple, TypeVar, Un
 
 from ottla import _native
 from ottla._base_connection import BaseConnection, Disconnected, OffsetBounds
+from ottla._clock import monotonic
 from ottla._consumer import Consumption
-from ottla._display import Displayable, Page
+from ottla._display import Displayable, Grid, Page, printable
 from ottla._error_codes import ErrorCode
 from ottla._hints import keyword_hints
 from ottla._producer import Delivery, Producer, with_reason
 from ottla._queue import Queue, QueueOptions
 from ottla._range import Position, Range, timestamp_of
-from ottla._record import TopicSerdes
+from ottla._record import Record, TopicSerdes
 from ottla._serdes import Serde, SerdeSpec
 from ottla._summaries import topic_page
 from ottla._sync import blocking, run_blocking
-from ottla._validation import check_int, check_key, check_name, check_values, header_list
-from ottla.errors import DeliveryError
+from ottla._validation import TopicOrName, check_int, check_key, check_name, check_values, header_list, milliseconds
+from ottla.errors import DecodeError, DeliveryError, TimedOutError, UnknownTopicError
 
 if TYPE_CHECKING:
     from ottla._typed import TypedSerde
@@ -33,6 +35,8 @@ V = TypeVar("V")
 
 _LIKELY_TIMESTAMPS = range(1_500_000_000_000, 4_000_000_000_000)  # milliseconds of the years 2017 to 2096
 _TABLE_ROWS_AT_ONCE = 65_536  # before it takes the GIL again, and notices Ctrl-C
+_COUNT_SECONDS = 10  # how long read(count=...) waits by default
+_CREATION_CHECK_SECONDS = 0.05
 
 Headers = Union[Mapping[str, Union[bytes, str, None]], Iterable[tuple[str, Union[bytes, str, None]]]]
 """The headers of a record: a mapping, or pairs if a name occurs more than once. A str becomes UTF-8."""
@@ -157,6 +161,17 @@ def arrow_stream(table: Any) -> Any:
 
 def _identity(encoded: Any) -> Any:
     return encoded
+
+
+def _record_table(records: list[Record[Any, Any]]) -> str:
+    def shown(record: Record[Any, Any], part: str) -> str:
+        try:
+            return printable(repr(getattr(record, part)), 200)
+        except DecodeError:
+            return printable(repr(getattr(record, f"{part}_bytes")), 200)
+
+    rows = [(record.partition, record.offset, shown(record, "key"), shown(record, "value")) for record in records]
+    return Grid(("partition", "offset", "key", "value"), rows).text()
 
 
 class Topic(TopicSerdes, Generic[K, V], Displayable):
@@ -347,6 +362,8 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         start: Position = None,
         end: Position = None,
         last: int | None = None,
+        count: int | None = None,
+        timeout: float | None = None,
         partition: int | None = None,
         follow: bool = False,
         bad_rows: Literal["raise", "null"] = "raise",
@@ -356,6 +373,9 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         start, end   an offset, "earliest", "latest", a datetime, "-1h" for an hour ago, or
                      "2026-01-31T12:00:00+00:00"; the end is exclusive
         last         only this many records, the newest ones
+        count        waits until there are this many records from `start` on, and returns these, but no later ones. It
+                     also waits for the topic to be created
+        timeout      how many seconds `count` waits; by default 10. The TimedOutError shows the records that have come
         partition    only this partition
         follow       keep waiting for new records
         bad_rows     "null": in a table, a typed key or value that cannot be decoded is null, and no error
@@ -367,8 +387,19 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         [2, 3, 4]
         >>> [record.value for record in numbers.read(last=2)]
         [8, 9]
+        >>> numbers.read(start=8, count=3, timeout=0.1)
+        Traceback (most recent call last):
+        ottla.errors.TimedOutError: TIMED_OUT: topic numbers: only 2 of 3 records have come within 0.1 s:
+        partition  offset  key   value
+                0       8  None  8
+                0       9  None  9
         """
         check_int("last", last, 1)
+        check_int("count", count, 1)
+        if count is not None and (follow or end is not None or last is not None):
+            raise ValueError("count: expects a number of records to wait for, without end, last and follow")
+        if count is None and timeout is not None:
+            raise ValueError("timeout: expects a count of records to wait for, as in read(count=3, timeout=5)")
         check_int("partition", partition, 0)
         if last is not None and (follow or start is not None):
             raise ValueError("last: expects a number of records, at least 1, without start and follow")
@@ -377,10 +408,37 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         if bad_rows not in ("raise", "null") or (bad_rows == "null" and not self._typed):
             raise ValueError(f'bad_rows: expects "raise", or "null" for a typed topic, not {bad_rows!r}')
         await self._connection._flush()
+        if count is not None:
+            seconds = _COUNT_SECONDS if timeout is None else timeout
+            return await self._read_first(count, seconds, start, partition, bad_rows == "null")
         bounds = await self._connection._offset_bounds(self.name, partition)
         starts = await self._offsets("earliest" if start is None else start, bounds, "start", partition)
         ends = await self._offsets("latest" if end is None else end, bounds, "end", partition)
         return Range(self._connection, self, starts, ends, last, follow, bad_rows == "null")
+
+    async def _read_first(
+        self, count: int, timeout: float, start: Position, partition: int | None, bad_as_null: bool
+    ) -> Range[K, V]:
+        deadline = monotonic() + (timeout if timeout == math.inf else milliseconds(timeout) / 1000)
+        while True:
+            try:
+                bounds = await self._connection._offset_bounds(self.name, partition)
+                break
+            except UnknownTopicError as error:
+                if monotonic() >= deadline:
+                    text = f"no record has come within {timeout} s: {error.message}"
+                    raise TimedOutError(ErrorCode.TIMED_OUT, text, retriable=True) from None
+            start = None if start == "latest" else start  # all records of the topic will be new
+            await self._connection._sleep(_CREATION_CHECK_SECONDS)
+        starts = await self._offsets("earliest" if start is None else start, bounds, "start", partition)
+        first: Range[K, V] = Range(self._connection, self, starts, bounds.ends, None, False, bad_as_null)
+        found = await first._keep_first(count, start if isinstance(start, int) else 0, deadline)
+        if len(found) == count:
+            return first
+        text = f"no record has come within {timeout} s"
+        if found:
+            text = f"only {len(found)} of {count} records have come within {timeout} s:\n{_record_table(found)}"
+        raise TimedOutError(ErrorCode.TIMED_OUT, f"topic {self.name}: {text}", retriable=True)
 
     @keyword_hints
     def consume(self, group: str, *, follow: bool = True, auto_ack: bool = True) -> Consumption[K, V]:
@@ -412,13 +470,14 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         prefetch: int = 1,
         attempts: int | None = None,
         backoff: float | None = None,
-        dead_letters: str | None = None,
+        dead_letters: TopicOrName | None = None,
     ) -> Queue[K, V]:
         """Returns the jobs of one worker of a share group. A new group starts at the earliest offset.
 
         follow         False: the loop ends when the group has finished the jobs that were there when it began
         auto_ack       False: only the methods of `Job` finish a job, from any thread
-        prefetch       how many jobs this worker holds at most. More is faster, and less fair
+        prefetch       how many jobs this worker holds at most. More is faster, and less fair. Those that the loop has
+                       not got by the close lose no attempt
         attempts       how often the group delivers a job before it gives up; 5 for a new group
         backoff        the seconds before the second attempt, which double with each further one; 1 for a new group
         dead_letters   the topic for jobs that are rejected or out of attempts, such as "dlq.jobs"; "" for none
@@ -441,8 +500,8 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
     async def partitions(self) -> list[PartitionState]:
         """The leader, replicas, ISR and offsets of each partition, in order.
 
-        >>> kafka.create_topic("orders", partitions=2)
-        >>> [(one.partition, one.isr) for one in kafka.topic("orders").partitions()]
+        >>> orders = kafka.create_topic("orders", partitions=2)
+        >>> [(one.partition, one.isr) for one in orders.partitions()]
         [(0, [1]), (1, [1])]
         """
         found = await self._connection._list_offsets(self.name, "earliest", "latest", required="online")

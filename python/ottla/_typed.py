@@ -255,6 +255,13 @@ class TypedSerde:
         return self._batch_decoder
 
 
+def forget_schemas(connection: Any) -> None:
+    """Has the connection's topics register their schemas again, because the registry has lost them."""
+    for serde in list(_all):
+        if serde._connection is connection:
+            serde._forget_handles()
+
+
 def _after_fork() -> None:
     for serde in _all:
         serde._forget_handles()

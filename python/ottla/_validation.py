@@ -3,7 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, Union
+
+
+class NamedTopic:
+    """What the topics of the blocking client and of `ottla.aio` share."""
+
+    name: str
+    _specs: tuple[Any, Any]  # the serdes of its keys and values, as they were given
+
+
+TopicOrName = Union[str, NamedTopic]
+"""The name of a topic, or a `Topic`."""
 
 
 def milliseconds(seconds: Any, what: str = "timeout") -> int:
@@ -25,6 +36,13 @@ def check_name(what: str, name: Any) -> None:
         raise (ValueError if name == "" else TypeError)(f"{what}: expects its name, not {name!r}")
     if "\0" in name:  # the library would take it for the end
         raise ValueError(f"{what}: a name cannot have a null character, as {name!r} has")
+
+
+def topic_name(topic: TopicOrName, what: str = "topic") -> str:
+    if isinstance(topic, NamedTopic):
+        return topic.name
+    check_name(what, topic)
+    return topic
 
 
 def header_list(headers: Any) -> list[tuple[str, bytes | None]]:

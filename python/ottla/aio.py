@@ -26,9 +26,10 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Itera
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, overload
 
-from ottla import _consumer, _group, _producer, _queue, _range, _sql, _subject, _topic, _transactions
+from ottla import _admin, _consumer, _group, _producer, _queue, _range, _sql, _subject, _topic, _transactions
 from ottla._error_codes import ErrorCode
 from ottla._event_loop import LoopConnection, LoopConsumer, LoopConsumption, LoopQueue, LoopTransactionalProducer
+from ottla._hints import AttributeHints, keyword_hints
 from ottla._producer import SLOW_CLOSE_SECONDS, RecordMetadata, timed_out, warn_of_slow_close
 from ottla._queue import BaseJob, Outcome, QueueOptions
 from ottla._range import Position
@@ -37,7 +38,7 @@ from ottla._serdes import SerdePair, SerdeSpec
 from ottla._settings import SettingValue, client_settings
 from ottla._sync import awaited, delegated
 from ottla._topic import Headers, arrow_stream, key_function, rows_of
-from ottla._validation import check_int, check_key, check_name, check_values
+from ottla._validation import NamedTopic, TopicOrName, check_int, check_key, check_name, check_values
 from ottla.connection import ClientApi
 from ottla.errors import DeliveryError, Error
 
@@ -45,6 +46,7 @@ if TYPE_CHECKING:
     from typing_extensions import Self
 
 __all__ = [
+    "Admin",
     "Connection",
     "Consumer",
     "Consumption",
@@ -218,17 +220,41 @@ class Range(_Openable[_range.Range[K, V]], Generic[K, V]):
     """Records of a topic. `await` or the first loop fixes their start and end; then each loop reads the same records.
 
     Once it is awaited, it is also a table like `ottla.Range`: polars.DataFrame(await orders.read()). That blocks the
-    event loop, and `await orders.read().to_polars()` does not.
+    event loop, and `await orders.read().to_polars()` does not. Its length, its index and its truth block the event
+    loop, too, unless it was read with `count`.
 
     >>> numbers = kafka.topic("numbers", value="int")
     >>> await numbers.send_many(range(5))
     5
     >>> [record.value async for record in numbers.read(start=3)]
     [3, 4]
+    >>> (await numbers.read(count=2))[1].value
+    1
     """
 
     def __aiter__(self) -> AsyncIterator[Record[K, V]]:
         return _Iterator(_RangeCursor(self).next)
+
+    def __len__(self) -> int:
+        return len(self._inner)
+
+    def __bool__(self) -> bool:
+        return bool(self._inner)
+
+    def __iter__(self) -> Iterator[Record[K, V]]:
+        return iter(self._inner)
+
+    @overload
+    def __getitem__(self, index: int) -> Record[K, V]: ...
+    @overload
+    def __getitem__(self, index: slice) -> list[Record[K, V]]: ...
+    def __getitem__(self, index: int | slice) -> Record[K, V] | list[Record[K, V]]:
+        return self._inner[index]
+
+    def __eq__(self, other: object) -> bool:
+        return self._inner == other if isinstance(other, list) else NotImplemented
+
+    __hash__ = object.__hash__
 
     def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
         return self._inner.__arrow_c_stream__(requested_schema)
@@ -275,11 +301,14 @@ class _RangeCursor(Generic[K, V]):
 
     async def _fetch(self) -> list[Record[K, V]] | None:
         inner = (await self._records)._inner
+        if self._reader is None and inner._kept is not None:
+            self._reader = inner._kept  # no records follow these
+            return inner._kept
+        if isinstance(self._reader, list):
+            return None
         if inner._last is None:
             self._reader = self._reader or inner._open_reader(inner._starts, inner._follow)
             return await inner._connection._poll_reader(self._reader, inner._topic)
-        if self._reader is not None:
-            return None
         newest = await inner._newest(inner._last, inner._connection._poll_reader)
         self._reader = newest  # no records follow these
         return newest
@@ -347,9 +376,9 @@ class Job(BaseJob[K, V]):
         """Releases the job, as `ottla.Job.retry` does."""
         await self._finish(Outcome.RETRIED)
 
-    async def reject(self) -> None:
+    async def reject(self, reason: str | BaseException = "") -> None:
         """Gives the job up, as `ottla.Job.reject` does."""
-        await self._finish(Outcome.REJECTED)
+        await self._reject(reason)
 
     async def __aenter__(self: Self) -> Self:
         return self
@@ -421,7 +450,7 @@ class Consumer(_Closeable[LoopConsumer], Generic[K, V]):
             await self._opened._close()
 
 
-class Topic(Generic[K, V]):
+class Topic(NamedTopic, Generic[K, V]):
     """A topic, with the serdes of its keys and values; `Connection.topic` creates it.
 
     name         its name
@@ -436,7 +465,7 @@ class Topic(Generic[K, V]):
     def __init__(self, connection: Connection, inner: _topic.Topic[K, V]) -> None:
         self.connection = connection
         self._inner = inner
-        self.name = inner.name
+        self.name, self._specs = inner.name, inner._specs
 
     def send(
         self,
@@ -548,13 +577,25 @@ class Topic(Generic[K, V]):
         start: Position = None,
         end: Position = None,
         last: int | None = None,
+        count: int | None = None,
+        timeout: float | None = None,
         partition: int | None = None,
         follow: bool = False,
         bad_rows: Literal["raise", "null"] = "raise",
     ) -> Range[K, V]:
         """Returns the committed records that are in the topic, as `ottla.Topic.read` does."""
         return Range(
-            lambda: _read(self, start=start, end=end, last=last, partition=partition, follow=follow, bad_rows=bad_rows)
+            lambda: _read(
+                self,
+                start=start,
+                end=end,
+                last=last,
+                count=count,
+                timeout=timeout,
+                partition=partition,
+                follow=follow,
+                bad_rows=bad_rows,
+            )
         )
 
     def consume(self, group: str, *, follow: bool = True, auto_ack: bool = True) -> Consumption[K, V]:
@@ -578,7 +619,7 @@ class Topic(Generic[K, V]):
         prefetch: int = 1,
         attempts: int | None = None,
         backoff: float | None = None,
-        dead_letters: str | None = None,
+        dead_letters: TopicOrName | None = None,
     ) -> Queue[K, V]:
         """Returns the jobs of one worker of a share group, as `ottla.Topic.queue` does."""
         options = QueueOptions(group, follow, auto_ack, prefetch, attempts, backoff, dead_letters)
@@ -650,6 +691,54 @@ class Subject:
 
     def __repr__(self) -> str:
         return f"<ottla.aio.Subject {self.name}>"
+
+
+class Admin:
+    """The calls of an operator, like `ottla.Admin`. It is the attribute `admin` of a `Connection`.
+
+    >>> (await kafka.admin.describe_cluster())["health"]
+    'healthy'
+    """
+
+    def __init__(self, inner: _admin.Admin) -> None:
+        self._inner = inner
+
+    describe_cluster = awaited(_admin.Admin.describe_cluster)
+    describe_quorum = awaited(_admin.Admin.describe_quorum)
+    describe_activity = awaited(_admin.Admin.describe_activity)
+    can_stop = awaited(_admin.Admin.can_stop)
+    describe_upgrade = awaited(_admin.Admin.describe_upgrade)
+    finalize_upgrade = awaited(_admin.Admin.finalize_upgrade)
+    describe_topics = awaited(_admin.Admin.describe_topics)
+    delete_records = awaited(_admin.Admin.delete_records)
+    reassign = awaited(_admin.Admin.reassign)
+    balance = awaited(_admin.Admin.balance)
+    drain = awaited(_admin.Admin.drain)
+    cancel_drain = awaited(_admin.Admin.cancel_drain)
+    list_moves = awaited(_admin.Admin.list_moves)
+    cancel_moves = awaited(_admin.Admin.cancel_moves)
+    elect_leaders = awaited(_admin.Admin.elect_leaders)
+    scrub = awaited(_admin.Admin.scrub)
+    describe_settings = awaited(_admin.Admin.describe_settings)
+    change_settings = awaited(_admin.Admin.change_settings)
+    list_quotas = awaited(_admin.Admin.list_quotas)
+    change_quotas = awaited(_admin.Admin.change_quotas)
+    list_users = awaited(_admin.Admin.list_users)
+    set_password = awaited(_admin.Admin.set_password)
+    delete_user = awaited(_admin.Admin.delete_user)
+    list_acls = awaited(_admin.Admin.list_acls)
+    create_acl = awaited(_admin.Admin.create_acl)
+    delete_acl = awaited(_admin.Admin.delete_acl)
+    explain_acl = awaited(_admin.Admin.explain_acl)
+    describe_permissions = awaited(_admin.Admin.describe_permissions)
+    list_transactions = awaited(_admin.Admin.list_transactions)
+    list_hanging_transactions = awaited(_admin.Admin.list_hanging_transactions)
+    abort_transaction = awaited(_admin.Admin.abort_transaction)
+    run = awaited(_admin.Admin.run)
+    send_request = awaited(_admin.Admin.send_request)
+
+    def __repr__(self) -> str:
+        return repr(self._inner).replace("ottla.", "ottla.aio.", 1)
 
 
 class Transaction:
@@ -725,13 +814,15 @@ class TransactionalProducer(_Closeable[LoopTransactionalProducer]):
             self._opened.close()
 
 
-class Connection(_Closeable[LoopConnection]):
+class Connection(_Closeable[LoopConnection], AttributeHints):
     """A connection to a cluster; `ottla.aio.connect` creates it.
 
-    >>> await kafka.create_topic("orders", partitions=3)
+    >>> orders = await kafka.create_topic("orders", partitions=3)
     >>> await kafka.topics()
     ['orders']
     """
+
+    _own_hints = ClientApi._own_hints
 
     @overload
     def topic(self, name: str, *, key: Literal["str"] = ..., value: Literal["bytes"] = ...) -> Topic[str, bytes]: ...
@@ -763,9 +854,13 @@ class Connection(_Closeable[LoopConnection]):
     def topic(self, name: str, *, key: SerdeSpec, value: type[V]) -> Topic[Any, V]: ...
     @overload
     def topic(self, name: str, *, key: SerdeSpec, value: SerdeSpec) -> Topic[Any, Any]: ...
-    def topic(self, name: str, *, key: SerdeSpec = "str", value: SerdeSpec = "bytes") -> Topic[Any, Any]:
+    @overload
+    def topic(self, name: NamedTopic, *, key: SerdeSpec = ..., value: SerdeSpec = ...) -> Topic[Any, Any]: ...
+    def topic(
+        self, name: TopicOrName, *, key: SerdeSpec | None = None, value: SerdeSpec | None = None
+    ) -> Topic[Any, Any]:
         """Returns a topic to send to and to read from, as `ottla.Connection.topic` does."""
-        return Topic(self, _topic.Topic(self._inner, name, key, value))
+        return Topic(self, self._inner.topic(name, key=key, value=value))  # type: ignore[arg-type]
 
     def transactional(self, transactional_id: str) -> TransactionalProducer:
         """Returns a transactional producer, once it is awaited or entered. It fences older ones with this id."""
@@ -791,21 +886,43 @@ class Connection(_Closeable[LoopConnection]):
 
         return Consumer(open)
 
-    create_topic = awaited(ClientApi.create_topic)
+    @keyword_hints
+    async def create_topic(
+        self,
+        name: TopicOrName,
+        partitions: int | None = None,
+        *,
+        replication_factor: int | None = None,
+        settings: Mapping[str, SettingValue] | None = None,
+        exist_ok: bool = False,
+        key: SerdeSpec | None = None,
+        value: SerdeSpec | None = None,
+    ) -> Topic[Any, Any]:
+        """Creates a topic and returns it, as `ottla.Connection.create_topic` does."""
+        return Topic(
+            self,
+            await self._create_topic(
+                name,
+                partitions,
+                replication_factor=replication_factor,
+                settings=settings,
+                exist_ok=exist_ok,
+                key=key,
+                value=value,
+            ),
+        )
+
+    _create_topic = awaited(ClientApi.create_topic)
     delete_topic = awaited(ClientApi.delete_topic)
     topics = awaited(ClientApi.topics)
     groups = awaited(ClientApi.groups)
     subjects = awaited(ClientApi.subjects)
-    describe_cluster = awaited(ClientApi.describe_cluster)
     alter_topic = awaited(ClientApi.alter_topic)
-    reassign = awaited(ClientApi.reassign)
-    balance = awaited(ClientApi.balance)
-    scrub = awaited(ClientApi.scrub)
-    drain = awaited(ClientApi.drain)
-    can_stop = awaited(ClientApi.can_stop)
-    finalize_upgrade = awaited(ClientApi.finalize_upgrade)
-    admin = awaited(ClientApi.admin)
-    request = awaited(ClientApi.request)
+
+    @property
+    def admin(self) -> Admin:
+        """The calls of an operator: nodes, replicas, settings, users, ACLs, quotas and transactions."""
+        return Admin(self._inner.admin)
 
     def sql(self, text: str, *, run: bool = True) -> Coroutine[Any, Any, Any]:
         """Executes statements of SQL when it is awaited, as `ottla.Connection.sql` does, but on a thread.
@@ -854,6 +971,24 @@ class Connection(_Closeable[LoopConnection]):
         if self._opened is None:
             return "<ottla.aio.Connection, not open yet>"
         return repr(self._opened).replace("ottla.", "ottla.aio.", 1)
+
+
+class _LazyConnection(Connection):
+    """Opens in the event loop that first uses it, and connects in the background."""
+
+    def __init__(self, settings: list[tuple[str, str]]) -> None:
+        async def open() -> LoopConnection:
+            return self._inner
+
+        super().__init__(open)
+        self._settings = settings
+
+    @property
+    def _inner(self) -> LoopConnection:
+        if self._opened is None:
+            asyncio.get_running_loop()  # raises before anything is opened
+            self._opened = LoopConnection(self._settings)
+        return self._opened
 
 
 def connect(

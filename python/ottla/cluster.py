@@ -10,7 +10,7 @@ import resource
 import time
 import warnings
 import weakref
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from types import TracebackType
 from typing import Any
 
@@ -19,10 +19,11 @@ from ottla._base_connection import close_connections
 from ottla._console import Console
 from ottla._display import Displayable, Page, count
 from ottla._error_codes import ErrorCode
+from ottla._reset import delete_subjects, delete_topics_and_groups
 from ottla._settings import SettingValue, is_only_for_clients, pairs_of
 from ottla._summaries import cluster_page
 from ottla._sync import run_blocking
-from ottla._validation import milliseconds
+from ottla._validation import NamedTopic, TopicOrName, check_int, milliseconds, topic_name
 from ottla.connection import ClientApi, Connection, connect
 from ottla.errors import Error, InUseError
 from ottla.faults._base import Fault, Node
@@ -39,6 +40,7 @@ LogCallback = Callable[[int, str], Any]
 
 _FEW_NODES = 9  # they need no more file descriptors than a process has by default
 _ADDRESSES_SHOWN = 3
+_PORT_MAX = 65535
 
 _open: weakref.WeakSet[Cluster] = weakref.WeakSet()
 
@@ -74,6 +76,8 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
     nodes      the number of nodes, from 1 to 100. All of them run in this process, and each is a broker. Up to nine are
                all voters; of more, the first five are. A `path` has a subdirectory for each. For more than nine, the
                process's soft limit on file descriptors is raised to its hard limit
+    port       the port for clients, in place of a free one. Each further node takes the next
+    topics     topics to create, unless they exist: their names, or their numbers of partitions by name
     secure     True: clients need TLS and SASL, and ACLs apply, as with `ottla node --secure`. `config` has the admin's
                credentials
     path       the log directory (the setting log.dirs); it is created if only its last part is missing
@@ -93,9 +97,8 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
     `with` block there does nothing. An open cluster that is garbage-collected closes with a ResourceWarning. When the
     interpreter exits, it closes all open clusters.
 
-    >>> with ottla.Cluster(num_partitions=3) as cluster:
+    >>> with ottla.Cluster(topics=["orders"], num_partitions=3) as cluster:
     ...     print(cluster.bootstrap_servers)  # for any Kafka client
-    ...     cluster.create_topic("orders")
     ...     len(cluster.topic("orders").partitions())
     127.0.0.1:...
     3
@@ -108,6 +111,8 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         settings: Mapping[str, SettingValue] | None = None,
         log: LogCallback | None = None,
         nodes: int = 1,
+        port: int | None = None,
+        topics: Iterable[TopicOrName] | Mapping[str, int] = (),
         secure: bool = False,
         client: Mapping[str, SettingValue] | None = None,
         **keywords: SettingValue,
@@ -119,6 +124,9 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         if nodes > _FEW_NODES:
             _raise_descriptor_limit()
         pairs = list(pairs_of(path, settings, {"ottla_secure": secure or None, **keywords}))
+        if port is not None:
+            pairs.append(_listener_at(port, dict(pairs)))
+        self._first_topics = _partitions_by_name(topics)
         of_client = {name: value for name, value in pairs if is_only_for_clients(name)}
         pairs = [pair for pair in pairs if pair[0] not in of_client]
         self._client_settings = dict(pairs_of(None, client, of_client))
@@ -153,12 +161,17 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         self._connection: Connection | None = None
         self._connections: dict[int, Connection] = {}  # the same, for an atomic setdefault()
         _open.add(self)
-        if self._client_settings:
-            try:
+        try:
+            if self._client_settings:
                 self._connect()  # so that a wrong setting raises here
-            except BaseException:
-                self.close()
-                raise
+            self._create_first_topics()
+        except BaseException:
+            self.close()
+            raise
+
+    def _create_first_topics(self) -> None:
+        for name, partitions in self._first_topics.items():
+            self.create_topic(name, partitions, exist_ok=True)
 
     @property
     def bootstrap_servers(self) -> str:
@@ -204,16 +217,16 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         """
         return Console(self, self._native.console_url(), height)
 
-    def leader(self, topic: str, partition: int = 0) -> Node:
+    def leader(self, topic: TopicOrName, partition: int = 0) -> Node:
         """The leader of a partition.
 
         >>> with ottla.Cluster(nodes=3) as cluster:
-        ...     cluster.create_topic("orders", replication_factor=3)
-        ...     cluster.leader("orders").kill()
-        ...     cluster.topic("orders").send(b"tea").result().offset  # a new leader has taken over
+        ...     orders = cluster.create_topic("orders", replication_factor=3)
+        ...     cluster.leader(orders).kill()
+        ...     orders.send(b"tea").result().offset  # a new leader has taken over
         0
         """
-        leaders = run_blocking(self._connect()._offset_bounds(topic, partition)).leaders
+        leaders = run_blocking(self._connect()._offset_bounds(topic_name(topic), partition)).leaders
         return Node(self, leaders[partition] if self._node_count > 1 else 1)
 
     def cut(self, node: Node | int, *others: Node | int) -> NetworkPartition:
@@ -236,9 +249,9 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         """Waits until all replicas are in sync. The TimedOutError names an under-replicated partition and the reason.
 
         >>> with ottla.Cluster(nodes=3) as cluster:
-        ...     cluster.create_topic("orders", replication_factor=3)
+        ...     orders = cluster.create_topic("orders", replication_factor=3)
         ...     cluster.wait()
-        ...     sorted(cluster.topic("orders").partitions()[0].isr)
+        ...     sorted(orders.partitions()[0].isr)
         [1, 2, 3]
         """
         self._native.wait(milliseconds(timeout))
@@ -246,6 +259,32 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
     def flush(self, timeout: float | None = None) -> None:
         """Waits until all records that were sent are stored, as `Connection.flush` does."""
         self._connect().flush(timeout)
+
+    def reset(self, *, keep_schemas: bool = False) -> None:
+        """Makes the cluster empty for the next test, at the same addresses.
+
+        It heals all faults, aborts open transactions, and deletes all topics, groups and subjects. Then it creates the
+        topics of the argument `topics` again, and empties the request log. Users, ACLs, quotas and the settings of the
+        nodes stay. So does a group that still has members, but without its offsets.
+
+        keep_schemas   True: the subjects stay. That suits serializers of other clients that remember the ids of schemas
+
+        >>> with ottla.Cluster(topics=["orders"]) as cluster:
+        ...     _ = cluster.topic("orders").send(b"tea"), cluster.topic("invoices").send(b"3 euros")
+        ...     cluster.reset()
+        ...     cluster.topics(), len(cluster.topic("orders").read())
+        (['orders'], 0)
+        """
+        self.heal()
+        delete_topics_and_groups(self._connect())
+        if not keep_schemas:
+            delete_subjects(self._connect())
+        self._create_first_topics()
+        self._fault("record_requests", enabled=self._is_recording())
+
+    def _drains_within(self, seconds: float) -> bool:
+        producer = None if self._connection is None else self._connection._cached_producer
+        return producer is None or producer.drains_within(seconds)
 
     def _connect(self) -> Connection:
         if self._connection is None or self._closed:
@@ -345,6 +384,23 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
 
     def __reduce__(self) -> str | tuple[Any, ...]:
         raise TypeError("a cluster belongs to its process and cannot be pickled; pass its bootstrap_servers")
+
+
+def _listener_at(port: int, settings: Mapping[str, str]) -> tuple[str, str]:
+    check_int("port", port, 0)
+    if port > _PORT_MAX:
+        raise ValueError(f"port: expects a number up to {_PORT_MAX}, not {port}")
+    if "listeners" in settings:
+        raise TypeError("listeners is given twice, because port sets it too")
+    protocol = "SASL_SSL" if settings.get("ottla.secure") == "true" else "PLAINTEXT"
+    return "listeners", f"{protocol}://127.0.0.1:{port}"
+
+
+def _partitions_by_name(topics: Iterable[TopicOrName] | Mapping[str, int]) -> dict[str, int | None]:
+    if isinstance(topics, (str, NamedTopic)) or not isinstance(topics, Iterable):
+        raise TypeError(f'topics: expects several, as in ["orders"] or {{"orders": 3}}, not {topics!r}')
+    given: Mapping[Any, int | None] = topics if isinstance(topics, Mapping) else dict.fromkeys(topics)
+    return {topic_name(topic, "topics"): partitions for topic, partitions in given.items()}
 
 
 def _raise_descriptor_limit() -> None:

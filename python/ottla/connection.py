@@ -5,24 +5,25 @@ from __future__ import annotations
 import os
 import threading
 import warnings
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from types import TracebackType
 from typing import Any, Literal, TypeVar, overload
 
 from ottla import _sql
+from ottla._admin import Admin
 from ottla._base_connection import BaseConnection
 from ottla._consumer import Consumer, log_client_warning
 from ottla._display import Displayable, Page
 from ottla._group import Group
 from ottla._hints import AttributeHints, keyword_hints
 from ottla._serdes import SerdePair, SerdeSpec
-from ottla._settings import SettingValue, client_settings, text_of
+from ottla._settings import SettingValue, changes_of, client_settings
 from ottla._subject import Subject
 from ottla._summaries import cluster_page
 from ottla._sync import blocking, run_blocking
 from ottla._topic import Topic
 from ottla._transactions import TransactionalProducer
-from ottla._validation import check_int, check_name, milliseconds
+from ottla._validation import NamedTopic, TopicOrName, check_int, milliseconds, topic_name
 from ottla.errors import Error
 
 __all__ = ["Connection", "connect"]
@@ -35,6 +36,12 @@ _LIST_SECONDS = 6  # long enough for an unresponsive broker to be fenced, and fo
 
 class ClientApi(AttributeHints):
     """The methods that `Connection` and `Cluster` share."""
+
+    _own_hints = {
+        **{name: f"it is admin.{name}()" for name in vars(Admin) if not name.startswith("_")},
+        **dict.fromkeys(("create_user", "add_user"), "admin.set_password() adds a user"),
+        "request": "admin.send_request() sends a request",
+    }
 
     def _connect(self) -> BaseConnection:
         raise NotImplementedError
@@ -72,11 +79,16 @@ class ClientApi(AttributeHints):
     def topic(self, name: str, *, key: SerdeSpec, value: type[V]) -> Topic[Any, V]: ...
     @overload
     def topic(self, name: str, *, key: SerdeSpec, value: SerdeSpec) -> Topic[Any, Any]: ...
-    def topic(self, name: str, *, key: SerdeSpec = "str", value: SerdeSpec = "bytes") -> Topic[Any, Any]:
+    @overload
+    def topic(self, name: NamedTopic, *, key: SerdeSpec = ..., value: SerdeSpec = ...) -> Topic[Any, Any]: ...
+    def topic(
+        self, name: TopicOrName, *, key: SerdeSpec | None = None, value: SerdeSpec | None = None
+    ) -> Topic[Any, Any]:
         """Returns a topic to send to and to read from.
 
         key, value   their serdes: "bytes", "str", "json", "int" or "float" (Java's Long and Double), or a pair of
-                     functions (encode, decode)
+                     functions (encode, decode). By default keys are "str" and values "bytes". If `name` is a `Topic`,
+                     the defaults are its serdes
 
         A typed topic keeps its schemas in the registry, and its records are in Confluent's wire format. Its serde is a
         dataclass, a TypedDict, a Pydantic model, a Protobuf class, a `Schema` or its text. The first record that is
@@ -92,112 +104,90 @@ class ClientApi(AttributeHints):
         >>> [record.value for record in kafka.topic("orders", value="registry").read()]
         [{'id': 1}]
         """
-        return Topic(self._connect(), name, key, value)
+        default_key, default_value = name._specs if isinstance(name, NamedTopic) else ("str", "bytes")
+        return Topic(
+            self._connect(),
+            topic_name(name),
+            default_key if key is None else key,
+            default_value if value is None else value,
+        )
 
     @blocking
     @keyword_hints
     async def create_topic(
         self,
-        name: str,
+        name: TopicOrName,
         partitions: int | None = None,
         *,
         replication_factor: int | None = None,
         settings: Mapping[str, SettingValue] | None = None,
         exist_ok: bool = False,
-    ) -> None:
-        """Creates a topic. The numbers default to the cluster's. Raises a TopicExistsError, unless `exist_ok`.
+        key: SerdeSpec | None = None,
+        value: SerdeSpec | None = None,
+    ) -> Topic[Any, Any]:
+        """Creates a topic, and returns it. Raises a TopicExistsError, unless `exist_ok`.
 
-        >>> kafka.create_topic("prices", partitions=3, settings={"cleanup.policy": "compact"})
-        >>> len(kafka.topic("prices").partitions())
-        3
+        partitions, replication_factor   by default those of the cluster's settings
+        key, value                       the serdes of the result, as for `topic()`
+
+        >>> prices = kafka.create_topic("prices", partitions=3, settings={"cleanup.policy": "compact"}, value="json")
+        >>> prices, len(prices.partitions())
+        (<ottla.Topic prices, key=str, value=json>, 3)
         """
-        connection = self._connect()
-        check_name("topic", name)
+        topic: Topic[Any, Any] = self.topic(name, key=key, value=value)  # type: ignore[arg-type]
         check_int("partitions", partitions, 1)
         check_int("replication_factor", replication_factor, 1)
-        if not isinstance(settings or {}, Mapping):
-            raise TypeError(f"settings must be a dictionary, not {type(settings).__name__}")
-        await connection._admin(
+        await self._connect()._admin(
             "create_topic",
-            topic=name,
+            topic=topic,
             partitions=partitions,
             replicationFactor=replication_factor,
-            settings={key: text_of(key, value) for key, value in (settings or {}).items() if value is not None},
+            settings=changes_of(settings or {}),
             existOk=bool(exist_ok),
         )
+        return topic
 
     @blocking
     @keyword_hints
     async def alter_topic(
-        self, name: str, *, partitions: int | None = None, replication_factor: int | None = None, timeout: float = 600
+        self,
+        name: TopicOrName,
+        *,
+        partitions: int | None = None,
+        replication_factor: int | None = None,
+        timeout: float = 600,
     ) -> None:
         """Gives a topic more partitions, or another replication factor, and waits until the replicas are in sync.
 
         Records stay in their partitions, so new records of a key may go to another one than its earlier records.
 
-        >>> kafka.create_topic("prices")
-        >>> kafka.alter_topic("prices", partitions=3)
-        >>> len(kafka.topic("prices").partitions())
+        >>> prices = kafka.create_topic("prices")
+        >>> kafka.alter_topic(prices, partitions=3)
+        >>> len(prices.partitions())
         3
         """
-        check_name("topic", name)
         check_int("partitions", partitions, 1)
         check_int("replication_factor", replication_factor, 1)
         await self._connect()._admin(
-            "alter_topic", timeout, topic=name, partitions=partitions, replicationFactor=replication_factor
+            "alter_topic", timeout, topic=topic_name(name), partitions=partitions, replicationFactor=replication_factor
         )
 
     @blocking
-    async def reassign(self, topic: str, replicas: Mapping[int, Sequence[int]], *, timeout: float = 600) -> None:
-        """Moves partitions to other nodes, and waits until that is complete. After the timeout the moves go on.
-
-        replicas   the ids of the nodes, by partition. The first is the preferred leader
-        """
-        check_name("topic", topic)
-        await self._connect()._admin("reassign", timeout, topic=topic, replicas=dict(replicas))
-
-    @blocking
-    async def balance(self, *, dry_run: bool = False, timeout: float = 600) -> dict[str, Any]:
-        """Evens out the replicas and leaders of the nodes as `ottla balance` does, and returns the plan.
-
-        >>> kafka.balance(dry_run=True)["moves"]
-        []
-        """
-        return dict(await self._connect()._admin("balance", timeout, dryRun=bool(dry_run)))
-
-    @blocking
-    async def scrub(self, *topics: str, timeout: float = 600) -> dict[str, Any]:
-        """Checks the stored records of these topics, or of all, as `ottla scrub` does, and returns its report.
-
-        >>> kafka.scrub()["damage"]
-        []
-        """
-        return dict(await self._connect()._admin("scrub", timeout, topics=topics))
-
-    @blocking
-    async def drain(self, *nodes: int, dry_run: bool = False, timeout: float = 600) -> dict[str, Any]:
-        """Moves all replicas off the nodes with these ids as `ottla cluster drain` does, and returns the plan.
-
-        Raises an Error before anything moves if that cannot succeed. `admin("cancel_drain", ...)` cancels it.
-        """
-        return dict(await self._connect()._admin("drain", timeout, nodes=nodes, dryRun=bool(dry_run)))
-
-    @blocking
-    async def delete_topic(self, name: str, *, missing_ok: bool = False) -> None:
+    async def delete_topic(self, name: TopicOrName, *, missing_ok: bool = False) -> None:
         """Deletes a topic with all its records.
 
-        >>> kafka.create_topic("orders")
-        >>> kafka.delete_topic("orders")
+        >>> orders = kafka.create_topic("orders")
+        >>> kafka.delete_topic(orders)
         >>> kafka.topics()
         []
         """
-        await self._connect()._admin("delete_topic", topic=name, missingOk=bool(missing_ok))
+        await self._connect()._admin("delete_topic", topic=topic_name(name), missingOk=bool(missing_ok))
 
     @blocking
     async def topics(self, *, internal: bool = False) -> list[str]:
         """The names of all topics, sorted; with `internal` also those of internal topics.
 
-        >>> kafka.create_topic("orders")
+        >>> _ = kafka.create_topic("orders")
         >>> kafka.topics()
         ['orders']
         """
@@ -300,71 +290,14 @@ class ClientApi(AttributeHints):
         """
         return self._sql_session().execute(text, run, _sql.variables_of_caller())
 
-    @blocking
-    async def describe_cluster(self) -> dict[str, Any]:
-        """The nodes, partitions and problems of the cluster, as `ottla cluster --json` prints them.
+    @property
+    def admin(self) -> Admin:
+        """The calls of an operator: nodes, replicas, settings, users, ACLs, quotas and transactions.
 
-        Its "health" is "healthy", "degraded", "unavailable" without a quorum, or "unknown" if this user may not
-        describe the quorum. Each of its "problems" has a "problem" and a "remedy". Those with "advice" do not count
-        for its health.
-
-        >>> cluster = kafka.describe_cluster()
-        >>> cluster["health"], cluster["problems"], [node["state"] for node in cluster["nodes"]]
-        ('healthy', [], ['up'])
+        >>> kafka.admin.describe_cluster()["health"]
+        'healthy'
         """
-        return dict(await self._connect()._admin("describe_cluster"))
-
-    @blocking
-    async def can_stop(self, *nodes: int) -> bool:
-        """Whether the nodes with these ids can stop together now, as `ottla cluster can-stop` tells.
-
-        They can if no partition would go offline or fall below min.insync.replicas, and the quorum would keep its
-        majority. Raises an Error if that is not known. `admin("can_stop", ...)` also returns the reasons.
-
-        >>> kafka.can_stop(1)  # it is the only one
-        False
-        """
-        return bool((await self._connect()._admin("can_stop", nodes=nodes))["canStop"])
-
-    @blocking
-    async def finalize_upgrade(self, level: int | None = None, *, dry_run: bool = False) -> int:
-        """Finalizes a level of the feature ottla.version, and returns it. No rollback is possible afterwards.
-
-        level     by default the highest that all nodes support
-        dry_run   True: it only checks that this is possible
-
-        Raises an Error that names the node if one is down or too old. It does nothing if the level is finalized.
-        """
-        return int((await self._connect()._admin("finalize_upgrade", level=level, dryRun=bool(dry_run)))["level"])
-
-    @blocking
-    async def admin(self, operation: str, arguments: Mapping[str, Any] | None = None, *, timeout: float = 30) -> Any:
-        """Runs any admin operation, and returns its result. The reference of admin operations lists them.
-
-        Unlike `request`, it finds the responsible nodes, retries until the timeout, and raises the brokers' errors.
-
-        >>> kafka.create_topic("orders")
-        >>> kafka.admin("change_settings", {"kind": "topic", "name": "orders", "settings": {"retention.ms": "60000"}})
-        [{'topic': 'orders', 'name': 'retention.ms', 'value': '60000'}]
-        """
-        return await self._connect()._admin(operation, timeout, **(arguments or {}))
-
-    @blocking
-    async def request(
-        self, api: str, body: Mapping[str, Any] | None = None, *, to: str = "", timeout: float = 30
-    ) -> Any:
-        """Sends any request of Kafka's protocol and returns the response. Both are dictionaries with Kafka's names.
-
-        to    the destination: any broker, "broker 2", "partition 0 of orders" (its leader), "group ID" or
-              "transaction ID" (its coordinator)
-
-        Raises an Error if no response arrives. The broker's error codes are in the response.
-
-        >>> response = kafka.request("DescribeGroups", {"groups": ["billing"]}, to="group billing")
-        >>> response["groups"][0]["groupId"]
-        'billing'
-        """
-        return await self._connect()._request(api, body, to, timeout)
+        return Admin(self._connect())
 
 
 class Connection(ClientApi, BaseConnection, Displayable):
@@ -377,7 +310,7 @@ class Connection(ClientApi, BaseConnection, Displayable):
     itself. Nothing is sent or logged after `os._exit`, or another fatal signal: call `flush()` first.
 
     >>> with ottla.Cluster() as cluster, ottla.connect(cluster.bootstrap_servers) as connection:
-    ...     connection.create_topic("orders")
+    ...     _ = connection.create_topic("orders")
     ...     connection.topics()
     ['orders']
     """

@@ -126,8 +126,8 @@ class UnknownTopicError(Error, LookupError):
 class TopicExistsError(Error):
     """A topic with this name exists already.
 
-    >>> kafka.create_topic("orders")
-    >>> kafka.create_topic("orders")
+    >>> _ = kafka.create_topic("orders")
+    >>> _ = kafka.create_topic("orders")
     Traceback (most recent call last):
     ottla.errors.TopicExistsError: TOPIC_ALREADY_EXISTS: ...
     """
@@ -138,7 +138,7 @@ class DeliveryError(Error):
 
     stored    for send_many(): the number of records before the first one that failed
 
-    >>> kafka.create_topic("small", settings={"max.message.bytes": 1000})
+    >>> _ = kafka.create_topic("small", settings={"max.message.bytes": 1000})
     >>> kafka.topic("small").send_many([bytes(2000)])
     Traceback (most recent call last):
     ottla.errors.DeliveryError: MESSAGE_TOO_LARGE: topic small: record 0 of send_many is not stored: ...

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import secrets
 from collections.abc import Generator, Iterator
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -13,7 +13,10 @@ from ottla.cluster import Cluster
 from ottla.faults._chaos import how_to_repeat
 from ottla.faults._isolation import Checkpoint, Isolation
 
-__all__ = ["ottla_cluster", "ottla_topic"]
+if TYPE_CHECKING:
+    from ottla import aio
+
+__all__ = ["ottla_aio", "ottla_cluster", "ottla_topic"]
 
 SCOPES = ("session", "package", "module", "class", "function")
 NAME_MAX = 200  # a topic's name may have 249 characters, and a random suffix follows
@@ -154,3 +157,18 @@ def ottla_topic(request: pytest.FixtureRequest, ottla_cluster: Cluster) -> Itera
     checkpoint.heal()
     if not ottla_cluster.closed and all(node.state == "running" for node in ottla_cluster.nodes):
         ottla_cluster.delete_topic(name, missing_ok=True)
+
+
+@pytest.fixture
+def ottla_aio(ottla_cluster: Cluster) -> Iterator[aio.Connection]:
+    """An `ottla.aio.Connection` to the cluster of ottla_cluster, for an asynchronous test. It is closed afterwards.
+
+    It opens in the event loop that first uses it. So it works with pytest-asyncio in any mode and with any loop scope,
+    with anyio on asyncio, and inside `asyncio.run()`.
+    """
+    from ottla.aio import _LazyConnection  # imported late, because asyncio is slow to import
+
+    connection = _LazyConnection(ottla_cluster._connect()._settings)
+    yield connection
+    if connection._opened is not None:
+        connection._opened.close()  # this blocks, because the test's event loop does not run any more

@@ -14,11 +14,14 @@ from typing import Any, TypeVar, Union
 from ottla import _native
 from ottla._error_codes import ErrorCode
 from ottla._group import Group
-from ottla._topic import Topic
-from ottla.errors import Error
+from ottla._validation import NamedTopic
+from ottla.errors import Error, TimedOutError
 
 Seconds = Union[float, datetime.timedelta]
 _F = TypeVar("_F", bound="Fault")
+
+_SEND_SECONDS = 30
+_FAULTY_SEND_SECONDS = 1
 
 
 def duration_ms(what: str, duration: Seconds | None) -> int | None:
@@ -185,12 +188,33 @@ class FaultApi:
         text = json.dumps(named, default=self._plain_argument)
         return json.loads(self._native.fault(operation, text, -1 if wait_ms is None else wait_ms))
 
+    def _drains_within(self, seconds: float) -> bool:
+        """Whether the records of the cluster's client are stored or have failed by then. It raises no failure."""
+        raise NotImplementedError
+
+    def _await_sends(self, seconds: float = _SEND_SECONDS) -> None:
+        if not self._drains_within(seconds):
+            text = f"the records that were sent before are not acknowledged within {seconds:g} s, so nothing was done"
+            raise TimedOutError(ErrorCode.TIMED_OUT, text, retriable=True)
+
+    def _await_unhindered_sends(self) -> None:
+        """Keeps a new fault from earlier records. If an older fault holds them back, that may be the test's purpose."""
+        if not self._drains_within(_FAULTY_SEND_SECONDS) and not self._fault("list"):
+            self._await_sends()
+
+    def _is_recording(self) -> bool:
+        try:
+            self._fault("requests", last=1)
+        except Error:
+            return False
+        return True
+
     def _plain_argument(self, value: Any) -> Any:
         if isinstance(value, Node):
             if value._cluster is not self:
                 raise ValueError(f"{value!r} belongs to another cluster")
             return value.number
-        if isinstance(value, (Topic, Group)):
+        if isinstance(value, (NamedTopic, Group)):
             return value.name
         if hasattr(value, "__index__"):
             return operator.index(value)

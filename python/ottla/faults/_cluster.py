@@ -8,7 +8,7 @@ from ottla.faults._base import Fault, FaultApi, Node, Seconds, duration_ms
 
 if TYPE_CHECKING:
     from ottla._group import Group
-    from ottla._topic import Topic
+    from ottla._validation import TopicOrName
 
 
 class ClusterFaults(FaultApi):
@@ -18,11 +18,10 @@ class ClusterFaults(FaultApi):
         number: int = self._fault(operation, **arguments)["to"]
         return Node(self, number if self._node_count > 1 else 1)  # the only node of a cluster may have any id
 
-    def move_leader(self, topic: str | Topic[Any, Any], partition: int = 0, to: Node | int | None = None) -> Node:
+    def move_leader(self, topic: TopicOrName, partition: int = 0, to: Node | int | None = None) -> Node:
         """Makes another in-sync replica the leader and the preferred leader of a partition, and returns its node.
 
-        >>> with ottla.Cluster(nodes=3) as cluster:
-        ...     cluster.create_topic("orders")
+        >>> with ottla.Cluster(nodes=3, topics=["orders"]) as cluster:
         ...     cluster.move_leader("orders", to=2)
         <ottla.Node 2>
         """
@@ -63,18 +62,16 @@ class ClusterFaults(FaultApi):
 
         Writes with acks=all wait for the node, until it leaves their ISR after replica.lag.time.max.ms (3 s).
         """
+        self._await_unhindered_sends()
         return Fault(self, self._fault("slow_follower", node=node, delay_ms=duration_ms("delay", delay)))
 
-    def unclean_election(
-        self, topic: str | Topic[Any, Any], partition: int = 0, to: Node | int | None = None
-    ) -> int | None:
+    def unclean_election(self, topic: TopicOrName, partition: int = 0, to: Node | int | None = None) -> int | None:
         """Elects a replica that is behind, by default the one with the shortest log. Records that it lacks are lost.
 
         Returns their number, or None if the former leader does not run. Raises an Error if no replica is behind: call
         `slow_follower()` first, and write some records.
 
-        >>> with ottla.Cluster(nodes=3, replica_lag_time_max_ms=300) as cluster:
-        ...     cluster.create_topic("orders")
+        >>> with ottla.Cluster(nodes=3, topics=["orders"], replica_lag_time_max_ms=300) as cluster:
         ...     leader = cluster.move_leader("orders", to=1)
         ...     with cluster.slow_follower(2, delay=60):
         ...         sent = cluster.topic("orders").send_many([b"tea", b"milk"])

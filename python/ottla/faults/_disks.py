@@ -38,6 +38,7 @@ class DiskFaults(FaultApi):
 
         That delays producers and commits at this node, and `acks=all` wherever it is an in-sync follower.
         """
+        self._await_unhindered_sends()
         return Fault(self, self._fault("slow_disk", node=node, delay_ms=duration_ms("delay", delay)))
 
     def full_disk(self, node: Node | int) -> Fault:
@@ -46,6 +47,7 @@ class DiskFaults(FaultApi):
         Its partitions continue without it if `min.insync.replicas` other replicas have space. The others refuse writes
         with KAFKA_STORAGE_ERROR.
         """
+        self._await_unhindered_sends()
         return Fault(self, self._fault("full_disk", node=node))
 
     def power_cut(self, *nodes: Node | int, restart: bool = True) -> list[LostRecords]:

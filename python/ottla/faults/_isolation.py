@@ -44,7 +44,7 @@ class Isolation(Checkpoint):
     def __init__(self, cluster: Cluster) -> None:
         super().__init__(cluster)
         cluster._fault("client_errors", clear=True)
-        self._was_recording = _is_recording(cluster)
+        self._was_recording = cluster._is_recording()
 
     def end(self) -> None:
         if not self.cluster.closed:
@@ -60,11 +60,3 @@ class Isolation(Checkpoint):
             "Ottla: last errors given to clients": error_table(self.cluster._fault("client_errors")["errors"]),
         }
         return [(title, table.text()) for title, table in tables.items() if table.rows]
-
-
-def _is_recording(cluster: Cluster) -> bool:
-    try:
-        cluster._fault("requests", last=1)
-    except Error:
-        return False
-    return True

@@ -17,7 +17,7 @@ from ottla.faults._base import Fault, FaultApi, Node, Seconds, duration_ms
 
 if TYPE_CHECKING:
     from ottla._group import Group
-    from ottla._topic import Topic
+    from ottla._validation import TopicOrName
 
 
 @functools.cache
@@ -51,7 +51,7 @@ class LoggedRequest:
 
     >>> with ottla.Cluster() as cluster:
     ...     cluster.record_requests()
-    ...     cluster.create_topic("orders", partitions=3)
+    ...     _ = cluster.create_topic("orders", partitions=3)
     ...     [created] = cluster.requests("CreateTopics")
     >>> created.topics, created.validate_only, created.request.topics[0].num_partitions
     (['orders'], False, 3)
@@ -95,7 +95,7 @@ class RequestLog(Displayable, list[LoggedRequest]):
 
     >>> with ottla.Cluster() as cluster:
     ...     cluster.record_requests()
-    ...     cluster.create_topic("orders", partitions=3)
+    ...     _ = cluster.create_topic("orders", partitions=3)
     ...     log = cluster.requests("CreateTopics")
     >>> len(log), log.dropped
     (1, 0)
@@ -142,17 +142,23 @@ class RequestFaults(FaultApi):
         disconnect: bool = False,
         applied: bool = False,
         node: Node | int | None = None,
-        topic: Topic[Any, Any] | str | None = None,
+        topic: TopicOrName | None = None,
         partition: int | None = None,
         group: Group | str | None = None,
         client_id: str | None = None,
         times: int | None = None,
+        after: int | None = None,
         probability: float | None = None,
         seed: int | None = None,
     ) -> Fault:
         """Makes the requests that arrive from now on fail, wait or get lost. It also turns the request log on.
 
         A request must match all of `api`, `node`, `topic`, `partition`, `group` and `client_id` that are given.
+        The call first waits for the records that the cluster's own client has sent, but only for a second while another
+        fault is active.
+
+        The API "SchemaRegistry" stands for all requests to the schema registry. Its `error` is an HTTP status such as
+        503, or a code of the registry such as 40401. It takes no filter, and no other action.
 
         error         answers with this error: its name, or an `ErrorCode`. It needs `api`
         delay         holds each request for this long
@@ -161,6 +167,7 @@ class RequestFaults(FaultApi):
         disconnect    closes the connection
         applied       the request takes effect, and the error, the delay or the disconnect hits only its response
         times         hits at most this many requests in the whole cluster
+        after         lets this many matching requests pass first
         probability   hits each request with this probability
         seed          repeats the same draws
 
@@ -171,6 +178,7 @@ class RequestFaults(FaultApi):
         0
         1
         """
+        self._await_unhindered_sends()
         state = self._fault(
             "inject",
             api=api,
@@ -186,6 +194,7 @@ class RequestFaults(FaultApi):
             group=group,
             client_id=client_id,
             times=times,
+            after=after,
             probability=probability,
             seed=seed,
         )
@@ -193,6 +202,7 @@ class RequestFaults(FaultApi):
 
     def record_requests(self, enabled: bool = True) -> None:
         """Clears the request log, and turns it on or off."""
+        self._await_unhindered_sends()
         self._fault("record_requests", enabled=enabled)
 
     def requests(
@@ -200,7 +210,7 @@ class RequestFaults(FaultApi):
         api: str | None = None,
         *,
         node: Node | int | None = None,
-        topic: Topic[Any, Any] | str | None = None,
+        topic: TopicOrName | None = None,
         partition: int | None = None,
         group: Group | str | None = None,
         client_id: str | None = None,

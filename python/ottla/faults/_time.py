@@ -23,15 +23,16 @@ class TimeFaults(FaultApi):
         """Ages what the cluster holds, and waits until retention, compaction and expiration have caught up.
 
         The records of all topics age, and so do committed offsets, open transactions and the ids of producers. What is
-        written afterwards is new. No clock and no timestamp changes.
+        written afterwards is new. No clock and no timestamp changes. It first waits for the records that the
+        cluster's own client has sent, so they age, too.
 
         by    seconds or a timedelta. It is added to the other amounts
 
         >>> with ottla.Cluster() as cluster:
         ...     orders = cluster.topic("orders")
-        ...     _ = orders.send(b"old").result()
+        ...     _ = orders.send(b"old")
         ...     cluster.advance_time(days=8)
-        ...     _ = orders.send(b"new").result()
+        ...     _ = orders.send(b"new")
         ...     [record.value for record in orders.read()]
         [b'new']
         """
@@ -45,4 +46,5 @@ class TimeFaults(FaultApi):
             raise ValueError(
                 f"advance_time: expects an amount above 0, such as days=8, not {amount.total_seconds():g} s"
             )
+        self._await_sends((duration_ms("timeout", timeout) or 0) / 1000)
         self._fault("advance_time", by_ms=duration_ms("by", amount), timeout=timeout)

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 import duckdb
 
+from ottla._clock import monotonic
 from ottla._error_codes import ErrorCode
 from ottla._range import Range
 from ottla._sync import run_blocking
@@ -182,12 +183,12 @@ class Catalog:
         No other process changes the catalog between the start of `decide` and the end of this change: all use one
         transactional id, and read the catalog after they have fenced the others. So `decide` may run several times.
         """
-        deadline = time.monotonic() + _CHANGE_SECONDS
+        deadline = monotonic() + _CHANGE_SECONDS
         with self._change_lock:
             if self._topic_id is None:
                 self._connection.create_topic(TOPIC, 1, settings=_SETTINGS, exist_ok=True)
             attempt = 0
-            while time.monotonic() < deadline:
+            while monotonic() < deadline:
                 try:
                     return self._try_change(name, decide)
                 except Error as error:
@@ -211,10 +212,10 @@ class Catalog:
                         out.send(TOPIC, None, key=_status_key(old, index), partition=0)
                 sent = out.send(TOPIC, new and new.to_json(), key=f"definition/{name.lower()}", partition=0)
             offset = sent.result().offset
-        deadline = time.monotonic() + _CHANGE_SECONDS
+        deadline = monotonic() + _CHANGE_SECONDS
         self.refresh()
         while self._offset <= offset:  # a commit returns before its marker is written
-            if time.monotonic() > deadline:
+            if monotonic() > deadline:
                 raise TimedOutError(ErrorCode.TIMED_OUT, f"{name} is changed, but an open transaction blocks {TOPIC}")
             time.sleep(0.002)
             self.refresh()

@@ -72,7 +72,9 @@ def latest_schema(connection: Any, subject: str) -> Schema | None:
 
 
 def _cleanup_policy(connection: Any, topic: str) -> str:
-    [policy] = connection.admin("describe_settings", {"kind": "topic", "name": topic, "settings": ["cleanup.policy"]})
+    [policy] = connection.admin.run(
+        "describe_settings", {"kind": "topic", "name": topic, "settings": ["cleanup.policy"]}
+    )
     return str(policy["value"])
 
 

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from ottla import _base_connection, _native
 from ottla._base_connection import BaseConnection
+from ottla._clock import monotonic
 from ottla._error_codes import ErrorCode
 from ottla._sync import run_blocking
 from ottla.connection import Connection
@@ -105,13 +106,13 @@ class Link(Connection):
 
     def describe(self, topic: str) -> TopicInfo:
         """Raises Paused if the topic does not exist."""
-        deadline = time.monotonic() + _MISSING_SECONDS
+        deadline = monotonic() + _MISSING_SECONDS
         while True:
             try:
                 found = run_blocking(self._describe_topic(topic))
                 return TopicInfo(found["topicId"], len(found["partitions"]))
             except UnknownTopicError:
-                if time.monotonic() >= deadline:
+                if monotonic() >= deadline:
                     raise Paused(f"topic {topic} was deleted; drop the query and create it again") from None
             run_blocking(self._sleep(0.1))
 
@@ -223,7 +224,7 @@ class Feed:
         for step in self.pipeline.run(self.batches, lifts):
             self.offsets.update(moved if step.is_last else step.offsets)
             self.is_new = False
-            if time.monotonic() - self._checked > _CHECK_SECONDS + 1:
+            if monotonic() - self._checked > _CHECK_SECONDS + 1:
                 self.check_topics()  # DROP may have given up waiting, and a record would create a deleted topic
             yield step
 
@@ -283,17 +284,17 @@ class Feed:
 
     def _prefetch(self) -> None:
         """Waits until each partition with records has answered, so that the first step merges them by time."""
-        deadline = time.monotonic() + _PREFETCH_SECONDS
+        deadline = monotonic() + _PREFETCH_SECONDS
         for consumer, names in self._consumers:
             own = {(self.topics[name], at): (name, at) for name, at in self.offsets if name in names.values()}
             missing = {partition for partition, key in own.items() if key not in self.at_end}
-            while missing and time.monotonic() < deadline:
+            while missing and monotonic() < deadline:
                 missing -= consumer.poll_arrow(0.005, ends=dict.fromkeys(own, 0)).end_offsets.keys()
 
     def _lifts(self, moved: Offsets) -> Offsets:
         """A lift makes records late. So a partition that only seems idle, because its fetches fail, must get none."""
         lifts = self.pipeline.lifts(time.time(), self.at_end - moved.keys())
-        if lifts and time.monotonic() - self._ends_checked > _ENDS_SECONDS:
+        if lifts and monotonic() - self._ends_checked > _ENDS_SECONDS:
             self._fetch_ends()
             lifts = self.pipeline.lifts(time.time(), self.at_end - moved.keys())
         return dict(lifts)
@@ -303,7 +304,7 @@ class Feed:
             self._ends.update(
                 {(name, at): end for at, end in self._link.ends(topic).items() if (name, at) in self.offsets}
             )
-        self._ends_checked = time.monotonic()
+        self._ends_checked = monotonic()
 
     def check_topics(self) -> dict[str, int]:
         """Raises Paused if a topic is not the same any more. Returns the numbers of partitions."""
@@ -315,10 +316,10 @@ class Feed:
         return counts
 
     def _add_partitions(self) -> bool:
-        if time.monotonic() - self._checked < _CHECK_SECONDS:
+        if monotonic() - self._checked < _CHECK_SECONDS:
             return False
         counts = self.check_topics()
-        self._checked = time.monotonic()
+        self._checked = monotonic()
         known = len(self.offsets)
         for name, topic in self.topics.items():
             for partition in range(counts[topic]):

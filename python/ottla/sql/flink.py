@@ -13,6 +13,7 @@ import urllib.request
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from ottla._clock import monotonic
 from ottla._error_codes import ErrorCode
 from ottla.errors import Error, NotConnectedError, SqlError, TimedOutError, TopicExistsError
 from ottla.sql import syntax
@@ -117,9 +118,9 @@ def session(gateway: str, secrets: Sequence[str] = ()) -> Iterator[Callable[[str
 
     def execute(statement: str) -> list[list[Any]]:
         operation = request("POST", f"/{handle}/statements", {"statement": statement})["operationHandle"]
-        end = time.monotonic() + _GATEWAY_SECONDS
+        end = monotonic() + _GATEWAY_SECONDS
         while (page := request("GET", f"/{handle}/operations/{operation}/result/0"))["resultType"] == "NOT_READY":
-            if time.monotonic() > end:
+            if monotonic() > end:
                 raise TimedOutError(ErrorCode.TIMED_OUT, f"Flink did not run a statement in {_GATEWAY_SECONDS} s")
             time.sleep(0.05)
         return [row["fields"] for row in page["results"]["data"]]

@@ -18,6 +18,7 @@ import weakref
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
+from ottla._clock import monotonic
 from ottla._display import ROWS_MAX, Displayable, Grid, Page
 from ottla._error_codes import ErrorCode
 from ottla.errors import ClosedError, Error, SqlError
@@ -248,7 +249,7 @@ class Query(Displayable):
 
 
 def _deadline(seconds: float | None) -> float:
-    return time.monotonic() + (math.inf if seconds is None else seconds)
+    return monotonic() + (math.inf if seconds is None else seconds)
 
 
 class Background:
@@ -319,7 +320,7 @@ class Watch(Background):
 
     def run(self) -> None:
         cost = 0.0
-        while (left := self._deadline - time.monotonic()) > 0:
+        while (left := self._deadline - monotonic()) > 0:
             if self.stopping.wait(min(left, max(_REDRAW_SECONDS, 10 * cost))):
                 break
             started = time.thread_time()
@@ -524,7 +525,7 @@ class Changes(Displayable):
         shown: list[Any] = []
         total = 0
         with contextlib.suppress(KeyboardInterrupt):
-            while not self._has_ended and (left := deadline - time.monotonic()) > 0:
+            while not self._has_ended and (left := deadline - monotonic()) > 0:
                 if (rows := self._poll(min(left, POLL_SECONDS))) is not None:
                     [grid] = rows._after(max(0, len(rows) - ROWS_MAX))._page().grids
                     shown, total = [*shown, *grid.rows][-ROWS_MAX:], total + len(rows)

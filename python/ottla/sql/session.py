@@ -19,6 +19,7 @@ from typing import Any, Union
 import duckdb
 
 from ottla._base_connection import BaseConnection
+from ottla._clock import monotonic
 from ottla._error_codes import ErrorCode
 from ottla._sync import run_blocking
 from ottla.errors import ClosedError, Error, SqlError
@@ -244,8 +245,8 @@ class Session:
         return Query(self, new)
 
     def _unlocked(self, name: str) -> Definition | None:
-        deadline = time.monotonic() + _LOCK_SECONDS
-        while (found := self.catalog.get(name)) and found.locked_until > time.time() and time.monotonic() < deadline:
+        deadline = monotonic() + _LOCK_SECONDS
+        while (found := self.catalog.get(name)) and found.locked_until > time.time() and monotonic() < deadline:
             run_blocking(self.link._sleep(0.05))
             self.catalog.refresh()
         return found
@@ -405,7 +406,7 @@ class Session:
         ends = worker.latest_offsets(self.link, topic, isolation_level=0)
         self._change(new.name, locked, lambda: self.catalog.get(new.name))
         self._check(new, locked)
-        self.link.admin("delete_records", {"topic": topic, "offsets": ends})
+        self.link.admin.run("delete_records", {"topic": topic, "offsets": ends})
 
     # --- INSERT
 
@@ -548,7 +549,7 @@ class Session:
                     len(topic["partitions"]),
                     max((len(it["replicas"]) for it in topic["partitions"]), default=0),
                 )
-                for topic in self.link.admin("metadata")["topics"]
+                for topic in self.link.admin.run("metadata")["topics"]
                 if statement.all or not (topic["internal"] or topic["topic"].startswith(TOPIC))
             )
         elif statement.what == "queries":

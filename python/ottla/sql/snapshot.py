@@ -197,7 +197,9 @@ class StateLog:
         topics = [{"name": self._topic, "partitions": [{"partitionIndex": self._index, "offset": offset}]}]
         to = f"partition {self._index} of {self._topic}"
         try:
-            response = self._link.request("DeleteRecords", {"topics": topics, "timeoutMs": 0}, to=to, timeout=2)
+            response = self._link.admin.send_request(
+                "DeleteRecords", {"topics": topics, "timeoutMs": 0}, to=to, timeout=2
+            )
             if code := response["topics"][0]["partitions"][0]["errorCode"]:
                 raise error_with(code, f"old records of topic {self._topic} cannot be deleted")
         except Error as error:

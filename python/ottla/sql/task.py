@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
+from ottla._clock import monotonic
 from ottla._error_codes import ErrorCode
 from ottla._sync import run_blocking
 from ottla.errors import Error, FencedError, RegistryError, SqlError
@@ -109,7 +110,7 @@ def topic_settings(link: Link, topic: str) -> dict[str, str]:
     try:
         return {
             setting["name"]: setting["value"]
-            for setting in link.admin("describe_settings", {"kind": "topic", "name": topic})
+            for setting in link.admin.run("describe_settings", {"kind": "topic", "name": topic})
         }
     except Error as error:
         if error.code not in (ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION):
@@ -173,7 +174,7 @@ class Task:
     """One task of a query. Its worker calls `run` again after a failure, if it still owns the task.
 
     status     the last report. The worker publishes it
-    retry_at   the time for the next `run`, by time.monotonic()
+    retry_at   the time for the next `run`, by monotonic()
     """
 
     def __init__(
@@ -217,7 +218,7 @@ class Task:
                 _log.error("%s is paused: %s", self._name, reason, exc_info=not is_known)
                 self._set(state="paused", reason=reason)
             else:
-                self.retry_at = time.monotonic() + self._backoff
+                self.retry_at = monotonic() + self._backoff
                 self._backoff = min(2 * self._backoff, _BACKOFF_SECONDS[1])
                 _log.log(logging.INFO if self.is_fenced else logging.WARNING, "%s must recover: %s", self._name, error)
                 self._set(state="recovering", reason=str(error))
@@ -239,9 +240,9 @@ class Task:
                 self.stopping.set()
                 return
             try:
-                started = time.monotonic()
+                started = monotonic()
                 attempt = _Attempt(stack, link, log, definition, self.index)
-                seconds = time.monotonic() - started
+                seconds = monotonic() - started
                 _log.info("%s runs from step %d, after %.2f s of recovery", self._name, attempt.number, seconds)
                 if attempt.number == 0:
                     self._wait_for_lookups(link, self._catalog, definition, self._waiting(link))
@@ -252,27 +253,27 @@ class Task:
 
     def _waiting(self, link: Link) -> Callable[[str], None]:
         """A function that reports why the task cannot begin, and sleeps. It raises if the task is being stopped."""
-        started = time.monotonic()
+        started = monotonic()
 
         def wait(reason: str) -> None:
             if reason != self.status.reason:
                 self._set(state="starting", reason=reason)
-            run_blocking(link._sleep(min(_REPORT_SECONDS, (time.monotonic() - started) / 10)))
+            run_blocking(link._sleep(min(_REPORT_SECONDS, (monotonic() - started) / 10)))
 
         return wait
 
     def _follow(self, attempt: _Attempt) -> None:
         self._set(**attempt.report())
-        reported = earliest = time.monotonic()
+        reported = earliest = monotonic()
         while not self.stopping.is_set():
             is_busy = attempt.advance(POLL_SECONDS if attempt.number == self.status.steps else _QUIET_SECONDS)
             if is_busy:
                 self._backoff = _BACKOFF_SECONDS[0]
-            now = time.monotonic()
+            now = monotonic()
             has_changed = attempt.number != self.status.steps or attempt.feed.is_settled != self.status.settled
             if has_changed and now >= (reported + _REPORT_SECONDS if is_busy else earliest):
                 self._set(**attempt.report())
-                reported = time.monotonic()
+                reported = monotonic()
                 earliest = reported + min(_REPORT_SECONDS, _SNAPSHOT_COST_FACTOR * (reported - now))
         self._set(**attempt.report())
         attempt.finish()
@@ -323,7 +324,7 @@ class _Attempt:
         self._offsets = dict(self.feed.offsets)  # the committed ones
         self._snapshot_cost = loaded - started
         self._replay_cost = time.thread_time() - loaded
-        self._changed_at = time.monotonic() if steps else None  # the first step after the last snapshot
+        self._changed_at = monotonic() if steps else None  # the first step after the last snapshot
 
     def _encoder(self) -> Callable[[str], str]:
         relation, plan = self._definition.relation, self._plan
@@ -436,10 +437,10 @@ class _Attempt:
                 self._link.check()
         if self.number > number:
             self._replay_cost += time.thread_time() - started
-            self._changed_at = self._changed_at or time.monotonic()
+            self._changed_at = self._changed_at or monotonic()
         if self._changed_at is not None and (
             self._replay_cost >= max(_SNAPSHOT_COST_FACTOR * self._snapshot_cost, _REPLAY_SECONDS_MIN)
-            or time.monotonic() - self._changed_at >= _SNAPSHOT_AGE_SECONDS_MAX
+            or monotonic() - self._changed_at >= _SNAPSHOT_AGE_SECONDS_MAX
         ):
             self._snapshot()
         return self.number > number

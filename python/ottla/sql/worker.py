@@ -23,6 +23,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from ottla._base_connection import BaseConnection
+from ottla._clock import monotonic
 from ottla._error_codes import ErrorCode
 from ottla._sync import run_blocking
 from ottla.connection import Connection
@@ -156,13 +157,13 @@ class _Supervisor:
         for running in self._running.values():
             task = running.task
             has_ended = task.stopping.is_set() or task.status.state == "paused"
-            if not running.is_alive and not has_ended and time.monotonic() >= task.retry_at and self._may_start():
+            if not running.is_alive and not has_ended and monotonic() >= task.retry_at and self._may_start():
                 task.is_fenced = False
                 running.thread = threading.Thread(
                     target=task.run, name=f"ottla-sql-{task.definition.name}", daemon=True
                 )
                 running.thread.start()
-            age = time.monotonic() - running.published_at
+            age = monotonic() - running.published_at
             is_due = age >= (_HEARTBEAT_SECONDS if task.status == running.published else _PUBLISH_SECONDS)
             if is_due and running.thread is not None and not task.is_fenced and not has_ended:
                 self._publish(running)
@@ -175,7 +176,7 @@ class _Supervisor:
 
     def _claimed(self, definition: Definition, index: int) -> float:
         """The highest rank among the programs that run this task. Only this machine's clock says whether they live."""
-        key, now = (definition.id, index), time.monotonic()
+        key, now = (definition.id, index), monotonic()
         found = self._stored(definition, index) or Status()
         claim, seen = self._claims.get(key, (Status(), now))
         if found.since and found != claim and (found.since >= claim.since or now - seen > STALE_SECONDS):
@@ -184,7 +185,7 @@ class _Supervisor:
 
     def _publish(self, running: _Running) -> None:
         task = running.task
-        running.published, running.published_at = task.status, time.monotonic()
+        running.published, running.published_at = task.status, monotonic()
         fields = {**vars(running.published), "updated": time.time()}
         self._catalog.put_status(task.definition, task.index, fields)
 
@@ -206,12 +207,12 @@ class _Supervisor:
             _log.info("%s has stopped task %d of query %s", self.name, task.index, task.definition.name)
 
     def _join_tasks(self) -> None:
-        deadline, tasks = time.monotonic() + _STOP_SECONDS, list(self._running.values())
+        deadline, tasks = monotonic() + _STOP_SECONDS, list(self._running.values())
         for running in tasks:
             running.task.stopping.set()
         for running in tasks:
             if running.thread is not None and running.is_alive:
-                running.thread.join(max(0, deadline - time.monotonic()))
+                running.thread.join(max(0, deadline - monotonic()))
 
     def _stop_all(self) -> None:
         self._join_tasks()
@@ -385,7 +386,7 @@ def _clear(link: Link, catalog: Catalog, locked: Definition) -> None:
     A statement that takes the lock away changes the catalog, and then fences. So a successor loses no row.
     """
     topic = locked.relation.topic
-    _wait_until_stable(link, topic, time.monotonic() + link._block_ms / 1000)
+    _wait_until_stable(link, topic, monotonic() + link._block_ms / 1000)
     _, positions, ends = run_blocking(link._offset_bounds(topic))
     if positions == ends:
         return
@@ -430,7 +431,7 @@ def forget(connection: Connection, definition: Definition, *, keeps_group: bool 
         connection.transactional(snapshot.transactional_id(definition, "clear")).close()
     connection.delete_topic(snapshot.topic_of(definition), missing_ok=True)
     if not keeps_group:
-        connection.admin("delete_group", {"group": snapshot.group_of(definition), "missingOk": True})
+        connection.admin.run("delete_group", {"group": snapshot.group_of(definition), "missingOk": True})
 
 
 def pause(connection: Connection, catalog: Catalog, definition: Definition, local: LocalWorker | None = None) -> None:
@@ -438,7 +439,7 @@ def pause(connection: Connection, catalog: Catalog, definition: Definition, loca
     catalog.set_paused(definition, True)
     if local is not None:
         local.wake()
-    for _ in _attempts(time.monotonic() + _STOP_SECONDS):  # the tasks write a last snapshot
+    for _ in _attempts(monotonic() + _STOP_SECONDS):  # the tasks write a last snapshot
         catalog.refresh()
         runs_here = local is not None and any(key[0] == definition.id for key in list(local._running))
         if not runs_here and all(
@@ -514,7 +515,7 @@ def wait(
 
     Raises an Error with the code INVALID_STATE if one of them is paused or gone, and a TimedOutError.
     """
-    deadline = time.monotonic() + (float("inf") if timeout is None else timeout)
+    deadline = monotonic() + (float("inf") if timeout is None else timeout)
     connection.flush(timeout)
     catalog.refresh()
     for query in (*_writers(catalog, {source.topic for source in definition.sources}, {definition.id}), definition):
@@ -567,12 +568,12 @@ def _wait_for(
     reached: list[Status] | None = None
     # While records keep coming a task may never settle. But the lifts for earlier records come within this time.
     patience = (query.options.idle or 0) / SECOND + 1
-    refreshed = time.monotonic()
+    refreshed = monotonic()
     for _ in _attempts(deadline, on_wait):
         is_local = local is not None and len(local.statuses(query)) == query.options.tasks
-        if not is_local or time.monotonic() - refreshed > _PUBLISH_SECONDS:
+        if not is_local or monotonic() - refreshed > _PUBLISH_SECONDS:
             catalog.refresh()
-            refreshed = time.monotonic()
+            refreshed = monotonic()
         current = catalog.current(query)
         if current is None:
             if on_wait:
@@ -626,7 +627,7 @@ def _attempts(deadline: float, on_wait: Callable[[], None] | None = None) -> Ite
     """Yields at once, and then at growing intervals until the deadline."""
     interval = 0.002
     yield
-    while (left := deadline - time.monotonic()) > 0:
+    while (left := deadline - monotonic()) > 0:
         if on_wait:
             on_wait()
         time.sleep(min(interval, left))
