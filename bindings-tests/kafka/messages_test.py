@@ -12,7 +12,7 @@ import pytest
 def cluster():
     with ottla.Cluster() as cluster:
         cluster.create_topic("a.b", partitions=2)
-        cluster.request("FindCoordinator", {"coordinatorKeys": ["nope"]})  # creates the topic of groups
+        cluster.admin.send_request("FindCoordinator", {"coordinatorKeys": ["nope"]})  # creates the topic of groups
         yield cluster
 
 
@@ -64,7 +64,7 @@ OF_THE_BROKER = {
 @pytest.mark.parametrize("beginning", OF_THE_BROKER)
 def test_the_broker_begins_with_kafkas_words(cluster, beginning):
     api, request, results = OF_THE_BROKER[beginning]
-    [result] = cluster.request(api, request)[results]
+    [result] = cluster.admin.send_request(api, request)[results]
     assert result["errorMessage"][: len(beginning)] == beginning
 
 

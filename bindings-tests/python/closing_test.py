@@ -95,7 +95,7 @@ def serve(records):
     with contextlib.suppress(ottla.ClosedError):
         list(records)
 with ottla.Cluster() as cluster:
-    topic = cluster.create_topic("orders") or cluster.topic("orders")
+    topic = cluster.create_topic("orders")
     for records in (topic.read(follow=True), topic.consume("a"), topic.queue("b")):
         threading.Thread(target=serve, args=(records,)).start()
 """

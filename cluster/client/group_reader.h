@@ -142,7 +142,7 @@ class GroupReader final : SharedClient::Observer {
   GroupConsumer* consumer_;
   TakeoverIds::Held takeover_id_;     // until it is closed
   std::optional<ClientError> error_;  // for the next poll
-  Ends ends_;  // of the last poll
+  Ends ends_;                         // of the last poll
   Waiters waiting_;                   // for notify_readable()
   bool is_waiting_ = false;           // as the consumer was told
   Waiters close_waiters_;

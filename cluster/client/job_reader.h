@@ -41,7 +41,8 @@ class JobReader final : SharedClient::Observer {
   Result<PollOutcome, ClientError> take(int32_t held_max, RecordColumns& jobs);
   void notify_readable(Waiter waiter);  // after a take() without jobs: it has something to return
   // It has no effect on a job that the worker does not hold.
-  void finish(const TopicPartition& partition, Offset offset, ShareConsumer::Outcome outcome);
+  void finish(const TopicPartition& partition, Offset offset, ShareConsumer::Outcome outcome,
+              std::string_view reason = {});
   [[nodiscard]] bool holds(const TopicPartition& partition, Offset offset) const;
   // The event comes when the outcomes so far are confirmed. It is an error if a job was lost since the last commit.
   void commit(Waiter waiter);

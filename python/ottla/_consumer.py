@@ -13,7 +13,6 @@ import logging
 import math
 import re
 import threading
-import time
 from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
@@ -21,6 +20,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 from ottla import _native
 from ottla._arrow import RecordBatch
 from ottla._base_connection import BaseConnection, Readable
+from ottla._clock import monotonic
 from ottla._error_codes import ErrorCode
 from ottla._group import Group
 from ottla._hints import keyword_hints
@@ -28,7 +28,7 @@ from ottla._range import Position, timestamp_of
 from ottla._record import Record, TopicSerdes
 from ottla._serdes import SerdeSpec
 from ottla._sync import blocking, run_blocking
-from ottla._validation import check_int, check_name, milliseconds
+from ottla._validation import NamedTopic, TopicOrName, check_int, check_name, milliseconds, topic_name
 from ottla.errors import ClosedError, Error, error_with
 
 if TYPE_CHECKING:
@@ -92,7 +92,7 @@ class BaseConsumer:
             self._check_usable()
             if self._stopped:
                 return None
-            left = max(0, deadline - time.monotonic())
+            left = max(0, deadline - monotonic())
             if found := await self._connection._poll_once(self._native, poll, left):
                 return found
             if not left or self._native.at_end():
@@ -167,17 +167,26 @@ class _SerdesByTopic(dict[str, TopicSerdes]):
         self[name] = TopicSerdes(name, *self._arguments)
         return self[name]
 
+    def adopt(self, topics: Iterable[object]) -> None:
+        """A `Topic` brings its serdes along, where the consumer has the default ones."""
+        key, value, connection = self._arguments
+        for topic in topics:
+            if isinstance(topic, NamedTopic):
+                specs = topic._specs[0] if key == "str" else key, topic._specs[1] if value == "bytes" else value
+                self[topic.name] = TopicSerdes(topic.name, *specs, connection)
+                self.is_typed |= bool(self[topic.name]._typed)
+
 
 def _checked(partition: TopicPartition) -> TopicPartition:
     if not (
         isinstance(partition, tuple)
         and len(partition) == 2
-        and isinstance(partition[0], str)
+        and isinstance(partition[0], (str, NamedTopic))
         and isinstance(partition[1], int)
     ):
         raise TypeError(f'partition: expects a topic and a number, as in ("orders", 0), not {partition!r}')
     check_int("partition", partition[1], 0)
-    return partition
+    return topic_name(partition[0]), partition[1]
 
 
 def checked_offsets(what: str, offsets: Mapping[TopicPartition, int]) -> list[tuple[str, int, int]]:
@@ -233,7 +242,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
     @keyword_hints
     def subscribe(
         self,
-        topics: str | Iterable[str] | re.Pattern[str],
+        topics: TopicOrName | Iterable[TopicOrName] | re.Pattern[str],
         *,
         on_assigned: RebalanceListener | None = None,
         on_revoked: RebalanceListener | None = None,
@@ -246,7 +255,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
         on_revoked    gets the revoked ones, while their offsets can still be committed; also at the close
         on_lost       gets those that were lost because this member timed out. It defaults to on_revoked
 
-        `poll()` calls the listeners.
+        `poll()` calls the listeners. A `Topic` brings its serdes along, where the consumer has the default ones.
 
         >>> kafka.topic("orders").send_many([b"tea"])
         1
@@ -259,9 +268,10 @@ class Consumer(BaseConsumer, Generic[K, V]):
         if isinstance(topics, re.Pattern):
             self._native.subscribe_pattern(("(?i)" if topics.flags & re.IGNORECASE else "") + topics.pattern)
         else:
-            names = [topics] if isinstance(topics, str) else list(topics)
+            given = [topics] if isinstance(topics, (str, NamedTopic)) else list(topics)
+            names = [topic_name(topic) for topic in given]
+            self._topics.adopt(given)
             for name in names:
-                check_name("topic", name)
                 if name.startswith("^"):
                     raise ValueError(f"topics: expects names; a pattern is written re.compile({name[1:]!r})")
             self._native.subscribe(names)
@@ -270,14 +280,16 @@ class Consumer(BaseConsumer, Generic[K, V]):
     def assign(self, partitions: Iterable[TopicPartition]) -> None:
         """Assigns partitions manually. The next call replaces them; those that remain keep their positions.
 
-        >>> kafka.create_topic("orders", partitions=2)
+        >>> _ = kafka.create_topic("orders", partitions=2)
         >>> with kafka.consumer() as consumer:
         ...     consumer.assign([("orders", 1)])
         ...     consumer.assignment()
         {('orders', 1)}
         """
         self._check_usable()
+        partitions = list(partitions)
         assigned = {_checked(partition) for partition in partitions}
+        self._topics.adopt({topic for topic, _ in partitions})
         self._ack_polled()
         self._native.assign(sorted(assigned))
         self._assigned = assigned
@@ -365,7 +377,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
         (7, 3)
         """
         self._check_usable()
-        topic, index = _checked(partition)
+        topic, index = partition = _checked(partition)
         if isinstance(position, int):
             check_int("position", position, 0)
             self._native.seek(topic, index, position)
@@ -410,7 +422,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
 
         wait    False: returns at once. A later poll or commit logs a failure
 
-        >>> kafka.create_topic("orders")
+        >>> _ = kafka.create_topic("orders")
         >>> with kafka.consumer("billing", auto_ack=False) as consumer:
         ...     consumer.assign([("orders", 0)])
         ...     consumer.commit({("orders", 0): 17})
@@ -469,7 +481,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
         return int(await self._connection._result(self._native.position, *partition))
 
     async def _poll_and_rebalance(self, poll: Callable[[int], Any], timeout: float) -> Any:
-        deadline = time.monotonic() + timeout
+        deadline = monotonic() + timeout
         changes: list[tuple[int, TopicPartition]] = []
 
         def poll_either(wait_ms: int) -> Any:
@@ -562,7 +574,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
         self._in_transaction = False  # the transaction acknowledges the records
         commit_interval_s = float(dict(connection._settings).get("auto.commit.interval.ms", 5000)) / 1000
         self._ack_interval_s = min(commit_interval_s, _ACK_INTERVAL_MAX_S)
-        self._ack_at = time.monotonic() + self._ack_interval_s
+        self._ack_at = monotonic() + self._ack_interval_s
         self._at_once_until = 0.0  # see _next_at_once()
         self._open(_native.Consumer(connection._client, group, [topic.name], follow))
         self._next_record: Callable[[], Record[K, V] | None] = self._native.next_record_function(Record, topic)
@@ -607,7 +619,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
 
     def __iter__(self) -> Iterator[Record[K, V]]:
         self._restart_loop()
-        next_at_once, now = self._next_at_once if self._topic._typed else self._next_record, time.monotonic
+        next_at_once, now = self._next_at_once if self._topic._typed else self._next_record, monotonic
         while (record := run_blocking(self._next())) is not None:
             yield record
             until = self._at_once_until
@@ -638,7 +650,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
 
     def _next_at_once(self) -> Record[K, V] | None:
         """The fast path of `_next`: the next record, if it needs no wait and no other work is due."""
-        if self._stopped or time.monotonic() >= self._at_once_until:
+        if self._stopped or monotonic() >= self._at_once_until:
             return None
         record = self._next_record()
         if record is not None and self._topic._typed and not self._topic._has_schemas(record):
@@ -653,7 +665,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
     async def _next_batch(self, size: int, timeout: float) -> list[Record[K, V]]:
         self._check_usable()
         self._native.advance()  # the loop asks for more, so it has processed its current records
-        if time.monotonic() >= self._ack_at:
+        if monotonic() >= self._ack_at:
             await self._ack_processed()
         batch: list[Record[K, V]] = []
         deadline = math.inf
@@ -664,10 +676,10 @@ class Consumption(BaseConsumer, Generic[K, V]):
                     batch, deadline = [], math.inf
                     continue
                 batch += records
-                deadline = min(deadline, time.monotonic() + timeout)
+                deadline = min(deadline, monotonic() + timeout)
             if self._topic._typed:
                 await self._connection._load_schemas(batch)
-        self._at_once_until = min(self._ack_at, time.monotonic() + _YIELD_INTERVAL_S)
+        self._at_once_until = min(self._ack_at, monotonic() + _YIELD_INTERVAL_S)
         return batch
 
     async def _fetch(self, count: int, deadline: float) -> list[Record[K, V]] | None:
@@ -679,7 +691,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
 
     async def _ack_processed(self) -> None:
         """What the handlers have sent must be stored first."""
-        self._ack_at = time.monotonic() + self._ack_interval_s
+        self._ack_at = monotonic() + self._ack_interval_s
         if not self._auto_ack or self._in_transaction or not self._native.has_processed():
             return
         try:

@@ -16,6 +16,7 @@ from typing import Any, NamedTuple, TypeVar
 
 from ottla import _native
 from ottla._base_connection import BaseConnection, Readable, no_response
+from ottla._clock import monotonic
 from ottla._error_codes import ErrorCode
 from ottla._producer import Delivery, Producer, timed_out
 from ottla._transactions import QuietProducer, TransactionalProducer
@@ -333,14 +334,14 @@ class LoopConnection(Connection):
         super()._flush_at_exit(timeout)
 
     def _send_backlog_blocking(self) -> None:
-        deadline = time.monotonic() + self._max_block_s
+        deadline = monotonic() + self._max_block_s
         while self._backlog:
             try:
                 for preparation in self._backlog[0].preparations:
                     preparation.result()
                 self._backlog[0].send()
             except Exception as error:
-                if isinstance(error, TimedOutError) and time.monotonic() < deadline:
+                if isinstance(error, TimedOutError) and monotonic() < deadline:
                     time.sleep(_RETRY_BACKOFF_S)
                     continue
                 _log.error("%s", error)
