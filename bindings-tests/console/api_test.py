@@ -262,6 +262,14 @@ def test_a_tail_gets_what_is_new_and_says_how_much_it_has_skipped(cluster, api, 
     assert api.read_records(topic=topic, after=new["head"])["records"] == []
 
 
+def test_a_topic_that_others_have_deleted_and_created_again_is_read(cluster, api, topic):
+    assert api.read_records(topic=topic)["records"] == []
+    cluster.delete_topic(topic)
+    api.read_records(topic=cluster.create_topic(f"{topic}-other").name)  # so the console's client notices the deletion
+    cluster.create_topic(topic).send(b"new").result()
+    assert values(api.read_records(topic=topic)["records"]) == ["new"]
+
+
 def test_new_partitions_and_a_new_topic_of_the_same_name_are_used_at_once(cluster, api, topic):
     """The session's client has the topic in its cache."""
     ids = set()

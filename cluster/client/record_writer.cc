@@ -296,7 +296,10 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
   auto& [name, topic_state] = topic;
   while (true) {
     const ClientTopic* known = client->metadata().find(name);
-    if (known != nullptr && !known->partitions.empty()) return known;
+    if (known != nullptr && !known->partitions.empty()) {
+      topic_state.creation = AutoCreation::none;  // for the time after a deletion
+      return known;
+    }
     if (known != nullptr && known->error == ErrorCode::unknown_topic_or_partition) {
       const bool is_forbidden = topic_state.creation == AutoCreation::forbidden;
       if (is_forbidden ||

@@ -89,6 +89,7 @@ admin::Metadata fetch_topic(Call& call, const std::string& topic) {
     if (cached->id == metadata.topics.front().id && cached->partitions.size() >= metadata.partitions.size()) break;
     if (monotonic_now() >= deadline)
       throw admin::Error(ErrorCode::timed_out, "the brokers do not agree on topic " + topic + " yet; try again");
+    client->metadata().need_topic(topic);  // the cache stops asking for a topic that was deleted
     client->admin().refresh_metadata();
     client.wake();
     call.wait(client);
