@@ -37,7 +37,8 @@ TEST(CProcess, a_cluster_does_not_change_signals) {
   if (std::getenv(kIsChild) == nullptr) {
     Child child([](const auto& report) {
       ::setenv(kIsChild, "yes", 1);
-      ::execl("/proc/self/exe", "keeps_its_signals", "--gtest_filter=CProcess.keeps_its_signals", nullptr);
+      const std::string name = testing::UnitTest::GetInstance()->current_test_info()->name();
+      ::execl("/proc/self/exe", name.c_str(), ("--gtest_filter=CProcess." + name).c_str(), nullptr);
       report("cannot be executed");
     });
     EXPECT_EQ(child.wait(), 0);
@@ -76,10 +77,19 @@ TEST(CProcess, a_cluster_writes_nothing_to_standard_output_or_error) {
   EXPECT_EQ(fs::file_size(path), 0U);
 }
 
-// The bytes of the heap that are in use. Deleter memory that the allocator keeps is not a leak of ours.
-size_t heap_in_use() { return ::mallinfo2().uordblks; }
+// The bytes of the heap that are in use. glibc counts the freed blocks in this thread's cache, too: up to seven of each
+// small size. So the cache is filled first, and always counts the same.
+size_t heap_in_use() {
+  for (size_t size = 8; size <= 1032; size += 16) {
+    void* volatile blocks[8];
+    for (auto& block : blocks) block = std::malloc(size);
+    for (auto& block : blocks) std::free(block);
+  }
+  return ::mallinfo2().uordblks;
+}
 
 TEST(CProcess, many_clusters_leave_the_process_as_it_was) {
+  (void)::mallopt(M_ARENA_MAX, 1);  // each new arena would count, and their number depends on the timing of threads
   const ScopedTmpdir temporary;
   const auto cycle = [] {
     auto [cluster, error] = open_cluster();
