@@ -77,7 +77,11 @@ def things(kafka):
         ),
         ('plain.read(last="3")', TypeError, "last: expects a whole number from 1 on, not '3'"),
         ("plain.read(partition=7)", LookupError, "topic wrong-values has no partition 7; it has 2, counted from 0"),
-        ("plain.read(start=1.5)", TypeError, "start: expects an offset, a datetime, a timedelta or a text, not float"),
+        (
+            "plain.read(start=1.5)",
+            TypeError,
+            "start: expects an offset as an int, a datetime, a timedelta or a text, not float",
+        ),
         ("plain.read(start=-1)", ValueError, 'there are "earliest", "latest" and last=10'),
         ("plain.read(start=1_800_000_000_000)", ValueError, "looks like a timestamp; give that as a datetime"),
         ('plain.send(b"x", key=b"k")', TypeError, 'topic(..., key="bytes") takes other values'),

@@ -380,3 +380,20 @@ def test_a_random_model_is_read_as_pydantic_reads_its_own_output(kafka, data):
     avro.send(sent)
     assert values(avro) == [cls.model_validate(dumped)]
     assert list(values(kafka.topic(name, value="registry"))[0]) == list(dumped)
+
+
+@pytest.mark.parametrize("field", [Field(0, serialization_alias="Total"), Field(0, validation_alias="Total")])
+def test_a_reader_is_warned_of_a_field_that_it_cannot_read_back(kafka, name, field):
+    model = pydantic.create_model("Sum", total=(int, field), fine=(int, Field(0, alias="Fine")))
+    topic = kafka.topic(name, value=ottla.Json(list[model]))
+    topic.send([model.model_construct(total=5)])
+    with pytest.warns(
+        UserWarning, match='the record has "[Tt]otal", but Pydantic reads that field by another'
+    ) as caught:
+        assert values(topic)[0][0].total == 0
+    assert len(caught) == 1
+
+
+def test_send_many_does_not_take_one_model_for_its_fields(kafka, name):
+    with pytest.raises(TypeError, match="send_many expects several values, not a single One"):
+        kafka.topic(name, value="json").send_many(pydantic.create_model("One", id=int)(id=1))

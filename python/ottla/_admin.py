@@ -28,6 +28,7 @@ class Admin(AttributeHints):
     _own_hints = {
         **{name: f"the connection has {name}()" for name in ("create_topic", "alter_topic", "delete_topic")},
         **dict.fromkeys(("create_user", "add_user"), "set_password() adds a user"),
+        "set_quota": "it is called change_quotas()",
         "list_topics": "the connection has topics()",
         "list_groups": "the connection has groups()",
         "request": "it is called send_request()",

@@ -24,6 +24,7 @@ from ottla._clock import monotonic
 from ottla._error_codes import ErrorCode
 from ottla._group import Group
 from ottla._hints import keyword_hints
+from ottla._producer import Producer
 from ottla._range import Position, timestamp_of
 from ottla._record import Record, TopicSerdes
 from ottla._serdes import SerdeSpec
@@ -70,7 +71,8 @@ class BaseConsumer:
         self._thread: int | None = None
 
     def _closed_error(self) -> ClosedError:
-        return ClosedError(ErrorCode.CLOSED, f"{self._name}: this member has left", fatal=True)
+        text = f"{self._name}: this member has left, because it or its connection was closed"
+        return ClosedError(ErrorCode.CLOSED, text, fatal=True)
 
     def _check_usable(self) -> None:
         if self._closed:
@@ -718,8 +720,8 @@ class Consumption(BaseConsumer, Generic[K, V]):
         await self._ack_processed()  # an abort must not bring back those before the current ones
         self._in_transaction = True
 
-    async def _send_offsets_to_transaction(self, producer: _native.Producer) -> None:
-        producer.send_offsets_to_transaction(self._native)
+    async def _send_offsets_to_transaction(self, producer: Producer) -> None:
+        producer._native.send_offsets_to_transaction(self._native)
         # A commit that is under way could replace these offsets with older ones. This one follows it, and leaves their
         # partitions out, so its result does not matter.
         await self._connection._run(self._native.commit, _COMMIT_MS)

@@ -20,6 +20,8 @@ _HINTS = {
     "producer": "a topic sends: kafka.topic(name).send(value)",
     "produce": "a topic sends: kafka.topic(name).send(value)",
     "list_topics": "it is called topics()",
+    "transaction": "transactional(id) returns a producer, which has transaction()",
+    "faults": 'inject("Produce", error=..., delay=...) injects a fault',
     "get": "result() waits for a delivery",
     "to_polars": "polars.DataFrame(records) takes any Arrow table",
     "to_pandas": "pyarrow.table(records).to_pandas() takes any Arrow table",

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable
+import json
+import warnings
+from collections.abc import Callable, Iterator
 from typing import Any, Generic, TypeVar, overload
 
 T = TypeVar("T")
@@ -39,7 +41,7 @@ def _adapter(hint: Any) -> Any:
 
 def json_value_of(value: Any) -> Any:
     """What Pydantic writes for an object of one of its classes, in Python's types."""
-    cls = type(value)
+    cls: Any = type(value)
     # A plain dataclass inherits the serializer of its base, which does not know the fields that it adds.
     own = vars(cls).get("__pydantic_serializer__")
     dump = _class_adapter(cls).dump_python if own is None else own.to_python
@@ -80,6 +82,42 @@ class Model:
         return self.dumped(adapter.dump_json, value)  # type: ignore[no-any-return]
 
 
+def _unread_keys(schema: Any, by_name: bool = False) -> Iterator[tuple[str, list[str]]]:
+    """For each field with a default whose written key validation ignores: that key, and the accepted ones."""
+    if isinstance(schema, (list, tuple)):
+        for part in schema:
+            yield from _unread_keys(part, by_name)
+    if not isinstance(schema, dict):
+        return
+    if isinstance(schema.get("type"), str) and "config" in schema:
+        by_name = bool(schema["config"].get("validate_by_name"))
+    fields = schema.get("fields") if schema.get("type") in ("model-fields", "typed-dict", "dataclass-args") else None
+    for name, field in fields.items() if isinstance(fields, dict) else ((each["name"], each) for each in fields or ()):
+        alias = field.get("validation_alias", name)
+        paths = [[alias]] if isinstance(alias, str) else alias if isinstance(alias[0], list) else [alias]
+        accepted = [path[0] for path in paths] + [name] * by_name
+        written = field.get("serialization_alias", name)
+        if written not in accepted and field["schema"]["type"] == "default" and not field.get("serialization_exclude"):
+            yield written, accepted
+    yield from _unread_keys([part for key, part in schema.items() if key not in ("default", "metadata")], by_name)
+
+
+def _json_reader(adapter: Any) -> Callable[[bytes], Any]:
+    def text_of(key: str) -> bytes:
+        return json.dumps(key, ensure_ascii=False).encode() + b":"
+
+    unread = [(key, text_of(key), [*map(text_of, accepted)]) for key, accepted in _unread_keys(adapter.core_schema)]
+
+    def read(data: bytes) -> Any:
+        for key, written, accepted in unread:
+            if written in data and not any(text in data for text in accepted):
+                text = f'the record has "{key}", but Pydantic reads that field by another name, and takes its default'
+                warnings.warn(f"{text}; give the field one `alias` for both directions", stacklevel=2)
+        return adapter.validate_json(data)
+
+    return read if unread else adapter.validate_json
+
+
 class Json(tuple[Callable[[object], bytes], Callable[[bytes], T]], Generic[T]):
     """The serde for a Pydantic model as plain JSON, without a schema registry. It takes any other type that Pydantic
     knows, too: a dataclass, `list[Order]`, a union of models.
@@ -104,7 +142,7 @@ class Json(tuple[Callable[[object], bytes], Callable[[bytes], T]], Generic[T]):
     def __new__(cls, model: Any) -> Json[Any]: ...
     def __new__(cls, model: Any) -> Json[Any]:
         used = Model(model)
-        made = tuple.__new__(cls, (used.to_json, used.adapter.validate_json))
+        made = tuple.__new__(cls, (used.to_json, _json_reader(used.adapter)))
         made._hint = model
         return made
 

@@ -57,7 +57,8 @@ def timestamp_of(time: Position, what: str) -> int:
     if isinstance(time, datetime.datetime):
         ms = round(time.replace(microsecond=0).timestamp()) * 1000 + time.microsecond // 1000  # a float is inexact
         return ms if is_for_record else max(ms, 0)
-    raise TypeError(f"{what}: expects {number}, a datetime, a timedelta or a text, not {type(time).__name__}")
+    forms = f"{number} as an int, a datetime, a timedelta or a text"
+    raise TypeError(f"{what}: expects {forms}, not {type(time).__name__}")
 
 
 def _library(name: str, method: str) -> Any:
@@ -260,8 +261,8 @@ class Range(Generic[K, V], AttributeHints):
         poll = functools.partial(reader.poll, Record, self._topic)
         while len(found) < count and (left := deadline - monotonic()) > 0:
             _ = self._connection._client  # raises if it is closed
-            records = await self._connection._poll_once(reader, poll, left)
-            found += (record for record in records if record.offset >= lowest)
+            arrived = await self._connection._poll_once(reader, poll, left)
+            found += (record for record in arrived if record.offset >= lowest)
         self._kept = found[:count]
         self._starts = {**self._starts, **{record.partition: record.offset for record in reversed(self._kept)}}
         self._ends = {**self._starts, **{record.partition: record.offset + 1 for record in self._kept}}

@@ -228,7 +228,7 @@ class TransactionalProducer:
     async def _commit(self, records: Consumption[Any, Any] | None) -> None:
         try:
             if records is not None:
-                await records._send_offsets_to_transaction(self._open_producer()._native)
+                await records._send_offsets_to_transaction(self._open_producer())
             code, interruption = await self._end(True, has_offsets=records is not None)
             if code:
                 reason = None if self._producer is None else self._producer._native.result_reason()

@@ -68,7 +68,9 @@ def header_list(headers: Any) -> list[tuple[str, bytes | None]]:
 
 
 def check_values(values: Any) -> None:
-    if isinstance(values, (str, bytes, bytearray, memoryview, Mapping)):
+    # A Pydantic model iterates over its fields, unless its class says otherwise.
+    is_model = getattr(getattr(values, "__iter__", None), "__qualname__", "") == "BaseModel.__iter__"
+    if is_model or isinstance(values, (str, bytes, bytearray, memoryview, Mapping)):
         raise TypeError(f"send_many expects several values, not a single {type(values).__name__}; send() takes one")
     if type(values).__name__ == "LazyFrame":
         raise TypeError("send_many expects rows, and a LazyFrame has none yet; collect() it first")

@@ -40,6 +40,7 @@ class ClientApi(AttributeHints):
     _own_hints = {
         **{name: f"it is admin.{name}()" for name in vars(Admin) if not name.startswith("_")},
         **dict.fromkeys(("create_user", "add_user"), "admin.set_password() adds a user"),
+        "set_quota": "it is admin.change_quotas()",
         "request": "admin.send_request() sends a request",
     }
 
