@@ -106,7 +106,7 @@ void SharePartitionLeader::await_save(SaveSequence save, std::shared_ptr<ShareWa
 
 void SharePartitionLeader::keep(RejectionReason reason) {
   const Offset end = reason.end;
-  if (state_->is_dead(end - 1)) reasons_.try_emplace(end, std::move(reason));
+  if (state_->is_dead(end - 1)) reasons_[end] = std::move(reason);
 }
 
 // --- The replica
