@@ -164,10 +164,9 @@ def test_an_error_has_the_entries_of_a_real_response(cluster, wire, ids):
             fault = cluster.inject(api, error="POLICY_VIOLATION", client_id="test")
             failed = {path for path, error in entries(wire.call(api, version, **request)) if error != "NONE"}
             fault.heal()
-            if max(map(len, failed), default=0) < 2:
+            if (depth := max(map(len, failed), default=0)) < 2:
                 continue
             real = dict(entries(wire.call(api, version, **request)))
-            depth = len(next(iter(failed)))
             if expected := {path for path in real if len(path) == depth and path != (None, None)}:
                 assert failed == expected, (api, version)
                 compared.add(api)
