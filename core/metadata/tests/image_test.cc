@@ -258,7 +258,7 @@ TEST(MetadataImage, an_idle_partition_costs_little) {
   EXPECT_LE(bytes_each(10'000, 1), 250U);
   EXPECT_LE(bytes_each(100, 100), 64U);
 #else
-  GTEST_SKIP() << "the allocator has no statistics";
+  GTEST_SKIP() << "this machine cannot measure its heap";
 #endif
 }
 
