@@ -14,11 +14,12 @@ pytest = $(python) -m pytest -q
 option = $(if $2,$1 '$2')
 
 # Builds the tests and the wheel with the preset $1 in the folder $2. It installs the groups $3 first, and fetches the
-# groups $4 while it compiles.
+# groups $4 and makes the wheel while the tests compile.
 define for_tests
 @.ci/setup build python test $3
-@.ci/setup clients $4 & .ci/build $1; built=$$?; wait $$! && exit $$built
-@.ci/wheel --of $2 --into $(2:/release=)/python-env $(PYTHONS)
+@.ci/build $1 ottla cluster_cli
+@{ .ci/setup clients $4 && .ci/wheel --of $2 --into $(2:/release=)/python-env $(PYTHONS); } & \
+  .ci/build $1; built=$$?; wait $$! && exit $$built
 endef
 with = $(call for_tests,test,build/release,$1,$2)
 with_tests = $(call with,,)
