@@ -145,6 +145,14 @@ def test_the_client_stops_asking_for_a_deleted_topic(cluster, by_itself):
     assert orders.send(b"jam").result(SECONDS).offset == 0
 
 
+def test_a_send_creates_the_topic_that_another_client_has_deleted(cluster):
+    events = cluster.topic("events")
+    with ottla.connect(cluster.bootstrap_servers) as other:
+        for _ in range(3):
+            assert events.send(b"tea").result(SECONDS).offset == 0
+            other.delete_topic(events)
+
+
 def test_earlier_sends_meet_no_fault_and_age():
     with ottla.Cluster(topics=["orders"], linger_ms=60_000) as cluster:
         orders = cluster.topic("orders")

@@ -45,6 +45,7 @@ RecordWriter::RecordWriter(std::shared_ptr<SharedClient> client, const ClientSet
   const SharedClient::Locked locked = client_->lock();
   producer_ = &locked->add_producer(options_);
   metadata_ = &locked->metadata();
+  admin_ = &locked->admin();
   locked.add_observer(*this);
 }
 
@@ -76,6 +77,8 @@ void RecordWriter::on_turn() {
   if (init_tag_ && (producer_->is_ready() || producer_->fatal_error() != ErrorCode::none)) {
     queue_->add(*std::exchange(init_tag_, std::nullopt), producer_->fatal_error(), {});
   }
+  if (std::exchange(seen_failure_count_, metadata_->failure_count()) != metadata_->failure_count())
+    create_deleted_topics();
   if (!waiters_.empty() && !blocked_topic_.empty()) metadata_->need_topic(blocked_topic_);
   if (!waiters_.empty() && can_retry_send()) {
     for (const auto& [queue, tag] : std::exchange(waiters_, {})) queue->add(tag, ErrorCode::none, {});
@@ -310,7 +313,7 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
         return Failure(ClientError{ErrorCode::unknown_topic_or_partition,
                                    "there is no topic " + name + ", and " + why + "; create it first"});
       }
-      if (topic_state.creation == AutoCreation::none) create(client, name);
+      if (topic_state.creation == AutoCreation::none) create(name);
     }
     client->update_time(monotonic_now());  // a cached error may be stale by now
     if (const ErrorCode error = client->metadata().topic_error(name); error != ErrorCode::none) {
@@ -339,11 +342,11 @@ bool RecordWriter::look_for_partition(SharedClient::Locked& client, PartitionLoo
 }
 
 // Sends a Metadata request that auto-creates the topic, if the cluster allows that.
-void RecordWriter::create(SharedClient::Locked& client, const std::string& topic) {
+void RecordWriter::create(const std::string& topic) {
   TopicState& topic_state = topics_.find(topic)->second;
   topic_state.creation = AutoCreation::requested;
   topic_state.creation_deadline = monotonic_now() + kCreationWait;
-  client->admin().call<wire::MetadataRequest, wire::MetadataResponse>(
+  admin_->call<wire::MetadataRequest, wire::MetadataResponse>(
       kCreationWait,
       [topic](wire::MetadataRequest& request, wire::Arena& arena, wire::Version) {
         const auto topics = arena.array<wire::MetadataRequest::Topic>(1);
@@ -351,8 +354,7 @@ void RecordWriter::create(SharedClient::Locked& client, const std::string& topic
         request.topics = topics;
         request.allow_auto_topic_creation = true;
       },
-      [this, topic, is_alive = is_alive_, &metadata = client->metadata()](ErrorCode error,
-                                                                          const wire::MetadataResponse& response) {
+      [this, topic, is_alive = is_alive_](ErrorCode error, const wire::MetadataResponse& response) {
         if (!*is_alive) return;
         const auto found = topics_.find(topic);
         if (found == topics_.end()) return;
@@ -361,18 +363,29 @@ void RecordWriter::create(SharedClient::Locked& client, const std::string& topic
         found->second.creation = topic_error == ErrorCode::unknown_topic_or_partition   ? AutoCreation::responded
                                  : topic_error == ErrorCode::topic_authorization_failed ? AutoCreation::forbidden
                                                                                         : AutoCreation::none;
-        metadata.refresh();
+        metadata_->refresh();
       });
-  const auto& brokers = client->metadata().brokers();
-  if (!brokers.empty()) request_auto_create_setting(client->admin(), brokers.begin()->first, topic);
+  const auto& brokers = metadata_->brokers();
+  if (!brokers.empty()) request_auto_create_setting(brokers.begin()->first, topic);
+}
+
+// A send with stale metadata has buffered its record for a topic that is gone. Kafka's producers create it again, too.
+void RecordWriter::create_deleted_topics() {
+  for (const auto& [name, topic_state] : topics_) {
+    const ClientTopic* known = metadata_->find(name);
+    if (known == nullptr || known->error != ErrorCode::unknown_topic_or_partition) continue;
+    const auto has_records = [&](const TopicPartition& partition) { return producer_->has_batches(partition); };
+    if (topic_state.creation == AutoCreation::none && std::ranges::any_of(topic_state.partitions, has_records))
+      create(name);
+  }
 }
 
 // Kafka returns UNKNOWN_TOPIC_OR_PARTITION both while it creates a topic and when it will not.
 // auto.create.topics.enable distinguishes the two.
-void RecordWriter::request_auto_create_setting(ClientAdmin& admin, BrokerId broker, const std::string& topic) {
+void RecordWriter::request_auto_create_setting(BrokerId broker, const std::string& topic) {
   using Request = wire::DescribeConfigsRequest;
   using Response = wire::DescribeConfigsResponse;
-  admin.call<Request, Response>(
+  admin_->call<Request, Response>(
       kCreationWait,
       [broker](Request& request, wire::Arena& arena, wire::Version) {
         const auto resources = arena.array<Request::Resource>(1);

@@ -102,8 +102,9 @@ class RecordWriter final : SharedClient::Observer {
                                                           LazyDeadline& deadline);
   // Refreshes the metadata of a topic that may have grown. False when it has not, and the search is over.
   static bool look_for_partition(SharedClient::Locked& client, PartitionLookup& lookup, size_t partition_count);
-  void create(SharedClient::Locked& client, const std::string& topic);
-  void request_auto_create_setting(ClientAdmin& admin, BrokerId broker, const std::string& topic);
+  void create(const std::string& topic);
+  void create_deleted_topics();
+  void request_auto_create_setting(BrokerId broker, const std::string& topic);
 
   const std::shared_ptr<SharedClient> client_;
   const std::shared_ptr<EventQueue> queue_;
@@ -112,6 +113,8 @@ class RecordWriter final : SharedClient::Observer {
   // Guarded by the client's lock:
   Producer* producer_ = nullptr;
   ClientMetadata* metadata_ = nullptr;
+  ClientAdmin* admin_ = nullptr;
+  uint64_t seen_failure_count_ = 0;  // of the metadata
   TopicStates topics_;
   std::shared_ptr<bool> is_alive_ = std::make_shared<bool>(true);  // for responses that arrive after destruction
   std::vector<Delivery> deliveries_;

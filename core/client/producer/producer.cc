@@ -162,6 +162,11 @@ void Producer::abort_batches(ErrorCode error) {
   }
 }
 
+bool Producer::has_batches(const TopicPartition& partition) const {
+  const auto found = queues_.find(partition);
+  return found != queues_.end() && !found->second.batches.empty();
+}
+
 void Producer::tick() {
   wants_tick_ = false;
   if (transactions_ != nullptr) {

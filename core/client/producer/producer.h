@@ -122,6 +122,8 @@ class Producer {
   // Replaces the vector's content by the new deliveries, in the order in which they became known.
   void take_deliveries(std::vector<Delivery>& deliveries);
   [[nodiscard]] bool idle() const { return buffered_size_ == 0; }
+  // Whether closed batches of the partition have no result yet.
+  [[nodiscard]] bool has_batches(const TopicPartition& partition) const;
   // Without it, append() returns queue_full.
   [[nodiscard]] bool has_buffer_space() const { return buffered_size_ < options_.buffer_size_max; }
   // The number of errors in responses to batches, those included that were followed by a retry.
