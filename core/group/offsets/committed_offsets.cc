@@ -1,6 +1,7 @@
 #include "core/group/offsets/committed_offsets.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "core/group/offsets/offset_commit_response.h"
@@ -134,18 +135,24 @@ void CommittedOffsets::fetch_all(std::string_view group, bool require_stable, wi
     topics.back().partitions = kept;
     partitions.clear();
   };
+  std::set<OffsetKeyView, OffsetKeyLess> keys;
+  const auto add = [&](const OffsetKey& key, const auto&) {
+    if (key.group == group) keys.emplace_hint(keys.end(), key);
+    return key.group == group;
+  };
   const OffsetKeyView first(group, {}, PartitionIndex(INT32_MIN));
-  hard_state_.offsets.for_each_committed_from(first, [&](const OffsetKey& key, const CommittedOffset&) {
-    if (key.group != group) return false;
+  hard_state_.offsets.for_each_committed_from(first, add);
+  // A transaction may bring a partition's first offset.
+  if (require_stable) hard_state_.unstable.for_each_committed_from(first, add);
+  for (const OffsetKeyView& key : keys) {
     if (topics.empty() || topics.back().name.view() != key.topic) {
       end_topic();
-      topics.emplace_back().name = std::string_view(key.topic);
+      topics.emplace_back().name = key.topic;
       const TopicImage* image = context_.image->find_topic(key.topic);
       if (image != nullptr) topics.back().topic_id = image->id;
     }
     fetch_partition(key, require_stable, partitions.emplace_back());
-    return true;
-  });
+  }
   end_topic();
   const auto kept = arena.array<wire::OffsetFetchResponse::Topic>(topics.size());
   std::copy(topics.begin(), topics.end(), kept.begin());

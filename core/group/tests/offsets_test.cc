@@ -246,6 +246,30 @@ TEST(GroupOffsets, in_a_transaction_are_unstable_until_its_marker_is_committed) 
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0, true), 10);
 }
 
+TEST(GroupOffsets, of_all_partitions_are_unstable_where_a_transaction_brings_the_first) {
+  GroupFixture fixture;
+  const auto errors = [&](bool require_stable) {
+    wire::OffsetFetchRequest::Group request;
+    request.group_id = "g";
+    request.topics = wire::null;
+    wire::Arena arena;
+    wire::OffsetFetchResponse::Group response;
+    fixture.groups().fetch_offsets(request, require_stable, arena, response);
+    std::vector<ErrorCode> found;
+    for (const auto& topic : response.topics) {
+      for (const auto& partition : topic.partitions) found.push_back(error_from_wire(partition.error_code));
+    }
+    return found;
+  };
+  fixture.commit_offset(kStandalone, kTopicA, 1, 1);
+  fixture.commit_in_transaction(7, kStandalone, kTopicA, 0, 10);
+  fixture.commit();
+  EXPECT_EQ(errors(false), std::vector{ErrorCode::none});
+  EXPECT_EQ(errors(true), (std::vector{ErrorCode::unstable_offset_commit, ErrorCode::none}));
+  end_transaction(fixture, 7, true);
+  EXPECT_EQ(errors(true), (std::vector{ErrorCode::none, ErrorCode::none}));
+}
+
 TEST(GroupOffsets, in_two_transactions_are_unstable_until_both_have_ended) {
   GroupFixture fixture;
   fixture.commit_in_transaction(7, kStandalone, kTopicA, 0, 10);
