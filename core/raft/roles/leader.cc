@@ -128,7 +128,8 @@ uint64_t Leader::confirmed_check() const {
   }
   const size_t majority = voters().count() / 2 + 1;
   if (count < majority) return 0;
-  std::sort(acknowledged.begin(), acknowledged.begin() + count, std::greater<>());
+  std::nth_element(acknowledged.begin(), acknowledged.begin() + majority - 1, acknowledged.begin() + count,
+                   std::greater<>());
   return acknowledged[majority - 1];
 }
 
