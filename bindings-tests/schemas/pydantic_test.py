@@ -149,6 +149,13 @@ def test_the_serializer_of_a_subclass_holds(topics):
     assert values(plain) == [{"name": "*"}]
 
 
+def test_json_drops_no_field_of_a_dataclass_that_extends_its_type(kafka, name):
+    pet = dataclasses.make_dataclass("Pet", [("name", str)])
+    dog = dataclasses.make_dataclass("Dog", [("age", int)], bases=(pet,))
+    kafka.topic(name, value=ottla.Json(pet)).send(dog("Rex", 3))
+    assert values(kafka.topic(name, value="json")) == [{"name": "Rex", "age": 3}]
+
+
 @pytest.mark.parametrize(
     "value, text",
     [

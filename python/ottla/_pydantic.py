@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import functools
 import json
 import warnings
@@ -63,8 +64,8 @@ class Model:
         cls: Any = type(value)
         if cls is self._cls:
             return value, self.adapter
-        if self._cls in cls.__mro__ and is_pydantic_class(cls):
-            return value, _class_adapter(cls)  # a subclass may hide more
+        if self._cls in cls.__mro__ and (is_pydantic_class(cls) or dataclasses.is_dataclass(cls)):
+            return value, _class_adapter(cls)  # a subclass may add fields, or hide more
         return self.adapter.validate_python(value, extra=self._extra), self.adapter
 
     @staticmethod
