@@ -6,6 +6,7 @@ import datetime
 import functools
 import heapq
 import importlib
+import itertools
 import re
 import warnings
 from collections.abc import Awaitable, Callable, Iterator
@@ -114,11 +115,11 @@ class Range(Generic[K, V], AttributeHints):
         self._kept: list[Record[K, V]] | None = None
 
     def __iter__(self) -> Iterator[Record[K, V]]:
-        return self._loop() if self._last is None else iter(self._all())
+        return itertools.chain.from_iterable(self._loop()) if self._last is None else iter(self._all())
 
-    def _loop(self) -> Iterator[Record[K, V]]:
+    def _loop(self) -> Iterator[list[Record[K, V]]]:
         """`list()` may ask for the length after it has the iterator, and must not fetch the records twice."""
-        yield from self._read(self._starts, self._follow) if self._kept is None else self._kept
+        yield from self._read(self._starts, self._follow) if self._kept is None else [self._kept]
 
     def _all(self) -> list[Record[K, V]]:
         self._check_has_end()
@@ -126,7 +127,7 @@ class Range(Generic[K, V], AttributeHints):
             poll = functools.partial(self._connection._poll_reader, blocks=True)
             self._kept = self._with_schemas(run_blocking(self._newest(self._last, poll)))
         elif self._kept is None:
-            self._kept = list(self._read(self._starts))
+            self._kept = list(itertools.chain.from_iterable(self._read(self._starts)))
         return self._kept
 
     def _check_has_end(self) -> None:
@@ -210,7 +211,7 @@ class Range(Generic[K, V], AttributeHints):
             )
             for partition in self._starts
         }
-        if sum(1 for _ in self._read(starts)) != len(newest):
+        if sum(map(len, self._read(starts))) != len(newest):
             raise ValueError(
                 f"timestamps are out of order in topic {self._topic.name}, so its last {self._last} records are not "
                 "contiguous; pass a start instead"
@@ -223,10 +224,10 @@ class Range(Generic[K, V], AttributeHints):
             reader.add(self._topic.name, partition, start, -1 if follow else self._ends[partition])
         return reader
 
-    def _read(self, starts: dict[int, int], follow: bool = False) -> Iterator[Record[K, V]]:
+    def _read(self, starts: dict[int, int], follow: bool = False) -> Iterator[list[Record[K, V]]]:
         reader = self._open_reader(starts, follow)
         while records := run_blocking(self._connection._poll_reader(reader, self._topic, blocks=True)):
-            yield from self._with_schemas(records)
+            yield self._with_schemas(records)
 
     async def _newest(
         self, count: int, poll: Callable[..., Awaitable[list[Record[K, V]] | None]]

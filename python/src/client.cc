@@ -126,7 +126,7 @@ PyObject* call_next_record(PyObject* self, PyObject* /*unused*/) {
     next.consumer->advance();
     const Batch batch = next.consumer->poll(0, 1);
     if (batch.size() == 0) Py_RETURN_NONE;
-    return record_of(batch, 0, next.type, next.topic).release().ptr();
+    return first_record_of(batch, next.type, next.topic).release().ptr();
   } catch (py::error_already_set& error) {
     error.restore();
   } catch (const Error& error) {

@@ -58,6 +58,42 @@ struct BytesColumnView {
   }
 };
 
+// The columns of a batch. Looking them up costs more than making a record, so it is done once for all its records.
+class BatchView {
+ public:
+  explicit BatchView(const Batch& batch)
+      : batch_(batch),
+        partition_(batch.partition()),
+        offsets_(ottla_batch_offsets(batch.handle())),
+        timestamps_(ottla_batch_timestamps(batch.handle())),
+        header_bounds_(ottla_batch_header_bounds(batch.handle())) {
+    ottla_batch_keys(batch.handle(), &keys_.bounds, &keys_.bytes, &keys_.is_set);
+    ottla_batch_values(batch.handle(), &values_.bounds, &values_.bytes, &values_.is_set);
+  }
+
+  [[nodiscard]] py::object record(size_t index, const py::handle& type, const py::handle& topic) const {
+    auto* record = make_object<RecordObject>(reinterpret_cast<PyTypeObject*>(type.ptr()));
+    auto made = py::reinterpret_steal<py::object>(reinterpret_cast<PyObject*>(record));
+    record->topic = topic.inc_ref().ptr();
+    record->partition = partition_;
+    record->offset = offsets_[index];
+    record->timestamp = timestamps_[index];
+    record->key = keys_.at(index);
+    record->value = values_.at(index);
+    if (header_bounds_[index + 1] > header_bounds_[index]) record->headers = headers_of(batch_, index).release().ptr();
+    return made;
+  }
+
+ private:
+  const Batch& batch_;
+  int32_t partition_;
+  const int64_t* offsets_;
+  const int64_t* timestamps_;
+  const int64_t* header_bounds_;
+  BytesColumnView keys_;
+  BytesColumnView values_;
+};
+
 PyObject* bytes_or_null(const py::object& value) {
   return value.is_none() ? nullptr : py::object(value).release().ptr();
 }
@@ -79,29 +115,16 @@ py::object make_record(const py::object& type, const py::object& topic, int32_t 
 
 }  // namespace
 
-py::object record_of(const Batch& batch, size_t index, const py::handle& type, const py::handle& topic) {
-  BytesColumnView keys;
-  BytesColumnView values;
-  ottla_batch_keys(batch.handle(), &keys.bounds, &keys.bytes, &keys.is_set);
-  ottla_batch_values(batch.handle(), &values.bounds, &values.bytes, &values.is_set);
-  auto* record = make_object<RecordObject>(reinterpret_cast<PyTypeObject*>(type.ptr()));
-  auto made = py::reinterpret_steal<py::object>(reinterpret_cast<PyObject*>(record));
-  record->topic = topic.inc_ref().ptr();
-  record->partition = batch.partition();
-  record->offset = batch.offset(index);
-  record->timestamp = batch.timestamp(index);
-  record->key = keys.at(index);
-  record->value = values.at(index);
-  const int64_t* header_bounds = ottla_batch_header_bounds(batch.handle()) + index;
-  if (header_bounds[1] > header_bounds[0]) record->headers = headers_of(batch, index).release().ptr();
-  return made;
+py::object first_record_of(const Batch& batch, const py::handle& type, const py::handle& topic) {
+  return BatchView(batch).record(0, type, topic);
 }
 
 py::list records_of(const Batch& batch, const py::object& type, const py::object& topic) {
   const size_t count = batch.size();
+  const BatchView view(batch);
   py::list records(count);
   for (size_t i = 0; i < count; ++i) {
-    PyList_SET_ITEM(records.ptr(), static_cast<Py_ssize_t>(i), record_of(batch, i, type, topic).release().ptr());
+    PyList_SET_ITEM(records.ptr(), static_cast<Py_ssize_t>(i), view.record(i, type, topic).release().ptr());
   }
   return records;
 }

@@ -12,7 +12,6 @@ void add_record(pybind11::module_& module);
 // The records of a batch, in a list. `type` is the class ottla.Record, and `topic` the object with their topic's name
 // and serdes.
 pybind11::list records_of(const Batch& batch, const pybind11::object& type, const pybind11::object& topic);
-pybind11::object record_of(const Batch& batch, size_t index, const pybind11::handle& type,
-                           const pybind11::handle& topic);
+pybind11::object first_record_of(const Batch& batch, const pybind11::handle& type, const pybind11::handle& topic);
 
 }  // namespace ottla::python

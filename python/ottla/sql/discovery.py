@@ -85,7 +85,7 @@ def _sample(connection: Any, topic: str) -> list[tuple[bytes, bool]]:
 
     def some(starts: dict[int, int]) -> Iterator[tuple[bytes, bool]]:
         count = size = 0
-        for record in itertools.islice(records._read(starts), _TOMBSTONES_MAX):
+        for record in itertools.islice(itertools.chain.from_iterable(records._read(starts)), _TOMBSTONES_MAX):
             if (value := record.value) is not None:
                 yield (
                     value,
