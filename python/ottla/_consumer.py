@@ -612,6 +612,8 @@ class Consumption(BaseConsumer, Generic[K, V]):
     @blocking
     async def commit(self, timeout: float = 30) -> None:
         """Commits now. This acknowledges the current record, unless `auto_ack` is False."""
+        if isinstance(timeout, Record):
+            raise TypeError("commit() takes no record; with consume(auto_ack=False), ack(record) acknowledges one")
         timeout_ms = milliseconds(timeout)
         self._check_usable()
         if not self._is_polling:  # another task may commit meanwhile

@@ -19,6 +19,7 @@ from ottla._base_connection import BaseConnection
 from ottla._clock import monotonic
 from ottla._consumer import BaseConsumer
 from ottla._error_codes import ErrorCode
+from ottla._hints import AttributeHints
 from ottla._record import Record, TopicSerdes
 from ottla._sync import blocking, run_blocking
 from ottla._validation import TopicOrName, check_int, check_name, milliseconds, topic_name
@@ -83,10 +84,11 @@ class QueueOptions(NamedTuple):
             await connection._flush()  # so the loop includes what this connection has sent
 
 
-class BaseJob(Record[K, V]):
+class BaseJob(Record[K, V], AttributeHints):
     """What the jobs of the blocking client and of `ottla.aio` share."""
 
     __slots__ = ("__weakref__", "_earlier_failure", "_outcome", "_queue", "attempt")
+    _own_hints = dict.fromkeys(("ack", "nack", "accept", "release"), "done(), retry() or reject() finishes a job")
     attempt: int
     _earlier_failure: Error | None  # of the connection, when the job was delivered
     _outcome: Outcome | None
