@@ -70,7 +70,7 @@ class Loop {
   };
 
   // How many events KJ may run between two turns: a chain of promises that are all ready might never end.
-  static constexpr uint kEventsMax = 4096;
+  static constexpr unsigned kEventsMax = 4096;
 
   void take_turns();
   [[nodiscard]] bool any_handler_wants_turn() const;
