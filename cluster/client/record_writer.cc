@@ -371,6 +371,7 @@ void RecordWriter::create(const std::string& topic) {
 
 // A send with stale metadata has buffered its record for a topic that is gone. Kafka's producers create it again, too.
 void RecordWriter::create_deleted_topics() {
+  if (options_.transactions) return;  // whoever has deleted the topic may have fenced this producer
   for (const auto& [name, topic_state] : topics_) {
     const ClientTopic* known = metadata_->find(name);
     if (known == nullptr || known->error != ErrorCode::unknown_topic_or_partition) continue;
