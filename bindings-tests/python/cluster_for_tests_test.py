@@ -153,6 +153,14 @@ def test_a_send_creates_the_topic_that_another_client_has_deleted(cluster):
             other.delete_topic(events)
 
 
+def test_a_deleted_topic_is_not_created_again_by_earlier_sends(cluster):
+    with ottla.connect(cluster.bootstrap_servers, linger_ms=60_000) as kafka:
+        kafka.topic("orders").send(b"tea")
+        kafka.delete_topic("orders")
+        kafka.flush(SECONDS)
+    assert cluster.topics() == []
+
+
 def test_earlier_sends_meet_no_fault_and_age():
     with ottla.Cluster(topics=["orders"], linger_ms=60_000) as cluster:
         orders = cluster.topic("orders")

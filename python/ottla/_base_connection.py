@@ -256,6 +256,11 @@ class BaseConnection:
     async def _sleep(self, seconds: float) -> None:
         time.sleep(seconds)
 
+    async def _drains_within(self, timeout: float) -> bool:
+        """Waits like a flush, but leaves the failures to the next one."""
+        producer = self._cached_producer
+        return producer is None or producer.drains_within(timeout)
+
     async def _flush(self) -> None:
         self.flush()
 

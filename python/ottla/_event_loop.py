@@ -290,7 +290,7 @@ class LoopConnection(Connection):
         timeout = _RECHECK_S if deadline is None else min(_RECHECK_S, max(0.0, deadline - self.loop.time()))
         await asyncio.wait({self._progress}, timeout=timeout)
 
-    async def _flush(self, timeout: float | None = None) -> None:
+    async def _drains_within(self, timeout: float | None) -> bool:
         deadline = None if timeout is None else self.loop.time() + timeout
         # It waits only for what was sent before. Other tasks may keep sending.
         backlog_end = self._dequeued_count + len(self._backlog)
@@ -302,9 +302,14 @@ class LoopConnection(Connection):
             if generation is not None and self._created_producer._native.is_complete(generation):
                 break
             if deadline is not None and self.loop.time() >= deadline:
-                raise timed_out("not all records were acknowledged", timeout)
+                return False
             await self.wait_for_progress(deadline)
             self.flush_soon()
+        return True
+
+    async def _flush(self, timeout: float | None = None) -> None:
+        if not await self._drains_within(timeout):
+            raise timed_out("not all records were acknowledged", timeout)
         if self._unseen_errors:
             first = self._unseen_errors[0]
             self._unseen_errors.clear()

@@ -88,7 +88,10 @@ class BaseJob(Record[K, V], AttributeHints):
     """What the jobs of the blocking client and of `ottla.aio` share."""
 
     __slots__ = ("__weakref__", "_earlier_failure", "_outcome", "_queue", "attempt")
-    _own_hints = dict.fromkeys(("ack", "nack", "accept", "release"), "done(), retry() or reject() finishes a job")
+    _own_hints = {
+        **dict.fromkeys(("ack", "nack", "accept", "release"), "done(), retry() or reject() finishes a job"),
+        "get": "the job's `value` has its content",
+    }
     attempt: int
     _earlier_failure: Error | None  # of the connection, when the job was delivered
     _outcome: Outcome | None

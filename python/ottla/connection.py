@@ -31,6 +31,7 @@ __all__ = ["Connection", "connect"]
 K = TypeVar("K")
 V = TypeVar("V")
 
+_DRAIN_SECONDS = 2  # a topic may be deleted just because it takes no records
 _LIST_SECONDS = 6  # long enough for an unresponsive broker to be fenced, and for a second attempt
 
 
@@ -177,12 +178,17 @@ class ClientApi(AttributeHints):
     async def delete_topic(self, name: TopicOrName, *, missing_ok: bool = False) -> None:
         """Deletes a topic with all its records.
 
+        It first waits up to two seconds for what this connection has sent. A record that any producer still holds
+        afterwards creates the topic again, if the cluster auto-creates topics.
+
         >>> orders = kafka.create_topic("orders")
         >>> kafka.delete_topic(orders)
         >>> kafka.topics()
         []
         """
-        await self._connect()._admin("delete_topic", topic=topic_name(name), missingOk=bool(missing_ok))
+        connection, topic = self._connect(), topic_name(name)
+        await connection._drains_within(_DRAIN_SECONDS)
+        await connection._admin("delete_topic", topic=topic, missingOk=bool(missing_ok))
 
     @blocking
     async def topics(self, *, internal: bool = False) -> list[str]:
