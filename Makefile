@@ -17,7 +17,7 @@ option = $(if $2,$1 '$2')
 # groups $4 and makes the wheel while the tests compile.
 define for_tests
 @.ci/setup build python test $3
-@.ci/build $1 ottla cluster_cli
+@.ci/build $1 lib/libottla.so cluster_cli
 @{ .ci/setup clients $4 && .ci/wheel --of $2 --into $(2:/release=)/python-env $(PYTHONS); } & \
   .ci/build $1; built=$$?; wait $$! && exit $$built
 endef
