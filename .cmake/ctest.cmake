@@ -5,18 +5,18 @@
 set(slow
     "cluster_node_test.KilledNode.*"
     "cluster_node_test.JoinedNodes.are_unaffected_by_a_node_with_a_duplicate_id"
-    "core_log_test.LogHistory.random_histories_violate_no_invariant"
-    "core_raft_test.Quorum.keeps_its_invariants_whatever_fails"
-    "core_replica_test.Replication.keeps_every_acknowledged_record"
     "core_replica_test.ReplicationModel.replicated_topic_with_disk_losses"
     "core_sim_lab_test.Explain.matches_the_nodes_in_a_thousand_random_states"
     "core_sim_world_test.Simulation.violates_no_invariant_of_the_schema_registry"
-    "core_sim_world_test.ShareSimulation.violates_no_invariant_in_any_seed"
     "core_wire_test.Golden.a_changed_byte_does_no_harm")
 # The large tests take minutes, so the sanitizers leave them out, too.
 set(large
+    "core_log_test.LogHistory.random_histories_violate_no_invariant"
+    "core_raft_test.Quorum.keeps_its_invariants_whatever_fails"
     "core_raft_test.Rules.keep_their_invariants_in_every_order"
     "core_replica_test.ReplicationModel.(persisted_.*|reassignments|durability_changes|two_records)"
+    "core_replica_test.Replication.keeps_every_acknowledged_record"
+    "core_sim_world_test.ShareSimulation.violates_no_invariant_in_any_seed"
     "core_sim_world_test.Simulation.(is_a_function_of_its_seed|violates_no_invariant_in_any_seed(/501-1000)?)")
 list(JOIN slow "|" slow)
 list(JOIN large "|" large)
