@@ -38,6 +38,11 @@ def test_the_example_runs(servers):
     assert re.fullmatch(r"(.*offset 2 of pictures-0 is dead, and the group has no dead-letter topic.*\n)?", done.stderr)
 
 
+def test_the_ack_of_other_clients_gets_a_hint(jobs, name):
+    with jobs.queue(name) as queue, pytest.raises(AttributeError, match=r"done\(\), retry\(\) or reject"):
+        next(iter(queue)).ack()
+
+
 def test_a_job_is_retried_until_its_attempts_are_spent(jobs, name):
     seen = []
     with jobs.queue(name, follow=False, attempts=3) as queue:

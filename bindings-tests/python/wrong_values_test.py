@@ -129,13 +129,11 @@ def test_the_error_helps(things, call, kind, text):
     assert text in str(caught.value)
 
 
-def test_the_habits_of_other_clients_get_a_hint(kafka, name):
+def test_the_commit_of_one_record_gets_a_hint(kafka, name):
     topic = kafka.topic(name)
     topic.send(b"tea").result()
     with topic.consume(name) as records, pytest.raises(TypeError, match=r"ack\(record\) acknowledges one"):
         records.commit(next(iter(records)))
-    with topic.queue(f"{name}-workers") as jobs, pytest.raises(AttributeError, match=r"done\(\), retry\(\) or reject"):
-        next(iter(jobs)).ack()
 
 
 def test_a_member_of_a_group_cannot_be_pickled_and_its_batches_have_a_size(things):
