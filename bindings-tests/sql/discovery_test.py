@@ -6,18 +6,20 @@ import json
 
 import ottla
 import pytest
-from ottla.sql import database, formats
+from ottla.sql import database
+from ottla.sql.decoding import Decoder
+from ottla.sql.discovery import discover
 
 
 def columns_of(kafka, *values: str | bytes, name="t") -> dict[str, str]:
     kafka.topic(name).send_many([value.encode() if isinstance(value, str) else value for value in values])
-    return dict(formats.discover(kafka, name).columns)
+    return dict(discover(kafka, name).columns)
 
 
 def rows_of(kafka, relation) -> list:
     db = database.connect()
-    db.register("records", kafka.topic(relation.topic, key="bytes").read())
-    select = formats.decode(relation, [name for name, _ in relation.columns], "records")
+    records = kafka.topic(relation.topic, key="bytes").read()
+    select = Decoder(relation, [name for name, _ in relation.columns]).rows(db, records, "records")
     return [row[4] or row[5:] for row in db.execute(f"SELECT COLUMNS(*)::VARCHAR FROM ({select})").fetchall()]
 
 
@@ -41,7 +43,7 @@ def test_each_field_gets_the_type_that_holds_all_its_values(kafka):
     cases = [*fields.items(), *(("JSON", texts) for texts in irregular)]
     values = [f'{{"f{at}": {text}}}' for at, (_, texts) in enumerate(cases) for text in texts]
     assert columns_of(kafka, *values) == {f"f{at}": type for at, (type, _) in enumerate(cases)}
-    relation = formats.discover(kafka, "t")
+    relation = discover(kafka, "t")
     assert (relation.kind, relation.value_format) == ("stream", "json")
     assert [row for row in rows_of(kafka, relation) if isinstance(row, str)] == []
 
@@ -58,7 +60,7 @@ def test_the_sample_is_the_beginning_and_the_end(kafka):
 def test_fields_whose_names_no_column_can_have_get_a_number(kafka):
     values = ['{"e": 1, "E": 2, "_key": 3, "": 4, "rowtime": 5, "E_1": 6}', '{"e": 7}', '{"E": 8}']
     assert list(columns_of(kafka, *values)) == ["e", "E_2", "_key_1", "_1", "rowtime_1", "E_1"]
-    rows = rows_of(kafka, formats.discover(kafka, "t"))
+    rows = rows_of(kafka, discover(kafka, "t"))
     assert [rows[0], rows[1][:2], rows[2][:2]] == [tuple("123456"), ("7", None), (None, "8")]
 
 
@@ -66,22 +68,22 @@ def test_other_values_are_one_column(kafka):
     assert columns_of(kafka, "tea", "[1]", "{}", name="texts") == {"value": "VARCHAR"}
     assert columns_of(kafka, "tea", b"\xff", name="bytes") == {"value": "BLOB"}
     assert columns_of(kafka, (7).to_bytes(8, "big"), name="numbers") == {"value": "BLOB"}
-    assert rows_of(kafka, formats.discover(kafka, "texts")) == [("tea",), ("[1]",), ("{}",)]
+    assert rows_of(kafka, discover(kafka, "texts")) == [("tea",), ("[1]",), ("{}",)]
     with pytest.raises(ottla.SqlError, match="no JSON objects"):
-        formats.discover(kafka, "texts", "json")
+        discover(kafka, "texts", "json")
     with pytest.raises(ottla.SqlError, match="no subject texts-value"):
-        formats.discover(kafka, "texts", "avro")
+        discover(kafka, "texts", "avro")
 
 
 def test_a_topic_without_values_has_to_be_declared(kafka):
     with pytest.raises(ottla.UnknownTopicError):
-        formats.discover(kafka, "t")
+        discover(kafka, "t")
     kafka.create_topic("t", partitions=3, settings={"cleanup.policy": "compact"})
     kafka.topic("t").send(None, key="gone")
     with pytest.raises(ottla.SqlError, match='declare them, as in CREATE TABLE "t"'):
-        formats.discover(kafka, "t")
+        discover(kafka, "t")
     kafka.topic("t").send(b'{"a": 1}', key="here")
-    assert formats.discover(kafka, "t").kind == "table"
+    assert discover(kafka, "t").kind == "table"
 
 
 def test_a_cluster_needs_no_registry():

@@ -4,7 +4,6 @@ import collections
 import json
 
 import duckdb
-from ottla.sql import formats
 from ottla.sql.database import quote
 from ottla.sql.model import SECOND, Column, Options, Relation, Select
 from ottla.sql.pipeline import Pipeline
@@ -73,7 +72,7 @@ class Run:
             names = ", ".join(quote(column.name) for column in self.plan.columns)
             return f"SELECT _key::VARCHAR, _deleted, row({names})::VARCHAR FROM {rows}"
 
-        self.pipeline = Pipeline(self.plan, self.partitions, self.directory, encode, formats.decode)
+        self.pipeline = Pipeline(self.plan, self.partitions, self.directory, encode)
 
     def commit(self, step):
         rows = step.output.fetchall() if step.output is not None else []

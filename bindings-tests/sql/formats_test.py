@@ -5,12 +5,15 @@ from __future__ import annotations
 import json
 import random
 import struct
+import subprocess
+import sys
 
 import duckdb
 import pytest
 import suite
 from ottla.errors import SqlError
 from ottla.sql import database, formats
+from ottla.sql.decoding import Decoder
 from ottla.sql.model import KEY_BYTES, PSEUDOCOLUMNS, Column, Relation
 
 ROUNDS = suite.count(6, 100)
@@ -63,6 +66,15 @@ def records(source: str) -> str:
     )
 
 
+class Selected:
+    def __init__(self, db, select):
+        self.__arrow_c_stream__ = lambda requested_schema=None: db.cursor().sql(select).__arrow_c_stream__()
+
+
+def decode(db, relation, columns, raw) -> str:
+    return Decoder(relation, columns).rows(db, Selected(db, f"FROM {raw}"), "records")
+
+
 def decoded(db, relation, values, keys=None, columns=None) -> list:
     """For each record its columns as texts, or the reason why it is bad."""
     columns = columns or [name for name, _ in relation.columns]
@@ -70,7 +82,7 @@ def decoded(db, relation, values, keys=None, columns=None) -> list:
     db.execute(
         'CREATE OR REPLACE TABLE sent AS SELECT unnest(?::BLOB[]) "key", unnest(?::BLOB[]) "value"', [keys, values]
     )
-    rows = db.execute(f"SELECT COLUMNS(*)::VARCHAR FROM ({formats.decode(relation, columns, records('sent'))})")
+    rows = db.execute(f"SELECT COLUMNS(*)::VARCHAR FROM ({decode(db, relation, columns, records('sent'))})")
     return [row[4] or row[5:] for row in rows.fetchall()]
 
 
@@ -111,7 +123,7 @@ def assert_round_trip(db, values: list[str], key: tuple[str, ...], **more) -> No
         f"(SELECT *, struct_pack({parts}) AS _key, false AS _deleted, NULL AS _timestamp, NULL AS _partition FROM rows)"
     )
     db.execute(f"CREATE OR REPLACE TABLE sent AS {formats.encode(relation, rows, keyed=True)}")
-    db.execute(f"CREATE OR REPLACE TABLE back AS {formats.decode(relation, ['k', 'v'], records('sent'))}")
+    db.execute(f"CREATE OR REPLACE TABLE back AS {decode(db, relation, ['k', 'v'], records('sent'))}")
     assert [row[1] for row in db.execute("DESCRIBE back").fetchall()[5:]] == [type, type]
     wrong = "_problem IS NOT NULL OR _deleted OR a.k IS DISTINCT FROM b.k OR a.v::VARCHAR IS DISTINCT FROM b.v::VARCHAR"
     both = "rows a POSITIONAL JOIN back b POSITIONAL JOIN sent"
@@ -127,6 +139,8 @@ def test_a_value_of_each_type_comes_back_from_each_format(db, type):
     assert_round_trip(db, values, ("k",))
     assert_round_trip(db, values, ("k",), key_format="json", value_format="kafka")
     assert_round_trip(db, values, ("k", "l"))
+    assert_round_trip(db, values, ("k", "l"), key_format="delimited", value_format="delimited", value_delimiter=" ")
+    assert_round_trip(db, values, ("k",), wraps=False)
 
 
 @pytest.mark.parametrize("seed", range(ROUNDS))
@@ -159,7 +173,10 @@ READINGS = {
         **dict.fromkeys(["1.005", "0.1000000000000000000001", "1e-400", "1e-7", "100000000", "true", '"1_0"', '""']),
     },
     "DECIMAL(38,20)": {"0.12345678901234567891": "0.12345678901234567891", "0.123456789012345678912": BAD},
-    "VARCHAR": {r'"\u00fc\n"': "ü\n", '"null"': "null", "7": BAD, "{}": BAD},
+    "VARCHAR": {r'"\u00fc\n"': "ü\n", '"null"': "null", "7.10": "7.10", '{"a": [1]}': '{"a": [1]}'},
+    "JSON": {'{ "a b" : [1.10, 1e-400] }': '{"a b":[1.10,1e-400]}', '"1"': '"1"'},
+    "HUGEINT": {"-" + "1" * 38: "-" + "1" * 38, "9" * 39: BAD, "1.0": BAD},
+    "MAP(DOUBLE[], UUID)": {'{"[0]":null,"[1]":null}': "{[0.0]=NULL, [1.0]=NULL}", '{"[0]":null,"[-0.0]":null}': BAD},
     "BLOB": {'"/wA="': r"\xFF\x00", '"a"': BAD, "7": BAD},
     "TIMESTAMP": {
         '"2026-01-31T12:00:00+02:00"': "2026-01-31 10:00:00",
@@ -189,7 +206,7 @@ READINGS = {
             r"""{'a': 1, 'b': [0.12345678901234567891], 'c': '\\ 1.5 " 2'}"""
         ),
         "{}": "{'a': NULL, 'b': NULL, 'c': NULL}",
-        **dict.fromkeys(['{"a":1.5}', '{"b":[0.100000000000000000001]}', '{"b":[0.12345678901234567891],"c":1}', "[]"]),
+        **dict.fromkeys(['{"a":1.5}', '{"b":[0.100000000000000000001]}', "[]"]),
     },
 }
 
@@ -206,9 +223,8 @@ def test_a_field_is_read_exactly_or_makes_its_record_bad(db, type):
 
 @pytest.mark.parametrize("columns", [["x"], ["rowoffset"]])
 def test_a_value_that_is_no_json_object_is_bad_whatever_is_selected(db, columns):
-    values = [None, b'{"x":"\xff"}', "", '{"x":1', "{} {}", "[1]", "null", "7", ' \n{"x":1}']
+    values = [b'{"x":"\xff"}', "", '{"x":1', "{} {}", "[1]", "null", "7", ' \n{"x":1}']
     assert decoded(db, stream({"x": "INTEGER"}), values, columns=columns)[:-1] == [
-        "the record has no value",
         "the value is not UTF-8",
         *["the value is not JSON"] * 3,
         *["the value is no object"] * 3,
@@ -256,7 +272,7 @@ def test_a_column_may_have_any_name_that_is_not_reserved(db):
     relation = stream(dict.fromkeys(names, "INTEGER"))
     value = {name: at for at, name in enumerate(names)}
     assert decoded(db, relation, [json.dumps(value)]) == [tuple(map(str, value.values()))]
-    rows = f"(SELECT *, NULL AS _key FROM ({formats.decode(relation, names, records('sent'))}))"
+    rows = f"(SELECT *, NULL AS _key FROM ({decode(db, relation, names, records('sent'))}))"
     assert json.loads(db.execute(formats.encode(relation, rows, keyed=False)).fetchone()[1]) == value
     with pytest.raises(SqlError, match="the name _Deleted is reserved"):
         formats.check(stream({"_Deleted": "BOOLEAN"}))
@@ -287,7 +303,7 @@ def test_a_table_needs_keys_and_has_tombstones(db):
     keys, values = ['{"A":1,"b":null}', None, '{"a":1}'], [None, '{"v":1}', '{"v":1}']
     table = stream(columns, "table", key=("a", "b"))
     assert decoded(db, table, values, keys) == [("1", None, None), "the record has no key", "the key lacks b"]
-    deleted = db.execute(f"SELECT _deleted FROM ({formats.decode(table, [], records('sent'))})").fetchall()
+    deleted = db.execute(f"SELECT _deleted FROM ({decode(db, table, [], records('sent'))})").fetchall()
     assert deleted == [(True,), (False,), (False,)]
     assert decoded(db, stream(columns, key=("a", "b")), values, keys)[1] == (None, None, "1")
 
@@ -369,5 +385,96 @@ def test_no_bytes_make_decoding_raise(db, seed):
 
 def test_a_record_without_a_timestamp_has_no_time(db):
     raw = f"""(SELECT * REPLACE (epoch_ms(-1) AS "timestamp") FROM {records("(SELECT NULL AS key, '{}' AS value)")})"""
-    select = formats.decode(stream({"x": "INTEGER"}), ["rowtime"], raw)
+    select = decode(db, stream({"x": "INTEGER"}), ["rowtime"], raw)
     assert db.execute(f"SELECT _timestamp, rowtime, _problem FROM ({select})").fetchall() == [(None, None, None)]
+
+
+def test_the_decoder_accepts_exactly_the_json_that_python_does(db):
+    rng = random.Random(suite.options.seed)
+    whole = r'{"a": [1, -0.5e+3, "\u00e9\ud83d\ude00\n😀", {"b": null, "": []}, true, NaN], "c": {}, "x": "é"}'.encode()
+    values = [whole[:size] for size in range(len(whole) + 1)]
+    for _ in range(100 * ROUNDS):
+        at = rng.randrange(len(whole))
+        values.append(whole[:at] + bytes(rng.choices(b'"\\{}[],: -.e0\n\xff\xed\x80', k=rng.randrange(3))) + whole[at + 1 :])
+
+    def field(value):
+        try:
+            parsed = json.loads(value.decode())
+            json.dumps(parsed, ensure_ascii=False).encode()  # half of a surrogate pair is no character
+            return (parsed.get("x"),)
+        except ValueError:
+            return None
+
+    rows = decoded(db, stream({"x": "VARCHAR"}), values)
+    assert [row if isinstance(row, tuple) else None for row in rows] == list(map(field, values))
+
+
+def test_a_date_is_read_as_duckdb_writes_it(db):
+    days = "SELECT (DATE '1970-01-01' + (hash(range) % 2000000)::INT - 1000000)::VARCHAR FROM range(5000)"
+    texts = db.execute(days).fetchall()
+    assert decoded(db, stream({"x": "DATE"}), [json.dumps({"x": text}) for (text,) in texts]) == texts
+
+
+@pytest.mark.not_sanitized("it measures memory")
+def test_structs_ten_deep_need_little_memory():
+    script = """
+import ottla, re
+with ottla.Cluster() as kafka:
+    for name, type, text in ("a", "STRUCT(x DOUBLE, y {})", '{{"x":1,"y":{}}}'), ("b", "STRUCT(y {})[]", '[{{"y":{}}}]'):
+        nested, value = "DECIMAL(9,2)", "1.50"
+        for _ in range(10):
+            nested, value = type.format(nested), text.format(value)
+        kafka.sql(f"CREATE STREAM {name} (s {nested})")
+        kafka.topic(name).send_many([f'{{"s":{value}}}'.encode()])
+        kafka.sql(f"CREATE STREAM copy_{name} AS FROM {name}").wait()
+        assert list(kafka.sql(f"FROM copy_{name}")) == list(kafka.sql(f"FROM {name} WHERE s::TEXT LIKE '%1.50%'")) != []
+print(re.search(r"VmHWM:\\s*(\\d+)", open("/proc/self/status").read())[1])
+"""
+    done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, timeout=120, check=True)
+    assert int(done.stdout) * 1024 < 300e6
+
+
+def test_a_record_that_expands_too_much_is_bad_and_large_ones_take_several_batches(db):
+    relation = stream({"l": f"STRUCT({', '.join(f'f{at} BOOLEAN' for at in range(999))})[]", "n": "INTEGER"})
+    values = [json.dumps({"l": [{}] * count, "n": count}) for count in (1100, 9000, 1, 1100, 2)]
+    db.execute('CREATE OR REPLACE TABLE sent AS SELECT NULL AS "key", unnest(?) AS "value"', [values])
+    rows = db.execute(f"SELECT _offset, len(l), n, _problem FROM ({decode(db, relation, ['l', 'n'], records('sent'))})")
+    too_large = (2, None, None, "the value has more than 8388608 cells")
+    assert rows.fetchall() == [(1, 1100, 1100, None), too_large, (3, 1, 1, None), (4, 1100, 1100, None), (5, 2, 2, None)]
+
+
+def test_a_record_of_a_stream_without_a_value_is_a_row_of_nulls(db):
+    assert decoded(db, stream({"k": "VARCHAR", "x": "INTEGER"}, key=("k",)), [None], ["a"]) == [("a", None)]
+
+
+def test_delimited_fields_have_the_quotes_of_csv(db):
+    relation = stream({"a": "VARCHAR", "n": "INTEGER", "b": "VARCHAR"}, value_format="delimited", value_delimiter="☺")
+    values = ['"x☺""y"""☺7☺a"b\n', '☺☺""', "a☺1", "a☺x☺b", '"a☺1☺b', '"a"b☺1☺b']
+    assert decoded(db, relation, values) == [
+        ('x☺"y"', "7", 'a"b'),
+        (None, None, ""),
+        "the value has 2 fields, not 3",
+        "n: expects INTEGER, not x",
+        "the value has a quote without an end",
+        "the value has text after a closing quote",
+    ]
+    assert decoded(db, relation, ["a☺x☺b"], columns=["b"]) == [("b",)]
+
+
+@pytest.mark.parametrize(
+    ("pattern", "text"),
+    [
+        ("yyyy-MM-dd'T'HH:mm:ssX", "2026-01-31T12:00:00Z"),
+        ("yyyy-MM-dd'T'HH:mm:ss.SSSZ", "2026-01-31T13:30:00.000+0130"),
+        ("d MMM yyyy '{at}' h a z", "31 Jan 2026 {at} 4 AM PST"),
+    ],
+)
+def test_timestamp_format_reads_the_event_time(db, pattern, text):
+    relation = stream({"t": "VARCHAR"}, timestamp="t", timestamp_format=pattern)
+    rows = decoded(db, relation, [json.dumps({"t": text}), '{"t": "noon"}'], columns=["rowtime"])
+    assert rows == [("2026-01-31 12:00:00",), "t: expects a time, not noon"]
+
+
+def test_a_field_may_have_the_name_of_the_type_of_null():
+    type = 'STRUCT("NULL" {0}, "a""NULL"")" {0}[], e ENUM(\'"NULL",\'))'
+    assert database.concrete(type.format('"NULL"')) == type.format("VARCHAR")

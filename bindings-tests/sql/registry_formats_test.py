@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import datetime
 import json
@@ -9,7 +10,9 @@ import json
 import duckdb
 import ottla
 import pytest
-from ottla.sql import database, formats
+from ottla.sql import database, formats, worker
+from ottla.sql.decoding import Decoder
+from ottla.sql.discovery import discover
 from ottla.sql.model import Column, Relation
 
 VALUES = {
@@ -55,11 +58,11 @@ def read(kafka, relation: Relation) -> list:
     """For each record its columns as texts, or the reason why it is bad."""
     [partition] = kafka.topic(relation.topic).partitions()
     db, codec, rows = database.connect(), formats.Codec(kafka, relation), []
-    select = formats.decode(relation, [name for name, _ in relation.columns], "records")
+    decoder = Decoder(relation, [name for name, _ in relation.columns])
     with kafka.consumer() as consumer:
         consumer.assign([(relation.topic, 0)])
         while len(rows) < partition.end_offset:
-            db.register("records", codec.prepare(consumer.poll_arrow(timeout=30).topics[relation.topic]))
+            select = decoder.rows(db, codec.prepare(consumer.poll_arrow(timeout=30).topics[relation.topic]), "records")
             rows += db.execute(f"SELECT COLUMNS(*)::VARCHAR FROM ({select})").fetchall()
     return [row[4] or row[5:] for row in rows]
 
@@ -75,7 +78,7 @@ def test_each_type_comes_back_from_avro_and_the_table_can_be_discovered(kafka):
     assert read(kafka, relation) == expected
     assert [record.value is None for record in kafka.topic("t", key="bytes").read()] == [False, False, True]
 
-    found = formats.discover(kafka, "t")
+    found = discover(kafka, "t")
     assert (found.kind, found.value_format) == ("table", "avro")
     assert [name for name, _ in found.columns] == [name for name, _ in columns]
     assert read(kafka, found)[0][:12] == expected[0][:12]
@@ -85,14 +88,14 @@ def test_each_type_comes_back_from_avro_and_the_table_can_be_discovered(kafka):
 def test_a_typed_topic_is_discovered_read_and_written_by_its_own_schema(kafka, format, schema):
     kafka.create_topic("t")
     kafka.subject("t-value").register(ottla.Schema(schema))
-    relation = formats.discover(kafka, "t")
+    relation = discover(kafka, "t")
     assert (relation.columns, relation.value_format) == ((("id", "BIGINT"), ("item", "VARCHAR")), format)
 
     kafka.topic("t", value="registry").send_many([{"id": 1, "item": "tea"}])
     write(kafka, relation, "SELECT 1000 AS id, 'milk' AS item, false AS _deleted")
     kafka.topic("t").send_many([b"garbage", None])
     *good, garbage, empty = read(kafka, relation)
-    assert good == [("1", "tea"), ("1000", "milk")] and "value" in garbage and empty == "the record has no value"
+    assert good == [("1", "tea"), ("1000", "milk")] and "value" in garbage and empty == (None, None)
     assert kafka.subject("t-value").versions() == [1]
 
     declared = dataclasses.replace(relation, columns=(Column("ID", "TINYINT"), Column("absent", "DATE")))
@@ -102,13 +105,13 @@ def test_a_typed_topic_is_discovered_read_and_written_by_its_own_schema(kafka, f
 def test_a_schema_that_is_no_record_is_one_column(kafka):
     topic = kafka.topic("t", key=ottla.Schema('"long"'), value=ottla.Schema({"type": "map", "values": "int"}))
     topic.send({"a": 1}, key=7)
-    relation = formats.discover(kafka, "t")
+    relation = discover(kafka, "t")
     assert relation.columns == (("rowkey", "BIGINT"), ("value", "MAP(VARCHAR, INTEGER)")) and relation.key == (
         "rowkey",
     )
     assert read(kafka, relation) == [("7", "{a=1}")]
     kafka.topic("u", value=ottla.Schema({"type": "array", "items": AVRO})).send([{"id": 1, "item": "tea"}]).result()
-    assert read(kafka, formats.discover(kafka, "u")) == [("[{'id': 1, 'item': tea}]",)]
+    assert read(kafka, discover(kafka, "u")) == [("[{'id': 1, 'item': tea}]",)]
 
 
 def test_a_value_that_duckdb_cannot_import_makes_only_its_record_bad(kafka):
@@ -122,7 +125,7 @@ def test_a_value_that_duckdb_cannot_import_makes_only_its_record_bad(kafka):
     kafka.topic("t").send_many(
         [start + b"\xfe" + b"\xff" * 7 + b"\x7f" + rest, start + b"\0" + rest.replace(b"b", b"a"), good]
     )
-    first, distant, twice, last = read(kafka, formats.discover(kafka, "t"))
+    first, distant, twice, last = read(kafka, discover(kafka, "t"))
     assert first == last == ("1970-01-01 00:00:00+00", "{a=1, b=2}")
     assert "field t is 4611686018427387903" in distant and "field m has the same key twice" in twice
 
@@ -153,8 +156,8 @@ def test_a_running_reader_gets_a_declared_field_that_a_later_version_adds(kafka)
         consumer.assign([("t", 0)])
         for count in (1, 2):
             write(kafka, dataclasses.replace(relation, columns=columns[:count]), "SELECT 1 a, 2 b, false _deleted")
-            db.register("records", codec.prepare(consumer.poll_arrow(timeout=30).topics["t"]))
-            rows += db.execute(f"SELECT a, b FROM ({formats.decode(relation, ['a', 'b'], 'records')})").fetchall()
+            records = codec.prepare(consumer.poll_arrow(timeout=30).topics["t"])
+            rows += db.execute(f"SELECT a, b FROM ({Decoder(relation, ['a', 'b']).rows(db, records, 'records')})").fetchall()
     assert rows == [(1, None), (1, 2)]
 
 
@@ -165,6 +168,7 @@ def record(name="R", **fields):
 def test_each_avro_record_is_read_as_its_own_version_has_it(kafka):
     types = {"id": "BIGINT", "note": "VARCHAR", "at": "STRUCT(x INTEGER, y INTEGER)[]", "kind": "VARCHAR"}
     relation = Relation("t", "stream", "t", tuple(Column(*column) for column in types.items()), value_format="avro")
+    relation = dataclasses.replace(relation, version=2)  # as in a query that was created before the default
 
     def points(**fields):
         return {"type": "array", "items": record("geo.Point", **fields)}
@@ -187,9 +191,9 @@ def test_each_avro_record_is_read_as_its_own_version_has_it(kafka):
         consumer.assign([("t", 0)])
         for schema, value in versions:
             kafka.topic("t", value=ottla.Schema(schema)).send(value).result()
-            db.register("records", codec.prepare(consumer.poll_arrow(timeout=30).topics["t"]))
+            records = codec.prepare(consumer.poll_arrow(timeout=30).topics["t"])
             [row] = db.execute(
-                f"SELECT COLUMNS(*)::VARCHAR FROM ({formats.decode(relation, [*types], 'records')})"
+                f"SELECT COLUMNS(*)::VARCHAR FROM ({Decoder(relation, [*types]).rows(db, records, 'records')})"
             ).fetchall()
             rows.append(row[4] or row[5:])
     assert rows[:3] == [
@@ -200,13 +204,33 @@ def test_each_avro_record_is_read_as_its_own_version_has_it(kafka):
     assert "is written as double" in rows[3] and read(kafka, relation) == rows
 
 
+def test_avro_defaults_apply_and_a_query_keeps_those_of_its_create(kafka):
+    def version(**defaults):
+        schema = record(id="long", **{name: type for name, (type, _) in defaults.items()})
+        for field in schema["fields"][1:]:
+            field["default"] = defaults[field["name"]][1]
+        return ottla.Schema(schema)
+
+    kafka.topic("t", value=version()).send({"id": 1}).result()
+    kafka.subject("t-value").register(version(land=("string", "no"), n=(["int", "null"], 7)))
+    copied = kafka.sql("CREATE STREAM copied AS FROM t", run=False)
+    kafka.subject("t-value").register(version(land=("string", "se"), n=(["long", "null"], 8)))
+    assert list(kafka.sql("FROM t")) == [(1, "se", 8)]
+    with contextlib.closing(worker.LocalWorker(kafka)) as local:
+        local.start(copied._definition)
+        copied.wait()
+    assert [record.value for record in kafka.topic("copied", value="registry").read()] == [
+        {"id": 1, "land": "no", "n": 7}
+    ]
+
+
 def test_avro_with_references_unions_and_recursion_is_read_as_by_its_own_schema(kafka):
     kafka.subject("money").register(ottla.Schema(record("shop.Money", cents="long")))
     schema = record("shop.R", price="Money", either=["int", "string", record("Other", a="int")], next=["null", "R"])
     value = {"price": {"cents": 1}, "either": "a", "next": {"price": {"cents": 2}, "either": 7, "next": None}}
     topic = kafka.topic("t", value=ottla.Schema(schema, references=[("shop.Money", "money", 1)]))
     topic.send(value).result()
-    relation = formats.discover(kafka, "t")
+    relation = discover(kafka, "t")
     expected = duckdb.from_arrow(topic.read()).select("unnest(value)").select("COLUMNS(*)::VARCHAR").fetchall()
     assert read(kafka, relation) == expected
 

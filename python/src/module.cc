@@ -12,6 +12,7 @@
 #include "python/src/registry.h"
 #include "python/src/sigterm.h"
 #include "python/src/simulation.h"
+#include "python/src/sql_decoder.h"
 #include "python/src/worker.h"
 
 PYBIND11_MODULE(_native, module) {
@@ -23,6 +24,7 @@ PYBIND11_MODULE(_native, module) {
   ottla::python::add_producer(module);
   ottla::python::add_registry(module);
   ottla::python::add_simulation(module);
+  ottla::python::add_sql_decoder(module);
   module.def("version", &ottla::version);
   module.def("setting_exists", &ottla::setting_exists, pybind11::arg("scope"), pybind11::arg("name"));
   module.def("defer_sigterm", &ottla::python::defer_sigterm, pybind11::arg("fd"), pybind11::arg("seconds"));

@@ -10,8 +10,8 @@ from typing import Any
 from ottla._schema import Schema
 from ottla.errors import SqlError
 from ottla.sql.database import quote
-from ottla.sql.json_values import has_zone, is_integer, shape
-from ottla.sql.model import Column
+from ottla.sql.json_values import digits, has_zone, is_integer, shape
+from ottla.sql.model import Column, Dialect
 
 NAMESPACE = "ottla.sql"
 
@@ -24,45 +24,51 @@ _NUMBERS = ("int", "long", "float", "double")  # each is promoted to the later o
 _LOGICAL = {"DATE": ("int", "date"), "TIME": ("long", "time-micros"), "UUID": ("string", "uuid")}
 
 
-def schema(name: str, columns: Sequence[Column]) -> dict[str, Any]:
+def schema(name: str, columns: Sequence[Column], dialect: Dialect = "duckdb") -> dict[str, Any]:
     """A record in which every value may be null. It takes what `json_values.write` gives in the form "typed"."""
     fields = []
     for at, (field, type) in enumerate(columns, 1):
         if not re.fullmatch("[A-Za-z_][A-Za-z0-9_]*", field):
             raise SqlError(f"Avro has no field with the name {field}; rename it with AS, to letters, digits and _")
-        fields.append({"name": field, "type": ["null", _type(f"{name}_{at}", type)], "default": None})
+        fields.append({"name": field, "type": ["null", _type(f"{name}_{at}", type, dialect)], "default": None})
     return {"type": "record", "name": name, "namespace": NAMESPACE, "fields": fields}
 
 
-def _type(name: str, type: str) -> Any:
+def _type(name: str, type: str, dialect: Dialect) -> Any:
     kind, parts, scale = shape(type)
+    if dialect == "ksqldb" and kind.startswith("TIME"):
+        is_time = kind == "TIME"
+        return {"type": "int" if is_time else "long", "logicalType": "time-millis" if is_time else "timestamp-millis"}
     if kind in _PRIMITIVES:
         return _PRIMITIVES[kind]
     if kind in _LOGICAL:
         return dict(zip(("type", "logicalType"), _LOGICAL[kind]))
     if kind == "DECIMAL" or is_integer(kind):
-        precision = int(re.findall(r"\d+", type)[0]) if kind == "DECIMAL" else 38
+        precision = digits(type)[0] if kind == "DECIMAL" else 38
         return {"type": "bytes", "logicalType": "decimal", "precision": precision, "scale": scale or 0}
     if kind.startswith("TIMESTAMP"):
         unit = "nanos" if kind.endswith("_NS") else "micros"
         return {"type": "long", "logicalType": f"{'' if has_zone(kind) else 'local-'}timestamp-{unit}"}
     if kind == "LIST":
-        return {"type": "array", "items": ["null", _type(name, parts[0].type)]}
+        return {"type": "array", "items": ["null", _type(name, parts[0].type, dialect)]}
     if kind == "MAP":
-        return {"type": "map", "values": ["null", _type(name, parts[1].type)]}
+        return {"type": "map", "values": ["null", _type(name, parts[1].type, dialect)]}
     if kind == "TUPLE":
         raise SqlError(f"Avro cannot hold {type}; name its parts, as in {{'a': 1, 'b': 2}}")
-    return schema(name, parts) if kind == "STRUCT" else "string"
+    return schema(name, parts, dialect) if kind == "STRUCT" else "string"
 
 
-def reader(versions: Sequence[Schema], columns: Sequence[Column]) -> Schema:
+def reader(versions: Sequence[Schema], columns: Sequence[Column], last: int | None = None) -> Schema:
     """A schema that reads a record of each version as it was written. The newest version comes first.
 
-    It has the fields and symbols of all, and no defaults: a row must not depend on the versions that exist when its
-    record is read, because recovery reads it again.
+    It has the fields and symbols of all, but only the defaults of the versions up to `last`. A query's rows must not
+    depend on the versions that exist when it reads their records, because recovery reads them again.
     """
     merger = _Merger()
-    roots = [merger.branches(json.loads(version.text), "") for version in versions]
+    roots = []
+    for version in versions:
+        merger.has_defaults = last is None or version.version <= last
+        roots.append(merger.branches(json.loads(version.text), ""))
     declared = f"STRUCT({', '.join(f'{quote(name)} {type}' for name, type in columns)})"
     is_bare = len(columns) == 1 and not any(branch["type"] == "record" for branch in roots[0])
     merged = merger.merge(roots, columns[0].type if is_bare else declared)
@@ -79,6 +85,7 @@ class _Merger:
     def __init__(self) -> None:
         self._definitions: dict[str, list[_Branch]] = {}  # the newest first
         self._written: set[str] = set()
+        self.has_defaults = True  # of the version that `branches` gets
 
     def branches(self, type: Any, namespace: str) -> list[_Branch]:
         if isinstance(type, list):
@@ -93,6 +100,8 @@ class _Merger:
             self._definitions.setdefault(name, []).append(found)
             if "fields" in found:
                 inner = name.rpartition(".")[0]
+                defaults = {it["name"]: it["default"] for it in found["fields"] if "default" in it and self.has_defaults}
+                found["defaults"] = defaults
                 found["fields"] = {field["name"]: self.branches(field["type"], inner) for field in found["fields"]}
             return [{"type": found["type"], "name": name}]
         if kind in ("array", "map"):
@@ -149,6 +158,7 @@ class _Merger:
             if definition["type"] == newest["type"]
         ]
         merged = {**newest, "namespace": "", "aliases": sorted({*names} - {name})}
+        merged.pop("defaults", None)
         if newest["type"] == "enum":
             merged["symbols"] = list(dict.fromkeys(symbol for definition in every for symbol in definition["symbols"]))
         elif newest["type"] == "record":
@@ -157,8 +167,18 @@ class _Merger:
             for field in dict.fromkeys(field for definition in every for field in definition["fields"]):
                 versions = [definition["fields"][field] for definition in every if field in definition["fields"]]
                 type = self.merge(versions, types.get(field.lower(), "JSON"), nullable=True)
-                merged["fields"].append({"name": field, "type": type, "default": None})
+                giver = next((definition for definition in every if field in definition["defaults"]), None)
+                fits = giver is not None and _can_read(versions[0], giver["fields"][field][0])
+                default = giver["defaults"][field] if giver and fits else None
+                type = type if default is None else [*type[1:], "null"]  # a default is of the first branch
+                merged["fields"].append({"name": field, "type": type, "default": default})
         return merged
+
+
+def _can_read(branches: list[_Branch], older: _Branch) -> bool:
+    """Whether the first branch that is not null takes a default of the older type."""
+    kinds = {older["type"], next((branch["type"] for branch in branches if branch["type"] != "null"), "null")}
+    return len(kinds) == 1 or kinds <= {*_NUMBERS}
 
 
 def _is_alike(left: _Branch, right: _Branch) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import re
 
 import duckdb
 
@@ -63,6 +64,12 @@ def connect(*, directory: str | None = None, memory_limit: int | None = None, sq
 def for_types() -> Connection:
     """A database that only parses types. Each thread needs a cursor of its own."""
     return duckdb.connect(":memory:", config={"threads": 1, "enable_external_access": False})
+
+
+def concrete(type: str) -> str:
+    """The same type with VARCHAR for DuckDB's type of an untyped NULL. A field or a symbol may have that name, too."""
+    quoted = r"""("NULL"(?![" ]))|"(?:[^"]|"")*"|'(?:[^']|'')*'"""
+    return re.sub(quoted, lambda found: "VARCHAR" if found[1] else found[0], type)
 
 
 def quote(name: str) -> str:

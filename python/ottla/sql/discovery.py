@@ -15,7 +15,7 @@ import duckdb
 from ottla._error_codes import ErrorCode
 from ottla._schema import Schema
 from ottla.errors import Error, SqlError
-from ottla.sql.database import quote
+from ottla.sql.database import concrete, quote
 from ottla.sql.model import INTERNAL_COLUMNS, Column, Format, Kind, Relation
 
 _SAMPLE_MAX = 500  # records from the beginning, and as many from the end
@@ -49,6 +49,8 @@ def discover(connection: Any, topic: str, value_format: Format | None = None) ->
         raise SqlError(f"topic {topic} has no value and no schema that would tell its columns; {declare}")
 
     objects = [document for document in map(_parsed, values) if isinstance(document, dict)]
+    if value_format == "delimited":
+        raise SqlError(f"the format delimited has no names for the columns of topic {topic}; {declare}")
     if value_format != "kafka" and 2 * len(objects) >= len(values):
         fields = _fields(objects)
         if 0 < len(fields) <= _COLUMNS_MAX:
@@ -108,7 +110,7 @@ def schema_columns(connection: Any, topic: str, what: str) -> list[Column]:
     with duckdb.connect() as db:
         type = db.from_arrow(empty).select(quote(what)).types[0]
         children: Any = type.children if type.id == "struct" else [("rowkey" if what == "key" else what, type)]
-        return [Column(name, str(type).replace('"NULL"', "VARCHAR")) for name, type in children]
+        return [Column(name, concrete(str(type))) for name, type in children]
 
 
 def _from_registry(connection: Any, topic: str, kind: Kind) -> Relation | None:

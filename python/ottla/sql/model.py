@@ -6,8 +6,11 @@ import dataclasses
 from typing import Literal, NamedTuple
 
 Kind = Literal["stream", "table"]
-Format = Literal["json", "kafka", "avro", "protobuf", "json_sr"]
-"""`kafka` is one value without an envelope. The last three are those of the schema registry."""
+Dialect = Literal["duckdb", "ksqldb"]
+Format = Literal["json", "kafka", "delimited", "none", "avro", "protobuf", "json_sr"]
+"""`kafka` is one value without an envelope, and `none` is for keys that have no columns."""
+
+REGISTRY_FORMATS = ("avro", "protobuf", "json_sr")
 
 SECOND = 1_000_000  # event times and their differences are microseconds
 
@@ -25,6 +28,9 @@ KEY_BYTES = "_key_bytes"
 
 INTERNAL_COLUMNS = (KEY_BYTES, "_partition", "_offset", "_timestamp", "_deleted", "_problem", "_key")
 """Rows have these columns on their way from and to records, so no stream or table can."""
+
+WINDOW_BOUNDS = ("WINDOWSTART", "WINDOWEND")
+"""In ksqlDB's dialect, the last two columns of a windowed key. They are milliseconds since 1970."""
 
 
 class Column(NamedTuple):
@@ -48,6 +54,14 @@ class Relation:
     value_format: Format = "json"
     lost_time: str | None = None  # the event time that its query has not selected; `rowtime` is then another time
     renamed: tuple[str, ...] = ()  # the column `x_1` holds the field `x`, if no column can have that name
+    dialect: Dialect = "duckdb"  # how its records hold keys and times
+    timestamp_format: str | None = None  # Java's pattern for a `timestamp` that is a text
+    wraps: bool = True  # False: a value is its only column, without an object or a record around it
+    key_delimiter: str = ","
+    value_delimiter: str = ","
+    headers: tuple[tuple[str, ...], ...] = ()  # a column that has all headers, or a column and the name of its header
+    window: int | None = None  # its keys end with a window of this size; 0 stands for sessions
+    version: int | None = dataclasses.field(default=None, compare=False)  # the last one whose Avro defaults apply
 
     @property
     def pseudocolumns(self) -> tuple[Column, ...]:
@@ -58,7 +72,7 @@ class Relation:
     def event_time(self) -> str:
         """The name of the column that windows use. A `timestamp` that is a number or a text becomes `rowtime`."""
         is_time = any(name == self.timestamp and type.startswith("TIMESTAMP") for name, type in self.columns)
-        return self.timestamp if self.timestamp and is_time else "rowtime"
+        return self.timestamp if self.timestamp and is_time and self.dialect != "ksqldb" else "rowtime"
 
 
 @dataclasses.dataclass(frozen=True)

@@ -11,9 +11,10 @@ from typing import Any, NamedTuple
 
 import duckdb
 
-from ottla.sql import database, formats
+from ottla.sql import database
 from ottla.sql.database import literal, quote
-from ottla.sql.model import KEY_BYTES, SECOND, Relation
+from ottla.sql.decoding import Decoder
+from ottla.sql.model import KEY_BYTES, SECOND
 from ottla.sql.plan import Plan
 from ottla.sql.rules import stage as rules
 from ottla.sql.rules.source import RECORD_COLUMNS, Source
@@ -78,7 +79,6 @@ class Pipeline:
         partitions: Mapping[str, Collection[int]],
         directory: str,
         encode: Callable[[str], str] | None = None,
-        decode: Callable[[Relation, Sequence[str], str], str] = formats.decode,
     ) -> None:
         self.plan = plan
         self._sources = {
@@ -93,7 +93,7 @@ class Pipeline:
         )
         self._store = store = Store(self._db)
         self._output = encode(plan.output()) if encode else f"FROM {plan.output()}"
-        self._decodes = {name: self._decoding(source, decode) for name, source in self._sources.items()}
+        self._decodes = {name: self._decoding(source) for name, source in self._sources.items()}
         self._views: dict[str, str] = {}
         self._is_first = True
         self._unmeasured = 0  # records
@@ -119,7 +119,7 @@ class Pipeline:
     # --- Decoding
 
     @staticmethod
-    def _decoding(source: Source, decode: Callable[[Relation, Sequence[str], str], str]) -> str:
+    def _decoding(source: Source) -> tuple[Decoder, str]:
         relation = source.relation
         names = [name for name, id in source.slots.items() if id in source.needed and name not in RECORD_COLUMNS]
         items = [*RECORD_COLUMNS, *(f"{quote(name)} AS {source.slots[name]}" for name in names)]
@@ -144,8 +144,7 @@ class Pipeline:
             problem = (
                 f"coalesce({problem}, if({KEY_BYTES} ISNULL, 'it has no key, by which tasks split the query', NULL))"
             )
-        rows = decode(relation, names, f"{source.name}_raw")
-        return f"SELECT {listed(items)}, {problem} AS _problem, {time} AS _time FROM ({rows})"
+        return Decoder(relation, names), f"{listed(items)}, {problem} AS _problem, {time} AS _time"
 
     def _show(self, source: Source, condition: str, count: int) -> None:
         """Makes the good records for which the condition holds the ones that the stages see."""
@@ -173,8 +172,9 @@ class Pipeline:
             parts = []
             for name, source in self._sources.items():
                 if name in batches:
-                    self._db.register(f"{source.name}_raw", batches[name])
-                    parts.append(_Part(source, 0, self._store.put(f"{source.name}_batch", self._decodes[name])))
+                    decoder, items = self._decodes[name]
+                    rows = f"SELECT {items} FROM ({decoder.rows(self._db, batches[name], f'{source.name}_raw')})"
+                    parts.append(_Part(source, 0, self._store.put(f"{source.name}_batch", rows)))
                 else:
                     self._store.clear(f"{source.name}_batch")
                 if positions := [

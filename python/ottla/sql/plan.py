@@ -10,7 +10,7 @@ from ottla.sql import syntax
 from ottla.sql.batch import Lookup, batch_query, free_tables, source_name
 from ottla.sql.binder import Binder, Name
 from ottla.sql.builder import sources_of
-from ottla.sql.database import quote
+from ottla.sql.database import concrete, quote
 from ottla.sql.model import INTERNAL_COLUMNS, Column, Kind, Options, Select
 from ottla.sql.planner import TABLE_FUNCTIONS, Planner, Result
 from ottla.sql.rules.close import Close, CloseSessions
@@ -140,7 +140,7 @@ class Plan:
             if count > 1 or name in INTERNAL_COLUMNS:
                 problem = f"{count} columns named {name}" if count > 1 else f"a column of the reserved name {name}"
                 raise binder.refuse(f"the result has {problem}; rename with AS, or leave out with EXCLUDE")
-        return tuple(Column(name, type.replace('"NULL"', "VARCHAR")) for name, type in expected)
+        return tuple(Column(name, concrete(type)) for name, type in expected)
 
     def _choose_key(self, planner: Planner, result: Result) -> tuple[Stage, list[str] | None]:
         binder, stage, selected = planner.binder, result.stage, list(dict.fromkeys(self._ids))

@@ -20,6 +20,7 @@ from ottla._sync import run_blocking
 from ottla.errors import ClosedError, TimedOutError
 from ottla.sql import database, formats
 from ottla.sql.database import quote
+from ottla.sql.decoding import Decoder
 from ottla.sql.feed import Link
 from ottla.sql.model import KEY_BYTES, Relation
 from ottla.sql.rows import Rows, Store
@@ -164,7 +165,7 @@ class Puller:
         if not unread:
             return
         codec, limits = formats.Codec(self._connection, relation), dict(unread)
-        decode = formats.decode(relation, _with_time(relation, columns), "_ottla_records")
+        decoder = Decoder(relation, _with_time(relation, columns))
         with self._connection.consumer() as consumer:
             consumer.assign(unread)
             for partition in unread:
@@ -177,8 +178,8 @@ class Puller:
                     raise TimedOutError(ErrorCode.TIMED_OUT, text, retriable=True)
                 unread = {partition: end for partition, end in unread.items() if batch.offsets.get(partition, -1) < end}
                 if len(batch):
-                    db.register("_ottla_records", codec.prepare(batch.topics[relation.topic]))
-                    db.execute(f"CREATE OR REPLACE TEMP TABLE _ottla_batch AS {decode}")
+                    rows = decoder.rows(db, codec.prepare(batch.topics[relation.topic]), "_ottla_records")
+                    db.execute(f"CREATE OR REPLACE TEMP TABLE _ottla_batch AS {rows}")
                     bad = "SELECT _partition, _offset, _problem FROM _ottla_batch WHERE _problem IS NOT NULL"
                     db.execute(f"INSERT INTO {table}_bad {bad}")
                     yield "_ottla_batch"

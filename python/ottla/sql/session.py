@@ -26,7 +26,7 @@ from ottla.errors import ClosedError, Error, SqlError
 from ottla.sql import database, dialect, formats, insert, options, syntax, tokens, worker
 from ottla.sql.batch import batch_query
 from ottla.sql.catalog import TASKS_MAX, TOPIC, Catalog, Definition
-from ottla.sql.discovery import discover
+from ottla.sql.discovery import discover, latest_schema
 from ottla.sql.feed import ANY_TIMESTAMP, Link, first_offsets
 from ottla.sql.model import Options, Relation, Select
 from ottla.sql.plan import Plan, plan_query
@@ -212,13 +212,21 @@ class Session:
             plan = plan_query(select, names, statement.query.options(self._defaults), statement.kind)
             found = Relation(statement.name, statement.kind, statement.topic, plan.columns, plan.key, plan.timestamp)
             found = dataclasses.replace(found, lost_time=None if "timestamp" in statement.given else plan.lost_time)
+            if plan.sources[0].relation.value_format == "avro":
+                found = dataclasses.replace(found, value_format="avro")
             definition = self._query(statement.name, statement.text, statement.relation(found), select, plan)
         formats.check(definition.relation, writes=definition.is_query or not statement.discovers)
         return definition
 
     def _query(self, name: str, text: str, relation: Relation, select: Select, plan: Plan) -> Definition:
-        sources = tuple(source.relation for source in plan.sources)
+        sources = tuple(self._with_version(source.relation) for source in plan.sources)
         return Definition(name, text, relation, select, sources, plan.options, self._starts(plan))
+
+    def _with_version(self, source: Relation) -> Relation:
+        if source.value_format != "avro":
+            return source
+        latest = latest_schema(self.link, f"{source.topic}-value")
+        return dataclasses.replace(source, version=latest.version if latest else 0)
 
     def _define(
         self,

@@ -19,7 +19,7 @@ from ottla._sql_command import complain
 from ottla.connection import Connection
 from ottla.errors import Error, SqlError
 from ottla.sql import dialect, json_values, options, tokens, worker
-from ottla.sql.database import quote
+from ottla.sql.database import concrete, quote
 from ottla.sql.model import PSEUDOCOLUMNS
 from ottla.sql.query import Changes, Query, Rows
 from ottla.sql.session import Session, _Names
@@ -268,9 +268,8 @@ def _chunks(rows: Iterator[tuple[str, ...]]) -> Iterator[list[tuple[str, ...]]]:
 
 def _json(name: str, type: str) -> str:
     """A column as a record has it. A type that no record can hold, such as a UNION, becomes its text."""
-    type = re.sub(r'"NULL"(?=[\[,)]|$)', "INTEGER", type)  # as in [], which has no other type
     try:
-        return json_values.write(type, quote(name), "json")
+        return json_values.write(concrete(type), quote(name), "json")
     except SqlError:
         return f"to_json({quote(name)}::VARCHAR)::VARCHAR"
 

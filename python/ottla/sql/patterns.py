@@ -1,0 +1,65 @@
+"""Java's patterns for times, as SQL. In a result, {0} stands for the value and {1} for the name of a time zone.
+
+Both functions raise ValueError for a pattern that they cannot translate.
+"""
+
+from __future__ import annotations
+
+import re
+
+from ottla.sql.database import literal
+
+_LETTERS = dict(
+    pair.split("=")
+    for pair in "yyyy=%Y uuuu=%Y yy=%y MMMM=%B MMM=%b MM=%m M=%-m dd=%d d=%-d DDD=%j EEEE=%A EEE=%a E=%a HH=%H H=%-H "
+    "hh=%I h=%-I a=%p mm=%M m=%-M ss=%S s=%-S SSS=%g SSSSSS=%f SSSSSSSSS=%n".split()
+)
+_OFFSETS = ("X", "XX", "XXX", "x", "xx", "xxx", "Z", "ZZ", "ZZZ")
+
+
+def _pieces(pattern: str) -> list[str]:
+    """Parts of a format of strftime, and between them the letters of an offset or a zone."""
+    pieces = [""]
+    for found in re.finditer(r"(?s)''|'(?:[^']|'')*'|([A-Za-z])\1*|.", pattern):
+        if found[0] in (*_OFFSETS, "z", "zz", "zzz", "VV"):
+            pieces += [found[0], ""]
+        elif found[0] in _LETTERS:
+            pieces[-1] += _LETTERS[found[0]]
+        elif found[1] or found[0] in "[]{}#'":
+            raise ValueError(f"{found[0]} is not supported in a pattern; use strftime or strptime")
+        else:
+            text = found[0][1:-1].replace("''", "'") or "'" if found[0][0] == "'" else found[0]
+            pieces[-1] += text.replace("%", "%%")
+    return pieces
+
+
+def _text(text: str) -> str:
+    return re.sub("[{}]", lambda found: f"' || chr({ord(found[0])}) || '", literal(text))
+
+
+def parsing(pattern: str, *, has_zone: bool = False) -> str:
+    """A TIMESTAMP in UTC. The zone counts only if the text names none."""
+    pieces = _pieces(pattern)
+    if len(pieces) == 1:
+        time = f"strptime({{0}}, {_text(pieces[0])})::TIMESTAMP"
+        return f"convert_tz({time}, {{1}}, 'UTC')" if has_zone else time
+    pieces[1::2] = ["%z" if letters in _OFFSETS else "%Z" for letters in pieces[1::2]]
+    text = r"regexp_replace({0}, '(\d ?)Z', '\1+00')" if "%z" in pieces else "{0}"
+    return f"strptime({text}, {_text(''.join(pieces))})::TIMESTAMP"
+
+
+def printing(pattern: str, *, has_zone: bool = False) -> str:
+    """The text of a TIMESTAMP in UTC."""
+    local = "convert_tz({0}, 'UTC', {1})" if has_zone else "{0}"
+    seconds, parts = f"(epoch_ms({local}) - epoch_ms({{0}})) // 1000", []
+    for at, piece in enumerate(_pieces(pattern)):
+        if at % 2 == 0:
+            parts += [f"strftime({local}, {_text(piece)})"] * bool(piece)
+        elif piece in _OFFSETS:
+            clock = f"strftime(make_timestamp(abs({seconds}) * 1000000), '%H{':' * (piece.upper() == 'XXX')}%M')"
+            clock = f"regexp_replace({clock}, '(..)00', '\\1')" if piece.upper() == "X" else clock
+            offset = f"if({seconds} < 0, '-', '+') || {clock}"
+            parts.append(f"if({seconds} = 0, 'Z', {offset})" if piece[0] == "X" else offset)
+        else:
+            raise ValueError(f"{piece} is supported only for parsing; XXX prints the offset")
+    return f"({' || '.join(parts or [literal('')])})"

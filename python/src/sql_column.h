@@ -1,0 +1,119 @@
+// A column of a stream or table, or a part of one. It reads values from JSON and collects them in Arrow's format.
+// docs/reference/sql.md has the rule of each type.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <ottla/ottla.hpp>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "python/src/sql_json.h"
+#include "python/src/sql_scalars.h"
+
+namespace ottla::python::sql {
+
+// What all columns of a key, or of a value, have in common.
+struct Reading {
+  bool coerces = false;      // as ksqlDB: a number may be in quotes, and an integer may be 7.0
+  bool quotes_json = false;  // a value of the type JSON is a string
+  std::map<std::string, std::string, std::less<>> small_letters;  // of the capitals beyond ASCII that names may have
+  size_t cells_left = 0;                                          // of the record that is being read
+};
+
+class Column {
+ public:
+  // `low` and `high` mean what is said here.
+  enum class Kind : uint8_t {
+    boolean,
+    integer,    // the range
+    digits,     // a larger integer, as its text
+    float32,
+    float64,
+    decimal,    // the precision and the scale
+    text,       // the characters of a string, or the text of any other value
+    string,     // a string that DuckDB will cast; the most places that a fraction in it may have, or -1
+    json,
+    bytes,
+    date,
+    time,       // the places of its seconds
+    timestamp,  // the same, and 1 if it has a time zone
+    list,       // the size of an array, or -1
+    map,
+    structure,
+    tuple,
+  };
+
+  struct Type {
+    std::string name;
+    Kind kind;
+    int64_t low;
+    int64_t high;
+    bool minds_case;
+  };
+
+  // `reading` outlives it.
+  Column(Type type, std::vector<Column> parts, Reading& reading);
+
+  [[nodiscard]] const Type& type() const { return type_; }
+  [[nodiscard]] std::vector<Column>& parts() { return parts_; }
+  [[nodiscard]] size_t size() const { return is_set_.size(); }
+
+  // Each of these adds a row. False says that the value is wrong, or that the record has no cells left. The caller
+  // must then truncate().
+  bool add_json(std::string_view value);
+  // A text in UTF-8 that is JSON, or the characters of a JSON string.
+  bool add_unquoted(std::string_view text);
+  bool add_null();
+  bool add_bytes(std::string_view bytes);
+  // Four or eight bytes, in the order of the network.
+  bool add_big_endian(std::string_view bytes);
+  void truncate(size_t size);
+
+  // Of a structure: the value of each part in an object, which is empty if it is missing. It is valid until the next
+  // call.
+  const std::vector<std::string_view>& find_parts(JsonItems& members);
+
+  [[nodiscard]] ArrowSchema schema(std::string name) const;
+  // Hands the rows over, and is empty afterwards.
+  ArrowArray take();
+
+ private:
+  [[nodiscard]] std::string format() const;
+  [[nodiscard]] size_t width() const;
+  [[nodiscard]] bool has_bounds() const { return !bounds_.empty(); }
+  [[nodiscard]] bool has_items() const { return type_.kind == Kind::list || type_.kind == Kind::map; }
+
+  bool add_string(std::string_view characters);
+  bool add_number(std::string_view digits);
+  bool add_time(std::optional<Int128> nanoseconds);
+  bool add_array(std::string_view array);
+  bool add_object(std::string_view object);
+  template <class Cell>
+  bool add_cell(std::optional<Cell> cell);
+  bool end_row(bool is_set = true);
+
+  bool has_distinct_rows(size_t first);
+  void append_identity(size_t row, std::string& out) const;
+  std::string_view folded(std::string_view name);
+
+  Type type_;
+  std::vector<Column> parts_;
+  Reading* reading_;
+  size_t width_;  // of a cell in `data_`; 0 if it has none of a fixed size
+
+  std::vector<uint8_t> is_set_;
+  std::string data_;
+  std::vector<int64_t> bounds_;  // of each row in `data_`, or in the parts
+
+  std::multimap<std::string, size_t, std::less<>> parts_by_name_;  // in small letters
+  std::vector<std::string_view> found_;
+  std::vector<uint8_t> is_exact_;  // of each that is found: its name had the part's own case
+  std::vector<std::string> identities_;
+  std::string characters_;
+  std::string folded_;
+};
+
+}  // namespace ottla::python::sql

@@ -1,0 +1,371 @@
+#include "python/src/sql_decoder.h"
+
+#include <pybind11/stl.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <list>
+#include <utility>
+
+#include "python/src/arrow_buffers.h"
+#include "python/src/sql_column.h"
+#include "python/src/table.h"
+
+namespace py = pybind11;
+
+namespace ottla::python {
+namespace {
+
+using sql::Column;
+
+// A cell is a row of a column or of a part. Three bytes of JSON may stand for any number of them.
+constexpr size_t kRecordCellsMax = 1 << 23;
+constexpr size_t kBatchCellsMax = 1 << 20;  // a batch ends with the record that reaches this
+constexpr size_t kShownSizeMax = 200;       // of a wrong value in a reason
+
+Column::Kind kind_of(const std::string& name) {
+  using enum Column::Kind;
+  static const std::map<std::string, Column::Kind> kKinds = {
+      {"boolean", boolean}, {"integer", integer},     {"digits", digits}, {"float32", float32}, {"float64", float64},
+      {"decimal", decimal}, {"text", text},           {"string", string}, {"json", json},       {"bytes", bytes},
+      {"date", date},       {"timestamp", timestamp}, {"time", time},     {"list", list},       {"map", map},
+      {"tuple", tuple},     {"structure", structure}};
+  return kKinds.at(name);
+}
+
+Column column_of(const py::handle& field, sql::Reading& reading) {
+  std::vector<Column> parts;
+  for (const py::handle part : field.attr("parts")) parts.push_back(column_of(part, reading));
+  return {{.name = field.attr("name").cast<std::string>(),
+           .kind = kind_of(field.attr("kind").cast<std::string>()),
+           .low = field.attr("low").cast<int64_t>(),
+           .high = field.attr("high").cast<int64_t>(),
+           .minds_case = field.attr("minds_case").cast<bool>()},
+          std::move(parts),
+          reading};
+}
+
+// The beginning of a wrong value, in UTF-8.
+std::string shown(std::string_view bytes, bool is_text) {
+  std::string_view first = bytes.substr(0, kShownSizeMax);
+  while (is_text && !sql::is_utf8(first)) first.remove_suffix(1);
+  if (is_text) return std::string(first);
+  constexpr std::string_view kHex = "0123456789ABCDEF";
+  std::string text;
+  for (const char character : first) {
+    const auto byte = static_cast<uint8_t>(character);
+    text += byte >= ' ' && byte <= '~' ? std::string{character} : std::string{'\\', 'x', kHex[byte / 16], kHex[byte % 16]};
+  }
+  return text;
+}
+
+bool is_numeral(std::string_view text) {
+  const auto is_digits = [](std::string_view part) {
+    return !part.empty() && part.find_first_not_of("0123456789") == part.npos;
+  };
+  if (text.starts_with('-') || text.starts_with('+')) text.remove_prefix(1);
+  const size_t point = text.find('.');
+  return is_digits(text.substr(0, point)) && (point == text.npos || is_digits(text.substr(point + 1)));
+}
+
+// The key or the value of each record, and the columns that it gives. `Payload` in decoding.py describes the fields.
+class Payload {
+ public:
+  explicit Payload(const py::handle& given)
+      : source_(given.attr("source").cast<std::string>()),
+        what_(given.attr("what").cast<std::string>()),
+        layout_(given.attr("layout").cast<std::string>()),
+        delimiter_(given.attr("delimiter").cast<std::string>()),
+        suffix_size_(given.attr("suffix_size").cast<size_t>()),
+        places_(given.attr("places").cast<std::vector<size_t>>()),
+        place_count_(given.attr("place_count").cast<size_t>()),
+        expects_(given.attr("expects").cast<std::vector<std::string>>()),
+        reading_{.coerces = given.attr("is_ksqldb").cast<bool>(),
+                 .quotes_json = given.attr("quotes_json").cast<bool>(),
+                 .small_letters = given.attr("small_letters").cast<decltype(sql::Reading::small_letters)>()},
+        row_(column_of(given.attr("row"), reading_)) {}
+  Payload(const Payload&) = delete;
+  Payload& operator=(const Payload&) = delete;
+
+  [[nodiscard]] const std::string& source() const { return source_; }
+  [[nodiscard]] std::string name_of(size_t column) const { return "_" + what_ + std::to_string(column); }
+  [[nodiscard]] std::vector<Column>& columns() { return row_.parts(); }
+
+  // Adds a row to each column, and returns the number of its cells. It sets `reason` only if that is empty.
+  size_t add(std::optional<std::string_view> bytes, std::string& reason) {
+    const size_t row = row_count_++;
+    reading_.cells_left = kRecordCellsMax;
+    std::string problem = bytes ? read(*bytes) : std::string();
+    const size_t cell_count = kRecordCellsMax - reading_.cells_left;
+    if (cell_count == kRecordCellsMax) problem = "the " + what_ + " has more than " + std::to_string(cell_count) + " cells";
+    if (bytes && problem.empty()) return cell_count;
+    reading_.cells_left = kRecordCellsMax;
+    for (Column& column : columns()) {
+      column.truncate(row);
+      column.add_null();
+    }
+    if (reason.empty()) reason = std::move(problem);
+    return kRecordCellsMax - reading_.cells_left;
+  }
+
+  void take(std::vector<ArrowArray>& arrays) {
+    for (Column& column : columns()) arrays.push_back(column.take());
+    row_count_ = 0;
+  }
+
+ private:
+  // These return why the record is bad, or nothing.
+
+  std::string read(std::string_view bytes) {
+    if (bytes.size() < suffix_size_) return "the " + what_ + " has no window at its end";
+    bytes.remove_suffix(suffix_size_);
+    if (layout_[0] == 'k') return columns().empty() ? std::string() : read_kafka(bytes);
+    if (layout_[0] == 'd') return sql::is_utf8(bytes) ? read_delimited(bytes) : "the " + what_ + " is not UTF-8";
+    const std::string_view text = bytes.substr(std::min(bytes.find_first_not_of(" \n\r\t"), bytes.size()));
+    if (layout_[0] == 'o' && text.starts_with('{')) return read_object(text);
+    const std::optional<std::string_view> value = sql::json_value(text);
+    if (!value) return no_json(text);
+    if (layout_[0] == 'o') return "the " + what_ + " is no object";
+    return columns().empty() || columns()[0].add_json(*value) ? std::string() : expects_[0] + shown(*value, true);
+  }
+
+  [[nodiscard]] std::string no_json(std::string_view text) const {
+    return "the " + what_ + (sql::is_utf8(text) ? " is not JSON" : " is not UTF-8");
+  }
+
+  std::string read_object(std::string_view text) {
+    sql::JsonItems members(text);
+    const std::vector<std::string_view>& values = row_.find_parts(members);
+    if (!members.is_complete()) return no_json(text);
+    for (size_t at = 0; at < values.size(); ++at) {
+      // Keys that differ would become the same.
+      if (values[at].empty() && what_ == "key") return "the key lacks " + columns()[at].type().name;
+      if (!columns()[at].add_json(values[at])) return expects_[at] + shown(values[at], true);
+    }
+    return {};
+  }
+
+  // formats.py writes the escapes of NULL and of numbers that look like texts. ksqlDB has neither.
+  std::string read_kafka(std::string_view bytes) {
+    constexpr std::string_view kNull("\0null", 5);
+    Column& column = columns()[0];
+    const bool has_escapes = !reading_.coerces;
+    if (has_escapes && bytes == kNull) return column.add_null() ? std::string() : expects_[0];
+    if (has_escapes && bytes.starts_with(kNull) && bytes.substr(kNull.size()).starts_with(kNull))
+      bytes.remove_prefix(kNull.size());
+    bool is_right = false;
+    if (layout_ == "kafka number") {
+      const bool is_escaped = bytes.size() % 4 == 1 && bytes[0] == '\0' && is_numeral(bytes.substr(1));
+      is_right = !(has_escapes && is_numeral(bytes)) && column.add_big_endian(bytes.substr(is_escaped ? 1 : 0));
+    } else if (column.type().kind == Column::Kind::bytes) {
+      is_right = column.add_bytes(bytes);
+    } else {
+      is_right = sql::is_utf8(bytes) && column.add_unquoted(bytes);
+    }
+    return is_right ? std::string() : expects_[0] + shown(bytes, false);
+  }
+
+  // The quotes are those of RFC 4180. An empty field is NULL, in ksqlDB also one in quotes.
+  std::string read_delimited(std::string_view rest) {
+    if (rest.ends_with('\n')) rest.remove_suffix(rest.ends_with("\r\n") ? 2 : 1);
+    size_t count = 0;
+    size_t next = 0;  // of the columns
+    for (bool has_more = true; has_more; ++count) {
+      std::string_view field = rest.substr(0, rest.find(delimiter_));
+      const bool is_quoted = rest.starts_with('"');
+      if (is_quoted) {
+        for (unquoted_.clear(); rest.starts_with('"');) {
+          const size_t end = rest.find('"', 1);
+          if (end == rest.npos) return "the " + what_ + " has a quote without an end";
+          unquoted_ += rest.substr(1, rest.substr(end + 1).starts_with('"') ? end : end - 1);
+          rest.remove_prefix(end + 1);
+        }
+        field = unquoted_;
+      } else {
+        rest.remove_prefix(field.size());
+      }
+      has_more = rest.starts_with(delimiter_);
+      if (!has_more && !rest.empty()) return "the " + what_ + " has text after a closing quote";
+      if (has_more) rest.remove_prefix(delimiter_.size());
+      if (next == places_.size() || places_[next] != count) continue;
+      Column& column = columns()[next];
+      const bool is_null = field.empty() && (!is_quoted || reading_.coerces);
+      if (!(is_null ? column.add_null() : column.add_unquoted(field))) return expects_[next] + shown(field, true);
+      ++next;
+    }
+    if (count == place_count_) return {};
+    return "the " + what_ + " has " + std::to_string(count) + " fields, not " + std::to_string(place_count_);
+  }
+
+  const std::string source_;
+  const std::string what_;
+  const std::string layout_;
+  const std::string delimiter_;
+  const size_t suffix_size_;
+  const std::vector<size_t> places_;
+  const size_t place_count_;
+  const std::vector<std::string> expects_;
+  sql::Reading reading_;
+  Column row_;
+  size_t row_count_ = 0;
+  std::string unquoted_;
+};
+
+// A schema or an array that is released with its last user.
+template <class Arrow>
+std::shared_ptr<Arrow> shared_arrow() {
+  return {new Arrow{}, [](Arrow* arrow) {
+            if (arrow->release != nullptr) arrow->release(arrow);
+            delete arrow;
+          }};
+}
+
+// A child that keeps its parent alive. It is not moved out, because DuckDB's parents own the memory of their children.
+template <class Arrow>
+Arrow child_of(const std::shared_ptr<Arrow>& parent, int64_t index) {
+  Arrow child = *parent->children[index];
+  child.private_data = new std::shared_ptr<Arrow>(parent);
+  child.release = [](Arrow* own) {
+    delete static_cast<std::shared_ptr<Arrow>*>(own->private_data);
+    own->release = nullptr;
+  };
+  return child;
+}
+
+class DecodedStream {
+ public:
+  DecodedStream(const py::capsule& records, const py::sequence& payloads) {
+    for (const py::handle payload : payloads) payloads_.emplace_back(payload);
+    *records_ = std::exchange(*stream_in(records), ArrowArrayStream{});
+    if (records_->get_schema(records_.get(), schema_.get()) != 0) throw py::value_error("the records have no schema");
+    for (const Payload& payload : payloads_) sources_.push_back(find(payload.source()));
+  }
+
+  void get_schema(ArrowSchema& out) {
+    auto table = std::make_unique<ArrowBuffers>();
+    table->format = "+s";
+    for (int64_t at = 0; at < schema_->n_children; ++at) table->schemas.push_back(child_of(schema_, at));
+    for (Payload& payload : payloads_) {
+      for (size_t at = 0; at < payload.columns().size(); ++at)
+        table->schemas.push_back(payload.columns()[at].schema(payload.name_of(at)));
+    }
+    table->schemas.push_back(reasons_.schema("_reason"));
+    out = finish_schema(std::move(table));
+  }
+
+  int get_next(ArrowArray& out) {
+    out = ArrowArray{};
+    while (next_row_ == batch_->length) {
+      batch_ = shared_arrow<ArrowArray>();
+      next_row_ = 0;
+      const int error = records_->get_next(records_.get(), batch_.get());
+      if (error != 0 || batch_->release == nullptr) {
+        batch_->length = 0;
+        return error;
+      }
+    }
+    const int64_t first = next_row_;
+    for (size_t cell_count = 0; next_row_ < batch_->length && cell_count < kBatchCellsMax; ++next_row_) {
+      std::string reason;
+      auto source = sources_.begin();
+      for (Payload& payload : payloads_) cell_count += payload.add(bytes_of(*source++), reason);
+      reason.empty() ? reasons_.add_null() : reasons_.add_bytes(reason);
+    }
+    auto table = std::make_unique<ArrowBuffers>();
+    table->buffers = {nullptr};
+    for (int64_t at = 0; at < batch_->n_children; ++at) {
+      ArrowArray& column = table->arrays.emplace_back(child_of(batch_, at));
+      column.offset += batch_->offset + first;
+      column.length = next_row_ - first;
+      if (column.null_count != 0) column.null_count = -1;  // not counted
+    }
+    for (Payload& payload : payloads_) payload.take(table->arrays);
+    table->arrays.push_back(reasons_.take());
+    out = finish_array(std::move(table), next_row_ - first);
+    return 0;
+  }
+
+  const char* get_last_error() { return records_->get_last_error(records_.get()); }
+
+ private:
+  struct Source {
+    int64_t index;
+    bool has_wide_bounds;
+  };
+
+  [[nodiscard]] Source find(const std::string& name) const {
+    for (int64_t at = 0; at < schema_->n_children; ++at) {
+      const ArrowSchema& column = *schema_->children[at];
+      const std::string_view format = column.format;
+      if (column.name == name && format.size() == 1 && std::string_view("zZuU").find(format) != format.npos)
+        return {at, format == "Z" || format == "U"};
+    }
+    throw py::value_error("the records have no column " + name + " of bytes or text");
+  }
+
+  [[nodiscard]] std::optional<std::string_view> bytes_of(Source source) const {
+    const ArrowArray& column = *batch_->children[source.index];
+    const int64_t row = column.offset + batch_->offset + next_row_;
+    const auto* validity = static_cast<const uint8_t*>(column.buffers[0]);
+    if (column.null_count != 0 && validity != nullptr && (validity[row / 8] >> row % 8 & 1) == 0) return std::nullopt;
+    const auto bound = [&](int64_t at) -> int64_t {
+      return source.has_wide_bounds ? static_cast<const int64_t*>(column.buffers[1])[at]
+                                    : static_cast<const int32_t*>(column.buffers[1])[at];
+    };
+    return std::string_view(static_cast<const char*>(column.buffers[2]) + bound(row),
+                            static_cast<size_t>(bound(row + 1) - bound(row)));
+  }
+
+  std::list<Payload> payloads_;
+  std::vector<Source> sources_;  // of each payload
+  sql::Reading no_limit_{.small_letters = {}, .cells_left = SIZE_MAX};
+  Column reasons_{{"", Column::Kind::text, 0, 0, false}, {}, no_limit_};
+  const std::shared_ptr<ArrowArrayStream> records_ = shared_arrow<ArrowArrayStream>();
+  const std::shared_ptr<ArrowSchema> schema_ = shared_arrow<ArrowSchema>();
+  std::shared_ptr<ArrowArray> batch_ = shared_arrow<ArrowArray>();
+  int64_t next_row_ = 0;
+};
+
+// An exception must not pass through the C interface.
+template <class Call>
+int with_stream(ArrowArrayStream* stream, Call call) {
+  try {
+    return call(*static_cast<DecodedStream*>(stream->private_data));
+  } catch (const std::bad_alloc&) {
+    return ENOMEM;
+  }
+}
+
+py::capsule decode_rows(const py::capsule& records, const py::sequence& payloads) {
+  return capsule_of_stream({
+      .get_schema =
+          [](ArrowArrayStream* stream, ArrowSchema* out) {
+            return with_stream(stream, [&](DecodedStream& own) {
+              own.get_schema(*out);
+              return 0;
+            });
+          },
+      .get_next = [](ArrowArrayStream* stream,
+                     ArrowArray* out) { return with_stream(stream, [&](DecodedStream& own) { return own.get_next(*out); }); },
+      .get_last_error =
+          [](ArrowArrayStream* stream) {
+            const char* error = static_cast<DecodedStream*>(stream->private_data)->get_last_error();
+            return error == nullptr ? "the records cannot be decoded: out of memory" : error;
+          },
+      .release =
+          [](ArrowArrayStream* stream) {
+            delete static_cast<DecodedStream*>(stream->private_data);
+            stream->release = nullptr;
+          },
+      .private_data = new DecodedStream(records, payloads),
+  });
+}
+
+}  // namespace
+
+void add_sql_decoder(py::module_& module) {
+  module.def("decode_rows", &decode_rows, py::arg("records"), py::arg("payloads"));
+}
+
+}  // namespace ottla::python
