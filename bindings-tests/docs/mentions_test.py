@@ -1,5 +1,6 @@
 """A command or an option in the running text of a page is run by a block of some page, or has a reason here."""
 
+import os
 import functools
 import re
 import shlex
@@ -65,4 +66,6 @@ def make_commands():
 
 @pytest.mark.parametrize("command", sorted(set(make_commands())))
 def test_a_target_of_make_exists(command):
-    subprocess.run([*shlex.split(command, comments=True), "--dry-run"], cwd=ROOT, capture_output=True, check=True)
+    arguments = [*shlex.split(command, comments=True), "--dry-run"]
+    path_only = {"PATH": os.environ["PATH"]}  # make would take SUITE and WHAT from the environment
+    subprocess.run(arguments, cwd=ROOT, env=path_only, capture_output=True, check=True)
