@@ -1,7 +1,7 @@
 """A command or an option in the running text of a page is run by a block of some page, or has a reason here."""
 
-import os
 import functools
+import os
 import re
 import shlex
 import subprocess

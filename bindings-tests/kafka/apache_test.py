@@ -29,7 +29,7 @@ FILES = [
 SQL = [
     "handles_test.py::test_a_query_runs_pauses_and_continues_on_another_connection",
     "handles_test.py::test_a_push_query_of_a_table_has_the_present_rows_and_then_changes_and_deletions",
-    "statements_test.py::test_or_replace_computes_a_table_anew_unless_its_text_is_the_same",
+    "statements_test.py::test_or_replace_keeps_the_totals_of_a_table",
     "workers_test.py::test_a_paused_worker_wakes_up",
     "workers_test.py::test_a_query_of_a_program_goes_to_the_workers_when_the_program_ends",
 ]

@@ -357,19 +357,15 @@ def a_later_order_closes_the_last_minute(minutes):
 
 
 @after(9, "late")
-def the_dead_letters_are_the_records_below_the_watermark(kafka, records, bought_at):
-    times = [bought_at(record).timestamp() for record in records]
-    newest = itertools.accumulate(times, max)
-    late = [record.value_bytes for record, time, top in zip(records, times, newest) if time < top - 30]
-    assert late and sorted(record.value for record in kafka.topic("minutes_dead_letters").read()) == sorted(late)
-    diamonds = [record for record, time in zip(records, times) if record.timestamp.timestamp() // 60 > time // 60]
-    assert any(record.value_bytes not in late for record in diamonds)
+def only_the_order_of_a_final_window_is_a_dead_letter(kafka, records, bought_at):
+    assert [record.value["id"] for record in kafka.topic("minutes_dead_letters", value="json").read()] == [242]
+    assert any(record.timestamp.timestamp() // 60 > bought_at(record).timestamp() // 60 for record in records)
 
 
 @after(9, "check")
 def the_continuous_counts_equal_the_batch_answer(compared):
     assert compared["continuous"] == compared["batch"]
-    assert sum(compared["batch"]) + sum(compared["late"]) == 240
+    assert (sum(compared["batch"]), sum(compared["late"])) == (240, 1)
 
 
 # --- 10: a work queue

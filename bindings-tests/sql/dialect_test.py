@@ -12,6 +12,7 @@ from ottla.sql import database, dialect, functions, ksql, options
 from ottla.sql.model import SECOND, Column, Options, Relation
 from ottla.sql.plan import plan_query
 
+PUBLIC = functions.MACROS.keys() - functions.INTERNAL
 RELATIONS = {
     "clicks": Relation("clicks", "stream", "clicks", (Column("ts", "TIMESTAMP"),), timestamp="ts"),
     "sales": Relation("sales", "stream", "sales", (Column("who", "VARCHAR"),)),
@@ -64,8 +65,12 @@ def rows(db, text):
         ("PAUSE q", dialect.Control, ("pause", "q")),
         ("RESUME ALL", dialect.Control, ("resume", None)),
         ('TERMINATE "all"', dialect.Control, ("terminate", "all")),
-        ("SET 'auto.offset.reset'='LATEST'", dialect.Set, ("latest",)),
-        ("UNSET 'auto.offset.reset'", dialect.Set, ("earliest",)),
+        ("SET 'auto.offset.reset'='LATEST'", dialect.Set, ("auto.offset.reset", "latest")),
+        ("UNSET 'auto.offset.reset'", dialect.Set, ("auto.offset.reset", None)),
+        ("set Dialect = 'ksqlDB'", dialect.Set, ("dialect", "ksqldb")),
+        ("SET 'cache.max.bytes.buffering' = '0'", dialect.Set, ("cache.max.bytes.buffering", "0")),
+        ("PRINT my-topic FROM BEGINNING INTERVAL 2 LIMIT 3", dialect.Print, ("my-topic", True, 2, 3)),
+        ("PRINT 'Orders'", dialect.Print, ("Orders", False, 1, None)),
     ],
 )
 def test_simple_statements(text, kind, fields):
@@ -187,6 +192,11 @@ def test_duckdbs_own_sql_is_not_changed(text):
             " ON c.who = s.who OR m > 20 LEFT OUTER JOIN people p ON p.who = c.who",
             [(1, 0, "no"), (15, 11, "no")],
         ),
+        (  # the second join counts from the later of the first two records
+            "SELECT c.n, m, d.n FROM clicks c JOIN sales s WITHIN 3 SECONDS ON c.who = s.who"
+            " JOIN clicks d WITHIN (0 SECONDS, 4 SECONDS) ON d.who = c.who",
+            [(1, 0, 1), (8, 11, 15)],
+        ),
         ("SELECT WINDOWSTART AS windowstart FROM minutes", [(60,)]),
         ("SELECT EXPLODE(ARRAY[1, 2]), s->* FROM (SELECT STRUCT(a := 3) AS s)", [(1, 3), (2, 3)]),
     ],
@@ -252,7 +262,36 @@ CALLS = {
     """[json_array_contains(j, 'a') FOR j IN ['[1, "a"]', '[["a"]]', '[', NULL]]""": [True, False, False, False],
     "slice([1, 2, 3], 2, 3)": [2, 3],
     "map_union(as_map(['a', 'b'], [1, 2]), MAP('b' := 3))": {"a": 1, "b": 3},
-    "geo_distance(0, 0, 0, 90)": pytest.approx(10007.5, abs=0.1),
+    "[geo_distance(0, 0, 0, 90), geo_distance(0, 0, 0, 90, 'MILES')]": pytest.approx([10007.5, 6218.8], abs=0.1),
+    "from_unixtime(max(n * 1000)) FROM clicks": 15,
+    "[abs(unix_timestamp() - epoch_ms(now())), unix_date() - unix_date(now())]": [0, 0],
+    "[mask('Ab 1', '*', NULL, '9', NULL), mask_keep_right('Ab1', 1, '*', '+', '#', '-')]": ["*b 9", "*+1"],
+    "topk(n % 8, who, 2) FROM clicks": [{"sort_col": 7, "col0": "ann"}, {"sort_col": 1, "col0": "ann"}],
+    "[instr('a-b-c-', '-', 3), instr('a-b-c-', '-', 3, 2), instr('a-b-c-', '-', -2), instr('a', 'b', 1)]": [4, 6, 4, 0],
+    "[encode('é', 'utf8', 'hex'), encode('0x6162', 'hex', 'base64'), elt(field('b', 'a', 'b'), 'x', 'y')]": [
+        "c3a9",
+        "YWI=",
+        "y",
+    ],
+    "transform(filter(MAP('a' := 1, 'b' := 2), (k, v) => v > 1), (k, v) => ucase(k), (k, v) => v * 2)": {"B": 4},
+    "reduce(MAP('a' := 1, 'b' := 2), 10, (total, k, v) => total + v)": 13,
+    "[split_to_map('a=1/b=2/a=3/c', '/', '='), json_records('{\"a\": [1]}')]": [{"a": "3", "b": "2"}, {"a": "[1]"}],
+    "[json_concat('{\"a\":1}', '{\"a\":2}'), json_concat('[1]', '2'), json_items('[{}]')[1]]": [
+        '{"a":2}',
+        "[1,2]",
+        "{}",
+    ],
+    "entries(MAP('b' := 1, 'a' := 2), true)": [{"K": "a", "V": 2}, {"K": "b", "V": 1}],
+    "list(x) FROM (SELECT cube_explode([1, NULL]) AS x)": [[None, None], [1, None]],
+    "[int_from_bytes(unhex('01000000'), 'LITTLE_ENDIAN'), bigint_from_bytes(unhex('01')),"
+    " double_from_bytes(unhex('4000000000000000'))]": [
+        1,
+        None,
+        2,
+    ],
+    "format_time(parse_time('7 PM', 'h a'), 'HH:mm') || datetostring(stringtodate('1971', 'yyyy'), ' yy')": "19:00 71",
+    "format_timestamp(second_(0), 'XXX Z', 'Asia/Kolkata') || format_timestamp(second_(0), ' X')": "+05:30 +0530 Z",
+    "convert_tz(second_(0), '+0200', '+05:00')": 3 * 3600,
 }
 
 
@@ -284,7 +323,7 @@ def test_an_arrow_from_json_to_the_name_of_a_column_is_refused():
 
 
 def test_every_macro_is_tested_and_hides_no_function_of_duckdb():
-    assert [name for name in functions.MACROS if not any(f"{name}(" in call for call in CALLS)] == []
+    assert [name for name in PUBLIC if not any(f"{name}(" in call for call in CALLS)] == []
     with duckdb.connect() as plain:
         theirs = {name for (name,) in plain.execute("SELECT function_name FROM duckdb_functions()").fetchall()}
     assert theirs & set(functions.MACROS) == set()
@@ -293,7 +332,7 @@ def test_every_macro_is_tested_and_hides_no_function_of_duckdb():
 def test_the_reference_lists_every_option_and_function():
     page = (pathlib.Path(__file__).parents[2] / "docs/reference/sql.md").read_text()
     assert [name for name in options.OPTIONS if f"| `{name}` |" not in page] == []
-    assert [name for name in (*functions.MACROS, *ksql.REWRITTEN) if not re.search(f"`{name}[(`]", page)] == []
+    assert [name for name in (*PUBLIC, *ksql.REWRITTEN) if not re.search(f"`{name}[(`]", page)] == []
 
 
 def test_each_character_of_a_rewritten_select_knows_its_place():
@@ -307,7 +346,7 @@ def test_each_character_of_a_rewritten_select_knows_its_place():
 
 REFUSED = {  # ^ marks the place
     "^SELEC 1": "expected SELECT, CREATE",
-    "^PRINT 't'": "SELECT \\* FROM",
+    "PRINT^": "expected a topic",
     "SELECT ^'é; SHOW TOPICS": "quote has no end",
     "SELECT 1 ^/* ; SHOW TOPICS": "comment has no end",
     "SELECT ^(1": "is not closed",
@@ -317,7 +356,7 @@ REFUSED = {  # ^ marks the place
     "SHOW ^FUNCTIONS": "TOPICS, STREAMS, TABLES or QUERIES",
     "DROP STREAM ^my-topic": "needs quotes",
     "DROP STREAM^": "expected a name",
-    "SET ^'cache.max.bytes.buffering' = '0'": "WITH",
+    "SET ^'ksql.functions.collect_list.limit' = '9'": "WITH",
     "EXPLAIN ^CREATE STREAM s (a INT)": "a statement with a SELECT",
     "CREATE OR REPLACE STREAM ^IF NOT EXISTS s": "contradict",
     "CREATE STREAM s ^(a INT) AS SELECT 1": "cast the columns",
@@ -329,10 +368,14 @@ REFUSED = {  # ^ marks the place
     "CREATE STREAM s (a INT ^PRIMARY KEY)": "marked KEY",
     "CREATE TABLE s (a INT ^KEY)": "marked PRIMARY KEY",
     "CREATE TABLE s (a INT, ^PRIMARY KEY (b))": "b must be a column",
-    "CREATE STREAM s (h BYTES ^HEADER('a'))": "pseudocolumn headers",
+    "CREATE STREAM s (h STRING ^HEADER('a'))": "BYTES HEADER",
     "CREATE STREAM s WITH (^kafka_topik = 'a')": "did you mean kafka_topic",
-    "CREATE STREAM s WITH (^TIMESTAMP_FORMAT = 'yyyy')": "strptime",
-    "CREATE STREAM s WITH (value_format = ^'DELIMITED')": "one of 'json'",
+    "CREATE STREAM s WITH (TIMESTAMP_FORMAT = ^'YYYY')": "YYYY is not supported",
+    "CREATE STREAM s WITH (value_format = ^'XML')": "one of 'json'",
+    "CREATE STREAM s WITH (value_delimiter = ^'::')": "one character",
+    "CREATE STREAM s ^WITH (window_type = 'session')": "ksqlDB's dialect",
+    "SELECT encode(a, 'hex', ^'utf16')": "takes 'hex'",
+    "SELECT ^filter(m, 1, (k, v) => true)": "of a map",
     "CREATE STREAM s WITH (format = 'json', ^key_format = 'json')": "earlier option",
     "CREATE STREAM s WITH (grace = ^5)": "such as '500ms'",
     "CREATE STREAM s WITH (partitions = ^0)": "from 1",
@@ -357,7 +400,7 @@ REFUSED_LATER = {
     "SELECT 1 FROM clicks WINDOW SESSION (1 DAY) GROUP BY ^ALL": "name the columns",
     "SELECT 1 FROM clicks JOIN people ON true ^WINDOW SESSION (1 DAY) GROUP BY a": "stream of its own",
     "FROM clicks JOIN sales WITHIN 1 DAY ON true ^WINDOW TUMBLING (SIZE 1 DAY) GROUP BY a": "stream of its own",
-    "FROM clicks JOIN sales WITHIN 1 DAY ON true JOIN own ^WITHIN 1 DAY ON true": "stream of its own",
+    "FROM clicks FULL JOIN sales WITHIN 1 DAY ON true JOIN own ^WITHIN 1 DAY ON true": "stream of its own",
     "FROM clicks JOIN ^people WITHIN 1 DAY ON true": "people is a table",
 }
 

@@ -1,6 +1,7 @@
 """Drives a pipeline without a cluster: records go in as lists, and what it writes is collected."""
 
 import collections
+import dataclasses
 import json
 
 import duckdb
@@ -26,6 +27,7 @@ RELATIONS = {
     **{name: _relation(name, "stream", _STREAM, timestamp="ts") for name in ("a", "b")},
     **{name: _relation(name, "table", _TABLE, key=("id",), key_format="json") for name in ("t", "u", "dim", "prices")},
 }
+DEFAULTS = {name: dataclasses.replace(relation, grace=None) for name, relation in RELATIONS.items()}
 
 Record = collections.namedtuple("Record", "partition offset timestamp key value")
 
@@ -47,9 +49,9 @@ class Batch:
         return _db.cursor().sql(query).__arrow_c_stream__()
 
 
-def plan(sql, *, final=False, kind=None, partition_by=(), **options):
-    select = Select(sql, emit="final" if final else None, partition_by=partition_by)
-    return plan_query(select, lambda name: RELATIONS.get(name.lower()), Options(**options), kind)
+def plan(sql, *, final=False, kind=None, partition_by=(), relations=RELATIONS, **options):
+    select = Select(sql, emit="final" if final else None, partition_by=partition_by, by_offset="by_offset" in sql)
+    return plan_query(select, lambda name: relations.get(name.lower()), Options(**options), kind)
 
 
 class Run:
@@ -105,7 +107,7 @@ class Run:
             self.commit(step)
         return self.rows()
 
-    def lift(self, lifts):
-        for step in self.pipeline.run({}, lifts):
+    def lift(self, watermark=END_OF_TIME):
+        for step in self.pipeline.run({}, watermark):
             self.commit(step)
         return self.rows()

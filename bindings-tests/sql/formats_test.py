@@ -395,7 +395,9 @@ def test_the_decoder_accepts_exactly_the_json_that_python_does(db):
     values = [whole[:size] for size in range(len(whole) + 1)]
     for _ in range(100 * ROUNDS):
         at = rng.randrange(len(whole))
-        values.append(whole[:at] + bytes(rng.choices(b'"\\{}[],: -.e0\n\xff\xed\x80', k=rng.randrange(3))) + whole[at + 1 :])
+        values.append(
+            whole[:at] + bytes(rng.choices(b'"\\{}[],: -.e0\n\xff\xed\x80', k=rng.randrange(3))) + whole[at + 1 :]
+        )
 
     def field(value):
         try:
@@ -420,7 +422,8 @@ def test_structs_ten_deep_need_little_memory():
     script = """
 import ottla, re
 with ottla.Cluster() as kafka:
-    for name, type, text in ("a", "STRUCT(x DOUBLE, y {})", '{{"x":1,"y":{}}}'), ("b", "STRUCT(y {})[]", '[{{"y":{}}}]'):
+    shapes = ("a", "STRUCT(x DOUBLE, y {})", '{{"x":1,"y":{}}}'), ("b", "STRUCT(y {})[]", '[{{"y":{}}}]')
+    for name, type, text in shapes:
         nested, value = "DECIMAL(9,2)", "1.50"
         for _ in range(10):
             nested, value = type.format(nested), text.format(value)
@@ -440,7 +443,13 @@ def test_a_record_that_expands_too_much_is_bad_and_large_ones_take_several_batch
     db.execute('CREATE OR REPLACE TABLE sent AS SELECT NULL AS "key", unnest(?) AS "value"', [values])
     rows = db.execute(f"SELECT _offset, len(l), n, _problem FROM ({decode(db, relation, ['l', 'n'], records('sent'))})")
     too_large = (2, None, None, "the value has more than 8388608 cells")
-    assert rows.fetchall() == [(1, 1100, 1100, None), too_large, (3, 1, 1, None), (4, 1100, 1100, None), (5, 2, 2, None)]
+    assert rows.fetchall() == [
+        (1, 1100, 1100, None),
+        too_large,
+        (3, 1, 1, None),
+        (4, 1100, 1100, None),
+        (5, 2, 2, None),
+    ]
 
 
 def test_a_record_of_a_stream_without_a_value_is_a_row_of_nulls(db):

@@ -5,6 +5,7 @@ run, and --seed with which they begin.
 """
 
 import collections
+import itertools
 import json
 import random
 
@@ -13,6 +14,7 @@ import pytest
 import suite
 from engine import GRACE, START, Batch, Record
 from ottla.sql import database
+from ottla.sql.watermarks import NEVER
 from random_queries import Queries
 
 pytestmark = pytest.mark.not_sanitized("it runs DuckDB and none of our C++")
@@ -37,7 +39,7 @@ CHOSEN = {
         (SELECT k, window_end, count(*) AS n FROM tumble(a, ts, INTERVAL 3 SECOND) GROUP BY ALL) GROUP BY k""",
 }
 
-Committed = collections.namedtuple("Committed", "ends lifts skipped")
+Committed = collections.namedtuple("Committed", "ends watermark skipped late")
 
 
 def make_log(rng, relation, partition):
@@ -74,10 +76,10 @@ def recover(run, logs, snapshot, journal):
     if saved:
         run.pipeline.load(directory, saved)
     skipped = []
-    for step in journal:
+    for step, following in itertools.zip_longest(journal, journal[1:]):
         skipped += step.skipped
-        if step.lifts or step is journal[-1]:
-            for replayed in run.pipeline.run(batches(logs, position, step.ends), step.lifts, replay=skipped):
+        if following is None or following.late:
+            for replayed in run.pipeline.run(batches(logs, position, step.ends), step.watermark, replay=skipped):
                 assert replayed.output is None and not replayed.dead_letters
             position, skipped = step.ends, []
 
@@ -86,24 +88,22 @@ def run_randomly(rng, run, logs):
     """Returns all committed steps, and the number of crashes."""
     position = dict.fromkeys(logs, 0)
     snapshot, journal, history, crashes = (None, None, position), [], [], 0
-    while not history or engine.END_OF_TIME not in history[-1].lifts.values():
+    while not history or history[-1].watermark != engine.END_OF_TIME:
         marks = run.pipeline.watermarks.marks
         ends = {
             key: len(log) if key[0] == "dim" else min(len(log), position[key] + rng.choice([0, 1, 4, 12, 25]))
             for key, log in logs.items()
         }
-        if all(position[key] == len(log) for key, log in logs.items()):
-            lifts = dict.fromkeys([*marks, ("none", 0)], engine.END_OF_TIME)
-        else:
-            lifts = {key: max(marks.values()) - 3_000_000 for key in marks if rng.random() < 0.04}
-        (step,) = run.pipeline.run(batches(logs, position, ends), lifts)
+        marks.update({key: max(marks[key], max(marks.values()) - 3_000_000) for key in marks if rng.random() < 0.04})
+        is_read = all(position[key] == len(log) for key, log in logs.items())
+        (step,) = run.pipeline.run(batches(logs, position, ends), engine.END_OF_TIME if is_read else NEVER)
         if rng.random() < 0.15:  # before its transaction is committed
             crashes += 1
             recover(run, logs, snapshot, journal)
             continue
         run.commit(step)
         position = ends
-        journal.append(Committed(ends, step.lifts, step.skipped))
+        journal.append(Committed(ends, step.watermark, step.skipped, step.late))
         history.append(journal[-1])
         if rng.random() < 0.25:
             directory = f"{run.directory}/{len(history)}"
@@ -115,18 +115,17 @@ def good_records(run, logs, history, source):
     """Checks the source's dead letters, and returns its other records."""
     name, good = source.relation.name, []
     for partition in range(PARTITIONS):
-        mark, start = -(2**63), 0
+        mark, start = NEVER, 0
         for step in history:
             for record in logs[name, partition][start : step.ends[name, partition]]:
                 kind, _ = run.dead.get((name, partition, record.offset), (None, None))
                 if record.value == "{" or kind == "bad":
                     assert kind == "bad" and (record.value == "{" or '"s": "x"' in record.value)
                     continue
-                is_late = source.drops_late and record.timestamp * 1000 < mark
-                assert (kind == "late") == is_late, "a record is late if it is below the watermark of its partition"
-                good += [record] * (not is_late)
-                mark = max(mark, (record.timestamp - GRACE) * 1000)
-            mark, start = max(mark, step.lifts.get((name, partition), mark)), step.ends[name, partition]
+                is_behind = source.timed and record.timestamp * 1000 < mark
+                assert kind != "late" or is_behind, "a record is late only if it is below the query's watermark"
+                good += [record] * (kind != "late")
+            mark, start = step.watermark, step.ends[name, partition]
     return good
 
 

@@ -1,13 +1,14 @@
 """When a pipeline writes, what it keeps, and what it does with records that raise."""
 
 import dataclasses
+import itertools
 
 import engine
 import pytest
 from engine import START
 from ottla.sql.model import SECOND, Column
 from ottla.sql.pipeline import Paused
-from ottla.sql.watermarks import Watermarks
+from ottla.sql.watermarks import NEVER, Watermarks, thinned
 
 pytestmark = pytest.mark.not_sanitized("it runs DuckDB and none of our C++")
 
@@ -46,12 +47,60 @@ def test_a_row_without_partner_is_written_when_none_can_come(start):
     assert run.send("b", {"k": 2, "ts": 5}, {"ts": 9.001}) == ["(1,)"]
 
 
-def test_a_late_record_is_a_dead_letter_only_where_time_matters(start):
-    records = {"k": 1, "ts": 10}, {"k": 1, "ts": 6}, {"k": 1, "ts": 5.999}
-    assert start("SELECT k, count(*) FROM a GROUP BY k").send("a", *records) == ["(1, 3)"]
-    run = start(f"SELECT second(window_end), count(*) FROM {TEN} GROUP BY ALL")
-    assert run.send("a", *records) == ["(10, 1)", "(20, 1)"]
-    assert list(run.dead) == [("a", 0, 2)] and "22:14:05.999 is before 2023-11-14 22:14:06" in run.dead["a", 0, 2][1]
+def test_a_record_is_late_only_if_its_window_was_final(start):
+    records = {"k": 1, "ts": 0}, {"k": 1, "ts": 9.999}, {"k": 1, "ts": 10}
+    for sql, late, rows in (
+        ("SELECT k, count(*) FROM a GROUP BY k", [], ["(1, 4)"]),
+        (f"SELECT second(window_end), count(*) FROM {TEN} GROUP BY ALL", [1, 2], ["(20, 1)", "(30, 1)"]),
+    ):
+        run = start(sql)
+        run.send("a", {"k": 1, "ts": 23.999})
+        assert run.send("a", *records) == rows, "a record of an open window is late"
+        assert [offset for _, _, offset in run.dead] == late
+    assert "its event time is 2023-11-14 22:14:09.999, and the watermark was 2023-11-14 22:14:19.999" in str(run.dead)
+
+
+def test_a_record_is_late_for_a_session_only_if_that_was_given(start):
+    run = start(f"SELECT k, count(*), second(window_start) FROM {SESSIONS} GROUP BY k, window_start", final=True)
+    assert run.send("a", {"k": 1, "ts": 6}, {"k": 9, "ts": 14}) == ["(1, 1, 6)"]
+    run.send("a", {"k": 1, "ts": 8.999}, {"k": 1, "ts": 9}, {"k": 2, "ts": 7}, {"k": 2, "ts": 7.001})
+    assert [offset for _, _, offset in run.dead] == [2, 4]
+    assert run.lift() == ["(1, 1, 6)", "(1, 1, 9)", "(2, 1, 7)", "(9, 1, 14)"]
+
+
+def test_a_left_row_is_in_time_until_it_would_have_been_given(start):
+    run = start(f"SELECT a.id, b.id AS other FROM a LEFT JOIN b ON {NEAR}")
+    run.send("b", {"id": 1, "k": 1, "ts": 6})
+    run.lift((START + 10_000) * 1000)
+    run.send("a", {"id": 1, "k": 1, "ts": 4.999}, {"id": 2, "k": 1, "ts": 5})
+    assert run.lift() == ["(2, 1)"] and list(run.dead) == [("a", 0, 0)]
+
+
+@pytest.mark.parametrize(
+    "sql", [f"SELECT window_end, count(*) FROM {TEN} GROUP BY ALL", f"SELECT a.id FROM a JOIN a AS b ON {NEAR}"]
+)
+def test_the_grace_is_a_day_where_it_delays_nothing(start, sql):
+    run = start(sql, relations=engine.DEFAULTS)
+    run.send("a", {"ts": 86_400})
+    run.send("a", {"ts": -0.001}, {"ts": 0})
+    assert list(run.dead) == [("a", 0, 1)]
+
+
+def test_the_grace_of_a_day_shrinks_to_keep_the_state_small(start):
+    run = start(f"SELECT a.s FROM a JOIN a AS b ON {NEAR}", relations=engine.DEFAULTS, state_max=160 << 20)
+    for second in range(60):
+        run.send("a", *({"s": f"{second}-{at}".ljust(500), "ts": 60 * second} for at in range(1000)))
+    assert 5_000 < sum(run.pipeline.sizes().values()) < 60_000 and not run.dead
+
+
+def test_latest_by_offset_goes_by_offset_in_a_partition_and_by_time_between_them(start, tmp_path):
+    run = start("SELECT k, earliest_by_offset(id), latest_by_offset(id) FROM a GROUP BY k", partitions=2)
+    assert run.send("a", {"id": 1, "ts": 9}, {"id": 2, "ts": 1}) == ["(NULL, 1, 2)"]
+    saved = run.pipeline.save(str(tmp_path / "snapshot"))
+    run.restart()
+    run.pipeline.load(str(tmp_path / "snapshot"), saved)
+    assert run.send("a", {"id": 3, "ts": 0}) == ["(NULL, 1, 3)"]
+    assert run.send("a", {"id": 4, "ts": 9}, partition=1) == ["(NULL, 1, 4)"]
 
 
 def test_a_record_from_the_future_makes_no_other_late(start):
@@ -139,7 +188,7 @@ def test_a_record_that_raises_is_a_dead_letter_when_it_comes(start, sql, how):
     run = start(sql, **how)
     run.send("a", {"s": "1"}, {"s": "one"}, {"s": "1"})
     assert list(run.dead) == [("a", 0, 1)] and "'one'" in run.dead["a", 0, 1][1]
-    assert run.lift(dict.fromkeys(run.pipeline.watermarks.marks, engine.END_OF_TIME))
+    assert run.lift()
 
 
 def test_many_records_that_raise_take_several_steps(start):
@@ -159,16 +208,23 @@ def test_on_error_stop_names_the_record(start):
 
 
 def test_a_record_is_not_blamed_for_an_expression_over_its_aggregate(start):
-    with pytest.raises(Paused, match="Division by zero.*no single record causes this"):
+    with pytest.raises(Paused, match=r"Division by zero.*the row has sum\(k\) = 0 and sum\(v\) = 10"):
         start("SELECT sum(v) // sum(k) FROM a").send("a", {"v": 10, "k": 0})
 
 
 def test_an_error_that_no_single_record_causes_pauses(start):
     run = start("SELECT sum(v)::TINYINT FROM a")
     run.send("a", {"v": 100})
-    with pytest.raises(Paused, match="200.*no single record causes this"):
+    with pytest.raises(Paused, match=r"200.*the row has sum\(v\) = 200"):
         run.send("a", {"v": 100})
     assert not run.dead
+
+
+def test_an_error_after_a_join_of_tables_names_the_key(start):
+    run = start("SELECT t.id, t.v // u.v FROM t JOIN u ON t.k = u.id")
+    run.send("u", {"id": 1, "v": 1}, {"id": 2, "v": 0})
+    with pytest.raises(Paused, match="Division by zero.*the row has id = 8 and v = 5 and v = 0"):
+        run.send("t", {"id": 7, "k": 1, "v": 5}, {"id": 8, "k": 2, "v": 5})
 
 
 def test_a_full_join_does_not_lose_one_of_two_rows_with_a_null_key(start):
@@ -182,7 +238,7 @@ def test_a_full_join_does_not_lose_one_of_two_rows_with_a_null_key(start):
 def test_an_as_of_join_that_looks_back_keeps_the_versions_that_it_needs(start):
     run = start("SELECT b.v FROM a ASOF JOIN b ON a.ts - INTERVAL 10 SECOND >= b.ts")
     run.send("b", *({"v": at, "ts": at} for at in range(40)))
-    run.lift({("a", 0): (START + 30_000) * 1000})
+    run.lift((START + 30_000) * 1000)
     assert run.send("a", {"ts": 30}, {"ts": 60}) == ["(20,)"]
 
 
@@ -220,7 +276,7 @@ def test_an_event_time_keeps_its_nanoseconds(start, monkeypatch, sql, how):
     run, time = start(sql, **how), "2023-11-14 22:14:00.123456789"
     (step,) = run.pipeline.run({"a": engine.Batch([engine.Record(0, 0, START, "", f'{{"ts": "{time}"}}')])})
     run.commit(step)
-    assert run.lift(dict.fromkeys(run.pipeline.watermarks.marks, engine.END_OF_TIME)) == [f"(NULL, '{time}')"]
+    assert run.lift() == [f"(NULL, '{time}')"]
 
 
 def test_zero_is_one_key_whatever_its_sign(start):
@@ -250,7 +306,7 @@ def test_a_partner_that_raises_is_a_dead_letter_when_it_comes(start, join):
     run = start(f"SELECT b.s::INT FROM a {join}")
     run.send("a", {"k": 1})
     run.send("b", {"k": 1, "s": "1"}, {"k": 1, "s": "one"})
-    assert run.lift(dict.fromkeys(run.pipeline.watermarks.marks, engine.END_OF_TIME)) == ["(1,)"]
+    assert run.lift() == ["(1,)"]
     assert list(run.dead) == [("b", 0, 1)]
 
 
@@ -301,13 +357,31 @@ def test_a_silent_partition_is_lifted_to_where_the_foremost_was_a_while_ago():
         watermarks.marks[busy] = mark
         assert watermarks.idle_lifts(now, {silent}) == {}
     assert watermarks.idle_lifts(1.6, {silent}) == {silent: 200}, "a bulk load would make its own records late"
-    assert not watermarks.settled({silent}) and watermarks.ahead(set()) == {busy} and not watermarks.ahead({silent})
+    assert not watermarks.settled(1.6) and watermarks.ahead(set()) == {busy} and not watermarks.ahead({silent})
     assert watermarks.idle_lifts(1.7, set()) == watermarks.idle_lifts(2.6, {silent}) == {}
+
+
+def test_a_silent_source_is_not_lifted_by_another_and_a_table_follows_the_clock():
+    watermarks = Watermarks([("a", 0), ("b", 0)], SECOND)
+    watermarks.marks["a", 0] = 60 * SECOND
+    for now in (50, 52):
+        assert watermarks.idle_lifts(now, {("b", 0)}) == {}, "another source lifts it"
+    assert watermarks.idle_lifts(53, {("b", 0)}, {"b": 5 * SECOND}) == {("b", 0): 48 * SECOND}
+
+
+def test_a_history_of_watermarks_stays_short_and_covers_the_whole_topic():
+    history = []
+    for at in range(1, 10_001):
+        history = thinned([*history, [at, at]], 32)
+    offsets = [0, *(offset for _, offset in history)]
+    assert len(history) == 32 and offsets[-8:] == list(range(9993, 10_001))
+    assert max(after - before for before, after in itertools.pairwise(offsets)) < 1500
 
 
 def test_max_delay_follows_the_clock_only_when_that_closes_a_window(start):
     run = start(f"SELECT count(*) FROM {TEN} GROUP BY window_end", final=True, max_delay=30 * SECOND, idle=None)
     run.send("a", {"ts": 1})
-    assert run.pipeline.lifts(START / 1000 + 39, {("a", 0)}) == run.pipeline.lifts(START / 1000 + 40, set()) == {}
-    assert run.lift(run.pipeline.lifts(START / 1000 + 40, {("a", 0)})) == ["(1,)"]
-    assert run.pipeline.lifts(START / 1000 + 99, {("a", 0)}) == {}
+    run.lift((START + 1000) * 1000)
+    assert run.pipeline.by_clock(START / 1000 + 39) == NEVER
+    assert run.lift(run.pipeline.by_clock(START / 1000 + 40)) == ["(1,)"]
+    assert run.pipeline.by_clock(START / 1000 + 99) == NEVER < run.pipeline.by_clock(START / 1000 + 101)

@@ -65,7 +65,9 @@ def test_a_stream_is_in_the_order_of_time_partition_and_offset(kafka):
     for n, t, partition in [(4, 9, 0), (2, 5, 1), (3, 5, 1), (1, 5, 0), (0, 1, 1)]:
         kafka.topic("s", value="json").send({"n": n, "t": t}, partition=partition)
     assert kafka.sql("SELECT n FROM s")["n"] == [0, 1, 2, 3, 4]
-    assert list(kafka.sql("SELECT first(n), latest_by_offset(n), count(*) FROM s")) == [(0, 4, 5)]
+    assert list(kafka.sql("SELECT first(n), last(n), count(*) FROM s")) == [(0, 4, 5)]
+    by_offset = "SELECT earliest_by_offset(n), latest_by_offset(n) FROM s GROUP BY rowpartition ORDER BY rowpartition"
+    assert list(kafka.sql(by_offset)) == [(4, 1), (2, 0)]
 
 
 def test_bad_records_are_left_out_with_a_warning_at_the_callers_line(kafka):

@@ -278,18 +278,41 @@ def test_an_output_that_is_too_large_pauses_until_the_topic_takes_it(kafka):
     assert [len(row["text"]) for row in stream(kafka, "texts")] == [500] * 20 + [1, 1_500_000]
 
 
-def test_a_replaced_table_loses_the_keys_that_are_gone(kafka, other):
+def test_steps_are_replayed_with_the_revision_that_ran_them(kafka, other, monkeypatch):
+    never_snapshot(monkeypatch)
+    monkeypatch.setattr(task._Attempt, "finish", lambda self: None)
+    faults = Faults(monkeypatch)
+    faults.at(task._Attempt, "_commit", is_done=True)
     source = numbers(kafka, 2)
     source.send_many({"n": n} for n in range(6))
-    old = other.sql("CREATE TABLE counts AS SELECT n, count(*) AS count FROM numbers GROUP BY n")
-    old.wait()
-    new = kafka.sql("CREATE OR REPLACE TABLE counts AS SELECT n, count(*) AS count FROM numbers WHERE n > 3 GROUP BY n")
+    text = "CREATE OR REPLACE TABLE sums AS SELECT n % 2 AS odd, sum(n) * {} AS total"
+    text += " FROM numbers WHERE n > {} GROUP BY odd"
+    other.sql(text.format(1, 0)).wait()
+    kafka.sql(text.format(10, 9), run=False)
+    faults.armed.add(("sums", "_commit"))
+    query = kafka.sql(text.format(100, 3))
     source.send_many([{"n": 1}, {"n": 5}])
-    new.wait()
-    assert {row["n"]: row["count"] for row in table(kafka, "counts")} == {4: 1, 5: 2}
-    assert [name for name in kafka.topics() if name.endswith("_state")] == [
-        snapshot.topic_of(definition_of(kafka, "counts"))
-    ]
+    query.wait()
+    assert {row["odd"]: row["total"] for row in table(kafka, "sums")} == {0: 600, 1: 1400}, "another revision replays"
+    assert not faults.armed
+
+
+def test_a_replay_finds_the_same_records_late(kafka, monkeypatch):
+    never_snapshot(monkeypatch)
+    faults = Faults(monkeypatch)
+    faults.at(task._Attempt, "_commit", is_done=True)
+    source = numbers(kafka)
+    query = kafka.sql(
+        "CREATE TABLE total WITH (grace = '1s') AS SELECT sum(n) AS total FROM "
+        "(SELECT sum(n) AS n FROM tumble(numbers, rowtime, INTERVAL 1 SECOND) GROUP BY window_end)"
+    )
+    start = int(time.time() - 60) * 1000
+    with pytest.warns(RuntimeWarning, match="1 late record"):
+        for n, second in ((1, 10), (2, 20), (4, 15), (8, 20), (16, 20)):
+            faults.armed.update([("total", "_commit")] * (n == 8))
+            source.send({"n": n}, timestamp=start + 1000 * second)
+            query.wait()
+    assert table(kafka, "total") == [{"total": 27}], "the replay counts a late record"
 
 
 def test_wait_follows_all_queries_that_lead_to_a_topic(kafka, other):

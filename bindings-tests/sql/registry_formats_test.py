@@ -157,7 +157,9 @@ def test_a_running_reader_gets_a_declared_field_that_a_later_version_adds(kafka)
         for count in (1, 2):
             write(kafka, dataclasses.replace(relation, columns=columns[:count]), "SELECT 1 a, 2 b, false _deleted")
             records = codec.prepare(consumer.poll_arrow(timeout=30).topics["t"])
-            rows += db.execute(f"SELECT a, b FROM ({Decoder(relation, ['a', 'b']).rows(db, records, 'records')})").fetchall()
+            rows += db.execute(
+                f"SELECT a, b FROM ({Decoder(relation, ['a', 'b']).rows(db, records, 'records')})"
+            ).fetchall()
     assert rows == [(1, None), (1, 2)]
 
 
@@ -242,8 +244,6 @@ def test_a_query_that_could_not_write_its_format_is_refused_before_anything_chan
     query.wait()
     kafka.subject("theirs-value").register(ottla.Schema(record(k="string")))
     for arguments, reason in [
-        (("t", "avro", "max(k) AS n"), "do not fit the subject t-value"),
-        (("t", "protobuf", "count(*) AS n"), "its format is avro"),
         (("new", "protobuf", "count(*) AS n"), "needs a schema in the subject new-value"),
         (("theirs", "avro", "count(*) AS n"), "it has no field n"),
     ]:
@@ -253,6 +253,9 @@ def test_a_query_that_could_not_write_its_format_is_refused_before_anything_chan
     assert list(query) == [("a", 1)] and "new" not in kafka.topics()
 
     kafka.sql("DROP TABLE t DELETE TOPIC")
+    for format, reason in (("avro", "do not fit the subject t-value"), ("protobuf", "its format is avro")):
+        with pytest.raises(ottla.SqlError, match=reason):
+            kafka.sql(create("t", format, "max(k) AS n"))
     kafka.subject("t-value").delete()
     query = kafka.sql(create("t", "avro", "max(k) AS n"))
     query.wait()

@@ -1,15 +1,19 @@
 """What the statements create, change and refuse."""
 
 import concurrent.futures
+import dataclasses
 import datetime
 import decimal
 import re
 import threading
 import time
+import warnings
 
 import ottla
 import pytest
-from ottla.sql import session, worker
+from ottla.sql import worker
+from ottla.sql.catalog import Catalog
+from shop import until
 
 ORDERS = """
     CREATE STREAM orders (id BIGINT, customer VARCHAR, amount INT) WITH (partitions = 2);
@@ -148,32 +152,119 @@ def test_a_query_gets_a_topic_of_its_own_and_keeps_its_sources(kafka):
     assert list(kafka.sql("SHOW TABLES")) == [("spent", "spent", "kafka", "json", False)] and not state_topics(kafka)
 
 
-def test_or_replace_computes_a_table_anew_unless_its_text_is_the_same(kafka):
-    kafka.sql(ORDERS)
-    first = kafka.sql(SPENT, run=False)
-    kafka.sql(f"-- again\n{SPENT.replace(' FROM', chr(10) + 'FROM')};").wait()
-    assert first["bob"].total == 5
-    second = kafka.sql(SPENT + " HAVING total > 10")
-    second.wait()
-    assert list(second) == [("ann", 42)] and len(state_topics(kafka)) == 1
-    with pytest.raises(ottla.Error, match="dropped or replaced"):
-        first.status()
-
-
-def test_or_replace_neither_doubles_nor_loses_the_rows_of_a_stream(kafka):
-    kafka.sql(ORDERS)
-    big = "CREATE OR REPLACE STREAM big {} AS SELECT id FROM orders WHERE amount > {}".format
-    kafka.sql(big("", 20)).wait()
-    kafka.sql(big("", 10)).wait()
-    assert sorted(kafka.sql("FROM big")["id"]) == [1, 3]
+def lose_orders(kafka):
     every = {"name": "orders", "partitions": [{"partitionIndex": at, "offset": -1} for at in (0, 1)]}
     kafka.admin.send_request("DeleteRecords", {"topics": [every], "timeoutMs": 30_000}, to="partition 0 of orders")
-    refused(kafka, big("", 0), "no longer has")
-    query = kafka.sql(big("WITH (start = 'latest')", 0))
-    kafka.sql("INSERT INTO orders VALUES (4, 'cy', 1)")
+
+
+def test_or_replace_keeps_the_totals_of_a_table(kafka):
+    kafka.sql(ORDERS)
+    query = kafka.sql(SPENT)
     query.wait()
-    refused(kafka, big("", 0), "no longer has")
-    assert sorted(query.rows()["id"]) == [1, 3, 4]
+    assert kafka.sql(f"-- again\n{SPENT.replace('sum', 'SUM')};")._definition.revision == 0
+    kafka.sql(SPENT.replace("FROM", ", sum(amount) * 2 AS twice FROM").replace("GROUP", "WHERE id <> 5 GROUP"))
+    query.wait()
+    assert sorted(query) == [("ann", 42, 84), ("bob", 5, 10)]
+    kafka.sql(SPENT.replace("spent", "spent WITH (state_max = '1GB')").replace("GROUP", "WHERE id <> 4 GROUP"))
+    kafka.sql("INSERT INTO orders VALUES (4, 'ann', 100), (5, 'bob', 1)")
+    query.wait()
+    assert sorted(query) == [("ann", 42), ("bob", 6)] and len(state_topics(kafka)) == 1
+
+
+def test_or_replace_refuses_what_the_state_cannot_give(kafka):
+    kafka.sql(f"{ORDERS}; {SPENT.replace('(amount)', '(amount + id)')}").wait()
+    spent = kafka.sql("RESUME spent")
+    kafka.sql("PAUSE spent")
+    lose_orders(kafka)
+    text = SPENT.replace("(amount)", "(amount + id)")
+    changes = {
+        "another state": [
+            ("+", "-"),
+            ("sum", "max"),
+            ("total", "total, count(*)"),
+            ("BY customer", "BY customer, id > 1"),
+        ],
+        "another condition": [("BY customer", "BY customer HAVING total > 10")],
+        "its column total is DOUBLE": [("id)", "id)::DOUBLE")],
+        "its key_format is json": [("spent", "spent WITH (format = 'json')")],
+        "its topic is": [("spent", "spent WITH (kafka_topic = 'other')")],
+        "another start": [("spent", "spent WITH (start = 'latest')")],
+    }
+    for reason, replacements in changes.items():
+        for old, new in replacements:
+            changed = text.replace(old, new).replace("SELECT", "SELECT id > 1," if "id > 1" in new else "SELECT")
+            error = refused(kafka, changed, reason)
+            assert "first say DROP TABLE spent DELETE TOPIC. The oldest records of orders are gone" in str(error)
+    kafka.sql(text.replace("GROUP", "WHERE id > 0 GROUP") + "; INSERT INTO orders VALUES (4, 'ann', 1)")
+    spent.wait()
+    assert sorted(spent) == [("ann", 51), ("bob", 7)]
+
+
+def test_or_replace_goes_on_with_a_stream_and_takes_the_new_column_of_its_source(kafka):
+    kafka.sql(ORDERS)
+    big = "CREATE OR REPLACE STREAM big AS FROM orders WHERE amount > {}".format
+    query = kafka.sql(big(20))
+    query.wait()
+    kafka.sql("CREATE TABLE n AS SELECT count(*) AS n FROM big")
+    kafka.sql(big(0) + "; CREATE OR REPLACE STREAM orders (id BIGINT, customer VARCHAR, amount INT, note VARCHAR)")
+    kafka.sql(big(0) + "; INSERT INTO orders VALUES (4, 'cy', 1, 'new')")
+    refused(kafka, "CREATE OR REPLACE STREAM big AS SELECT id FROM orders", "first DROP TABLE n")
+    kafka.sql("RESUME n").wait()
+    assert list(kafka.sql("SELECT id, note FROM big ORDER BY id")) == [(1, None), (4, "new")]
+    assert list(kafka.sql("FROM n")) == [(2,)]
+
+
+def test_a_program_runs_no_other_definition_than_its_own(kafka, other):
+    kafka.sql(f"{ORDERS}; CREATE STREAM secret (id BIGINT); INSERT INTO secret VALUES (7)")
+    text = "CREATE STREAM IF NOT EXISTS ids AS SELECT id FROM orders"
+    query = kafka.sql(text)
+    query.wait()
+    own, catalog = query._definition, Catalog(other)
+    source = dataclasses.replace(own.sources[0], topic="secret")
+    catalog.put(dataclasses.replace(own, select=dataclasses.replace(own.select, sql="SELECT -id AS id FROM orders")))
+    until(lambda: query.status().state == "stopped", "the program has left the query")
+    catalog.put(dataclasses.replace(own, sources=(source,), id="0123abcd"))
+    with pytest.warns(RuntimeWarning, match="exists with another definition, so this program does not run it"):
+        assert kafka.sql(text).status().state == "stopped"
+    refused(kafka, "CREATE OR REPLACE STREAM ids AS SELECT id FROM orders", "it reads other sources")
+
+
+def test_late_bad_and_stale_rows_are_told_without_being_asked_for(kafka, other):
+    kafka.sql(ORDERS)
+    query = kafka.sql(SPENT)
+    kafka.topic("orders").send(b"tea")
+    told = "query spent: its result lacks 1 bad record; see topic spent_dead_letters"
+    with pytest.warns(RuntimeWarning, match=told):
+        query.wait()
+    assert query.status().warning in told and "1 bad record" in str(query)
+    query.pause()
+    with pytest.warns(RuntimeWarning, match=told):
+        other.sql("FROM spent")
+    with warnings.catch_warnings(action="error"):
+        other.sql("FROM spent")
+    kafka.sql("INSERT INTO orders VALUES (4, 'cy', 1)")
+    for read in (lambda: other.sql("FROM spent"), lambda: query["ann"]):
+        with pytest.warns(RuntimeWarning, match="not up to date: query spent is paused, with a lag of 1: say RESUME"):
+            read()
+
+
+def test_create_and_explain_say_that_a_backlog_is_joined_with_the_present_rows(kafka):
+    kafka.sql(f"{ORDERS}; CREATE TABLE lands (customer VARCHAR PRIMARY KEY, land VARCHAR)")
+    text = "CREATE STREAM {} AS SELECT id, land FROM orders JOIN lands USING (customer)".format
+    with pytest.warns(RuntimeWarning, match="the rows that lands has now.*ASOF JOIN"):
+        kafka.sql(text("early"), run=False)
+    assert "ASOF JOIN" in kafka.sql("EXPLAIN early")["does"][-1]
+    with warnings.catch_warnings(action="error"):
+        kafka.sql(text("later WITH (start = 'latest')"), run=False)
+
+
+def test_a_join_of_streams_has_its_column_as_the_key_and_prefixes_for_twins(kafka):
+    kafka.sql(f"{ORDERS}; CREATE STREAM paid (id BIGINT, amount INT); INSERT INTO paid VALUES (2, 4)")
+    join = "FROM orders o JOIN paid p WITHIN 1 HOUR ON o.id = p.id"
+    for name, columns in (("every", "*"), ("few", "customer")):
+        kafka.sql(f"CREATE STREAM {name} AS SELECT {columns} {join}").wait()
+        assert [record.key for record in kafka.topic(name, key="int").read()] == [2]
+    assert kafka.sql("FROM every").columns == ["o_id", "customer", "o_amount", "p_id", "p_amount"]
 
 
 def test_of_two_creates_of_one_name_the_second_is_refused(kafka, other, monkeypatch):
@@ -197,14 +288,14 @@ def test_concurrent_replacements_leave_the_result_of_one(kafka, other):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         list(
             pool.map(
-                lambda connection, name: connection.sql(f"{SPENT} HAVING customer = '{name}'"),
+                lambda connection, name: connection.sql(SPENT.replace("GROUP", f"WHERE customer = '{name}' GROUP")),
                 (kafka, other),
                 ("ann", "bob"),
             )
         )
-    winner = kafka.sql("RESUME spent")
+    winner = kafka.sql("INSERT INTO orders VALUES (4, 'ann', 1), (5, 'bob', 1); RESUME spent")
     winner.wait()
-    assert list(winner) in ([("ann", 42)], [("bob", 5)]) and len(state_topics(kafka)) == 1
+    assert sorted(winner) in ([("ann", 43), ("bob", 5)], [("ann", 42), ("bob", 6)]) and len(state_topics(kafka)) == 1
 
 
 def test_explain_shows_the_stages_and_what_ksqldbs_forms_became(kafka):
@@ -218,40 +309,6 @@ def test_explain_shows_the_stages_and_what_ksqldbs_forms_became(kafka):
     assert list(kafka.sql("EXPLAIN counts")) == rows
     assert kafka.sql("EXPLAIN SELECT id FROM orders")["does"] == ["reads its whole topic: id"]
     refused(kafka, "EXPLAIN count", "there is no query count; did you mean counts?")
-
-
-def test_a_stream_is_not_computed_anew_while_a_query_reads_its_topic_by_another_name(kafka):
-    kafka.sql(
-        f"{ORDERS}; CREATE STREAM ids AS SELECT id FROM orders; CREATE STREAM same (id BIGINT) "
-        "WITH (kafka_topic = 'ids'); CREATE TABLE total AS SELECT count(*) AS n FROM same",
-        run=False,
-    )
-    refused(kafka, "CREATE OR REPLACE STREAM ids AS SELECT id FROM orders WHERE id > 0", "first DROP TABLE total")
-
-
-@pytest.mark.parametrize(
-    "kind, owner, method",
-    [("STREAM", worker, "forget"), ("TABLE", worker, "forget"), ("TABLE", ottla.Transaction, "send_arrow")],
-)
-def test_a_replacement_that_has_lost_its_lock_deletes_no_row_of_a_successor(
-    kafka, other, monkeypatch, kind, owner, method
-):
-    text = f"CREATE OR REPLACE {kind} ids AS SELECT id FROM orders WHERE id > {{}}" + " GROUP BY id" * (kind == "TABLE")
-    kafka.sql(ORDERS)
-    kafka.sql(text.format(0)).wait()
-    real = getattr(owner, method)
-
-    def overtaken(*arguments):
-        monkeypatch.setattr(owner, method, real)
-        other.sql(text.format(1)).wait()
-        return real(*arguments)
-
-    monkeypatch.setattr(session, "_LOCK_SECONDS", 0)
-    monkeypatch.setattr(session, "_ATTEMPTS_MAX", 1)
-    monkeypatch.setattr(owner, method, overtaken)
-    with pytest.raises((ottla.SqlError, ottla.FencedError)):
-        kafka.sql(text.format(2))
-    assert sorted(kafka.sql("FROM ids")["id"]) == [2, 3] and len(state_topics(kafka)) == 1
 
 
 def test_a_record_from_the_far_future_does_not_pause_a_query(kafka):

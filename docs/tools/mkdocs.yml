@@ -160,6 +160,7 @@ nav:
       - reference/c.md
       - reference/cli.md
       - reference/sql.md
+      - reference/ksqldb.md
       - reference/settings.md
       - reference/admin.md
       - reference/faults.md

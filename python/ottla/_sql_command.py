@@ -37,6 +37,7 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     what.add_argument("--flink", metavar="NAME", help="print this persistent query as a script for Apache Flink")
     add = parser.add_argument
     add("--flink-gateway", metavar="URL", help="submit that script to Flink's SQL Gateway, and print the job")
+    add("--dialect", choices=("duckdb", "ksqldb"), help="whose meaning the statements have; by default DuckDB's")
     add("--json", action="store_true", help="print JSON, for programs: an object on each line")
     add("--schema-registry", metavar="URL", help="the schema registry; by default the cluster's own")
     add("--set", action="append", default=[], metavar="NAME=VALUE", help="a setting of Kafka's producers or consumers")
@@ -118,7 +119,7 @@ def main(arguments: Sequence[str]) -> int:
         if options.file not in (None, "-"):
             text = pathlib.Path(options.file).read_text(encoding="utf-8")
         with _connect(options) as connection:
-            shell = module.Shell(connection, as_json=options.json)
+            shell = module.Shell(connection, as_json=options.json, dialect=options.dialect)
             if options.serve:
                 _sql.module("worker").Worker(connection).run()
             elif options.flink is not None:

@@ -28,9 +28,12 @@ std::optional<int32_t> date_cell(std::optional<int64_t> days) {
   return static_cast<int32_t>(*days);
 }
 
+uint64_t size_bit(std::string_view name) { return uint64_t{1} << name.size() % 64; }
+
 bool has_more_places(std::string_view text, size_t places) {
   for (size_t point = text.find('.'); point != text.npos; point = text.find('.', point + 1)) {
-    const std::string_view fraction = text.substr(point + 1, text.find_first_not_of("0123456789", point + 1) - point - 1);
+    const std::string_view fraction =
+        text.substr(point + 1, text.find_first_not_of("0123456789", point + 1) - point - 1);
     if (fraction.find_first_not_of('0', places) != fraction.npos) return true;
   }
   return false;
@@ -57,7 +60,10 @@ void pack(const Flags& flags, Bits& bits) {
 Column::Column(Type type, std::vector<Column> parts, Reading& reading)
     : type_(std::move(type)), parts_(std::move(parts)), reading_(&reading), width_(width()) {
   if (width_ == 0 && type_.kind != Kind::structure && type_.kind != Kind::tuple) bounds_ = {0};
-  for (size_t at = 0; at < parts_.size(); ++at) parts_by_name_.emplace(folded(parts_[at].type_.name), at);
+  for (size_t at = 0; at < parts_.size(); ++at) {
+    name_sizes_ |= size_bit(parts_by_name_.emplace(folded(parts_[at].type_.name), at)->first);
+  }
+  if (!reading.small_letters.empty()) name_sizes_ = UINT64_MAX;  // such a letter may change its size
 }
 
 size_t Column::width() const {
@@ -186,10 +192,12 @@ bool Column::add_number(std::string_view digits) {
     case Kind::integer: {
       std::optional<Int128> number = integer_of(digits);
       if (!number && reading_->coerces) number = decimal_of(digits, 38, 0);
-      return number && *number >= type_.low && *number <= type_.high && add_cell<int64_t>(static_cast<int64_t>(*number));
+      return number && *number >= type_.low && *number <= type_.high &&
+             add_cell<int64_t>(static_cast<int64_t>(*number));
     }
     case Kind::digits:
-      return digits.find_first_not_of("0123456789", digits.starts_with('-') ? 1 : 0) == digits.npos && add_bytes(digits);
+      return digits.find_first_not_of("0123456789", digits.starts_with('-') ? 1 : 0) == digits.npos &&
+             add_bytes(digits);
     case Kind::float32: return add_cell(real_of<float>(digits));
     case Kind::float64: return add_cell(real_of<double>(digits));
     case Kind::decimal: return add_cell(decimal_of(digits, static_cast<int>(type_.low), static_cast<int>(type_.high)));
@@ -205,8 +213,10 @@ bool Column::add_number(std::string_view digits) {
 }
 
 bool Column::add_time(std::optional<Int128> nanoseconds) {
-  if (!nanoseconds || *nanoseconds % power_of_ten(static_cast<int>(9 - type_.low)) != 0) return false;
+  if (!nanoseconds) return false;
   const Int128 cell = type_.low == 9 ? *nanoseconds : *nanoseconds / 1000;
+  if (type_.low < 9 && cell * 1000 != *nanoseconds) return false;
+  if (type_.low < 6 && cell % power_of_ten(static_cast<int>(6 - type_.low)) != 0) return false;
   return cell >= -kTimestampMax && cell <= kTimestampMax && add_cell<int64_t>(static_cast<int64_t>(cell));
 }
 
@@ -259,7 +269,8 @@ std::string_view Column::folded(std::string_view name) {
       ++at;
       continue;
     }
-    const std::string_view letter = name.substr(at, static_cast<size_t>(std::countl_one(static_cast<uint8_t>(name[at]))));
+    const std::string_view letter =
+        name.substr(at, static_cast<size_t>(std::countl_one(static_cast<uint8_t>(name[at]))));
     const auto small = reading_->small_letters.find(letter);
     folded_ += small == reading_->small_letters.end() ? letter : std::string_view(small->second);
     at += letter.size();
@@ -277,11 +288,12 @@ const std::vector<std::string_view>& Column::find_parts(JsonItems& members) {
     found_[at] = members.value();
     is_exact_[at] = is_exact ? 1 : 0;
     exact_count += is_exact_[at];
-    expected = (at + 1) % parts_.size();
+    expected = at + 1 < parts_.size() ? at + 1 : 0;
   };
   while (members.next()) {
     if (exact_count == parts_.size()) continue;
     const std::string_view name = unescaped(members.name(), characters_);
+    if ((name_sizes_ & size_bit(name)) == 0) continue;
     if (name == parts_[expected].type_.name) {
       offer(expected, true);
       continue;

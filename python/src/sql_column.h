@@ -28,13 +28,13 @@ class Column {
   // `low` and `high` mean what is said here.
   enum class Kind : uint8_t {
     boolean,
-    integer,    // the range
-    digits,     // a larger integer, as its text
+    integer,  // the range
+    digits,   // a larger integer, as its text
     float32,
     float64,
-    decimal,    // the precision and the scale
-    text,       // the characters of a string, or the text of any other value
-    string,     // a string that DuckDB will cast; the most places that a fraction in it may have, or -1
+    decimal,  // the precision and the scale
+    text,     // the characters of a string, or the text of any other value
+    string,   // a string that DuckDB will cast; the most places that a fraction in it may have, or -1
     json,
     bytes,
     date,
@@ -109,6 +109,7 @@ class Column {
   std::vector<int64_t> bounds_;  // of each row in `data_`, or in the parts
 
   std::multimap<std::string, size_t, std::less<>> parts_by_name_;  // in small letters
+  uint64_t name_sizes_ = 0;                                        // a bit for each, which rules most other names out
   std::vector<std::string_view> found_;
   std::vector<uint8_t> is_exact_;  // of each that is found: its name had the part's own case
   std::vector<std::string> identities_;

@@ -55,7 +55,8 @@ std::string shown(std::string_view bytes, bool is_text) {
   std::string text;
   for (const char character : first) {
     const auto byte = static_cast<uint8_t>(character);
-    text += byte >= ' ' && byte <= '~' ? std::string{character} : std::string{'\\', 'x', kHex[byte / 16], kHex[byte % 16]};
+    text +=
+        byte >= ' ' && byte <= '~' ? std::string{character} : std::string{'\\', 'x', kHex[byte / 16], kHex[byte % 16]};
   }
   return text;
 }
@@ -98,7 +99,8 @@ class Payload {
     reading_.cells_left = kRecordCellsMax;
     std::string problem = bytes ? read(*bytes) : std::string();
     const size_t cell_count = kRecordCellsMax - reading_.cells_left;
-    if (cell_count == kRecordCellsMax) problem = "the " + what_ + " has more than " + std::to_string(cell_count) + " cells";
+    if (cell_count == kRecordCellsMax)
+      problem = "the " + what_ + " has more than " + std::to_string(cell_count) + " cells";
     if (bytes && problem.empty()) return cell_count;
     reading_.cells_left = kRecordCellsMax;
     for (Column& column : columns()) {
@@ -346,8 +348,10 @@ py::capsule decode_rows(const py::capsule& records, const py::sequence& payloads
               return 0;
             });
           },
-      .get_next = [](ArrowArrayStream* stream,
-                     ArrowArray* out) { return with_stream(stream, [&](DecodedStream& own) { return own.get_next(*out); }); },
+      .get_next =
+          [](ArrowArrayStream* stream, ArrowArray* out) {
+            return with_stream(stream, [&](DecodedStream& own) { return own.get_next(*out); });
+          },
       .get_last_error =
           [](ArrowArrayStream* stream) {
             const char* error = static_cast<DecodedStream*>(stream->private_data)->get_last_error();

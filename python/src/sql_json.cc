@@ -1,17 +1,21 @@
 #include "python/src/sql_json.h"
 
+#include <bit>
 #include <charconv>
 #include <cstdint>
+#include <cstring>
 
 namespace ottla::python::sql {
 namespace {
 
 // Each skip_ function takes what it names off the front of a text. After false, the text is undefined.
 
-bool is_space(char character) { return character == ' ' || character == '\n' || character == '\r' || character == '\t'; }
+bool is_space(char character) {
+  return character == ' ' || character == '\n' || character == '\r' || character == '\t';
+}
 
-void skip_spaces(std::string_view& text) {
-  while (!text.empty() && is_space(text[0])) text.remove_prefix(1);
+inline void skip_spaces(std::string_view& text) {
+  while (!text.empty() && text[0] <= ' ' && is_space(text[0])) text.remove_prefix(1);
 }
 
 template <class Prefix>
@@ -66,13 +70,26 @@ bool skip_escape(std::string_view& text, uint32_t& code) {
   return true;
 }
 
+// How many bytes at the front are ASCII and need no escape. It looks at eight at a time.
+inline size_t plain_size(std::string_view text) {
+  constexpr uint64_t kOnes = 0x0101'0101'0101'0101;
+  size_t size = 0;
+  for (uint64_t word = 0; std::endian::native == std::endian::little && size + 8 <= text.size(); size += 8) {
+    std::memcpy(&word, text.data() + size, 8);
+    // A byte that is too small for a subtraction gets its high bit. A borrow changes only later bytes.
+    const uint64_t others =
+        (word - ' ' * kOnes) | ((word ^ '"' * kOnes) - kOnes) | ((word ^ '\\' * kOnes) - kOnes) | word;
+    if ((others & 0x80 * kOnes) != 0) return size + static_cast<size_t>(std::countr_zero(others & 0x80 * kOnes) / 8);
+  }
+  const auto is_plain = [](uint8_t byte) { return byte >= ' ' && byte < 0x80 && byte != '"' && byte != '\\'; };
+  while (size < text.size() && is_plain(static_cast<uint8_t>(text[size]))) ++size;
+  return size;
+}
+
 bool skip_string(std::string_view& text) {
   if (!skip(text, '"')) return false;
-  const auto is_plain = [](uint8_t byte) { return byte >= ' ' && byte < 0x80 && byte != '"' && byte != '\\'; };
   while (true) {
-    size_t size = 0;
-    while (size < text.size() && is_plain(static_cast<uint8_t>(text[size]))) ++size;
-    text.remove_prefix(size);
+    text.remove_prefix(plain_size(text));
     if (skip(text, '"')) return true;
     uint32_t code = 0;
     if (text.empty() || !(skip(text, '\\') ? skip_escape(text, code) : skip_wide_character(text))) return false;
@@ -186,6 +203,7 @@ bool JsonItems::next() {
 
 std::string_view unescaped(std::string_view string, std::string& buffer) {
   std::string_view rest = string.substr(1, string.size() - 2);
+  if (plain_size(string.substr(1)) == rest.size()) return rest;
   size_t at = rest.find('\\');
   if (at == rest.npos) return rest;
   buffer.clear();

@@ -110,8 +110,9 @@ std::optional<Number> number_of(std::string_view text) {
   TextReader reader(text);
   Number number;
   number.is_negative = reader.take('-');
-  number.whole = reader.digits(1);
+  number.whole = reader.digits(0);
   if (reader.take('.')) number.fraction = reader.digits(1);
+  reader.check(number.digit_count() > 0);
   if (reader.take('e') || reader.take('E')) {
     number.exponent = !reader.take('+') && reader.take('-') ? -reader.number(1, 18) : reader.number(1, 18);
   }

@@ -67,7 +67,7 @@ def reader(versions: Sequence[Schema], columns: Sequence[Column], last: int | No
     merger = _Merger()
     roots = []
     for version in versions:
-        merger.has_defaults = last is None or version.version <= last
+        merger.has_defaults = last is None or (version.version or 0) <= last
         roots.append(merger.branches(json.loads(version.text), ""))
     declared = f"STRUCT({', '.join(f'{quote(name)} {type}' for name, type in columns)})"
     is_bare = len(columns) == 1 and not any(branch["type"] == "record" for branch in roots[0])
@@ -100,7 +100,9 @@ class _Merger:
             self._definitions.setdefault(name, []).append(found)
             if "fields" in found:
                 inner = name.rpartition(".")[0]
-                defaults = {it["name"]: it["default"] for it in found["fields"] if "default" in it and self.has_defaults}
+                defaults = {
+                    it["name"]: it["default"] for it in found["fields"] if "default" in it and self.has_defaults
+                }
                 found["defaults"] = defaults
                 found["fields"] = {field["name"]: self.branches(field["type"], inner) for field in found["fields"]}
             return [{"type": found["type"], "name": name}]

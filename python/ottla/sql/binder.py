@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import functools
 import os
 import re
@@ -11,6 +12,7 @@ from typing import NamedTuple
 from ottla.errors import SqlError
 from ottla.sql import database, syntax
 from ottla.sql.database import Connection
+from ottla.sql.functions import AGGREGATES
 from ottla.sql.model import Select
 from ottla.sql.rules.stage import Expression
 from ottla.sql.syntax import Node
@@ -70,7 +72,7 @@ class Binder:
         self.types: dict[str, str] = {}
         self.labels: dict[str, str] = {}
         self.unstable: Node | None = None
-        self._count = 0
+        self._counts: collections.Counter[str] = collections.Counter()
 
     def refuse(self, reason: str, node: Node | None = None) -> SqlError:
         return syntax.refusal(reason, self.select, node)
@@ -81,8 +83,10 @@ class Binder:
     # --- Ids and types
 
     def new_id(self, hint: str, type: str = "", *, label: str | None = None) -> str:
-        self._count += 1
-        id = f"{'_'.join(re.findall('[a-z][a-z0-9]*', hint.lower()))[:24] or 'c'}__{self._count}"
+        """The rest of the query has little effect on an id, so that a changed query finds its columns in the state."""
+        stem = "_".join(re.findall("[a-z0-9]+", hint.lower())).lstrip("0123456789_")[:40] or "c"
+        self._counts[stem] += 1
+        id = f"{stem}__{self._counts[stem]}"
         self.types[id] = type
         if label:
             self.labels[id] = label
@@ -140,8 +144,9 @@ class Binder:
     def is_aggregate(self, node: Node) -> bool:
         return node["type"] == "FUNCTION" and node["function_name"] in self._functions.aggregates
 
-    def has_aggregate(self, node: Node) -> bool:
-        return any(map(self.is_aggregate, syntax.walk(node)))
+    def has_aggregate(self, node: object) -> bool:
+        """Also one of ksqlDB's, before its macro is inlined."""
+        return any(self.is_aggregate(part) or part.get("function_name") in AGGREGATES for part in syntax.walk(node))
 
     def note_unstable(self, node: Node) -> None:
         for part in syntax.walk(node):
@@ -244,6 +249,13 @@ class Binder:
             value = self.parse(f"($1).{database.quote(field)}", value)
         return value
 
+    def fields(self, arguments: list[Node], scope: Scope) -> list[tuple[str, Node]]:
+        """The names and values that unnest() makes of a struct. There are none for other arguments."""
+        values = [self.resolve(argument, scope) for argument in arguments]
+        type = self.db.sqltype(self.type_of(self.expression(values[0]))) if len(values) == 1 else None
+        names = [name for name, _ in type.children] if type is not None and type.id == "struct" else []
+        return [(name, self.parse(f"($1).{database.quote(name)}", values[0])) for name in names]
+
     def expand(self, star: Node, scope: Scope, aliases: dict[str, Node]) -> list[tuple[str, Node]]:
         """The names and values that a `*` stands for."""
         table = star["relation_name"].lower()
@@ -252,6 +264,9 @@ class Binder:
             for column in scope
             if column.is_starred and (column.table.lower() == table if table else not column.needs_table)
         ]
+        is_plain = not any(star[key] for key in ("columns", "exclude_list", "replace_list", "rename_list"))
+        if table and not names and is_plain:
+            return self.fields([{**syntax.column(table), "query_location": star["query_location"]}], scope)
         if star["columns"] or not names:
             raise self.unsupported("a pattern of columns or fields", star, "name them")
         excluded = {("", name.lower()) for name in star["exclude_list"]}

@@ -18,7 +18,7 @@ from ottla.sql.rules.join import AsOf, Delta, Hold, Join, Lookup, Span, StreamJo
 from ottla.sql.rules.map import Map, Union
 from ottla.sql.rules.recompute import Accumulate, Collect, RecomputeBlock
 from ottla.sql.rules.source import Scan, Source
-from ottla.sql.rules.stage import Expression, Retention, Stage, Time, duration_text, key_part, listed
+from ottla.sql.rules.stage import Expression, Guard, Retention, Stage, Time, duration_text, key_part, listed
 from ottla.sql.syntax import Node
 
 HOPS_MAX = 1000  # windows that one record may fall into
@@ -42,6 +42,13 @@ def sources_of(stage: Stage) -> list[Source]:
 
 def _names(stage: Stage) -> str:
     return " and ".join(source.relation.name for source in sources_of(stage)) or "constant rows"
+
+
+def backlog_note(stream: str, table: str) -> str:
+    return (
+        f"the records that {stream} has already are joined with the rows that {table} has now, and not with those of "
+        "their time; an ASOF JOIN takes those"
+    )
 
 
 def _unnests(node: Node) -> bool:
@@ -176,7 +183,7 @@ class Builder:
                 cast = f"{source or 'NULL'}::{binder.types[id]}"
                 branch[id] = Expression(sql or cast, frozenset([source] if source else []))
         record, identity = {}, None
-        for part in ("time", "key"):
+        for part in ("time", "order", "key"):
             if all(part in stage.record for stage in inputs):
                 record[part] = id = binder.new_id(part, binder.types[inputs[0].record[part]])
                 for branch, stage in zip(branches, inputs):
@@ -187,6 +194,7 @@ class Builder:
                 sql = f"row({listed([str(at), *(key_part(id, binder.types[id]) for id in stage.keys[0])])})::VARCHAR"
                 branch[identity] = Expression(sql, frozenset(stage.keys[0]))
         stage = Union(inputs, branches)
+        stage.joined_on = []
         stage.record, stage.keys = record, [[identity]] if identity else []
         return stage, ids
 
@@ -205,20 +213,23 @@ class Builder:
         if min(lengths) <= 0:
             raise binder.refuse(f"the intervals of {kind} must be positive", arguments[-1])
         event = stage.times[ts]
-        event.watch()
         start, end = (binder.new_id(name, "TIMESTAMP", label=name) for name in ("window_start", "window_end"))
-        bound = Time(event.lag - 1, event.sources, end, ts)  # a window ends after its records
+        bound = Time(event.lag - 1, (), end, ts)  # a window ends after its records
         if kind == "session":
             parts = syntax.arguments_of(arguments[0]) if arguments[0].get("function_name") == "row" else arguments[:1]
             stage, key = self.compute(stage, parts)
             session, what = Session(ts, key, lengths[0], start, end), f"finds the sessions of {self._labels(key)}"
             stage = CloseSessions(stage, what, session) if self.is_final else Accumulate(stage, what, session, None)
+            event.watch(
+                Guard(event.lag + (session.gap - 1 if isinstance(stage, CloseSessions) and stage.remembers else 0))
+            )
             stage.columns |= {start, end}
             stage.times = {end: bound}
             stage.implies += [(frozenset([*key, start]), end), (frozenset([*key, end]), start)]
             return stage, start, end
 
         slide, size = lengths[0], lengths[-1]
+        event.watch(Guard(event.lag, slide, size))
         hops = math.ceil(size / slide)
         if hops > HOPS_MAX:
             raise binder.refuse(f"a record would fall into {hops} windows; at most {HOPS_MAX} may overlap", call)
@@ -241,7 +252,7 @@ class Builder:
 
     def order(self, stage: Stage, visible: Sequence[str]) -> list[Node]:
         """Columns that put the rows into one order, whatever the batches were: first the record's time."""
-        parts = [stage.record[part] for part in ("time", "partition", "offset") if part in stage.record]
+        parts = [stage.record[part] for part in ("order", "partition", "offset") if part in stage.record]
         rest = stage.keys[0] if stage.keys else [id for id in visible if id in stage.columns]
         return [syntax.column(id) for id in dict.fromkeys([*parts[: 1 if stage.keys else 3], *rest])]
 
@@ -312,10 +323,14 @@ class Builder:
             stage = Fold(source, what, key, {id: fold for id, fold in folds.items() if fold}, is_final, retention)
         elif is_final and window:
             stage = Close(source, what, block, window)
+        elif source.is_table:
+            is_of_tables = all(it.relation.kind == "table" for it in sources_of(source))
+            keeps_empty = binder.select.dialect == "ksqldb" and is_of_tables and bool(outputs)
+            stage = RecomputeBlock(source, what, block, keeps_empty=keeps_empty)
         else:
-            stage = RecomputeBlock(source if source.is_table else Collect(source, key, retention), what, block)
+            stage = RecomputeBlock(Collect(source, key, retention), what, block)
         stage.columns = {*key, *outputs}
-        stage.keys, stage.record = [named], {}
+        stage.keys, stage.record, stage.joined_on = [named], {}, []
         stage.implies = [(causes, id) for causes, id in source.implies if {*causes, id} <= set(key)]
         stage.times = {id: time for id, time in source.times.items() if id in key and time.window}
         if window:  # another window in the key does not decide when rows are given
@@ -429,15 +444,13 @@ class Builder:
         what = f"{kind.lower()} joins {_names(left)} with {_names(right)}"
         is_plain_table = all(source.relation.kind == "table" for source in sources_of(right)) and right.is_table
         if not left.is_table and not right.is_table:
-            return self._join_streams(left, right, what, kind, conditions, node), {}
+            return self._with_later_time(self._join_streams(left, right, what, kind, conditions, node), left, right), {}
         left, right, join = self._equalities(left, right, kind, conditions)
         if not left.is_table and is_plain_table and kind != "FULL":
             for source in sources_of(right):
                 source.lookup = True
-                self.notes.append(
-                    f"Each row is joined with {source.relation.name} as it is at that moment, so the result depends "
-                    "on timing. An ASOF JOIN does not."
-                )
+            note = backlog_note(_names(left), _names(right))
+            self.notes.append(f"The result depends on timing: {note}.")
             return Lookup(left, right, what, join), {}
 
         left, right = (side if side.is_table else Collect(side, [], self.options.retention) for side in (left, right))
@@ -454,6 +467,17 @@ class Builder:
             marker = self.binder.new_id("has_left", "BOOLEAN")
             left = Map(left, computed={marker: Expression("true")})
         return TableJoin(left, right, what, join, merged, marker), known
+
+    def _with_later_time(self, stage: Stage, left: Stage, right: Stage) -> Stage:
+        """In ksqlDB a joined record has the later of the two timestamps."""
+        times = [side.record.get("time", "") for side in (left, right)]
+        if self.binder.select.dialect != "ksqldb" or not set(times) <= stage.columns:
+            return stage
+        id = self.binder.new_id("time", "TIMESTAMP")
+        stage = Map(stage, computed={id: Expression(f"greatest({listed(times)})", frozenset(times))})
+        stage.record["time"] = id
+        stage.times |= {id: stage.times[times[0]]} if times[0] in stage.times else {}
+        return stage
 
     def _equalities(self, left: Stage, right: Stage, kind: str, conditions: list[Node]) -> tuple[Stage, Stage, Join]:
         """Makes a column of each side of an equality."""
@@ -564,7 +588,9 @@ class Builder:
             }
             for side in inputs
         ]
-        return Union(inputs, branches)
+        stage = Union(inputs, branches)
+        stage.joined_on = [[f"coalesce({a}, {b})"] for a, b in join.pairs if a not in left.times]
+        return stage
 
     def _as_of(self, left: Stage, right: Stage, kind: str, conditions: list[Node], node: Node) -> Stage:
         binder, place, deleted = self.binder, node.get("condition") or node, None

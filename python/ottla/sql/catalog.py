@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import json
@@ -24,6 +25,7 @@ from ottla.errors import Error, FencedError, TimedOutError, UnknownTopicError
 from ottla.sql import database
 from ottla.sql.model import Column, Options, Relation, Select
 from ottla.sql.plan import Plan, plan_query
+from ottla.sql.watermarks import NEVER
 
 if TYPE_CHECKING:
     from ottla.connection import Connection
@@ -53,9 +55,11 @@ class Definition:
     options: Options = Options()
     starts: Mapping[str, Mapping[int, int]] = dataclasses.field(default_factory=dict)
     """The first offsets, by the name of a source and its partition. Any other partition is read from its start."""
+    has_watermark: bool = False  # its tasks publish one for the event time of `relation`
+    delays: bool = False  # some of its output waits for its watermark
     paused: bool = False
     read_only: bool = False  # CREATE SOURCE
-    locked_until: float = 0  # CREATE OR REPLACE is replacing it. After this time, in seconds since 1970, it has failed
+    revision: int = 0  # how often CREATE OR REPLACE has changed the query. It keeps its id
     id: str = dataclasses.field(default_factory=lambda: secrets.token_hex(4))  # new for each CREATE
 
     @property
@@ -66,6 +70,10 @@ class Definition:
     def is_insert(self) -> bool:
         """Whether it writes into a stream or table of another definition."""
         return self.name != self.relation.name
+
+    def is_exactly(self, other: Definition | None) -> bool:
+        """Whether they differ at most in `paused`."""
+        return other is not None and dataclasses.replace(other, paused=self.paused) == self
 
     def plan(self) -> Plan:
         assert self.select is not None
@@ -139,7 +147,7 @@ class Catalog:
         return self._definitions.get(name.lower())
 
     def current(self, definition: Definition) -> Definition | None:
-        """The same definition as it is now, perhaps paused or resumed. None if it was dropped or replaced."""
+        """The same definition as it is now, perhaps paused, resumed or revised. None if it was dropped."""
         found = self.get(definition.name)
         return found if found is not None and found.id == definition.id else None
 
@@ -148,8 +156,31 @@ class Catalog:
         found = {index: self._statuses.get(_status_key(definition, index)) for index in range(definition.options.tasks)}
         return {index: value for index, value in found.items() if value is not None}
 
-    def refresh(self) -> None:
-        """Reads what is new. It neither creates the topic nor flushes the connection."""
+    def writers(self, relation: Relation) -> list[Definition]:
+        """The queries that write its topic."""
+        return [it for it in self.definitions() if it.is_query and it.relation.topic == relation.topic]
+
+    def watermark(self, source: Relation, read: Mapping[int, int]) -> int | None:
+        """That of the queries that write a stream, for a reader at these offsets. None if they give it none."""
+        writers, marks = self.writers(source), []
+        if source.kind == "table" or not all(
+            writer.has_watermark and writer.relation.timestamp == source.timestamp for writer in writers
+        ):
+            return None
+        for writer in writers:
+            statuses = self.statuses(writer)
+            for index in range(writer.options.tasks):
+                marks.append(NEVER)
+                with contextlib.suppress(*MALFORMED):  # a task without a status promises nothing
+                    for mark, *ends in statuses[index]["written"]:
+                        if all(read.get(at, end) >= end for at, end in enumerate(ends)):
+                            marks[-1] = typed(int, mark)
+        return min(marks, default=None)
+
+    def refresh(self, *, age_max: float = 0) -> None:
+        """Reads what is new, unless it did so many seconds ago. It creates no topic, and does not flush."""
+        if 0 <= time.time() - self._refreshed < age_max:
+            return
         with self._lock:
             is_stale = time.time() - self._refreshed > _STALE_SECONDS
             try:
@@ -226,14 +257,13 @@ class Catalog:
         self.change(definition.name, lambda: definition)
 
     def set_paused(self, definition: Definition, paused: bool) -> None:
-        """Does nothing if the query was dropped or replaced. Resuming it ends the lock of a replacement."""
+        """Does nothing if the query was dropped or replaced."""
 
         def decide() -> Definition | None:
             found = self.current(definition)
-            if found is None:
+            if found is None or found.revision != definition.revision:
                 return self.get(definition.name)
-            locked_until = found.locked_until if paused else min(found.locked_until, 1)
-            return dataclasses.replace(found, paused=paused, locked_until=locked_until)
+            return dataclasses.replace(found, paused=paused)
 
         self.change(definition.name, decide)
 

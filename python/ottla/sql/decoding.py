@@ -174,7 +174,9 @@ class _Decoded:
         if self._printed:
             self._cursors.append(cursor := self._db.cursor())
             cursor.register("_records", records)
-            records = cursor.sql(f"SELECT COLUMNS(lambda c: c NOT LIKE 'decoded%'), {', '.join(self._printed)} FROM _records")
+            records = cursor.sql(
+                f"SELECT COLUMNS(lambda c: c NOT LIKE 'decoded%'), {', '.join(self._printed)} FROM _records"
+            )
         return _native.decode_rows(records.__arrow_c_stream__(), self._payloads)
 
 
@@ -195,7 +197,9 @@ def _of_the_record(relation: Relation, time: str) -> dict[str, str]:
         found[name] = last or f"{every}::{types[name]}"
     if relation.window is not None:
         start, end = (f'try("key"[{place}]::BIT::BIGINT)' for place in ("-8:", "-16:-9"))
-        found.update(zip(WINDOW_BOUNDS, (start, f"try({start} + {relation.window // 1000})" if relation.window else end)))
+        found.update(
+            zip(WINDOW_BOUNDS, (start, f"try({start} + {relation.window // 1000})" if relation.window else end))
+        )
     return found
 
 

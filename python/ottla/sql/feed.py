@@ -18,9 +18,11 @@ from ottla._sync import run_blocking
 from ottla.connection import Connection
 from ottla.errors import ClosedError, Error, UnknownTopicError
 from ottla.sql import formats
+from ottla.sql.catalog import Catalog
 from ottla.sql.model import Relation
 from ottla.sql.pipeline import Paused, Pipeline, Step
 from ottla.sql.plan import Plan
+from ottla.sql.watermarks import NEVER
 
 Offsets = dict[tuple[str, int], int]
 """A number for each source's name and partition."""
@@ -35,6 +37,7 @@ _CHECK_SECONDS = 2  # between searches for new partitions, and for topics that w
 _MISSING_SECONDS = 2  # how long a broker's metadata may lack a topic that exists
 _STOP_CHECK_MS = 500  # how long an admin operation may go on when the query is being stopped
 _ENDS_SECONDS = 0.25  # how old the proof may be that an idle partition is read to its end
+_CATALOG_SECONDS = 0.1, 0.25  # how old the catalog may be for a step with records, and for one without
 
 _DEFAULTS = {
     "session.timeout.ms": 6000,  # the least that Kafka allows by default
@@ -135,7 +138,7 @@ def first_offsets(
 class Feed:
     """Turns the records of a plan's sources into steps. It belongs to one thread, and must be closed.
 
-        with Feed(connection, plan, first_offsets(connection, relations, starts)) as feed:
+        with Feed(connection, catalog, plan, first_offsets(connection, relations, starts)) as feed:
             while True:
                 for step in feed.steps():
                     ...
@@ -149,6 +152,7 @@ class Feed:
     def __init__(
         self,
         connection: BaseConnection,
+        catalog: Catalog,
         plan: Plan,
         offsets: Offsets,
         encode: Callable[[str], str] | None = None,
@@ -161,6 +165,7 @@ class Feed:
         self.batches: dict[str, Any] = {}
         self.is_new = True  # a new query has a step without records, because count(*) of nothing is a row
         self._owns = owns
+        self._catalog = catalog
         self._topic_ids = dict(topic_ids or {})
         self.topics = {source.relation.name: source.relation.topic for source in plan.sources}
         self._lookups = {source.relation.name for source in plan.sources if source.lookup}
@@ -204,8 +209,13 @@ class Feed:
     @property
     def is_settled(self) -> bool:
         """Whether all is read, and no step is to come without a new record."""
-        at_end = self.at_end
-        return not self.is_new and len(at_end) == len(self.offsets) and self.pipeline.watermarks.settled(at_end)
+        pipeline, watermarks = self.pipeline, self.pipeline.watermarks
+        is_read = not self.is_new and len(self.at_end) == len(self.offsets)
+        return (
+            is_read
+            and watermarks.settled(time.time(), pipeline.clocks)
+            and pipeline.next_watermark() == watermarks.current
+        )
 
     def steps(self, timeout: float = POLL_SECONDS) -> Iterator[Step]:
         """Waits for records, and yields their steps: none if there is nothing to do. Raises Paused.
@@ -213,15 +223,16 @@ class Feed:
         The loop must take all steps, or close the feed.
         """
         moved: Offsets = {}
-        lifts: Offsets = {}
+        watermark = NEVER
         self.batches = {}
         if not self.is_new and not self._add_partitions():
             self.seek(self.offsets)
             self.batches, moved = self.poll(timeout, dict.fromkeys(self._held_back(), 0))
-            lifts = self._lifts(moved)
-            if not moved and not lifts:
+            self._follow_writers(has_records=bool(moved))
+            watermark = self._lift(moved)
+            if not moved and max(watermark, self.pipeline.next_watermark()) <= self.pipeline.watermarks.current:
                 return
-        for step in self.pipeline.run(self.batches, lifts):
+        for step in self.pipeline.run(self.batches, watermark):
             self.offsets.update(moved if step.is_last else step.offsets)
             self.is_new = False
             if monotonic() - self._checked > _CHECK_SECONDS + 1:
@@ -280,7 +291,7 @@ class Feed:
         if any(self.offsets[key] < end for key, end in self._lookup_ends.items()):
             return {key for key in self.offsets if key[0] not in self._lookups}
         self._lookup_ends = {}  # the streams get a step, however busy the table is
-        return set(self.pipeline.watermarks.ahead(self.at_end))
+        return self.pipeline.watermarks.ahead(self.at_end) if self.pipeline.plan.is_timed else set()
 
     def _prefetch(self) -> None:
         """Waits until each partition with records has answered, so that the first step merges them by time."""
@@ -291,13 +302,40 @@ class Feed:
             while missing and monotonic() < deadline:
                 missing -= consumer.poll_arrow(0.005, ends=dict.fromkeys(own, 0)).end_offsets.keys()
 
-    def _lifts(self, moved: Offsets) -> Offsets:
-        """A lift makes records late. So a partition that only seems idle, because its fetches fail, must get none."""
-        lifts = self.pipeline.lifts(time.time(), self.at_end - moved.keys())
-        if lifts and monotonic() - self._ends_checked > _ENDS_SECONDS:
+    def _follow_writers(self, *, has_records: bool) -> None:
+        """Takes the watermarks of the queries that write its sources, as far as their records were in earlier steps.
+
+        A new writer takes longer to begin than the catalog may be old. So its records move no watermark.
+        """
+        watermarks, sources = self.pipeline.watermarks, [it for it in self.pipeline.plan.sources if it.counts]
+        if sources and (has_records or watermarks.promised):
+            self._catalog.refresh(age_max=_CATALOG_SECONDS[not has_records])
+        promised = {}
+        for source in sources:
+            name = source.relation.name
+            read = {at: offset for (own, at), offset in self.offsets.items() if own == name}
+            if (mark := self._catalog.watermark(source.relation, read)) is not None:
+                promised[name] = max(NEVER, mark - source.grace * source.has_grace)
+        watermarks.promised = promised
+
+    def _lift(self, moved: Offsets) -> int:
+        """Lifts the silent partitions, and returns the watermark by `max_delay`.
+
+        A lift makes records late. So a partition that only seems silent, because its fetches fail, must get none.
+        """
+        pipeline = self.pipeline
+
+        def lifts() -> tuple[Offsets, int]:
+            now, is_read = time.time(), all(self.positions[key] >= end for key, end in self._ends.items())
+            silent = pipeline.watermarks.idle_lifts(now, self.at_end - moved.keys(), pipeline.clocks)
+            return silent, pipeline.by_clock(now) if is_read else NEVER
+
+        marks, watermark = lifts()
+        if (marks or watermark > NEVER) and monotonic() - self._ends_checked > _ENDS_SECONDS:
             self._fetch_ends()
-            lifts = self.pipeline.lifts(time.time(), self.at_end - moved.keys())
-        return dict(lifts)
+            marks, watermark = lifts()
+        pipeline.watermarks.marks.update(marks)
+        return watermark
 
     def _fetch_ends(self) -> None:
         for name, topic in self.topics.items():

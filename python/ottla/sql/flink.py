@@ -20,7 +20,7 @@ from ottla.sql import syntax
 from ottla.sql.database import connect, literal
 from ottla.sql.flink_expressions import Refusal, Term, flink_type, interval, kind, name, shown
 from ottla.sql.flink_select import PASSED, Field, Input, Translation, within
-from ottla.sql.model import SECOND, Relation
+from ottla.sql.model import GRACE, SECOND, Column, Relation
 
 if TYPE_CHECKING:
     from ottla.connection import Connection
@@ -181,14 +181,17 @@ def _translate(definition: Definition, client: dict[str, str], topic: str) -> tu
         if source.lookup:
             instead = "Flink would change earlier results with the table, so write ASOF JOIN"
             raise Refusal(f"the lookup join with {source.relation.name}", instead=instead)
+    if definition.select.dialect == "ksqldb":
+        raise Refusal("a query in ksqlDB's dialect")
     if options.max_delay is not None:
         raise Refusal("max_delay")
     if options.retention is not None and any(source.relation.kind == "table" for source in plan.sources):
         raise Refusal("retention in a query that reads a table", instead="Flink would also drop the table's rows")
-    is_timed = any(source.timed for source in plan.sources)
-    sources = [_Source(source.relation, is_timed) for source in plan.sources]
+    sources = [_Source(source.relation, plan.is_timed) for source in plan.sources]
     with connect() as db:
-        translation = Translation(db)
+        translation = Translation(
+            db, passes_joined=bool(plan.unnamed_key and plan.result.joined_on and not definition.select.partition_by)
+        )
         tree = syntax.parse(db, definition.select.sql)
         result = translation.query(tree, {source.name.lower(): source.input for source in sources})
     columns, values = _sink(relation, result, plan.keyed)
@@ -239,6 +242,8 @@ def _table(relation: Relation, columns: list[str], options: Mapping[str, str]) -
     if relation.value_format != "json" or relation.key_format not in ("kafka", "json"):
         wrong = relation.key_format if relation.value_format == "json" else relation.value_format
         raise Refusal(f"the format {wrong} of {relation.name}", instead="there is json")
+    if relation.dialect == "ksqldb" or relation.timestamp_format or relation.headers or not relation.wraps:
+        raise Refusal(f"ksqlDB's dialect, timestamp_format, HEADERS or wrap_single_value in {relation.name}")
     is_table = relation.kind == "table"
     head = {"connector": "upsert-kafka" if is_table else "kafka", "topic": relation.topic, "value.format": "json"}
     if any(column.startswith("`_key` ") for column in columns):
@@ -373,7 +378,7 @@ class _Source:
             columns, options = ["`_value` STRING", *columns], {"value.format": "raw", **options}
         if self._is_timed:
             # Flink also drops a record that is at the watermark, and Ottla does not.
-            grace = (relation.grace if definition.options.grace is None else definition.options.grace) + 1000
+            grace = 1000 + next(it for it in (definition.options.grace, relation.grace, GRACE) if it is not None)
             columns += [
                 f"`_event_time` AS CAST({event_time} AS TIMESTAMP(3))",
                 f"WATERMARK FOR `_event_time` AS `_event_time` - {interval(grace)}",
@@ -430,7 +435,11 @@ def _sink(relation: Relation, result: Input, keyed: bool) -> tuple[list[str], li
     types = ["TIMESTAMP_LTZ(6)" if "TIME ZONE" in term.type else flink_type(term.type) for term in terms]
     columns = [(f"{name(column)} {type}", term.sql) for (column, term), type in zip(named.items(), types)]
     columns = [(own, f"CAST({sql} AS TIMESTAMP_LTZ(6))" if own.endswith("LTZ(6)") else sql) for own, sql in columns]
-    if keyed:
+    if joined := result.passed("_joined"):
+        unnamed = dataclasses.replace(relation, columns=(Column("key", joined.type),), key=("key",))
+        type, key = _key(unnamed, [within(joined, "`_`")])
+        columns.append((f"`_key` {type}", key))
+    elif keyed:
         if not relation.key and not result.key and not result.is_grouped:
             raise Refusal("a result whose key is not among its columns", instead="select the key")
         type, key = _key(

@@ -11,7 +11,7 @@ from ottla.sql.database import Connection
 from ottla.sql.flink_expressions import Expressions, Refusal, Term, field, flink_type, interval, name, only
 from ottla.sql.syntax import Node, arguments_of, conjuncts, integer_of, name_of
 
-PASSED = ("_key", "_time", "_partition", "_offset", "_event")
+PASSED = ("_key", "_time", "_partition", "_offset", "_event", "_joined")
 """What a stream's row keeps of its record, for the record that it becomes and for the ties of a rank."""
 
 _RANK = "ROW_NUMBER() OVER"
@@ -49,8 +49,9 @@ def within(term: Term, table: str) -> Term:
 
 
 class Translation:
-    def __init__(self, db: Connection) -> None:
+    def __init__(self, db: Connection, *, passes_joined: bool) -> None:
         self.db = db
+        self.passes_joined = passes_joined  # the column of a join is the key of the result, and is not selected
         self.common_tables: list[str] = []  # those of all levels, with names of their own
 
     def query(self, node: Node, inputs: Mapping[str, Input]) -> Input:
@@ -207,6 +208,10 @@ class _Block:
             self._fields[at] = column._replace(is_hidden=column.is_hidden or column.name.lower() in using)
         if form == "ASOF":
             return f"{left}\n{side} JOIN {self._versions(node, found, table, pairs, others, len(conditions))}"
+        if self._translation.passes_joined and (keys := [(a, b) for a, b in pairs if not a.time and not a.window]):
+            a, b = self._expressions.common(list(keys[0]))
+            either = Term(f"COALESCE({a.sql}, {b.sql})", a.type)
+            self._passed["_joined"] = {"RIGHT": keys[0][1], "FULL": either, "OUTER": either}.get(side, keys[0][0])
         if side == "ANTI":  # Flink's NOT EXISTS keeps both sides for ever
             if not pairs:
                 raise Refusal("an anti join without an equality with a column of its right side", node)

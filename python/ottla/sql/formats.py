@@ -36,7 +36,9 @@ def _written(relation: Relation, what: str) -> list[Column]:
     """An object also gets the columns of the key, so that its reader needs no declaration. In ksqlDB it does not."""
     own = parts_of(relation, what)
     repeats_key = what == "value" and relation.dialect != "ksqldb" and layout_of(relation, what) == "object"
-    return [column for column in relation.columns if column in own or column.name in relation.key] if repeats_key else own
+    return (
+        [column for column in relation.columns if column in own or column.name in relation.key] if repeats_key else own
+    )
 
 
 def field_name(relation: Relation, name: str) -> str:
@@ -79,7 +81,9 @@ def check(relation: Relation, *, writes: bool = True) -> None:
     if relation.value_format == "kafka" and count != 1:
         raise SqlError(f"the value format kafka holds one column, but {name} has {count}; use 'json'")
     if not relation.wraps and (count != 1 or relation.value_format == "protobuf"):
-        raise SqlError(f"wrap_single_value = false needs one column besides the key, and no Protobuf; {name} has {count}")
+        raise SqlError(
+            f"wrap_single_value = false needs one column besides the key, and no Protobuf; {name} has {count}"
+        )
     if relation.value_format == "none" or (relation.key_format == "none" and (keys or relation.kind == "table")):
         raise SqlError(f"the format none is only for the key of a stream without key columns; give {name} another")
     if relation.dialect == "ksqldb" and relation.key_format == "kafka" and keys > 1:
@@ -109,7 +113,9 @@ def _write_kafka(type: str, value: str, form: Form) -> str:
     if type in NUMBER_SIZES:
         data = f"{json_values.normal(type, value) if form == 'key' else value}::BIT::BLOB"
         # Nobody can tell the text "12345678" from a number of eight bytes. So that number gets a zero before it.
-        escape = f"WHEN regexp_full_match({data}::VARCHAR, '[-+]?[0-9]+([.][0-9]+)?') THEN '\\x00'::BLOB"
+        is_numeral = f"regexp_full_match({data}::VARCHAR, '[-+]?[0-9]+([.][0-9]+)?')"
+        is_large = f"{value} >= {ord('+') << 8 * NUMBER_SIZES[type] - 8}" if json_values.is_integer(type) else "true"
+        escape = f"WHEN CASE WHEN {is_large} THEN {is_numeral} END THEN '\\x00'::BLOB"
     else:
         data = f"({value})" if type == "BLOB" else f"encode({_unquoted(type, value, form)})"
         escape = f"WHEN {data}[1:5] = {NULL} THEN {NULL}"
@@ -121,7 +127,8 @@ def _write(relation: Relation, what: str, values: dict[Column, str]) -> str:
     layout, typed = layout_of(relation, what), is_typed(relation, what)
     form: Form = "ksqldb" if relation.dialect == "ksqldb" else "key" if what == "key" else "typed" if typed else "json"
     if layout == "kafka":
-        return _write_kafka(next(iter(values)).type, *values.values(), form)
+        [(column, value)] = values.items()
+        return _write_kafka(column.type, value, form)
     if layout == "delimited":
         delimiter = delimiter_of(relation, what)
         special = literal(f'^$|["\\r\\n\\x{{{ord(delimiter):x}}}]')
@@ -145,6 +152,8 @@ def _write_key(relation: Relation, unnamed: Column | None) -> str:
     if not parts:
         return "encode(to_json(_key)::VARCHAR)"
     key = _write(relation, "key", {it: f"struct_extract_at(_key, {at})::{it.type}" for at, it in enumerate(parts, 1)})
+    if relation.dialect == "ksqldb" and len(parts) == 1:
+        key = f"CASE WHEN struct_extract_at(_key, 1) NOTNULL THEN {key} END"
     if relation.window is not None:  # as Kafka Streams has it: the start, and before it the end of a session
         bounds = [len(parts) + 2] * (not relation.window) + [len(parts) + 1]
         key += "".join(f" || struct_extract_at(_key, {at})::BIGINT::BIT::BLOB" for at in bounds)
@@ -249,7 +258,7 @@ class Codec:
             if FORMATS[found.type] != format:
                 reasons = [f"its format is {FORMATS[found.type]}, not {format}"]
             elif what in own and _is_own(found):
-                reasons = subject.check(Schema(own[what]))
+                reasons = subject.check(Schema(json.dumps(own[what])))
             elif format != "json_sr" and not is_bare(relation, what):  # which may allow any field
                 described = json.loads(self._connection._registry.codec(subject.name, found).describe(None))[0]
                 fields = {child.get("name") for child in described.get("children", ())}
@@ -278,6 +287,6 @@ class Codec:
             for what, schema in _avro_schemas(self._relation).items():
                 found = latest_schema(self._connection, f"{self._relation.topic}-{what}")
                 if found is None or _is_own(found):
-                    serdes[what] = Schema(schema)
+                    serdes[what] = Schema(json.dumps(schema))
             self._written = self._connection.topic(self._relation.topic, **serdes)
         return int(self._written.send_arrow(table) if out is None else out.send_arrow(self._written, table))

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from ottla.errors import SqlError
-from ottla.sql import database, formats, tokens
+from ottla.sql import database, formats, ksql_select, tokens
 from ottla.sql.database import literal, quote
 from ottla.sql.model import KEY_BYTES, Column, Relation, Select
 from ottla.sql.options import suggest
@@ -21,12 +21,15 @@ def targets(relation: Relation, names: Sequence[str], text: str, *, continuous: 
     known = {} if continuous else {name: Column(name, type) for name, type in _PSEUDOCOLUMNS.items()}
     if relation.key:
         known.pop("rowkey", None)
-    known.update({column.name.lower(): column for column in relation.columns})
+    columns = [column for column in relation.columns if column.name not in (name for name, *_ in relation.headers)]
+    if continuous and relation.dialect == "ksqldb":  # as the key is in a SELECT of that dialect
+        columns.sort(key=lambda column: (*relation.key, column.name).index(column.name))
+    known.update({column.name.lower(): column for column in columns})
     for name in names:
         if name.lower() not in known:
             reason = f"{relation.name} has no column {name}{suggest(name.lower(), known)}"
             raise SqlError(reason, text, max(0, text.find(name, text.find("("))))
-    return [known[name.lower()] for name in names] or list(relation.columns)
+    return [known[name.lower()] for name in names] or columns
 
 
 def _is_exact(value: str, given: Any, wanted: Any, depth: int = 0) -> str:
@@ -70,9 +73,12 @@ def _converted(db: database.Connection, types: Sequence[str], columns: Sequence[
         raise SqlError(f"each row needs {len(columns)} values, for {names}, and one has {len(types)}", text)
     converted = {}
     for at, (given, (name, wanted)) in enumerate(zip(types, columns)):
+        if name == "rowtime" and given in ("INTEGER", "BIGINT") and wanted.startswith("TIMESTAMP"):
+            converted[name] = f"epoch_ms(_c{at}::BIGINT)"
+            continue
         exact = "true" if given == '"NULL"' else _is_exact(f"_c{at}", db.sqltype(given), db.sqltype(wanted))
         reason = f"{literal(f'column {name} is {wanted}, and cannot hold the {given} ')} || _c{at}::VARCHAR"
-        cast = f"TRY_CAST(_c{at} AS {wanted})"
+        cast = f"_c{at}" if given == wanted else f"TRY_CAST(_c{at} AS {wanted})"  # an event time stays one
         converted[name] = cast if exact == "true" else f"CASE WHEN {exact} THEN {cast} ELSE error({reason}) END"
     return converted
 
@@ -89,9 +95,11 @@ def continuous(
     db: database.Connection, relation: Relation, columns: Sequence[Column], select: Select, types: Sequence[str]
 ) -> Select:
     """The SELECT with the columns and the key of the stream that it writes into."""
-    if select.partition_by and [column.strip('"').lower() for column in select.partition_by] != [
-        *map(str.lower, relation.key)
-    ]:
+    if (
+        select.dialect != "ksqldb"
+        and select.partition_by
+        and [column.strip('"').lower() for column in select.partition_by] != [*map(str.lower, relation.key)]
+    ):
         raise SqlError(f"the records of {relation.name} get the key that it declares; leave PARTITION BY out")
     row = _row(relation, _converted(db, types, columns, select.statement))
     sql = f"SELECT {row} FROM ({select.sql}\n) AS _given({_aliases(len(types))})"
@@ -112,7 +120,8 @@ def values(db: database.Connection, select: Select) -> list[str]:
             item.end()
         except SqlError as error:
             raise SqlError(error.reason, *select.place(error.position)) from None
-        row = f"{number}, {tokens.render(cells) if cells else ''}\n"
+        row = tokens.render(cells) if cells else ""
+        row = f"{number}, {ksql_select.constants(row) if select.dialect == 'ksqldb' else row}\n"
         groups.setdefault(tuple(map(str, db.sql(f"SELECT {row}").types)), []).append(f"({row})")
     return [f"VALUES {', '.join(rows)}" for rows in groups.values()]
 

@@ -131,7 +131,9 @@ def write(type: str, value: str, form: Form, depth: int = 0) -> str:
     if kind.startswith("TIMESTAMP"):
         iso = f"replace({text}, ' ', 'T')"
         iso = f"replace({iso}, '+00', 'Z')" if has_zone(kind) else iso
-        return f"'\"' || replace({iso}, 'T(BC)T', ' (BC) ') || '\"'"
+        is_old = "false" if kind.endswith("_NS") else f"{value} < '0001-01-01'"
+        return f"""CASE WHEN {is_old} THEN '"' || replace({iso}, 'T(BC)T', ' (BC) ') || '"'
+            WHEN {value} NOTNULL THEN concat('"', {iso}, '"') END"""
     return f"to_json({text})::VARCHAR"
 
 

@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import dataclasses
+import difflib
 import re
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from ottla.errors import SqlError
-from ottla.sql.database import literal, quote
-from ottla.sql.model import Relation
-from ottla.sql.options import DURATION_MAX, UNITS
+from ottla.sql import patterns
+from ottla.sql.database import quote
+from ottla.sql.functions import INTERNAL, MACROS
+from ottla.sql.ksql_expressions import DIFFERENT
+from ottla.sql.model import Dialect, Relation
+from ottla.sql.options import DURATION_MAX, UNITS, suggest
 from ottla.sql.tokens import DEPTH_MAX, Reader, Token, Tokens, find, flatten, render, separate
 
 Lookup = Callable[[str], "Relation | None"]
@@ -22,22 +26,93 @@ _JOIN_WORDS = ("INNER", "LEFT", "RIGHT", "FULL", "OUTER", "CROSS", "NATURAL", "A
 _BOUNDS = {"windowstart": "window_start", "windowend": "window_end"}
 _TAKES_LAMBDA = re.compile("(LIST_|ARRAY_)?(TRANSFORM|FILTER|REDUCE|APPLY)")
 _ADDS_TIME = re.compile("(TIMESTAMP|DATE|TIME)(ADD|SUB)")
-_FORMATS_TIME = {  # the result, and the time that replaces its @. {0} is the first argument, and {1} the pattern
-    "FORMAT_TIMESTAMP": ("strftime(@, {1})", "CAST({0} AS TIMESTAMP)"),
-    "TIMESTAMPTOSTRING": ("strftime(@, {1})", "from_unixtime({0})"),
-    "FORMAT_DATE": ("strftime(@, {1})", "{0}"),
-    "PARSE_TIMESTAMP": ("@", "strptime({0}, {1})"),
-    "STRINGTOTIMESTAMP": ("epoch_ms(@)", "strptime({0}, {1})"),
-    "PARSE_DATE": ("CAST(@ AS DATE)", "strptime({0}, {1})"),
+_FORMATS_TIME = {  # the result, and the time that the pattern prints. @ is that text, or the time that it has parsed
+    "FORMAT_TIMESTAMP": ("@", "CAST({0} AS TIMESTAMP)"),
+    "TIMESTAMPTOSTRING": ("@", "from_unixtime({0})"),
+    "FORMAT_DATE": ("@", "CAST({0} AS TIMESTAMP)"),
+    "DATETOSTRING": ("@", "CAST(from_days({0}) AS TIMESTAMP)"),
+    "FORMAT_TIME": ("@", "(from_days(0) + ({0}))"),
+    "PARSE_TIMESTAMP": ("@", None),
+    "STRINGTOTIMESTAMP": ("epoch_ms(@)", None),
+    "PARSE_DATE": ("CAST(@ AS DATE)", None),
+    "STRINGTODATE": ("unix_date(@)", None),
+    "PARSE_TIME": ("CAST(@ AS TIME)", None),
 }
-_PATTERN_LETTERS = dict(
-    pair.split("=")
-    for pair in "yyyy=%Y uuuu=%Y yy=%y MMMM=%B MMM=%b MM=%m M=%-m dd=%d d=%-d EEEE=%A EEE=%a HH=%H H=%-H hh=%I h=%-I "
-    "a=%p mm=%M ss=%S SSS=%g SSSSSS=%f".split()
-)
-REWRITTEN = ("explode", "transform", "filter", "reduce", *map(str.lower, _FORMATS_TIME))
+_CALLS = {  # by the name, and the number of arguments if that matters. {9} is all of them but the first
+    "EXPLODE": "unnest({0})",
+    "CUBE_EXPLODE": "unnest(subsets({0}))",
+    "ELT": "list_value({9})[greatest({0}, 0)]",
+    "FIELD": "coalesce(list_position(list_value({9}), coalesce({0}, chr(0))), 0)",
+    "JSON_CONCAT": "json_joined(list_prepend({0}, list_value({9})))",
+    "INSTR/3": "instr_from({0}, {1}, {2}, 1)",
+    "INSTR/4": "instr_from({0}, {1}, {2}, {3})",
+    "ENCODE/3": "if(lower({2}) = 'hex', lower(@), @)".replace("@", "from_bytes(to_bytes({0}, {1}), {2})"),
+    "UNIX_TIMESTAMP/0": "epoch_ms(now())",
+    "UNIX_DATE/0": "unix_date(now())",
+}
+_CHOICES: dict[str, tuple[int, tuple[str, ...]]]
+_CHOICES = dict.fromkeys(("TO_BYTES", "FROM_BYTES", "ENCODE"), (1, ("hex", "base64", "utf8", "ascii")))
+_CHOICES["GEO_DISTANCE"] = 4, ("km", "kilometer", "kilometers", "mi", "mile", "miles")  # from which argument on
+REWRITTEN = ("transform", "filter", "reduce", *{name.lower().split("/")[0] for name in (*_FORMATS_TIME, *_CALLS)})
 REWRITTEN += tuple(type + verb for type in ("timestamp", "date", "time") for verb in ("add", "sub"))
 """The functions of ksqlDB that no macro can stand for."""
+
+_KNOWN = {*REWRITTEN, *MACROS.keys() - INTERNAL, *(key.split("/")[0].split()[0] for key in DIFFERENT)} | {
+    *"abs acos asin atan atan2 cbrt cos cosh cot degrees exp greatest least ln pi power radians random sin sinh sqrt "
+    "tan tanh map map_keys map_values concat concat_ws lcase ucase md5 replace coalesce ifnull nullif count min max "
+    "struct cast decimal select from where and or not in on by having when then else case between like is as within "
+    "tumbling hopping session values distinct escape".split()
+}
+_RESERVED = ("OFFSET", "DESC", "ASC", "CHECK", "ORDER", "TO", "AT", "ANY", "BOTH", "DEFAULT", "COLUMN", "UNIQUE", "FOR")
+_SURPRISES = {  # the calls that a statement of ksqlDB's most likely means otherwise
+    "REGEXP_REPLACE/3": "replaces only the first match",
+    "REGEXP_EXTRACT": "takes the text before the pattern",
+    "REGEXP_EXTRACT_ALL": "takes the text before the pattern",
+    "LOG/1": "has the base 10",
+    "ARRAY_DISTINCT": "keeps neither NULL nor the order",
+    "ARRAY_INTERSECT": "keeps neither NULL nor the order",
+    "STDDEV_SAMP": "is not the variance",
+}
+
+
+def in_capitals(text: str, tokens: Tokens) -> Tokens:
+    """Prepares a SELECT in ksqlDB's dialect. It refuses other functions, and quotes the names that DuckDB reserves."""
+    done: list[Token] = []
+    for token, after in zip(tokens, (*tokens[1:], Token("", 0))):
+        if token.kind == "word" and after.text == "(" and token.text.lower() not in _KNOWN:
+            advice = (
+                suggest(token.text.lower(), _KNOWN) if difflib.get_close_matches(token.text.lower(), _KNOWN) else ""
+            )
+            raise SqlError(
+                f"ksqlDB has no function {token.text}{advice or '; DuckDB has its own with SET dialect'}",
+                text,
+                token.at,
+            )
+        if token.word in _RESERVED and after.word != "BY":
+            token = dataclasses.replace(token, text=quote(token.text), kind="quoted")
+        if token.name and after.text == "->" and not (done and done[-1].text in (".", "->")):  # it is no source
+            bare = dataclasses.replace(token, gap="")
+            token = Token("(", token.at, gap=token.gap, inner=(bare,), closer=Token(")", token.at, gap=""))
+        done.append(dataclasses.replace(token, inner=in_capitals(text, token.inner)))
+    return tuple(done)
+
+
+def surprise(tokens: Tokens) -> str | None:
+    """The first construct that has another meaning in ksqlDB, and the one that it has in DuckDB."""
+    for before, token, after in zip((Token("", 0), *tokens), tokens, (*tokens[1:], Token("", 0))):
+        if token.text == "/" and not any(it.kind == "number" and not it.text.isdigit() for it in (before, after)):
+            return "7 / 2 is 3.5"
+        if token.word == "CAST" and after.inner and after.inner[-1].word in ("INT", "INTEGER", "BIGINT"):
+            return "CAST(2.7 AS INT) is 3"
+        if after.text == "(" and (found := _by_call(_SURPRISES, token.word, separate(after.inner))):
+            return f"{token.word} {found}"
+        if found := surprise(token.inner):
+            return found
+    return None
+
+
+def _by_call(table: dict[str, str], word: str, arguments: list[Tokens]) -> str | None:
+    return table.get(f"{word}/{sum(map(bool, arguments))}") or table.get(word)
 
 
 def _make(place: Token, template: str, *parts: Tokens | str) -> Tokens:
@@ -49,6 +124,13 @@ def _make(place: Token, template: str, *parts: Tokens | str) -> Tokens:
         if part:
             made += [dataclasses.replace(tokens[0], gap="" if made else place.gap or " "), *tokens[1:]]
     return tuple(made)
+
+
+def _as_one(tokens: Tokens) -> Token:
+    """A token without a text of its own. The commas in it separate nothing outside."""
+    first, *rest = tokens
+    inner = (dataclasses.replace(first, gap=""), *rest)
+    return Token("", first.at, gap=first.gap, inner=inner, closer=Token("", first.at, gap=""))
 
 
 def _join(parts: list[Tokens]) -> Tokens:
@@ -98,17 +180,23 @@ def expressions(text: str, tokens: Tokens) -> Tokens:
             continue  # ksqlDB allows a name for a window, and has no use for it
         if token.kind == "quoted" and token.text[0] == "`":
             token = _renamed(token, quote(token.name))
-        elif token.text == "->" and after and (after[0].name or after[0].text == "*") and after[-1].text != "(":
+        elif token.text == "->" and after and after[0].name and after[-1].text != "(":
             token = _renamed(token, ".")
-        elif token.text == "->*":
-            token = _renamed(token, ".*")
+        elif token.text == "->*" or (token.text == "*" and done and done[-1].text == "->"):
+            start = 1 + max((at for at, it in enumerate(done) if it.word in (",", "SELECT")), default=-1)
+            if struct := tuple(done[start : -1 if token.text == "*" else None]):
+                done[start:] = _make(struct[0], "unnest({0})", struct)
+                continue
         elif token.closer:
             is_call = token.text == "(" and bool(done) and [other.text for other in done[-2:-1]] != ["."]
             name = done[-1].word if is_call else ""
+            if name in ("TRANSFORM", "FILTER", "REDUCE") and (call := _of_map(text, done[-1], token.inner)):
+                done[-1] = _as_one(call)
+                continue
             inner = _lambdas(text, token.inner) if _TAKES_LAMBDA.fullmatch(name) else token.inner
             token = dataclasses.replace(token, inner=expressions(text, inner))
-            if is_call and token.inner and (call := _call(reader, done[-1], token)):
-                done[-1:] = call
+            if is_call and (call := _call(reader, done[-1], token)):
+                done[-1] = _as_one(call)
                 continue
         done.append(token)
     return tuple(done)
@@ -126,9 +214,54 @@ def _lambdas(text: str, arguments: Tokens) -> Tokens:
     return _join([first, *others])
 
 
+def _of_map(text: str, name: Token, inner: Tokens) -> Tokens:
+    """A call whose lambdas take a key and a value, as one on the entries of the map. It is empty for other calls."""
+    arguments, size = separate(inner), 3 if name.word == "REDUCE" else 2
+    lambdas = [it for it in arguments if len(it) > 2 and it[1].text == "=>" and len(separate(it[0].inner)) == size]
+    if not lambdas:
+        return ()
+    entry, bodies = f"_entry{name.at}", []
+
+    def bound(tokens: Tokens, parts: dict[str, str]) -> Tokens:
+        return tuple(
+            _renamed(token, f"{entry}.{parts[token.name.lower()]}")
+            if token.name.lower() in parts and before.text not in (".", "->") and after.text not in ("(", ":=")
+            else dataclasses.replace(token, inner=bound(token.inner, parts))
+            for before, token, after in zip((name, *tokens), tokens, (*tokens[1:], name))
+        )
+
+    for names, _, *body in lambdas:
+        *_, key, value = (render(part or (names,)).lower() for part in separate(names.inner))
+        bodies.append(expressions(text, bound(tuple(body), {key: "key", value: "value"})))
+    given = [expressions(text, it) for it in arguments if it not in lambdas]
+    shapes = {  # by the numbers of other arguments and of lambdas
+        ("FILTER", 1, 1): "map_from_entries(list_filter(map_entries({0}), lambda @: {1}))",
+        ("TRANSFORM", 1, 2): "map_from_entries(list_transform(map_entries({0}), lambda @: row({1}, {2})))",
+        ("REDUCE", 2, 1): f"list_reduce(map_entries({{0}}), lambda {lambdas[0][0].inner[0].text}, @: {{2}}, {{1}})",
+    }
+    if not all(given) or (template := shapes.get((name.word, len(given), len(bodies)))) is None:
+        raise SqlError(
+            "of a map, FILTER takes one lambda, TRANSFORM two, and REDUCE a state and a lambda", text, name.at
+        )
+    return _make(name, template.replace("@", entry), *given, *bodies)
+
+
 def _call(reader: Reader, name: Token, group: Token) -> Tokens:
     """What stands for a call of ksqlDB. It is empty for other calls."""
     word, arguments = name.word, separate(group.inner)
+    first, choices = _CHOICES.get(word, (0, ()))
+    for choice in (it[0] for it in arguments[first:] if choices and len(it) == 1 and it[0].kind == "string"):
+        if choice.word.strip("'") not in choices:
+            raise reader.error(f"{name.text} takes {', '.join(map(repr, choices))} here", choice)
+    if (template := _by_call(_CALLS, word, arguments)) and (all(arguments) or word.startswith("UNIX")):
+        return _make(name, template, *arguments[:9], *[()] * (9 - len(arguments)), _join(arguments[1:]))
+    if not group.inner:
+        return ()
+    if word == "TOPK" and len(arguments) > 2 and all(arguments):
+        others = [_make(name, f"col{at} := {{0}}", it) for at, it in enumerate(arguments[1:-1])]
+        rank = "if(({0}) ISNULL, NULL, create_sort_key({0}, 'DESC NULLS LAST'))"  # of equal values the earlier wins
+        template = f"coalesce(arg_min(struct_pack(sort_col := {{0}}, {{1}}), {rank}, {{2}}), [])"
+        return _make(name, template, arguments[0], _join(others), arguments[-1])
     if word in ("CAST", "TRY_CAST"):
         at = find(group.inner, "AS") + 1
         written = group.inner[at:]
@@ -140,8 +273,6 @@ def _call(reader: Reader, name: Token, group: Token) -> Tokens:
         keys, values = zip(*(separate(argument, ":=") for argument in arguments))
         if all(keys + values):
             return _make(name, "map([{0}], [{1}])", _join(list(keys)), _join(list(values)))
-    elif word == "EXPLODE":
-        return _renamed(name, "unnest"), group
     elif word == "TRANSFORM":
         return _renamed(name, "list_transform"), group
     elif word == "REDUCE" and len(arguments) == 3 and [token.text for token in arguments[2][:1]] == ["lambda "]:
@@ -154,38 +285,27 @@ def _call(reader: Reader, name: Token, group: Token) -> Tokens:
         result, time = _FORMATS_TIME[word]
         if not all(arguments) or not 2 <= len(arguments) <= 2 + ("TIMESTAMP" in word):
             raise reader.error(f"{name.text} takes a value and a pattern; see strftime and strptime", name)
-        if arguments[2:]:
-            time = f"convert_tz({time}, " + ("{2}, 'UTC')" if "strptime" in time else "'UTC', {2})")
-        return _make(name, result.replace("@", time), arguments[0], _pattern(reader, arguments[1]), *arguments[2:])
+        if len(arguments[1]) > 1 or arguments[1][0].text[0] != "'":
+            raise reader.error("the pattern must be a text in quotes", arguments[1][0])
+        try:
+            pattern = arguments[1][0].text[1:-1].replace("''", "'")
+            sql = (patterns.printing if time else patterns.parsing)(pattern, has_zone=len(arguments) > 2)
+        except ValueError as error:
+            raise reader.error(str(error), arguments[1][0]) from None
+        return _make(name, result.replace("@", sql.replace("{0}", time or "{0}")), arguments[0], *arguments[2:])
     elif word in ("EARLIEST_BY_OFFSET", "LATEST_BY_OFFSET") and arguments[1:] and arguments[0]:
         rest = reader.over(group.inner[len(arguments[0]) + 1 :])
         count = rest.integer() if rest.next.kind == "number" else None
         has_flag = count is None or rest.take(",")
         skips = " FILTER (({0}) IS NOT NULL)" if not has_flag or rest.expect("TRUE", "FALSE") == "TRUE" else ""
         rest.end()
-        single, part = ("first", f":{count}") if word == "EARLIEST_BY_OFFSET" else ("last", f"-{count}:")
+        single, part = ("first", f"1:{count}") if word == "EARLIEST_BY_OFFSET" else ("last", f"-{count}:-1")
         if count == 0:
             raise reader.error(f"{name.text} returns at least one value", arguments[1][0])
         return _make(
             name, f"coalesce(list({{0}}){skips}, [])[{part}]" if count else f"{single}({{0}}){skips}", *arguments
         )
     return ()
-
-
-def _pattern(reader: Reader, argument: Tokens) -> str:
-    """Translates a pattern of Java's for times into one of strftime."""
-
-    def translate(found: re.Match[str]) -> str:
-        if found[0][0] == "'":
-            return found[0][1:-1].replace("''", "'") or "'"
-        if found[0] not in _PATTERN_LETTERS:
-            raise reader.error(f"{found[0]} is not supported in a pattern; use strftime or strptime", argument[0])
-        return _PATTERN_LETTERS[found[0]]
-
-    if len(argument) > 1 or argument[0].text[0] != "'":
-        raise reader.error("the pattern must be a text in quotes", argument[0])
-    pattern = argument[0].text[1:-1].replace("''", "'").replace("%", "%%")
-    return literal(re.sub(r"''|'(?:[^']|'')*'|([A-Za-z])\1*|[][]", translate, pattern))
 
 
 # WINDOW and WITHIN
@@ -225,9 +345,9 @@ def grace_periods(text: str, tokens: Tokens) -> Iterator[tuple[Token, int]]:
             yield token, _span(Reader(text, flat[index + 2 : index + 4], len(text))).microseconds
 
 
-def clauses(text: str, tokens: Tokens, lookup: Lookup) -> Tokens:
+def clauses(text: str, tokens: Tokens, lookup: Lookup, dialect: Dialect) -> Tokens:
     """Rewrites WINDOW, WITHIN, WINDOWSTART and WINDOWEND. It refuses a `->` that DuckDB would read otherwise."""
-    flat = tuple(flatten(tokens))
+    flat = tuple(flatten(tokens)) if dialect != "ksqldb" else ()
     arrows = [at for at, token in enumerate(flat) if token.text == "." and text.startswith("->", token.at)]
     if arrows or any(token.name.lower() in _BOUNDS for token in flat):
         named = [lookup(b.name) for a, b in zip(flat, flat[1:]) if a.word in ("FROM", "JOIN") and b.name]
@@ -242,7 +362,7 @@ def clauses(text: str, tokens: Tokens, lookup: Lookup) -> Tokens:
                 raise SqlError(f"this -> may mean two things; {reason}", text, flat[at].at)
         if "window_start" in columns or find(flat, *_WINDOWS) < len(flat):
             tokens = _bounds(tokens, columns)
-    return _Blocks(text, lookup).rewrite(tokens)
+    return _Blocks(text, lookup, dialect).rewrite(tokens)
 
 
 def _bounds(tokens: Tokens, columns: set[str]) -> Tokens:
@@ -258,7 +378,8 @@ def _bounds(tokens: Tokens, columns: set[str]) -> Tokens:
 class _Blocks:
     """Rewrites WINDOW and WITHIN in each SELECT block."""
 
-    def __init__(self, text: str, lookup: Lookup) -> None:
+    def __init__(self, text: str, lookup: Lookup, dialect: Dialect) -> None:
+        self._dialect = dialect
         self._reader = Reader(text, (), len(text))
         self._lookup = lookup
 
@@ -283,10 +404,15 @@ class _Blocks:
         )
         if not start:
             return tokens
-        if withins[1:] or (withins and window < len(tokens)):
-            reason = "a SELECT has one WITHIN or one WINDOW; put the first join into a stream of its own"
-            raise self._reader.error(reason, tokens[(*withins, window)[1]])
-        return self._within(tokens, start, withins[0]) if withins else self._window(tokens, start, alone)
+        if not withins:
+            return self._window(tokens, start, alone)
+        if window < len(tokens):
+            reason = "a SELECT has WITHIN or WINDOW, and not both; put the join into a stream of its own"
+            raise self._reader.error(reason, tokens[window])
+        earlier: list[tuple[str, int]] = []
+        for rest in [len(tokens) - at for at in withins]:  # a join leaves the tokens after it as they are
+            tokens = self._within(tokens, start, len(tokens) - rest, earlier)
+        return tokens
 
     def _source(self, reader: Reader, form: str) -> _Source:
         """Reads the name of a stream, and its alias."""
@@ -300,7 +426,8 @@ class _Blocks:
         has_alias = reader.take("AS") or (reader.next.name and not reader.sees("JOIN", *_JOIN_WORDS))
         return _Source(name, reader.pop() if has_alias else name, relation)
 
-    def _within(self, tokens: Tokens, start: int, at: int) -> Tokens:
+    def _within(self, tokens: Tokens, start: int, at: int, earlier: list[tuple[str, int]]) -> Tokens:
+        """`earlier` has the time of each stream that is joined already, and how far it may follow the first's."""
         join = max((index for index in range(start, at) if tokens[index].word == "JOIN"), default=0)
         if not join:
             raise self._reader.error("WITHIN follows the stream after JOIN", tokens[at])
@@ -313,8 +440,16 @@ class _Blocks:
             spans.expect(",")
             after = _span(spans)
             spans.end()
+        kind = tokens[join - 1 - (tokens[join - 1].word == "OUTER")].word
         if reader.take("GRACE PERIOD"):
             _span(reader)
+        elif self._dialect == "ksqldb" and kind in ("LEFT", "RIGHT", "FULL"):
+            reason = "without GRACE PERIOD, ksqlDB also writes rows before their partners come; add one after WITHIN"
+            raise reader.error(reason, tokens[at])
+        if earlier and find(tokens[start:at], "RIGHT JOIN", "RIGHT OUTER", "FULL") < at - start:
+            raise reader.error(
+                "a second WITHIN needs inner or left joins; put the first into a stream of its own", tokens[at]
+            )
         reader.expect("ON")
         end = find(reader.rest, "JOIN", ",", *CLAUSES)
         while end and reader.rest[end - 1].word in _JOIN_WORDS:
@@ -324,8 +459,15 @@ class _Blocks:
             raise reader.unexpected("a condition")
         template = "ON ({0})" if find(condition, "OR") < end else "ON {0}"
         template += " AND {1} BETWEEN {2} - {3} AND {2} + {4}"
-        times = [f"{source.alias.text}.{source.time}" for source in (right, left)]
-        return tokens[:at] + _make(tokens[at], template, condition, *times, before.sql, after.sql) + reader.rest[end:]
+        time, first = (f"{source.alias.text}.{source.time}" for source in (right, left))
+        reach = after.microseconds + max((later for _, later in earlier), default=0)
+        parts = [time, first, before.sql, after.sql]
+        if earlier:  # a joined row has the time of its latest record. The planner needs a bound by one column, too
+            template += " AND {1} BETWEEN {5} - {3} AND {5} + {6}"
+            parts[1] = f"greatest({', '.join([first, *(other for other, _ in earlier)])})"
+            parts += [first, f"to_microseconds({reach})"]
+        earlier.append((time, reach))
+        return tokens[:at] + _make(tokens[at], template, condition, *parts) + reader.rest[end:]
 
     def _window(self, tokens: Tokens, start: int, alone: bool) -> Tokens:
         reader = self._reader.over(tokens[start:])

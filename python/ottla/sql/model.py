@@ -13,6 +13,8 @@ Format = Literal["json", "kafka", "delimited", "none", "avro", "protobuf", "json
 REGISTRY_FORMATS = ("avro", "protobuf", "json_sr")
 
 SECOND = 1_000_000  # event times and their differences are microseconds
+GRACE = 5 * SECOND  # the default
+LONG_GRACE = 86_400 * SECOND  # the default where it delays no output
 
 PSEUDOCOLUMNS = {
     "rowkey": "VARCHAR",
@@ -26,7 +28,7 @@ PSEUDOCOLUMNS = {
 KEY_BYTES = "_key_bytes"
 """An internal column of every stream and table: the key of the record, as a BLOB."""
 
-INTERNAL_COLUMNS = (KEY_BYTES, "_partition", "_offset", "_timestamp", "_deleted", "_problem", "_key")
+INTERNAL_COLUMNS = (KEY_BYTES, "_partition", "_offset", "_timestamp", "_deleted", "_problem", "_key", "_arrival")
 """Rows have these columns on their way from and to records, so no stream or table can."""
 
 WINDOW_BOUNDS = ("WINDOWSTART", "WINDOWEND")
@@ -48,7 +50,7 @@ class Relation:
     columns: tuple[Column, ...]
     key: tuple[str, ...] = ()  # the columns that a record's key holds; a table without them is keyed by its bytes
     timestamp: str | None = None  # the column with the event time
-    grace: int = 5 * SECOND
+    grace: int | None = None
     ahead_max: int = 3600 * SECOND
     key_format: Format = "kafka"
     value_format: Format = "json"
@@ -95,11 +97,15 @@ class Select:
     """A SELECT in DuckDB's dialect, and the statement that it was taken from."""
 
     sql: str
-    statement: str = ""  # as the user wrote it
-    origins: tuple[int, ...] = ()  # for each character of `sql`, its place in `statement`; none if they are the same
+    statement: str = dataclasses.field(default="", compare=False)  # as the user wrote it
+    origins: tuple[int, ...] = dataclasses.field(default=(), compare=False)
+    """For each character of `sql`, its place in `statement`. There are none if both are the same."""
     emit: Literal["changes", "final"] | None = None
     partition_by: tuple[str, ...] = ()  # expressions over the result's columns
     rewritten: bool = False  # it had forms of ksqlDB
+    dialect: Dialect = "duckdb"  # in which the statement was written
+    by_offset: bool = False  # where SQL leaves the order of rows open, it is that of their offsets
+    window: int | None = None  # in ksqlDB's dialect, that of its result's key, as in a `Relation`
 
     def place(self, at: int | None) -> tuple[str, int | None]:
         """The user's text, and the place in it that character `at` of `sql` came from."""

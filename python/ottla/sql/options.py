@@ -10,6 +10,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple, get_args
 
+from ottla.sql import patterns
 from ottla.sql.model import SECOND, Format, Options
 from ottla.sql.tokens import Reader
 
@@ -84,6 +85,21 @@ def _topic(text: str) -> str:
     return text
 
 
+def _delimiter(text: str) -> str:
+    text = {"SPACE": " ", "TAB": "\t"}.get(text.upper(), text)
+    if len(text) != 1 or text in '"\r\n':
+        raise ValueError("one character that is no quote and no line break, or 'SPACE' or 'TAB'")
+    return text
+
+
+def _pattern(text: str) -> str:
+    try:
+        patterns.parsing(text)
+    except ValueError as error:
+        raise ValueError(f"a pattern such as 'yyyy-MM-dd HH:mm:ssXXX', but {error}") from None
+    return text
+
+
 class Option(NamedTuple):
     fields: tuple[str, ...]  # of Relation, Options or Create
     convert: Callable[[str], Any]  # its ValueError says what would be right
@@ -99,6 +115,12 @@ OPTIONS = {
     "key_format": Option(("key_format",), _format),
     "format": Option(("key_format", "value_format"), _format),
     "timestamp": Option(("timestamp",), lambda text: text.strip('`"')),
+    "timestamp_format": Option(("timestamp_format",), _pattern),
+    "wrap_single_value": Option(("wraps",), lambda text: _one_of("true", "false")(text) == "true"),
+    "key_delimiter": Option(("key_delimiter",), _delimiter),
+    "value_delimiter": Option(("value_delimiter",), _delimiter),
+    "window_type": Option(("window_type",), _one_of("tumbling", "hopping", "session")),
+    "window_size": Option(("window",), duration),
     "ahead_max": Option(("ahead_max",), duration),
     "grace": Option(("grace",), duration),
     "start": Option(("start",), _start),
@@ -115,11 +137,7 @@ OF_QUERY = tuple(field.name for field in dataclasses.fields(Options))
 _INSTEAD = {  # options of ksqlDB, by a pattern for their names
     "topic": "it is called kafka_topic",
     "key": "write KEY or PRIMARY KEY after the type of the column",
-    "timestamp_format": "ISO 8601 needs none; convert another text with strptime in a query",
     "retention_ms|cleanup_policy": "create the topic with that setting first",
-    "window_(type|size)": "window_start and window_end are ordinary columns",
-    "wrap_single_value": "a value is an object with the columns; value_format = 'kafka' is one bare value",
-    ".*_delimiter": "read the value as one VARCHAR with value_format = 'kafka', and use split",
     ".*schema_(id|full_name)": "a record names its own schema, and a query registers that of its result",
     "query_id": "a query is named after what it writes",
 }

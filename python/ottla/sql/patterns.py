@@ -14,14 +14,15 @@ _LETTERS = dict(
     for pair in "yyyy=%Y uuuu=%Y yy=%y MMMM=%B MMM=%b MM=%m M=%-m dd=%d d=%-d DDD=%j EEEE=%A EEE=%a E=%a HH=%H H=%-H "
     "hh=%I h=%-I a=%p mm=%M m=%-M ss=%S s=%-S SSS=%g SSSSSS=%f SSSSSSSSS=%n".split()
 )
+_ONLY_PARSED = {"z": "%Z", "zz": "%Z", "zzz": "%Z", "VV": "%Z", "S": "%g", "SS": "%g"}
 _OFFSETS = ("X", "XX", "XXX", "x", "xx", "xxx", "Z", "ZZ", "ZZZ")
 
 
 def _pieces(pattern: str) -> list[str]:
-    """Parts of a format of strftime, and between them the letters of an offset or a zone."""
+    """Parts of a format of strftime, and between them the letters that it cannot print."""
     pieces = [""]
     for found in re.finditer(r"(?s)''|'(?:[^']|'')*'|([A-Za-z])\1*|.", pattern):
-        if found[0] in (*_OFFSETS, "z", "zz", "zzz", "VV"):
+        if found[0] in (*_OFFSETS, *_ONLY_PARSED):
             pieces += [found[0], ""]
         elif found[0] in _LETTERS:
             pieces[-1] += _LETTERS[found[0]]
@@ -40,12 +41,10 @@ def _text(text: str) -> str:
 def parsing(pattern: str, *, has_zone: bool = False) -> str:
     """A TIMESTAMP in UTC. The zone counts only if the text names none."""
     pieces = _pieces(pattern)
-    if len(pieces) == 1:
-        time = f"strptime({{0}}, {_text(pieces[0])})::TIMESTAMP"
-        return f"convert_tz({time}, {{1}}, 'UTC')" if has_zone else time
-    pieces[1::2] = ["%z" if letters in _OFFSETS else "%Z" for letters in pieces[1::2]]
-    text = r"regexp_replace({0}, '(\d ?)Z', '\1+00')" if "%z" in pieces else "{0}"
-    return f"strptime({text}, {_text(''.join(pieces))})::TIMESTAMP"
+    pieces[1::2] = [_ONLY_PARSED.get(letters, "%z") for letters in pieces[1::2]]
+    text = r"regexp_replace({0}, '(\d ?)Z', '\1+00')" if "%z" in pieces[1::2] else "{0}"
+    time = f"strptime({text}, {_text(''.join(pieces))})::TIMESTAMP"
+    return f"convert_tz({time}, {{1}}, 'UTC')" if has_zone and not {"%z", "%Z"} & {*pieces[1::2]} else time
 
 
 def printing(pattern: str, *, has_zone: bool = False) -> str:
@@ -61,5 +60,5 @@ def printing(pattern: str, *, has_zone: bool = False) -> str:
             offset = f"if({seconds} < 0, '-', '+') || {clock}"
             parts.append(f"if({seconds} = 0, 'Z', {offset})" if piece[0] == "X" else offset)
         else:
-            raise ValueError(f"{piece} is supported only for parsing; XXX prints the offset")
+            raise ValueError(f"{piece} is supported only for parsing; XXX prints an offset, and SSS milliseconds")
     return f"({' || '.join(parts or [literal('')])})"

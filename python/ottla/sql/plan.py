@@ -65,10 +65,14 @@ class Plan:
     """Never changes after planning, so that tasks and recoveries can share it.
 
     kind               whether the result is a stream or a table
-    columns            of the result
+    columns            of the result; `ids` has their ids, and `key_ids` those of the key
     key                the columns that the key of a record holds; none if that is internal, or the input's own key
+    unnamed_key        the only part of a stream's key, if that is not selected
     keyed              the key is made of values, rather than of the input's bytes
     timestamp          the column with the result's event time
+    lag                all later records are above the watermark minus this; None if the result has no such time
+    delays             some output waits for the watermark
+    is_timed           stages act on the watermark
     lost_time          the event time of the input, if the result lacks it
     can_split          tasks may each read some partitions of the one source that is not a lookup table
     can_merge          a replay may run several steps as one
@@ -78,21 +82,24 @@ class Plan:
 
     def __init__(self, planner: Planner, result: Result, expected: list[Column], kind: Kind | None) -> None:
         binder, builder, stage = planner.binder, planner.builder, result.stage
-        self.options = builder.options
+        self.options, self.labels = builder.options, binder.labels
+        self._is_ksqldb = binder.select.dialect == "ksqldb"
         self.text = " ".join([binder.select.sql, *binder.select.partition_by])
         self.kind: Kind = kind or ("table" if stage.is_table else "stream")
-        self._ids = [id for _, id in result.columns]
-        self.columns = self._checked_columns(binder, expected)
+        self.ids = [id for _, id in result.columns]
+        self.columns = self._checked_columns(binder, expected, result)
         if not sources_of(stage):
             raise binder.refuse("a continuous query needs a stream or a table to read")
         if self.kind == "stream" and stage.is_table:
             raise binder.refuse("these rows change as records come; say CREATE TABLE, or use a window and EMIT FINAL")
-        stage, self._key = self._choose_key(planner, result)
-        self.keyed = self._key is not None
-        self._key_values = [key_part(id, binder.types[id]) if self.kind == "table" else id for id in self._key or ()]
-        names = {id: column.name for id, column in reversed(list(zip(self._ids, self.columns)))}
-        self.key = tuple(names[id] for id in self._key or ()) if set(self._key or ()) <= set(names) else ()
-        self._parts = self.key or tuple(f"part{at + 1}" for at in range(len(self._key or ())))
+        stage, self.key_ids = self._choose_key(planner, result)
+        self.keyed = self.key_ids is not None
+        self._key_values = [key_part(id, binder.types[id]) if self.kind == "table" else id for id in self.key_ids or ()]
+        names = {id: column.name for id, column in reversed(list(zip(self.ids, self.columns)))}
+        self.key = tuple(names[id] for id in self.key_ids or ()) if set(self.key_ids or ()) <= set(names) else ()
+        self._parts = self.key or tuple(f"part{at + 1}" for at in range(len(self.key_ids or ())))
+        is_unnamed = self.kind == "stream" and not self.key and len(self.key_ids or ()) == 1
+        self.unnamed_key = Column("part1", binder.types[self.key_ids[0]]) if self.key_ids and is_unnamed else None
         # The end of a window is better than its start, since windows are given in that order.
         times = sorted((time.lag, id) for id, time in stage.times.items() if id in names and not stage.is_table)
         self.timestamp = names[times[0][1]] if times else None
@@ -110,21 +117,32 @@ class Plan:
         )
         self._is_by_record = is_row_wise and "offset" in stage.record
         self.keeps_partitions = self._is_by_record and not self.keyed
-        stage.needed |= {*self._ids, *(self._key or ())}
+        stage.needed |= {*self.ids, *(self.key_ids or ())}
         if not stage.is_table:
             parts = ["time", *["key"] * (not self.keyed), *["partition", "offset"] * self._is_by_record]
             stage.needed |= {stage.record[part] for part in parts if part in stage.record}
             stage.needed |= {self._time} if self._time and not self.keeps_partitions else set()
-        for number, ancestor in enumerate(
-            sorted(self.stages, key=lambda ancestor: not ancestor.what), 1
-        ):  # as EXPLAIN lists them
-            ancestor.name = f"s{number}"
+        # ksqlDB passes a record without a value on, if nothing but the select list stands in its way.
+        is_plain = all(
+            type(it) in (Source, Scan) or (type(it) is Map and not it.rest.sql and it.keys) for it in self.stages
+        )
+        self._empty = stage.record["empty"] if self._is_ksqldb and is_plain and kind == "stream" else "false"
+        if self._empty != "false":
+            stage.needed.add(self._empty)
+            self.sources[0].skips_empty = False
         for ancestor in reversed(self.stages):
             ancestor.demand()
+        for number, ancestor in enumerate(sorted(self.stages, key=lambda it: not it.what), 1):  # as EXPLAIN lists them
+            ancestor.number = number
+        for number, ancestor in enumerate(
+            sorted(self.stages, key=lambda it: (not it.bound(), it not in self.sources)), 1
+        ):
+            ancestor.name = f"s{number}"  # a new filter does not rename the tables of the state
 
-        self.has_state = any(ancestor.bound() for ancestor in self.stages) or any(
-            source.timed for source in self.sources
-        )
+        self.is_timed = any(source.timed for source in self.sources)
+        self.has_state = self.is_timed or any(ancestor.bound() for ancestor in self.stages)
+        self.delays = any(ancestor.delays() for ancestor in self.stages)
+        self.lag = self._choose_watermarks(times[0][1] if times else stage.record.get("time", ""))
         self.can_merge = not any(getattr(ancestor, "retention", None) for ancestor in self.stages)
         is_by_watermark = any(ancestor.rule in ("hold", "close", "fold") for ancestor in self.stages)
         self.mixes_times = self.kind == "stream" and not self.keeps_partitions and not is_by_watermark
@@ -132,10 +150,22 @@ class Plan:
         self._check(planner)
         self.notes = list(dict.fromkeys([*builder.notes, *self._notes()]))
 
-    def _checked_columns(self, binder: Binder, expected: list[Column]) -> tuple[Column, ...]:
-        if [binder.types[id] for id in self._ids] != [type for _, type in expected]:
+    def _choose_watermarks(self, id: str) -> int | None:
+        """A query that needs no watermark keeps one for its readers, if its result has the event time `id`."""
+        time = self.result.times.get(id) if self.kind == "stream" else None
+        for source in self.sources:
+            source.counts = source.timed or (not self.is_timed and time is not None and source in time.sources)
+        return time.lag if time and all(source.counts for source in time.sources) else None
+
+    def _checked_columns(self, binder: Binder, expected: list[Column], result: Result) -> tuple[Column, ...]:
+        if [binder.types[id] for id in self.ids] != [type for _, type in expected]:
             advice = "name each column, and use unnest only on lists"
             raise binder.unsupported("a select list whose columns only DuckDB can tell", None, advice)
+        counts = collections.Counter(name.lower() for name, _ in expected)
+        tables = {(column.name.lower(), binder.id_of(column.value)): column.table for column in result.scope}
+        for at, ((name, type), id) in enumerate(zip(expected, self.ids)):  # as ksqlDB names them
+            if counts[name.lower()] > 1 and len({*tables.values()}) > 1 and (table := tables.get((name.lower(), id))):
+                expected[at] = Column(f"{table}_{name}", type)
         for name, count in collections.Counter(name.lower() for name, _ in expected).items():
             if count > 1 or name in INTERNAL_COLUMNS:
                 problem = f"{count} columns named {name}" if count > 1 else f"a column of the reserved name {name}"
@@ -143,14 +173,18 @@ class Plan:
         return tuple(Column(name, concrete(type)) for name, type in expected)
 
     def _choose_key(self, planner: Planner, result: Result) -> tuple[Stage, list[str] | None]:
-        binder, stage, selected = planner.binder, result.stage, list(dict.fromkeys(self._ids))
+        binder, stage, selected = planner.binder, result.stage, list(dict.fromkeys(self.ids))
         if binder.select.partition_by:
-            if self.kind == "table":
+            if self.kind == "table" and not self._is_ksqldb:  # there the translation has named the key
                 raise binder.refuse("a table's key comes from its GROUP BY or its source; PARTITION BY is for streams")
-            scope = [Name("", column.name, syntax.column(id)) for column, id in zip(self.columns, self._ids)]
+            scope = [Name("", column.name, syntax.column(id)) for column, id in zip(self.columns, self.ids)]
             scope += [column for column in result.scope if binder.ids_in(column.value) <= stage.columns]
             nodes = [binder.resolve(binder.parse(text), scope) for text in binder.select.partition_by]
             stage, ids = planner.builder.compute(stage, nodes)
+            return stage, list(dict.fromkeys(ids))
+        if self.kind == "stream" and stage.joined_on:
+            parts = [min(values, key=lambda value: value not in selected) for values in stage.joined_on]
+            stage, ids = planner.builder.compute(stage, [binder.parse(part) for part in parts])
             return stage, list(dict.fromkeys(ids))
         if self.kind == "stream":  # the windows of a group stay in one partition, and so in order
             key = [id for id in stage.keys[0] if id not in stage.times] if stage.keys and not stage.record else []
@@ -167,7 +201,7 @@ class Plan:
                     parts.append(id)
             choices.append((parts, [id for id in key if id not in stage.determined(parts)]))
         for parts, missing in sorted(choices, key=lambda choice: bool(choice[1])):
-            if not missing or stage.is_table and not any(id in binder.labels for id in missing):
+            if not missing or stage.is_table and (self._is_ksqldb or not any(id in binder.labels for id in missing)):
                 return stage, parts + missing
         if named := [binder.labels[id] for _, missing in choices[:1] for id in missing if id in binder.labels]:
             raise binder.refuse(f"a table needs its key: select {' and '.join(named)}, too")
@@ -197,7 +231,7 @@ class Plan:
     def _can_split(self) -> bool:
         path = self._main_path(self.result)
         scans = [stage for stage in path if isinstance(stage, Scan)]
-        if len(scans) != 1 or scans[0].source.lookup or self.has_state and self.result.is_table and not self._key:
+        if len(scans) != 1 or scans[0].source.lookup or self.has_state and self.result.is_table and not self.key_ids:
             return False
         if any(isinstance(stage, Constant) for stage in path):  # each task would give its rows
             return False
@@ -212,11 +246,7 @@ class Plan:
         is_closing = any(
             isinstance(stage, closes) or isinstance(stage, Fold) and stage.is_final for stage in self.stages
         )
-        if (
-            binder.select.emit == "final"
-            and not is_closing
-            and (self.result.is_table or not any(source.timed for source in self.sources))
-        ):
+        if binder.select.emit == "final" and not is_closing and (self.result.is_table or not self.is_timed):
             raise binder.refuse(
                 "these rows change as records come, so none is final; group by the window_start or window_end of "
                 "tumble, hop or session, or leave out EMIT FINAL"
@@ -241,7 +271,7 @@ class Plan:
 
     def _notes(self) -> list[str]:
         notes = [
-            f"Stage {stage.name[1:]} has no key, so each step computes all of it again."
+            f"Stage {stage.number} has no key, so each step computes all of it again."
             for stage in self.stages
             if isinstance(stage, Recompute) and not stage.key and not getattr(stage, "limit", None)
         ]
@@ -249,22 +279,20 @@ class Plan:
             notes.append("Retention drops state, so the result can differ from that of all records.")
         elif self.options.retention:
             notes.append("No stage uses the retention: it applies to state that is kept of streams, outside windows.")
-        if self.mixes_times:
-            notes.append("The result mixes partitions. After a backlog, a window on it may find many records late.")
         return notes
 
     def explain(self) -> list[tuple[str, str, str, str]]:
         """For each stage: its number, its rule, what it does, and what bounds its state."""
         return [
-            (stage.name[1:], stage.rule, stage.what, stage.bound() or "none") for stage in self.stages if stage.what
+            (str(stage.number), stage.rule, stage.what, stage.bound() or "none") for stage in self.stages if stage.what
         ]
 
-    def output(self) -> str:
+    def output(self, *, every_row: bool = False) -> str:
         """A subquery with what a step writes: the columns, `_key`, `_deleted`, `_timestamp` and `_partition`."""
         stage, record = self.result, self.result.record
-        items = [f"{id}::{type} AS {quote(name)}" for id, (name, type) in zip(self._ids, self.columns)]
-        if self._key is None:
-            items.append(f"{record.get('key', 'NULL::BLOB')} AS _key")
+        items = [f"{id}::{type} AS {quote(name)}" for id, (name, type) in zip(self.ids, self.columns)]
+        if self.key_ids is None:
+            items.append(f"{'NULL' if self._is_ksqldb else record.get('key', 'NULL')}::BLOB AS _key")
         else:
             named = [f"{quote(name)} := {value}" for name, value in zip(self._parts, self._key_values)]
             parts = listed(named or ["part1 := 'all'"])
@@ -276,14 +304,16 @@ class Plan:
         items.append(f"{record['partition'] if self.keeps_partitions else 'NULL::INTEGER'} AS _partition")
         if stage.is_table:
             rows = f"FROM {stage.delta()} WHERE _new"
-            if not stage.only_upserts:
-                on = same_key(self._key or [], "o", "n")
+            if every_row:
+                rows = f"SELECT *, true AS _new FROM {stage.rows()}"
+            elif not stage.only_upserts:
+                on = same_key(self.key_ids or [], "o", "n")
                 gone = f"FROM _changes AS o ANTI JOIN (FROM _changes WHERE _new) AS n ON {on}"
                 rows = (
                     f"WITH _changes AS (FROM {stage.delta()}) FROM _changes WHERE _new UNION ALL {gone} WHERE NOT _new"
                 )
             return f"(SELECT {listed(items)}, NOT _new AS _deleted FROM ({rows}))"
-        return f"(SELECT {listed(items)}, false AS _deleted FROM {stage.delta()} {self._order()})"
+        return f"(SELECT {listed(items)}, {self._empty} AS _deleted FROM {stage.delta()} {self._order()})"
 
     def _order(self) -> str:
         """Rows keep the order of their partition, and are otherwise in the order of time, for windows on the result."""

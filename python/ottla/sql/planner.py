@@ -12,7 +12,7 @@ from ottla.sql import syntax
 from ottla.sql.batch import WINDOWS, Lookup, source_name
 from ottla.sql.binder import Binder, Name, Scope
 from ottla.sql.builder import Builder
-from ottla.sql.model import Options
+from ottla.sql.model import GRACE, Options
 from ottla.sql.rules.source import Constant, Scan, Source
 from ottla.sql.rules.stage import Stage
 from ottla.sql.syntax import Node
@@ -145,7 +145,7 @@ class Planner:
             raise binder.refuse(f"a query may read streams and tables at most {SCANS_MAX} times; split it", table)
         if relation.name not in self._sources:
             grace = relation.grace if self._options.grace is None else self._options.grace
-            self._sources[relation.name] = Source(relation, grace)
+            self._sources[relation.name] = Source(relation, grace, 0 if binder.select.dialect == "ksqldb" else GRACE)
         source, own = self._sources[relation.name], dict(relation.columns)
         pseudo = dict(relation.pseudocolumns)
         # A table's key may be made of the record's position without the user's selecting it.
@@ -154,7 +154,7 @@ class Planner:
             column: binder.new_id(column, type, label=column if column in labelled else None)
             for column, type in source.types.items()
         }
-        return Scan(source, ids), [
+        return Scan(source, ids, by_offset=binder.select.by_offset), [
             Name("", column, syntax.column(ids[column]), column in own) for column in (*own, *pseudo)
         ]
 
@@ -258,6 +258,8 @@ class Planner:
         for item in node["select_list"]:
             if item["class"] == "STAR":
                 items += binder.expand(item, scope, aliases)
+            elif item.get("function_name") == "unnest" and (fields := binder.fields(syntax.arguments_of(item), scope)):
+                items += fields
             else:
                 name = item["alias"] or item.get("column_names", [""])[-1] or syntax.render(binder.db, item)
                 items.append((name, {**binder.resolve(item, scope, aliases), "alias": ""}))

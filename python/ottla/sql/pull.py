@@ -24,6 +24,7 @@ from ottla.sql.decoding import Decoder
 from ottla.sql.feed import Link
 from ottla.sql.model import KEY_BYTES, Relation
 from ottla.sql.rows import Rows, Store
+from ottla.sql.rules.source import ARRIVAL
 from ottla.sql.task import topic_settings
 
 COPIES_MAX = 16
@@ -39,13 +40,16 @@ def _check_cancellation() -> None:
         raise ClosedError(ErrorCode.CLOSED, "the pull query was cancelled")
 
 
-def warn_of_records(name: str, total: int, noun: str, first: str) -> None:
+def warn(text: str) -> None:
     """The warning names the line of the program that has called Ottla."""
     level, frame = 1, sys._getframe()
     while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith("ottla."):
         level, frame = level + 1, frame.f_back
-    text = f"the query leaves out {count(total, noun)} of {name}; the first: {printable(first)}"
     warnings.warn(text, RuntimeWarning, stacklevel=level)
+
+
+def warn_of_records(name: str, total: int, noun: str, first: str) -> None:
+    warn(f"the query leaves out {count(total, noun)} of {name}; the first: {printable(first)}")
 
 
 @dataclasses.dataclass
@@ -92,6 +96,7 @@ class Puller:
         reads: Sequence[tuple[Relation, Sequence[str]]],
         parameters: Any = None,
         last: int | None = None,
+        by_offset: bool = False,
     ) -> Rows:
         """Runs a SELECT on these columns of these relations. `last` reads only so many offsets of a stream's ends."""
         with self._lock:
@@ -99,7 +104,7 @@ class Puller:
                 self._running = cancellation.get(), db
                 _check_cancellation()
                 for relation, columns in reads:
-                    self._load(db, relation, columns, last)
+                    self._load(db, relation, columns, last, by_offset)
                 return self._store.rows(db, select, parameters)
             finally:
                 self._running = None
@@ -113,7 +118,9 @@ class Puller:
         table = self._copies.pop(copied).table
         self._store.unused += [table, f"{table}_bad"]
 
-    def _load(self, db: database.Connection, relation: Relation, columns: Sequence[str], last: int | None) -> None:
+    def _load(
+        self, db: database.Connection, relation: Relation, columns: Sequence[str], last: int | None, by_offset: bool
+    ) -> None:
         """Creates a view with the name of the relation, in the order in which a continuous query breaks ties."""
         if relation.kind == "table":
             every = (*(name for name, _ in (*relation.columns, *relation.pseudocolumns)), KEY_BYTES)
@@ -133,7 +140,7 @@ class Puller:
             for batch in self._batches(db, relation, columns, starts, ends, table):
                 db.execute(f"INSERT INTO {table} FROM {batch} WHERE _problem IS NULL")
         selected = ", ".join(map(quote, columns)) or "_offset"
-        order = f"ORDER BY {_time(relation)}, _partition, _offset" if columns else ""
+        order = f"ORDER BY {ARRIVAL if by_offset else _time(relation)}, _partition, _offset" if columns else ""
         db.execute(
             f"CREATE TEMP VIEW {quote(relation.name)} AS SELECT {selected} FROM {rows} WHERE NOT _deleted {order}"
         )

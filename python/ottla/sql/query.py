@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from ottla._clock import monotonic
-from ottla._display import ROWS_MAX, Displayable, Grid, Page
+from ottla._display import ROWS_MAX, Displayable, Grid, Page, count
 from ottla._error_codes import ErrorCode
 from ottla.errors import ClosedError, Error, SqlError
 from ottla.sql import database, worker
@@ -30,6 +30,7 @@ from ottla.sql.pipeline import Paused
 from ottla.sql.plan import Plan
 from ottla.sql.pull import warn_of_records
 from ottla.sql.rows import Arrow, Message, Row, Rows, Store
+from ottla.sql.task import dead_letter_topic
 
 if TYPE_CHECKING:
     from ottla.sql.flink import Job
@@ -60,6 +61,7 @@ class Status(Displayable):
     late          how many it has sent to the topic NAME_dead_letters, because they were late
     bad           how many it has sent there for another reason
     state_size    the size of its state in bytes
+    warning       says that its result lacks late or bad records, or None
 
     >>> _ = kafka.sql("CREATE STREAM orders (id BIGINT); INSERT INTO orders VALUES (1), (2)")
     >>> status = kafka.sql("CREATE STREAM copied AS SELECT * FROM orders", run=False).status()
@@ -78,22 +80,26 @@ class Status(Displayable):
     late: int
     bad: int
     state_size: int
+    warning: str | None
 
     def _page(self) -> Page:
         rows = [[name, str(value)] for name, value in vars(self).items() if value not in (None, "")]
         return Page(self._summary(), [Grid(["status", "value"], rows)])
 
     def _summary(self) -> str:
-        counts = [f"{count} {what}" for what, count in (("late", self.late), ("bad", self.bad)) if count]
-        return "; ".join(
-            filter(None, [", ".join([self.state, f"lag {self.lag}", *counts]), self.reason, self.waits_for])
-        )
+        return "; ".join(filter(None, [f"{self.state}, lag {self.lag}", self.warning, self.reason, self.waits_for]))
+
+
+def dead_letters_text(query: Definition, late: int, bad: int) -> str | None:
+    counts = " and ".join(count(total, f"{kind} record") for kind, total in (("late", late), ("bad", bad)) if total)
+    return f"its result lacks {counts}; see topic {dead_letter_topic(query)}" if counts else None
 
 
 def status_of(session: Session, definition: Definition) -> Status:
     """As the catalog was last read."""
     found = worker.status(session.link, session.catalog, definition, session.local)
-    fields = {field.name: getattr(found, field.name) for field in dataclasses.fields(Status)}
+    known = {**vars(found), "warning": dead_letters_text(definition, found.late, found.bad)}
+    fields = {field.name: known[field.name] for field in dataclasses.fields(Status)}
     if found.watermark is not None:
         earliest, latest = ((bound - _EPOCH) // bound.resolution for bound in (_EPOCH.min, _EPOCH.max))
         fields["watermark"] = _EPOCH + datetime.timedelta(microseconds=min(max(found.watermark, earliest), latest))
@@ -127,17 +133,19 @@ class Query(Displayable):
         self._session.catalog.refresh()
         current = self._session.catalog.current(self._definition)
         if current is None:
-            raise Error(ErrorCode.INVALID_STATE, f"query {self.name} was dropped or replaced")
+            raise Error(ErrorCode.INVALID_STATE, f"query {self.name} was dropped")
         return current
 
     def wait(self, timeout: float | None = 60) -> None:
         """Waits until all that was sent before is in the result, also through the queries that this one reads.
 
         A window that no later record has closed stays open. Raises a TimedOutError, and an Error if it is paused.
+        New late or bad records of these queries give a RuntimeWarning.
         """
         session = self._session
         session.flush()
-        worker.wait(session.link, session.catalog, self._definition, timeout, session.local)
+        chain = worker.wait(session.link, session.catalog, self._definition, timeout, session.local)
+        session.warn_of_dead_letters(chain)
         for watch in list(session.watches.values()):
             watch.redraw()
 
@@ -174,8 +182,10 @@ class Query(Displayable):
         self._session.flush()
         return self._select("")
 
-    def _select(self, rest: str, parameters: Any = None, last: int | None = None) -> Rows:
+    def _select(self, rest: str, parameters: Any = None, last: int | None = None, *, warns: bool = True) -> Rows:
         relation = self._current().relation
+        if warns:
+            self._session.warn_of_gaps([relation])
         with self._session.store.cursor() as db:
             reads = [(relation, [name for name, _ in relation.columns])]
             return self._session.puller.run(db, f"FROM {quote(relation.name)} {rest}", reads, parameters, last)
@@ -233,10 +243,10 @@ class Query(Displayable):
     def _rows_page(self) -> Page:
         relation = self._definition.relation
         if relation.kind == "table":
-            rows = self._select(f"ORDER BY {', '.join(map(quote, relation.key))}" if relation.key else "")
+            rows = self._select(f"ORDER BY {', '.join(map(quote, relation.key))}" if relation.key else "", warns=False)
         else:  # a transaction's marker has an offset, too
             newest = f"OFFSET (SELECT greatest(0, count(*) - {ROWS_MAX}) FROM {quote(relation.name)})"
-            rows = self._select(newest, last=2 * ROWS_MAX)
+            rows = self._select(newest, last=2 * ROWS_MAX, warns=False)
         status = status_of(self._session, self._definition)
         return Page(f"{relation.kind.capitalize()} {relation.name}: {status._summary()}", rows._page().grids)
 
@@ -349,6 +359,7 @@ class Pump(Background):
         self.queue: queue.Queue[Any] = queue.Queue(_BATCHES_AHEAD_MAX)
         self._connection, self._plan, self._offsets, self._ends = session.link, plan, offsets, ends
         self._store: Store = session.store
+        self._catalog = session.catalog
         self.notify: Callable[[], None] = lambda: None  # the queue has more, or the thread ends
         self._left = math.inf if limit is None else limit
         self.columns = [name for name, _ in plan.columns]
@@ -359,7 +370,7 @@ class Pump(Background):
     def run(self) -> None:
         try:
             with Link(self._connection, self.stopping) as link, self._store.cursor() as db:
-                with Feed(link, self._plan, self._offsets, self._portable) as feed:
+                with Feed(link, self._catalog, self._plan, self._offsets, self._portable) as feed:
                     self._follow(feed, db)
             self._put(None)
         except Paused as reason:

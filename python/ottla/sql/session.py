@@ -10,34 +10,32 @@ import functools
 import os
 import re
 import threading
-import time
 import weakref
 import zlib
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Union
 
 import duckdb
 
 from ottla._base_connection import BaseConnection
-from ottla._clock import monotonic
 from ottla._error_codes import ErrorCode
 from ottla._sync import run_blocking
-from ottla.errors import ClosedError, Error, SqlError
-from ottla.sql import database, dialect, formats, insert, options, syntax, tokens, worker
+from ottla.errors import ClosedError, SqlError
+from ottla.sql import database, dialect, formats, insert, json_values, options, replacing, syntax, tokens, worker
 from ottla.sql.batch import batch_query
+from ottla.sql.builder import backlog_note
 from ottla.sql.catalog import TASKS_MAX, TOPIC, Catalog, Definition
 from ottla.sql.discovery import discover, latest_schema
 from ottla.sql.feed import ANY_TIMESTAMP, Link, first_offsets
-from ottla.sql.model import Options, Relation, Select
+from ottla.sql.model import REGISTRY_FORMATS, Column, Dialect, Options, Relation, Select
 from ottla.sql.plan import Plan, plan_query
-from ottla.sql.pull import Puller
-from ottla.sql.query import Changes, Message, Pump, Query, Rows, Watch, status_of
+from ottla.sql.pull import Puller, warn
+from ottla.sql.query import Changes, Message, Pump, Query, Rows, Watch, dead_letters_text, status_of
 from ottla.sql.rows import Arrow, Store
 from ottla.sql.task import dead_letter_topic, topic_settings
 
 Result = Union[Rows, Query, Changes, Message]
 
-_LOCK_SECONDS = 15  # how long OR REPLACE keeps other statements from a name; a later one fences it
 _ATTEMPTS_MAX = 10  # of a CREATE while others change the same name
 
 
@@ -61,7 +59,8 @@ class Session:
         self.local: worker.LocalWorker | None = None
         self.watches: dict[str, Watch] = {}
         self._pumps: weakref.WeakSet[Pump] = weakref.WeakSet()
-        self._defaults = Options()
+        self._settings: dict[str, Any] = {}  # what SET has said
+        self._told: dict[str, int] = {}  # by the id of a query: its dead letters that a warning has named
         self._lock = threading.Lock()
 
     def close(self) -> None:
@@ -85,6 +84,17 @@ class Session:
     def __exit__(self, *_: object) -> None:
         self.close()
 
+    @property
+    def chosen_dialect(self) -> Dialect:
+        found: Dialect = self._settings.get("dialect") or "duckdb"
+        return found
+
+    @property
+    def _defaults(self) -> Options:
+        return Options(
+            self._settings.get("auto.offset.reset") or ("latest" if self.chosen_dialect == "ksqldb" else "earliest")
+        )
+
     def flush(self) -> None:
         if self._closing.is_set():
             raise ClosedError(ErrorCode.CLOSED, "the connection was closed", fatal=True)
@@ -107,14 +117,20 @@ class Session:
         """
         if not isinstance(text, str):
             raise TypeError(f"text: expects statements of SQL, not {type(text).__name__}")
-        statements = dialect.parse(text)
+        statements = dialect.parse(text, self.chosen_dialect)
         for statement in statements[:-1]:
-            if isinstance(statement, dialect.Query) and statement.emit:
+            if isinstance(statement, dialect.Print) or (isinstance(statement, dialect.Query) and statement.emit):
                 raise SqlError("a push query must be the last statement", text, text.find(statement.text))
         result: Result = Message("There is no statement")
         for statement in statements:
             self.flush()
             self.catalog.refresh()
+            if not self._settings.get("dialect") and (meaning := dialect.looks_like_ksqldb(statement)):
+                warn(
+                    f"this statement has ksqlDB's syntax, but DuckDB's meaning: {meaning}. SET dialect = "
+                    "'ksqldb' gives "
+                    "ksqlDB's meaning, and SET dialect = 'duckdb' ends this warning"
+                )
             result = self._execute(statement, run, _Names(self, variables or {}))
         return result
 
@@ -135,16 +151,56 @@ class Session:
             return self._explain(statement, names)
         if isinstance(statement, dialect.Control):
             return self._control(statement)
+        if isinstance(statement, dialect.Print):
+            return self._print(statement, names)
         assert isinstance(statement, dialect.Set)
-        self._defaults = dataclasses.replace(self._defaults, start=statement.start)
-        return Message(f"Later queries start at the {statement.start} offset")
+        if statement.name not in ("dialect", "auto.offset.reset"):
+            return Message(f"{statement.name} tunes ksqlDB, and has no effect here")
+        self._settings[statement.name] = statement.value
+        return Message(
+            f"Later queries have the dialect {self.chosen_dialect}, and start at the {self._defaults.start} offset"
+        )
+
+    # --- Warnings
+
+    def warn_of_dead_letters(self, queries: Iterable[Definition]) -> None:
+        """Once for each time that a query has more."""
+        for query in queries:
+            tasks = worker.task_statuses(self.catalog, query, self.local)
+            late, bad = sum(task.late for task in tasks), sum(task.bad for task in tasks)
+            if late + bad > self._told.get(query.id, 0):
+                self._told[query.id] = late + bad
+                warn(f"query {query.name}: {dead_letters_text(query, late, bad)}")
+
+    def warn_of_gaps(self, relations: Iterable[Relation]) -> None:
+        """Of what these lack, because a query that leads to them is not running, or has left records out."""
+        queries = list(worker.leading_to(self.catalog, {relation.topic for relation in relations}, set()))
+        self.warn_of_dead_letters(queries)
+        for query in queries:
+            states = {task.state for task in worker.task_statuses(self.catalog, query, self.local)}
+            if (query.paused or states & {"stopped", "paused"}) and (status := status_of(self, query)).lag:
+                cause = status.reason or f"say RESUME {_name(query.name)}"
+                warn(
+                    f"the rows are not up to date: query {query.name} is {status.state}, with a lag of "
+                    f"{status.lag}: {cause}"
+                )
+
+    def _warn_of_backlog(self, query: Definition) -> None:
+        plan = query.plan()
+        tables = " and ".join(source.relation.name for source in plan.sources if source.lookup)
+        for stream in (source.relation for source in plan.sources if tables and not source.lookup):
+            firsts = first_offsets(self.link, [stream], query.starts)
+            if any(end > firsts.get((stream.name, at), 0) for at, end in self.link.ends(stream.topic).items()):
+                return warn(f"query {query.name}: {backlog_note(stream.name, tables)}")
 
     # --- Pull and push queries
 
     def _pull(self, select: Select, names: _Names) -> Rows:
         try:
             with self.errors(select), self.store.cursor() as db:
-                return self.puller.run(db, *names.batch_query(db, select))
+                sql, reads = names.batch_query(db, select)
+                self.warn_of_gaps(relation for relation, _ in reads)
+                return self.puller.run(db, sql, reads, by_offset=select.by_offset)
         except SqlError as error:
             if not (unknown := re.match("Table with name (.+) does not exist", error.reason)):
                 raise
@@ -154,12 +210,36 @@ class Session:
             reason = f"there is no stream, table, topic or data frame {unknown[1]}"
             raise SqlError(reason + (f"; did you mean {close[0]}?" if close else ""), *error.args[1:]) from None
 
+    def _print(self, statement: dialect.Print, names: _Names) -> Changes:
+        """A value that has a schema is shown as JSON, and any other as its text or its bytes."""
+        if (topic := names.topic(statement.topic)) is None:
+            raise _error(
+                f"there is no topic {statement.topic}; SHOW TOPICS lists the topics", statement, statement.topic
+            )
+        relation = Relation("t", "stream", topic, (Column("value", "BLOB"),), value_format="kafka")
+        value = "coalesce(try(decode(value)), value::VARCHAR)"
+        with contextlib.suppress(SqlError):  # nothing tells its columns
+            if (found := discover(self.link, topic)).value_format in REGISTRY_FORMATS:
+                relation = dataclasses.replace(found, name="t", kind="stream", dialect="duckdb")
+                value = json_values.write_object(
+                    [(name, json_values.write(type, database.quote(name), "json")) for name, type in found.columns]
+                )
+        items = (
+            f'rowtime, rowkey::VARCHAR AS "key", {value} AS "value", rowpartition AS "partition", rowoffset AS "offset"'
+        )
+        select = Select(f"SELECT {items} FROM t WHERE rowoffset % {statement.interval} = 0", emit="changes")
+        start = Options("earliest" if statement.from_beginning else "latest")
+        return self._changes(plan_query(select, lambda name: relation, start), statement.limit)
+
     def _push(self, query: dialect.Query, names: _Names) -> Changes:
-        plan = plan_query(query.select(names), names, query.options(self._defaults), None)
+        return self._changes(plan_query(query.select(names), names, query.options(self._defaults), None), query.limit)
+
+    def _changes(self, plan: Plan, limit: int | None) -> Changes:
         sources = [source.relation for source in plan.sources]
+        self.warn_of_gaps(sources)
         offsets = first_offsets(self.link, sources, self._starts(plan))
         ends = {(source.name, at): end for source in sources for at, end in self.link.ends(source.topic).items()}
-        pump = Pump(self, plan, offsets, {key: ends[key] for key in offsets}, query.limit)
+        pump = Pump(self, plan, offsets, {key: ends[key] for key in offsets}, limit)
         self._pumps.add(pump)
         return Changes(pump)
 
@@ -188,14 +268,55 @@ class Session:
 
     def _create(self, statement: dialect.Create, run: bool) -> Result:
         def define(old: Definition | None, names: _Names) -> Definition:
-            if old is None or (statement.replace and (old.locked_until or not _is_same(old.text, statement.text))):
-                return self._definition(statement, names)
-            if statement.replace or statement.if_not_exists:
-                return old
-            reason = f"{old.relation.kind} {old.name} exists already; say CREATE OR REPLACE, or DROP it first"
-            raise _error(reason, statement, statement.name)
+            if old is not None and not statement.replace:
+                if statement.if_not_exists:
+                    return old
+                reason = f"{old.relation.kind} {old.name} exists already; say CREATE OR REPLACE, or DROP it first"
+                raise _error(reason, statement, statement.name)
+            new = self._definition(statement, names)
+            if old is not None and old.is_query and statement.query is not None:
+                return self._revision(old, new, has_start="start" in statement.query.given)
+            return (
+                old
+                if old and (old.relation, old.read_only, old.select) == (new.relation, new.read_only, new.select)
+                else new
+            )
 
-        return self._define(statement.name, define, run, statement.partitions, statement.replicas)
+        given = functools.partial(self._definition, statement)
+        return self._define(statement.name, define, given, run, statement.partitions, statement.replicas)
+
+    def _revision(self, old: Definition, new: Definition, *, has_start: bool) -> Definition:
+        """The query that goes on from where the old one is. It is that one if both mean the same."""
+        start = new.options.start if has_start else old.options.start
+        new = dataclasses.replace(
+            new, id=old.id, starts=old.starts, options=dataclasses.replace(new.options, start=start)
+        )
+        if (old.relation, old.sources, old.options) == (new.relation, new.sources, new.options) and self._means(
+            old, new
+        ):
+            return old
+        reason = replacing.obstacle(old.plan(), new.plan()) or replacing.unreadable(old.relation, new.relation)
+        if reason := reason or ("it has another start" if start != old.options.start else None):
+            bounds = {source.name: run_blocking(self.link._offset_bounds(source.topic)) for source in old.sources}
+            lost = " and ".join(name for name, found in bounds.items() if any(found.starts.values()))
+            raise SqlError(
+                f"{old.name} cannot go on from where it is, because {reason}. To delete its rows and compute "
+                "them anew, "
+                f"first say {_ending([old])} DELETE TOPIC" + f". The oldest records of {lost} are gone" * bool(lost)
+            )
+        return dataclasses.replace(new, revision=old.revision + 1)
+
+    def _means(self, stored: Definition, given: Definition) -> bool:
+        """Whether a query of the catalog reads, computes and writes what this program has said."""
+        if stored.select is None or given.select is None or len(stored.sources) != len(given.sources):
+            return False
+        with self.store.cursor() as db:
+            first, second = (
+                dataclasses.replace(it, sql=syntax.render(db, syntax.parse(db, it.sql)), rewritten=False)
+                for it in (stored.select, given.select)
+            )
+        pairs = zip((given.relation, *given.sources), (stored.relation, *stored.sources))
+        return first == second and all(replacing.extends(*pair) for pair in pairs)
 
     def _definition(self, statement: dialect.Create, names: _Names) -> Definition:
         if statement.query is None:
@@ -212,7 +333,12 @@ class Session:
             plan = plan_query(select, names, statement.query.options(self._defaults), statement.kind)
             found = Relation(statement.name, statement.kind, statement.topic, plan.columns, plan.key, plan.timestamp)
             found = dataclasses.replace(found, lost_time=None if "timestamp" in statement.given else plan.lost_time)
-            if plan.sources[0].relation.value_format == "avro":
+            first = plan.sources[0].relation
+            if select.dialect == "ksqldb":  # the result has the formats of its first source
+                kept = {name: getattr(first, name) for name in ("value_format", "value_delimiter", "key_delimiter")}
+                key_format = "kafka" if first.key_format == "none" else first.key_format
+                found = dataclasses.replace(found, key_format=key_format, window=select.window, **kept)
+            elif first.value_format == "avro":
                 found = dataclasses.replace(found, value_format="avro")
             definition = self._query(statement.name, statement.text, statement.relation(found), select, plan)
         formats.check(definition.relation, writes=definition.is_query or not statement.discovers)
@@ -220,7 +346,9 @@ class Session:
 
     def _query(self, name: str, text: str, relation: Relation, select: Select, plan: Plan) -> Definition:
         sources = tuple(self._with_version(source.relation) for source in plan.sources)
-        return Definition(name, text, relation, select, sources, plan.options, self._starts(plan))
+        has_watermark = plan.lag is not None and relation.timestamp == plan.timestamp
+        starts = self._starts(plan)
+        return Definition(name, text, relation, select, sources, plan.options, starts, has_watermark, plan.delays)
 
     def _with_version(self, source: Relation) -> Relation:
         if source.value_format != "avro":
@@ -232,13 +360,17 @@ class Session:
         self,
         name: str,
         define: Callable[[Definition | None, _Names], Definition],
+        given: Callable[[_Names], Definition],
         run: bool,
         partitions: int | None = None,
         replicas: int | None = None,
     ) -> Result:
-        """Stores what `define` returns for the present definition. It starts again if another process changes that."""
+        """Stores what `define` returns for the present definition. It starts again if another process changes that.
+
+        given   makes what the statement says. This program lends its credentials to no other query
+        """
         for attempt in range(_ATTEMPTS_MAX):
-            old = self._unlocked(name)
+            old = self.catalog.get(name)
             try:
                 new = define(old, _Names(self, {}))
                 if new is not old:
@@ -251,16 +383,19 @@ class Session:
         if not new.is_query:
             kind = new.relation.kind
             return Message(f"Created {kind} {name}" if new is not old else f"{kind.capitalize()} {name} exists already")
-        if run:
+        is_own = new is not old
+        with contextlib.suppress(SqlError, duckdb.Error):
+            is_own = is_own or (run and self._means(new, given(_Names(self, {}))))
+        if run and is_own:
             self._run(new, is_new=new is not old)
+        elif run:
+            warn(
+                f"query {name} exists with another definition, so this program does not run it; see EXPLAIN "
+                f"{_name(name)}"
+            )
+        if new is not old and not new.revision:
+            self._warn_of_backlog(new)
         return Query(self, new)
-
-    def _unlocked(self, name: str) -> Definition | None:
-        deadline = monotonic() + _LOCK_SECONDS
-        while (found := self.catalog.get(name)) and found.locked_until > time.time() and monotonic() < deadline:
-            run_blocking(self.link._sleep(0.05))
-            self.catalog.refresh()
-        return found
 
     def _run(self, definition: Definition, *, is_new: bool) -> None:
         """A query that exists stays with the workers. If another program runs it, this one takes over after it."""
@@ -296,30 +431,16 @@ class Session:
         checked()
         if new.is_query:
             formats.Codec(self.link, new.relation).check_subjects()
-        self._create_topic(new, old, partitions, replicas)
+        self._create_topic(new, partitions, replicas)
         if not new.is_query:
             return self._remove(new.name, old, checked)
+        if new.revision:
+            return self._stop_and_change(new.name, old, checked)
         with contextlib.ExitStack() as undo:
-            if old is not None and old.is_query:  # this deletes results, which must not be those of a successor
-                locked = dataclasses.replace(old, locked_until=time.time() + _LOCK_SECONDS)
-                self._change(new.name, old, lambda: locked)
-                undo.callback(self._unlock, locked)
-                old = locked
             undo.callback(self._forget_unless_stored, new)
-            worker.prepare(self.link, self.catalog, new, old, self.local)
-            if old is not None and _recomputes_stream(new, old):
-                self._truncate(new, old)
+            worker.prepare(self.link, new)
             self._change(new.name, old, checked)
             undo.pop_all()
-
-    def _unlock(self, locked: Definition) -> None:
-        def decide() -> Definition | None:
-            found = self.catalog.get(locked.name)
-            if found is None or _version(found) != _version(locked):
-                return found
-            return dataclasses.replace(found, locked_until=1 if found.paused else 0)  # its state may be gone
-
-        self.catalog.change(locked.name, decide)
 
     def _forget_unless_stored(self, new: Definition) -> None:
         self.catalog.change(new.name, lambda: self.catalog.get(new.name))  # ends a commit of unknown outcome
@@ -334,17 +455,19 @@ class Session:
         )
         if topic.startswith((TOPIC, "__")) and not new.read_only:
             raise SqlError(f"topic {topic} is internal; choose another name, or WITH (kafka_topic = '...')")
-        if old is not None and (users := self._users(old.relation, of_topic=_recomputes_stream(new, old))):
-            extended = dataclasses.replace(new.relation, columns=new.relation.columns[: len(old.relation.columns)])
-            if extended != old.relation or _recomputes_stream(new, old):
-                raise SqlError(f"{old.name} cannot be replaced like this while it is in use; first {_ending(users)}")
+        if (
+            old is not None
+            and (users := self._users(old.relation))
+            and not replacing.extends(new.relation, old.relation)
+        ):
+            raise SqlError(f"{old.name} cannot be replaced like this while it is in use; first {_ending(users)}")
         if not new.is_query:
             return
         if new.options.tasks > TASKS_MAX:
             raise SqlError(f"a query has at most {TASKS_MAX} tasks, not {new.options.tasks}")
         for used in (*new.sources, *[new.relation] * new.is_insert):
             found = self.catalog.get(used.name)
-            if found is not None and (found.relation != used or found.locked_until > time.time()) and found != old:
+            if found is not None and found.relation != used and found != old:
                 raise SqlError(f"another statement has changed {used.name} meanwhile")
         writers = [other for other in others if other.is_query and other.relation.topic == topic]
         if writers and not new.is_insert:
@@ -371,9 +494,7 @@ class Session:
             )
         ]
 
-    def _create_topic(
-        self, new: Definition, old: Definition | None, partitions: int | None, replicas: int | None
-    ) -> None:
+    def _create_topic(self, new: Definition, partitions: int | None, replicas: int | None) -> None:
         """Creates the topic, or checks the one that exists."""
         topic, is_table = new.relation.topic, new.relation.kind == "table"
         if topic not in self.link.topics(internal=True):
@@ -391,33 +512,13 @@ class Session:
         named = [definition for definition in self.catalog.definitions() if definition.relation.topic == topic]
         drop = _ending(sorted(named, key=lambda definition: not definition.is_insert)) or f"DROP STREAM {_name(topic)}"
         instead = f"choose another name or kafka_topic, or delete it: {drop} DELETE TOPIC"
-        if old is None or not old.is_query or old.relation.topic != topic:
-            if starts != ends:
-                raise SqlError(f"topic {topic} has records that this query has not written; {instead}")
-        elif old.relation.kind != new.relation.kind:
-            raise SqlError(f"{old.name} is a {old.relation.kind}; first {_ending([old])} DELETE TOPIC")
-        elif _recomputes_stream(new, old) and starts != ends:
-            read_from = {} if old.options.start == "latest" else old.starts  # it may have kept a former query's rows
-            for source in old.sources:
-                first = run_blocking(self.link._offset_bounds(source.topic)).starts
-                if any(start > read_from.get(source.name, {}).get(at, 0) for at, start in first.items()):
-                    raise SqlError(
-                        f"{old.name} may have rows of records that topic {source.topic} no longer has. To keep its "
-                        f"rows, say WITH (start = 'latest'); to compute all anew, first {_ending([old])} DELETE TOPIC"
-                    )
+        if not new.revision and starts != ends:
+            raise SqlError(f"topic {topic} has records that this query has not written; {instead}")
         policy = topic_settings(self.link, topic).get("cleanup.policy")
         if policy is not None and ("compact" in policy) != is_table:
             raise SqlError(
                 f"topic {topic} has cleanup.policy={policy}, so a {new.relation.kind} would lose rows; {instead}"
             )
-
-    def _truncate(self, new: Definition, locked: Definition) -> None:
-        """Nothing fences DeleteRecords. So it names ends that the topic had before any successor could write."""
-        topic = new.relation.topic
-        ends = worker.latest_offsets(self.link, topic, isolation_level=0)
-        self._change(new.name, locked, lambda: self.catalog.get(new.name))
-        self._check(new, locked)
-        self.link.admin.run("delete_records", {"topic": topic, "offsets": ends})
 
     # --- INSERT
 
@@ -431,7 +532,8 @@ class Session:
                 sql, reads = names.batch_query(db, select)
                 if reads or select.emit:
                     name = f"insert_{relation.name}_{zlib.crc32(' '.join(_words(statement.text)).encode()):08x}"
-                    return self._define(name, lambda old, _: old or self._inserting(name, statement, names), run)
+                    given = functools.partial(self._inserting, name, statement)
+                    return self._define(name, lambda old, names: old or given(names), given, run)
                 selects = [f"SELECT row_number() OVER (), * FROM ({sql}\n)"]
             columns = insert.targets(relation, statement.columns, statement.text)
             sent = formats.Codec(self.link, relation).send(
@@ -470,7 +572,7 @@ class Session:
     # --- DROP, PAUSE, RESUME and TERMINATE
 
     def _drop(self, statement: dialect.Drop, names: _Names) -> Message:
-        name, old = statement.name, self._unlocked(statement.name)
+        name, old = statement.name, self.catalog.get(statement.name)
         if old is not None:
             relation = old.relation
             if old.is_insert or relation.kind != statement.kind:
@@ -506,6 +608,11 @@ class Session:
 
     def _remove(self, name: str, old: Definition | None, decide: Callable[[], Definition | None]) -> None:
         """Leaves a declaration or nothing. A query stops first, or it would create its deleted topics again."""
+        self._stop_and_change(name, old, decide)
+        if old is not None and old.is_query:
+            worker.forget(self.link, old)
+
+    def _stop_and_change(self, name: str, old: Definition | None, decide: Callable[[], Definition | None]) -> None:
         if old is None or not old.is_query:
             return self._change(name, old, decide)
         worker.pause(self.link, self.catalog, old, self.local)
@@ -515,7 +622,6 @@ class Session:
             if _version(self.catalog.get(name)) == _version(old):
                 self.catalog.set_paused(old, old.paused)
             raise
-        worker.forget(self.link, old)
 
     def _named_query(self, statement: dialect.Statement, name: str) -> Definition:
         found = self.catalog.get(name)
@@ -535,8 +641,6 @@ class Session:
         return Message(f"{statement.action.capitalize()}d {', '.join(query.name for query in queries) or 'no query'}")
 
     def control(self, action: str, definition: Definition) -> None:
-        if definition.locked_until > time.time():
-            raise Error(ErrorCode.INVALID_STATE, f"another statement is replacing {definition.name}")
         if action == "pause":
             worker.pause(self.link, self.catalog, definition, self.local)
         elif action == "resume":
@@ -566,7 +670,7 @@ class Session:
         elif statement.what == "queries":
             columns = (
                 "name, topic, state, worker, lag BIGINT, watermark TIMESTAMP, records_in BIGINT, records_out BIGINT, "
-                "late BIGINT, bad BIGINT, state_size BIGINT, reason, waits_for"
+                "late BIGINT, bad BIGINT, state_size BIGINT, reason, waits_for, warning"
             )
             fields = [column.split()[0] for column in columns.split(", ")[2:]]
             statuses = [(definition, status_of(self, definition)) for definition in definitions if definition.is_query]
@@ -710,25 +814,9 @@ def _one_line(sql: str) -> str:
     return "".join(" " * bool(token.gap) + token.text for token in tokens.scan(sql)).strip()
 
 
-def _is_same(old: str, new: str) -> bool:
-    """Whether two CREATEs differ only in white space, comments, OR REPLACE and IF NOT EXISTS."""
-
-    def rest(text: str) -> list[str]:
-        words = _words(text)
-        head = ("CREATE", "OR", "REPLACE", "IF", "NOT", "EXISTS")
-        return [word for at, word in enumerate(words) if at > 5 or word.upper() not in head]
-
-    return rest(old) == rest(new)
-
-
-def _version(definition: Definition | None) -> tuple[str, float] | None:
-    return None if definition is None else (definition.id, definition.locked_until)
-
-
-def _recomputes_stream(new: Definition, old: Definition) -> bool:
-    """Whether OR REPLACE deletes the records of a stream, because the new query would write their rows again."""
-    is_same_stream = old.relation.kind == "stream" and old.relation.topic == new.relation.topic
-    return old.is_query and new.is_query and is_same_stream and new.options.start != "latest"
+def _version(definition: Definition | None) -> tuple[str, str, int] | None:
+    """Two statements may make the same revision of a query, but not with the same text."""
+    return None if definition is None else (definition.id, definition.text, definition.revision)
 
 
 def _name(name: str) -> str:

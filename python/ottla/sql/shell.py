@@ -19,7 +19,7 @@ from ottla._sql_command import complain
 from ottla.connection import Connection
 from ottla.errors import Error, SqlError
 from ottla.sql import dialect, json_values, options, tokens, worker
-from ottla.sql.database import concrete, quote
+from ottla.sql.database import concrete, literal, quote
 from ottla.sql.model import PSEUDOCOLUMNS
 from ottla.sql.query import Changes, Query, Rows
 from ottla.sql.session import Session, _Names
@@ -42,16 +42,18 @@ End each statement with a semicolon. Tab completes, Ctrl-C ends a query, and Ctr
 
 
 class Shell:
-    def __init__(self, connection: Connection, *, as_json: bool) -> None:
+    def __init__(self, connection: Connection, *, as_json: bool, dialect: str | None = None) -> None:
         self._connection = connection
         self._session: Session = connection._sql_session()
         self._as_json = as_json
         self._has_prompt = False
+        if dialect is not None:
+            self._session.execute(f"SET dialect = {literal(dialect)}")
 
     def execute(self, text: str, line: int = 1) -> None:
         """Executes statements until one fails. The text begins in this line of its script."""
         try:
-            statements = dialect.parse(text)
+            statements = dialect.parse(text, self._session.chosen_dialect)
         except SqlError as error:
             raise _moved(error, text, 0, line) from None
         for statement, (start, _) in zip(statements, tokens.statements(text)):
@@ -60,6 +62,7 @@ class Shell:
             except SqlError as error:
                 is_placed = error.position is not None and error.args[1] == statement.text
                 raise (_moved(error, text, start, line) if is_placed else error) from None
+            self._session.warn_of_dead_letters(it for it in self._session.catalog.definitions() if it.is_query)
 
     def read(self, lines: Iterable[str]) -> None:
         """Executes each statement as soon as it has come. The last one needs no semicolon."""
@@ -108,7 +111,7 @@ class Shell:
 
     def _who_runs(self, query: Query) -> str:
         status, local = query.status(), self._session.local
-        if status.state != "paused" and local is not None and query._definition.id in local._chosen:
+        if status.state != "paused" and local is not None and local.has_chosen(query._current()):
             return f"Query {query.name} runs in this shell until it ends. Then it needs a worker: ottla sql --serve"
         if status.state == "stopped":  # workers take a moment to find a new query
             if self._connection.group(worker.WORKERS).members():

@@ -26,7 +26,7 @@ from ottla.sql.catalog import TOPIC, Definition
 from ottla.sql.feed import Link, Offsets
 from ottla.sql.pipeline import Paused
 
-_VERSION = 1
+_VERSION = 2
 _PIECE_SIZE = 900_000
 _TRANSACTION_PIECES_MAX = 32  # so that a snapshot of any size stays within transaction.timeout.ms
 _SETTINGS: dict[str, str | int] = {
@@ -66,18 +66,19 @@ class Entry:
     offsets: Offsets  # the next ones; of a step, only those that have moved or are new
     totals: dict[str, int] = dataclasses.field(default_factory=dict)  # the counters of the status
     counts: dict[str, int] = dataclasses.field(default_factory=dict)  # of a step: its records, by source
-    lifts: Offsets = dataclasses.field(default_factory=dict)
+    watermark: int = 0  # of a step: that of the query after it
+    has_late: bool = False  # of a step: some of its records were late
     skipped: list[Any] = dataclasses.field(default_factory=list)
     copies: dict[str, str] = dataclasses.field(default_factory=dict)  # of a step: the file with a source's records
     topics: dict[str, str] = dataclasses.field(default_factory=dict)  # of a snapshot: the id of each topic
     partition_counts: dict[str, int] = dataclasses.field(default_factory=dict)  # of a snapshot: at CREATE, by source
+    definition: str = ""  # of a snapshot: the JSON of the revision that the following steps have run
     state: Any = None  # of a snapshot: what the pipeline has saved besides its files
     files: dict[str, int] = dataclasses.field(default_factory=dict)
 
     def to_json(self) -> bytes:
         fields = {name: value for name, value in vars(self).items() if value or name == "state"}
-        for name in ("offsets", "lifts"):
-            fields[name] = [[*partition, value] for partition, value in getattr(self, name).items()]
+        fields["offsets"] = [[*partition, offset] for partition, offset in self.offsets.items()]
         return json.dumps({**fields, "number": self.number, "version": _VERSION}, separators=(",", ":")).encode()
 
     @staticmethod
@@ -85,8 +86,7 @@ class Entry:
         fields = json.loads(data)
         if (version := fields.pop("version")) != _VERSION:
             raise Paused(f"the state has version {version}, and this Ottla reads version {_VERSION}")
-        for name in ("offsets", "lifts"):
-            fields[name] = {(source, partition): value for source, partition, value in fields[name]}
+        fields["offsets"] = {(source, partition): offset for source, partition, offset in fields["offsets"]}
         return Entry(**fields)
 
 

@@ -59,6 +59,11 @@ class Store:
             if self._garbage[table] > max(self.counts[table], _GARBAGE_MIN):
                 self.put(table, f"FROM {table}")
 
+    def live_share(self) -> float:
+        """How much of the state's memory belongs to rows that are not deleted."""
+        live = sum(self.counts[table] for table in self.state)
+        return live / max(1, live + sum(self._garbage[table] for table in self.state))
+
     def moves(self, mark: str, value: int) -> bool:
         """Sets a mark, and returns whether that has changed it."""
         before, self.marks[mark] = self.marks.get(mark), value

@@ -121,8 +121,14 @@ def refusal(reason: str, select: Select, node: Node | None = None) -> SqlError:
 
 
 def reason_of(error: duckdb.Error) -> str:
-    """DuckDB's message, without its kind, its excerpt of the text, and advice to change a setting."""
-    return re.sub(r"^[\w ]+ Error: |, or SET error_on_.*", "", str(error).split("\n\nLINE ")[0]).strip()
+    """DuckDB's message, without its kind, its excerpt of the text, and advice that may not help."""
+    reason = re.sub(r"^[\w ]+ Error: |, or SET error_on_.*", "", str(error).split("\n\nLINE ")[0]).strip()
+    reason = re.sub(r"\s*(You might need to|In order to select one, please).* add explicit type casts\.", "", reason)
+    if re.search(r"""['"]\+\((VARCHAR|STRING_LITERAL), (VARCHAR|STRING_LITERAL)\)""", reason):
+        return "+ does not join texts; write ||, or SET dialect = 'ksqldb'"
+    if re.search(r"Cannot compare values of type TIMESTAMP\w* and type (INTEGER|BIGINT)", reason):
+        return "a TIMESTAMP cannot be compared with a number; epoch_ms() gives its milliseconds"
+    return re.sub(r"Candidate (functions|macros):", "It takes these arguments:", reason)
 
 
 def sql_error(error: duckdb.Error, select: Select) -> SqlError:

@@ -18,12 +18,13 @@ from ottla._clock import monotonic
 from ottla._error_codes import ErrorCode
 from ottla._sync import run_blocking
 from ottla.errors import Error, FencedError, RegistryError, SqlError
-from ottla.sql import database, formats, snapshot
+from ottla.sql import database, formats, replacing, snapshot
 from ottla.sql.catalog import MALFORMED, Catalog, Definition, typed
 from ottla.sql.database import literal, quote
 from ottla.sql.feed import ANY_TIMESTAMP, POLL_SECONDS, RECORD_SIZE_MAX, Feed, Link, Offsets
 from ottla.sql.pipeline import Paused, Step
 from ottla.sql.snapshot import Entry, StateLog, Stored
+from ottla.sql.watermarks import NEVER, thinned
 
 _SNAPSHOT_COST_FACTOR = 10  # a snapshot is due when the steps since the last one have cost this many times as much
 _REPLAY_SECONDS_MIN = 1  # and at least this much
@@ -35,6 +36,8 @@ _REPORT_SECONDS = 1  # between the reports of a busy task
 _QUIET_SECONDS = 0.02  # a task without records for this long reports at once
 _BACKOFF_SECONDS = 0.1, 5  # the first and the longest
 _REASON_SIZE_MAX = 2000  # characters
+_WRITTEN_MAX = 32  # earlier watermarks in a status, with which a later reader works off the result
+_WRITTEN_OFFSETS_MAX = 2000  # in all of them
 
 STATES = ("paused", "stopped", "recovering", "starting", "running")  # the worst first
 
@@ -69,9 +72,13 @@ class Status:
     state_size: int = 0  # in bytes
     waits_for: str | None = None
     steps: int = 0
+    revision: int = 0  # of the definition whose rows the result has
     offsets: list[Any] = dataclasses.field(default_factory=list)  # source, partition and next offset
     topics: dict[str, str] = dataclasses.field(default_factory=dict)  # the ids of the topics that the offsets are for
     settled: bool = False  # no step is to come without a new record
+    written: list[list[int]] = dataclasses.field(default_factory=list)
+    """Watermarks of the result, the newest last. After each come the offsets from which on it holds."""
+    followed: dict[str, int] = dataclasses.field(default_factory=dict)  # by source: the watermark of its writers
     reported: float = 0  # when the task has found all this, in seconds since 1970
     updated: float = 0  # the worker's last heartbeat
     since: float = 0  # when a program has chosen to run the query itself; 0 for a worker of the group
@@ -81,9 +88,8 @@ class Status:
         """One that cannot be read counts as none."""
         with contextlib.suppress(*MALFORMED):
             status: Status = typed(Status, {name: fields[name] for name in fields.keys() & vars(Status())})
-            if status.state in STATES and all(
-                list(map(type, position)) == [str, int, int] for position in status.offsets
-            ):
+            has_positions = all(list(map(type, position)) == [str, int, int] for position in status.offsets)
+            if status.state in STATES and has_positions and all(status.written):
                 return status
         return Status()
 
@@ -236,12 +242,14 @@ class Task:
             # DROP and PAUSE change the catalog, and then fence. So they fence this producer, or this sees the change.
             self._catalog.refresh()
             current = self._catalog.current(definition)
-            if current is None or current.paused:
+            if current is None or current.paused or not definition.is_exactly(current):
                 self.stopping.set()
                 return
             try:
                 started = monotonic()
-                attempt = _Attempt(stack, link, log, definition, self.index)
+                opened = stack.enter_context(contextlib.ExitStack())
+                while (attempt := _Attempt(opened, link, self._catalog, log, definition, self.index)).hand_over():
+                    opened.close()
                 seconds = monotonic() - started
                 _log.info("%s runs from step %d, after %.2f s of recovery", self._name, attempt.number, seconds)
                 if attempt.number == 0:
@@ -263,30 +271,49 @@ class Task:
         return wait
 
     def _follow(self, attempt: _Attempt) -> None:
-        self._set(**attempt.report())
+        self._set(**attempt.report(self.status))
         reported = earliest = monotonic()
         while not self.stopping.is_set():
             is_busy = attempt.advance(POLL_SECONDS if attempt.number == self.status.steps else _QUIET_SECONDS)
             if is_busy:
                 self._backoff = _BACKOFF_SECONDS[0]
             now = monotonic()
-            has_changed = attempt.number != self.status.steps or attempt.feed.is_settled != self.status.settled
-            if has_changed and now >= (reported + _REPORT_SECONDS if is_busy else earliest):
-                self._set(**attempt.report())
+            if attempt.differs_from(self.status) and now >= (reported + _REPORT_SECONDS if is_busy else earliest):
+                self._set(**attempt.report(self.status))
                 reported = monotonic()
                 earliest = reported + min(_REPORT_SECONDS, _SNAPSHOT_COST_FACTOR * (reported - now))
-        self._set(**attempt.report())
+        self._set(**attempt.report(self.status))
         attempt.finish()
 
 
 class _Attempt:
-    """The state of a task, from its recovery until something fails. Costs are seconds of this thread's CPU time."""
+    """The state of a task, from its recovery until something fails. Costs are seconds of this thread's CPU time.
+
+    It recovers with the revision that has run the committed steps, because another one would not repeat them.
+    """
 
     def __init__(
-        self, stack: contextlib.ExitStack, link: Link, log: StateLog, definition: Definition, index: int
+        self,
+        stack: contextlib.ExitStack,
+        link: Link,
+        catalog: Catalog,
+        log: StateLog,
+        definition: Definition,
+        index: int,
     ) -> None:
         self._link, self._log, self._definition, self._index = link, log, definition, index
+        directory = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="ottla-sql-")))
+        self._files = directory / "files"
+        self._files.mkdir()
+        started = time.thread_time()
+        (first, files), steps = log.read(self._files)
+        self._origin, self._successor = first, None
         self._plan = plan = definition.plan()
+        if (former := Definition.from_json(first.definition.encode())).revision != definition.revision:
+            self._successor = definition, plan
+            self._definition, self._plan = definition, plan = former, former.plan()
+            if reason := replacing.obstacle(plan, self._successor[1]):
+                raise Paused(f"the query does not fit its state: {reason}; drop the query and create it again")
         self._lookups = {source.relation.name for source in plan.sources if source.lookup}
         self._codec = formats.Codec(link, definition.relation)
         self._has_dead_letter_topic = False
@@ -297,17 +324,19 @@ class _Attempt:
             if relation.kind == "table"
             or "compact" in topic_settings(link, relation.topic).get("cleanup.policy", "compact")
         }
-        directory = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="ottla-sql-")))
-        self._files = directory / "files"
-        self._files.mkdir()
         self._spool = stack.enter_context(contextlib.closing(Spool(self._files)))
-
-        started = time.thread_time()
-        (first, files), steps = log.read(self._files)
-        self._origin = first
         topic_ids = {**first.topics, snapshot.topic_of(definition): link.describe(snapshot.topic_of(definition)).id}
         self.feed = stack.enter_context(
-            Feed(link, plan, first.offsets, self._encoder(), directory=directory, topic_ids=topic_ids, owns=self._owns)
+            Feed(
+                link,
+                catalog,
+                plan,
+                first.offsets,
+                self._encoder(),
+                directory=directory,
+                topic_ids=topic_ids,
+                owns=self._owns,
+            )
         )
         self.feed.check_topics()
         if first.state is not None:
@@ -319,12 +348,22 @@ class _Attempt:
                 shutil.rmtree(stored.directory)
         last = steps[-1].entry if steps else first
         self.number = last.number
-        self.feed.is_new = last.number == 0
+        self.feed.is_new = last.number == 0 or self.feed.pipeline.rewrites
         self._totals = collections.Counter(last.totals)
         self._offsets = dict(self.feed.offsets)  # the committed ones
         self._snapshot_cost = loaded - started
         self._replay_cost = time.thread_time() - loaded
         self._changed_at = monotonic() if steps else None  # the first step after the last snapshot
+
+    def hand_over(self) -> bool:
+        """If it has recovered with an earlier revision, it writes a snapshot for the present one, and ends."""
+        if self._successor is None:
+            return False
+        definition, plan = self._successor
+        self.feed.pipeline.rewrites |= self.number > 0 and replacing.changes_rows(self._plan, plan)
+        self._origin = dataclasses.replace(self._origin, definition=definition.to_json().decode())
+        self._snapshot()
+        return True
 
     def _encoder(self) -> Callable[[str], str]:
         relation, plan = self._definition.relation, self._plan
@@ -338,7 +377,10 @@ class _Attempt:
             f"CASE WHEN _partition < {count if plan.keeps_partitions and counts == {count} else 0} THEN _partition END"
         )
         return lambda rows: formats.encode(
-            relation, f"(SELECT * REPLACE ({kept} AS _partition) FROM {rows})", keyed=plan.keyed
+            relation,
+            f"(SELECT * REPLACE ({kept} AS _partition) FROM {rows})",
+            keyed=plan.keyed,
+            unnamed=plan.unnamed_key,
         )
 
     def _owns(self, source: str, partition: int) -> bool:
@@ -367,7 +409,7 @@ class _Attempt:
                 feed.seek({key: feed.offsets.get(key, 0) for key in polled})
                 batches = self._records_of(group, {key: ends.get(key, 0) for key in polled})
                 skipped = [tuple(position) for entry, _ in group for position in entry.skipped]
-                for _ in feed.pipeline.run(batches, group[-1].entry.lifts, replay=skipped):
+                for _ in feed.pipeline.run(batches, group[-1].entry.watermark, replay=skipped):
                     pass
             feed.offsets.update(ends)
         self._spool.clear()
@@ -384,7 +426,7 @@ class _Attempt:
                 self._plan.can_merge
                 and count < _REPLAY_RECORDS_MAX
                 and group[-1].entry.number > 1
-                and not group[-1].entry.lifts
+                and not entry.has_late  # that depends on the watermark just before it
                 and not self._lookups & entry.counts.keys()
                 and entry.offsets.keys() <= known
                 and all(is_copied.get(name, name in entry.copies) == (name in entry.copies) for name in entry.counts)
@@ -453,7 +495,9 @@ class _Attempt:
     def _commit(self, step: Step, is_whole: bool) -> None:
         definition = self._definition
         moved = {key: offset for key, offset in self.feed.offsets.items() if self._offsets.get(key) != offset}
-        entry = Entry(self.number + 1, moved, lifts=dict(step.lifts), skipped=list(step.skipped))
+        entry = Entry(
+            self.number + 1, moved, watermark=step.watermark, has_late=step.late > 0, skipped=list(step.skipped)
+        )
         copies = self._files / "copies"
         for at, (name, records) in enumerate(self.feed.batches.items()):
             select = "FROM _records" if is_whole else f"FROM _records WHERE {self._is_in_step(name, moved)}"
@@ -511,18 +555,40 @@ class _Attempt:
         shutil.rmtree(directory)
         self._snapshot_cost, self._replay_cost, self._changed_at = time.thread_time() - started, 0, None
 
-    def report(self) -> dict[str, Any]:
-        """Fields of a status."""
+    def differs_from(self, status: Status) -> bool:
+        now = self.number, self.feed.is_settled, self.feed.pipeline.watermarks.promised
+        return now != (status.steps, status.settled, status.followed) or self._has_newer_promise(status)
+
+    def _has_newer_promise(self, status: Status) -> bool:
+        last = status.written[-1][0] if status.written else NEVER
+        return self._definition.has_watermark and self.feed.pipeline.promise() > last
+
+    def _written(self, status: Status) -> list[list[int]]:
+        """The ends are read after the steps were committed, so they are beyond all records of these steps."""
+        if not self._has_newer_promise(status):
+            return status.written
+        topic = self._definition.relation.topic
+        found = run_blocking(self._link._list_offsets(topic, "earliest", "latest", readCommitted=False))["partitions"]
+        starts, ends = zip(*(partition["offsets"] for partition in found))
+        kept = [entry for entry in status.written if any(end > start for start, end in zip(starts, entry[1:]))]
+        size_max = min(_WRITTEN_MAX, _WRITTEN_OFFSETS_MAX // len(ends))
+        return thinned([*kept, [self.feed.pipeline.promise(), *ends]], size_max)
+
+    def report(self, last: Status) -> dict[str, Any]:
+        """Fields of the next status."""
         pipeline = self.feed.pipeline
         return {
             **{name: self._totals[name] for name in ("records_in", "records_out", "late", "bad")},
             "state": "running",
             "reason": None,
             "lag": self.feed.lag,
-            "watermark": pipeline.watermarks.current,
+            "watermark": None if pipeline.watermarks.current == NEVER else pipeline.watermarks.current,
+            "written": self._written(last),
+            "followed": pipeline.watermarks.promised,
             "state_size": pipeline.size_bytes(),
             "waits_for": None if self.feed.lag else pipeline.waits_for(),  # it is costly, and the record may be there
             "steps": self.number,
+            "revision": self._definition.revision - pipeline.rewrites,
             "offsets": [[*key, offset] for key, offset in self._offsets.items()],
             "topics": self._origin.topics,
             "settled": self.feed.is_settled,

@@ -120,11 +120,13 @@ class Reader:
         self._end = Token("", end)
 
     @staticmethod
-    def of(text: str) -> Reader:
+    def of(text: str, *, capitalizes: bool = False) -> Reader:
         if invalid := _INVALID.search(text):
             raise SqlError(f"SQL cannot contain the character {invalid[0]!a}", text, invalid.start())
         levels: list[list[Token]] = [[]]
         for token in scan(text):
+            if capitalizes and token.kind == "word":
+                token = dataclasses.replace(token, text=token.word)
             if token.kind == "open":
                 raise SqlError(f"this {'comment' if token.text[0] == '/' else 'quote'} has no end", text, token.at)
             if token.text in _CLOSERS.values():

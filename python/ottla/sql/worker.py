@@ -11,11 +11,9 @@ import dataclasses
 import functools
 import logging
 import os
-import pathlib
 import secrets
 import signal
 import socket
-import tempfile
 import threading
 import time
 import zlib
@@ -31,8 +29,9 @@ from ottla.errors import ClosedError, Error, SqlError, TimedOutError, UnknownTop
 from ottla.sql import snapshot
 from ottla.sql.catalog import TOPIC, Catalog, Definition
 from ottla.sql.feed import POLL_SECONDS, Link, first_offsets
-from ottla.sql.model import SECOND
-from ottla.sql.task import STATES, Spool, Spooled, Status, Task, dead_letter_topic, is_denied
+from ottla.sql.model import SECOND, Relation
+from ottla.sql.task import STATES, Status, Task, dead_letter_topic, is_denied
+from ottla.sql.watermarks import NEVER
 
 WORKERS = f"{TOPIC}_workers"
 """The group of the workers, and its topic. The topic has no records: a partition is a slot for tasks."""
@@ -140,7 +139,7 @@ class _Supervisor:
         }
         for key, running in list(self._running.items()):
             task = running.task
-            if key not in wanted:
+            if key not in wanted or not task.definition.is_exactly(wanted[key][0]):
                 task.stopping.set()
             if not running.is_alive and (task.stopping.is_set() or task.status.state == "paused"):
                 self._retire(running)
@@ -233,25 +232,28 @@ class LocalWorker(_Supervisor):
 
     def __init__(self, connection: BaseConnection) -> None:
         super().__init__(connection)
-        self._chosen: dict[str, float] = {}
+        self._chosen: dict[str, tuple[Definition, float]] = {}  # by id, with its rank
         self._lock = threading.Lock()
 
     def start(self, definition: Definition, *, standby: bool = False) -> None:
         """Runs a query that is in the catalog, whenever it is not paused, until it is dropped or replaced.
 
+        It runs only this very definition, because whoever may write the catalog could put another under its id.
         With `standby` it ranks below all programs that have chosen the query before, and so runs it after them.
         """
+        definition = Definition.from_json(definition.to_json())  # as the catalog will give it
         with self._lock:
             if self._stopping.is_set() or self._pid != os.getpid():
                 raise ClosedError(ErrorCode.CLOSED, "the queries of this connection were stopped", fatal=True)
-            if standby:
-                self._chosen.setdefault(definition.id, 1 / time.time())
-            elif (definition.id, 0) not in self._running:
-                self._chosen[definition.id] = time.time()
+            if not self.has_chosen(definition) or not (standby or (definition.id, 0) in self._running):
+                self._chosen[definition.id] = definition, 1 / time.time() if standby else time.time()
             if self._thread.ident is None:
                 atexit.register(self.close)  # it runs before the connections and clusters are closed
                 self._thread.start()
         self.wake()
+
+    def has_chosen(self, definition: Definition) -> bool:
+        return definition.id in self._chosen and self._chosen[definition.id][0].is_exactly(definition)
 
     def wake(self) -> None:
         """Has it look at the catalog now, because this process has changed it."""
@@ -271,7 +273,7 @@ class LocalWorker(_Supervisor):
         super().close()
 
     def _since(self, definition: Definition, index: int) -> float | None:
-        return self._chosen.get(definition.id)
+        return self._chosen[definition.id][1] if self.has_chosen(definition) else None
 
 
 class Worker(_Supervisor):
@@ -340,18 +342,8 @@ class Worker(_Supervisor):
 # --- What statements do besides changing the catalog. Call these outside of `Catalog.change`.
 
 
-def prepare(
-    connection: Connection,
-    catalog: Catalog,
-    definition: Definition,
-    old: Definition | None = None,
-    local: LocalWorker | None = None,
-) -> None:
-    """Makes a query ready to run. Call it when its topic exists, before the catalog gets it; `forget` undoes it.
-
-    `old` is the query that it replaces. That one is paused and forgotten, and if it has written the same table, each
-    key gets a tombstone. If this process dies meanwhile, the statement can be run again.
-    """
+def prepare(connection: Connection, definition: Definition) -> None:
+    """Makes a query ready to run. Call it when its topic exists, before the catalog gets it; `forget` undoes it."""
     plan, tasks = definition.plan(), definition.options.tasks
     sources = [source.relation for source in plan.sources]
     lookups = {source.relation.name for source in plan.sources if source.lookup}
@@ -362,11 +354,6 @@ def prepare(
         if tasks > max(split.values(), default=1) or (tasks > 1 and plan.has_state and len(set(split.values())) > 1):
             have = ", ".join(f"{name} has {count}" for name, count in split.items())
             raise SqlError(f"tasks = {tasks} needs sources with equal numbers of partitions, at least {tasks}; {have}")
-        if old is not None and old.is_query:
-            pause(connection, catalog, old, local)
-            forget(connection, old)
-            if old.relation.kind == "table" and old.relation.topic == definition.relation.topic:
-                _clear(link, catalog, old)
         offsets = first_offsets(link, sources, definition.starts)
         origins = [
             snapshot.Entry(
@@ -374,45 +361,11 @@ def prepare(
                 {key: offset for key, offset in offsets.items() if key[0] in lookups or key[1] % tasks == index},
                 topics={topic: description.id for topic, description in found.items()},
                 partition_counts=counts,
+                definition=definition.to_json().decode(),
             )
             for index in range(tasks)
         ]
         snapshot.create(link, definition, origins)
-
-
-def _clear(link: Link, catalog: Catalog, locked: Definition) -> None:
-    """Sends a tombstone for each key of a table, to the partition that has it.
-
-    A statement that takes the lock away changes the catalog, and then fences. So a successor loses no row.
-    """
-    topic = locked.relation.topic
-    _wait_until_stable(link, topic, monotonic() + link._block_ms / 1000)
-    _, positions, ends = run_blocking(link._offset_bounds(topic))
-    if positions == ends:
-        return
-    with contextlib.ExitStack() as stack:
-        directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="ottla-sql-"))
-        spool = stack.enter_context(contextlib.closing(Spool(pathlib.Path(directory))))
-        consumer = stack.enter_context(link.consumer(auto_ack=False))
-        consumer.assign((topic, at) for at in ends)
-        for at in ends:
-            consumer.seek((topic, at), "earliest")
-        has_records = False
-        while any(positions[at] < end for at, end in ends.items()):
-            batch = consumer.poll_arrow(POLL_SECONDS)
-            positions.update({at: offset for (_, at), offset in batch.offsets.items()})
-            for records in batch.topics.values():
-                spool.append("versions", records, '"partition", "offset", "key", "value" IS NOT NULL AS is_live')
-                has_records = True
-        if has_records:
-            select = 'SELECT "partition", "key", NULL::BLOB AS "value" FROM versions WHERE "key" IS NOT NULL'
-            tombstones = Spooled(spool, f'{select} GROUP BY ALL HAVING arg_max(is_live, "offset")')
-            producer = stack.enter_context(link.transactional(snapshot.transactional_id(locked, "clear")))
-            catalog.refresh()
-            if (found := catalog.current(locked)) is None or found.locked_until != locked.locked_until:
-                raise SqlError(f"another statement has changed {locked.name} meanwhile")
-            with producer.transaction() as out:
-                out.send_arrow(topic, tombstones)
 
 
 def fence(connection: Connection, definition: Definition) -> None:
@@ -427,8 +380,6 @@ def forget(connection: Connection, definition: Definition, *, keeps_group: bool 
     `keeps_group` is for a query that has never run: the group may be that of another query of its name.
     """
     fence(connection, definition)
-    if definition.locked_until:
-        connection.transactional(snapshot.transactional_id(definition, "clear")).close()
     connection.delete_topic(snapshot.topic_of(definition), missing_ok=True)
     if not keeps_group:
         connection.admin.run("delete_group", {"group": snapshot.group_of(definition), "missingOk": True})
@@ -443,7 +394,7 @@ def pause(connection: Connection, catalog: Catalog, definition: Definition, loca
         catalog.refresh()
         runs_here = local is not None and any(key[0] == definition.id for key in list(local._running))
         if not runs_here and all(
-            task.state in ("stopped", "paused") for task in _task_statuses(catalog, definition, None)
+            task.state in ("stopped", "paused") for task in task_statuses(catalog, definition, None)
         ):
             break
     fence(connection, definition)
@@ -452,11 +403,11 @@ def pause(connection: Connection, catalog: Catalog, definition: Definition, loca
 # --- Statuses
 
 
-def _task_statuses(catalog: Catalog, definition: Definition, local: LocalWorker | None) -> list[Status]:
+def task_statuses(catalog: Catalog, definition: Definition, local: LocalWorker | None) -> list[Status]:
     stored = {index: Status.from_json(fields) for index, fields in catalog.statuses(definition).items()}
     stored.update(local.statuses(definition) if local is not None else {})
     found = [stored.get(index, Status()) for index in range(definition.options.tasks)]
-    is_chosen = local is not None and definition.id in local._chosen and not local._stopping.is_set()
+    is_chosen = local is not None and local.has_chosen(definition) and not local._stopping.is_set()
     for index, task in enumerate(found):
         is_over = task.state == "stopped" or (task.state == "paused" and not definition.paused)
         if is_over or (task.state != "paused" and time.time() - task.updated > STALE_SECONDS):
@@ -470,7 +421,7 @@ def status(
 ) -> Status:
     """The status of a query, summed over its tasks, as the catalog was last read. The lag is that of now."""
     definition = catalog.current(definition) or definition
-    tasks = _task_statuses(catalog, definition, local)
+    tasks = task_statuses(catalog, definition, local)
     worst = min(tasks, key=lambda task: STATES.index(task.state))
     if definition.paused and worst.state != "paused":
         worst = Status("paused")
@@ -510,19 +461,22 @@ def wait(
     definition: Definition,
     timeout: float | None = 60,
     local: LocalWorker | None = None,
-) -> None:
-    """Waits until all that was sent before is in the query's topic, through all queries that lead to it.
+) -> list[Definition]:
+    """Waits until all that was sent before is in the query's topic, through all queries that lead to it. Returns all.
 
     Raises an Error with the code INVALID_STATE if one of them is paused or gone, and a TimedOutError.
     """
     deadline = monotonic() + (float("inf") if timeout is None else timeout)
     connection.flush(timeout)
     catalog.refresh()
-    for query in (*_writers(catalog, {source.topic for source in definition.sources}, {definition.id}), definition):
-        _wait_for(connection, catalog, query, local, deadline)
+    definition = catalog.current(definition) or definition
+    chain = [*leading_to(catalog, {source.topic for source in definition.sources}, {definition.id}), definition]
+    for at, query in enumerate(chain):
+        _wait_for(connection, catalog, query, local, deadline, settles=any(later.delays for later in chain[at:]))
+    return chain
 
 
-def _writers(catalog: Catalog, topics: set[str], seen: set[str]) -> Iterator[Definition]:
+def leading_to(catalog: Catalog, topics: set[str], seen: set[str]) -> Iterator[Definition]:
     """The queries that lead to these topics, each after those that lead to it."""
     for definition in catalog.definitions():
         if (
@@ -531,7 +485,7 @@ def _writers(catalog: Catalog, topics: set[str], seen: set[str]) -> Iterator[Def
             and definition.id not in seen
         ):
             seen.add(definition.id)
-            yield from _writers(catalog, {source.topic for source in definition.sources}, seen)
+            yield from leading_to(catalog, {source.topic for source in definition.sources}, seen)
             yield definition
 
 
@@ -540,11 +494,18 @@ def _wait_for_lookups(link: Link, catalog: Catalog, definition: Definition, on_w
     topics = {source.relation.topic for source in definition.plan().sources if source.lookup}
     done: set[str] = set()  # a writer may be replaced meanwhile
     while writer := next(
-        (candidate for candidate in _writers(catalog, topics, set()) if candidate.id not in done), None
+        (candidate for candidate in leading_to(catalog, topics, set()) if candidate.id not in done), None
     ):
         reason = f"it waits until query {writer.name}, on which its lookup join depends, has caught up"
-        _wait_for(link, catalog, writer, None, float("inf"), functools.partial(on_wait, reason))
+        _wait_for(link, catalog, writer, None, float("inf"), functools.partial(on_wait, reason), settles=writer.delays)
         done.add(writer.id)
+
+
+def _promised(catalog: Catalog, source: Relation, reader: Definition, local: LocalWorker | None) -> int:
+    """The watermark that a reader will have for a source when it has read all that its writers have reported."""
+    tasks = [task for writer in catalog.writers(source) for task in task_statuses(catalog, writer, local)]
+    grace = source.grace if reader.options.grace is None else reader.options.grace
+    return min((task.written[-1][0] if task.written else NEVER for task in tasks), default=NEVER) - (grace or 0)
 
 
 def _wait_for(
@@ -554,8 +515,13 @@ def _wait_for(
     local: LocalWorker | None,
     deadline: float,
     on_wait: Callable[[], None] | None = None,
+    *,
+    settles: bool,
 ) -> None:
-    """With `on_wait`, which is called between two looks, a query that is paused or gone is no error."""
+    """With `on_wait`, which is called between two looks, a query that is paused or gone is no error.
+
+    settles   it also waits until the watermark has come as far as those records allow
+    """
     goal: dict[tuple[str, int], int] = {}
     ids = {}
     for source in query.sources:
@@ -565,6 +531,7 @@ def _wait_for(
             goal.update({(source.name, at): end for at, end in ends.items()})
         except UnknownTopicError:
             ids[source.topic] = None  # the query will pause, and say so
+    promised = {source.name: _promised(catalog, source, query, local) for source in query.sources}
     reached: list[Status] | None = None
     # While records keep coming a task may never settle. But the lifts for earlier records come within this time.
     patience = (query.options.idle or 0) / SECOND + 1
@@ -578,8 +545,8 @@ def _wait_for(
         if current is None:
             if on_wait:
                 return
-            raise Error(ErrorCode.INVALID_STATE, f"query {query.name} was dropped or replaced")
-        tasks = _task_statuses(catalog, current, local)
+            raise Error(ErrorCode.INVALID_STATE, f"query {query.name} was dropped")
+        tasks = task_statuses(catalog, current, local)
         if current.paused and not on_wait:
             reason = next(
                 (f": {task.reason}" for task in tasks if task.state == "paused"), f"; say RESUME {query.name}"
@@ -587,15 +554,16 @@ def _wait_for(
             raise Error(ErrorCode.INVALID_STATE, f"query {query.name} is paused{reason}")
         offsets = _offsets(tasks)
         is_same = all(task.steps and ids.items() <= task.topics.items() for task in tasks)
-        if (
-            is_same
-            and current.locked_until <= time.time()
-            and all(offsets.get(key, 0) >= end for key, end in goal.items())
-        ):
+        is_revised = current.paused or all(task.revision == current.revision for task in tasks)
+        if is_same and is_revised and all(offsets.get(key, 0) >= end for key, end in goal.items()):
             reached = reached or tasks
-            if current.paused:
+            if current.paused or not settles:
                 break
-            if all(task.settled or task.reported > then.reported + patience for task, then in zip(tasks, reached)):
+            if all(
+                (task.settled or task.reported > then.reported + patience)
+                and all(mark >= promised[name] for name, mark in task.followed.items())
+                for task, then in zip(tasks, reached)
+            ):
                 break
     else:
         now = status(connection, catalog, query, local)

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import NamedTuple
 
+from ottla.sql.rules.map import Map
+from ottla.sql.rules.source import Scan
 from ottla.sql.rules.stage import Expression, Horizon, Stage, Step, listed, same_key, time_text
 from ottla.sql.store import Store
 
@@ -87,7 +89,11 @@ class Session(NamedTuple):
 
 
 class CloseSessions(Stage):
-    """Gives the rows of a session with its bounds, once no record can extend it."""
+    """Gives the rows of a session with its bounds, once the watermark has reached its end.
+
+    remembers   each of its rows comes from one record. It then keeps the end of a session for one more gap, so that a
+                record behind the watermark is late only if it reaches into a session that was given
+    """
 
     rule = "close"
 
@@ -95,9 +101,12 @@ class CloseSessions(Stage):
         super().__init__(source, what=what)
         self.session = session
         self.lag = source.times[session.time].lag - 1  # a record at the end of a session begins the next
+        first, *maps = source.ancestors()[1:]
+        self.remembers = isinstance(first, Scan) and all(type(stage) is Map for stage in maps)
 
     def demand(self) -> None:
         self.inputs[0].needed |= self.needed & self.inputs[0].columns | {self.session.time, *self.session.key}
+        self.inputs[0].needed |= {self.record["partition"], self.record["offset"]} if self.remembers else set()
 
     def bound(self) -> str:
         return "the rows of open sessions"
@@ -108,6 +117,25 @@ class CloseSessions(Stage):
     def create(self, store: Store) -> None:
         store.create(f"{self.name}_state", f"FROM {self.inputs[0].delta()}", is_state=True)
         store.create(self.delta(), sessions(f"(SELECT *, rowid AS _row FROM {self.name}_state)", *self.session))
+        store.create(f"{self.name}_given", self._ends(), is_state=True)
+
+    def _ends(self) -> str:
+        return f"SELECT DISTINCT {listed([*self.session.key, self.session.end])} FROM {self.delta()}"
+
+    def late(self, store: Store) -> str | None:
+        if not self.remembers or not store.counts[f"{self.name}_given"]:
+            return None
+        on = f"{same_key(self.session.key, 'r', 'g')} AND r.{self.session.time} < g.{self.session.end}"
+        position = f"{self.record['partition']} AS _partition, {self.record['offset']} AS _offset"
+        return f"SELECT {position} FROM {self.inputs[0].delta()} AS r SEMI JOIN {self.name}_given AS g ON {on}"
+
+    def expire(self, step: Step) -> None:
+        if self.remembers and self.has_changed(step.store):
+            step.store.insert(f"{self.name}_given", self._ends())
+        if step.ticks():
+            step.store.delete(
+                f"{self.name}_given", Horizon(self.session.end, self.lag + self.session.gap).passed(step.now)
+            )
 
     def run(self, step: Step) -> None:
         store, state, session = step.store, f"{self.name}_state", self.session

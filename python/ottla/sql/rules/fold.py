@@ -50,6 +50,9 @@ class Fold(Stage):
         rows += " and distinct value" * any(aggregate.distinct for aggregate in self.aggregates.values())
         return rows + (" of an open window" if self.horizon else f", with {self.retention}" if self.retention else "")
 
+    def delays(self) -> bool:
+        return self.is_final or super().delays()
+
     def split_by(self) -> Collection[str]:
         return self.key
 

@@ -6,7 +6,7 @@ from collections.abc import Collection
 from typing import NamedTuple
 
 from ottla.sql.rules.recompute import Recompute
-from ottla.sql.rules.stage import Expression, Horizon, Retention, Stage, Step, duration_text, listed, time_text
+from ottla.sql.rules.stage import Expression, Guard, Horizon, Retention, Stage, Step, duration_text, listed, time_text
 from ottla.sql.store import Store
 
 _PRUNE_MIN = 8  # an as-of join looks for superseded versions when it has twice as many as last time, and this many
@@ -100,13 +100,17 @@ class StreamJoin(Stage):
         self.horizons: list[Horizon | None] = [None, None]
         join.describe(self)
         self.times = {}
+        sides = 2 if join.kind == "INNER" else 1
+        self.joined_on = [list(pair[:sides]) for pair in join.pairs if pair[0] not in left.times]
         if span:
-            left.times[span.left].watch()
-            right.times[span.right].watch()
             # When this has passed a left row, all its partners have come.
             self.ripe = Horizon(span.left, right.times[span.right].lag + span.high)
             self.lag = max(left.times[span.left].lag, self.ripe.lag)
             follow(self, left, span.left, self.lag)
+            # A row that is held has all its partners in the state until it is ripe.
+            first, second = left.times[span.left], right.times[span.right]
+            first.watch(Guard(self.lag if self.rule == "hold" else first.lag))
+            second.watch(Guard(second.lag))
 
     def demand(self) -> None:
         self.join.demand(self, *(horizon.column for horizon in self.horizons if horizon))
@@ -211,7 +215,7 @@ class AsOf(Hold):
     ) -> None:
         super().__init__(left, right, what, join, span)
         self.horizons = [None, None]
-        self.keys = left.keys
+        self.keys, self.joined_on = left.keys, left.joined_on
         self.time, self.order, self.deleted = span.right, order, deleted
         self.superseding = Horizon(span.right, self.lag - span.high)  # no left row wants a version before these
 

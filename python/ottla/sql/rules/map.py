@@ -43,6 +43,12 @@ class Map(Stage):
         for expression in (self.rest, *(self.computed[id] for id in self.needed if id in self.computed)):
             self.inputs[0].needed |= expression.uses & self.inputs[0].columns
 
+    def expressions(self) -> list[Expression]:
+        """What it computes of each row, if that is one value."""
+        condition = self.rest._replace(sql=self.rest.sql.removeprefix("WHERE "))
+        used = [self.computed[id] for id in sorted(self.needed) if id in self.computed]
+        return [it for it in [condition] * (condition != self.rest) + used if "unnest(" not in it.sql]
+
     def _select(self, source: str, *more: str) -> str:
         items = [f"{self.computed[id].sql} AS {id}" if id in self.computed else id for id in sorted(self.needed)]
         return f"(SELECT {listed([*items, *more])} FROM {source} AS _input {self.rest.sql})"

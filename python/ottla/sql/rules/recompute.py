@@ -121,11 +121,12 @@ class Recompute(Stage):
 
 
 class RecomputeBlock(Recompute):
-    """Aggregates or window functions over a table."""
+    """Aggregates or window functions over a table. With `keeps_empty` a group outlasts its last row, as in ksqlDB."""
 
-    def __init__(self, source: Stage, what: str, block: Block) -> None:
+    def __init__(self, source: Stage, what: str, block: Block, *, keeps_empty: bool = False) -> None:
         super().__init__(source, what=what, key=block.key, window=source.closing(block.key))
         self.block = block
+        self.keeps_empty = keeps_empty
 
     def demand(self) -> None:
         super().demand()
@@ -133,7 +134,15 @@ class RecomputeBlock(Recompute):
         self.inputs[0].reading = self.window or "all"
 
     def result(self) -> str:
-        return self.block.sql(self.needed, self.of_touched(self.inputs[0].rows()))
+        rows = self.inputs[0].rows()
+        sql = self.block.sql(self.needed, self.of_touched(rows))
+        if not self.keeps_empty:
+            return sql
+        of_nothing = self.block._replace(key=[]).sql(self.needed - {*self.key}, f"(FROM {rows} LIMIT 0)")
+        gone = f"FROM {self.name}_touched AS t ANTI JOIN _found AS s ON {same_key(self.key, 's', 't')}"
+        return (
+            f"WITH _found AS ({sql}) FROM _found UNION ALL SELECT {listed(self.needed)} FROM ({gone}), ({of_nothing})"
+        )
 
 
 class Accumulate(Recompute):

@@ -5,11 +5,15 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from ottla.sql.model import KEY_BYTES, Relation
-from ottla.sql.rules.stage import Stage, Step, Time, listed, same_key
+from ottla.sql.rules.stage import Guard, Stage, Step, Time, listed, same_key
 from ottla.sql.store import Store
 
 RECORD_COLUMNS = {"_partition": "INTEGER", "_offset": "BIGINT", "_timestamp": "TIMESTAMP", "_deleted": "BOOLEAN"}
-"""What decoding gives for each record, besides `_problem` and the columns that it is asked for."""
+RECORD_COLUMNS["_arrival"] = "TIMESTAMP"
+"""What a pipeline has of each record, besides `_problem` and the columns that it is asked for."""
+
+ARRIVAL = "max(_timestamp) OVER (PARTITION BY _partition ORDER BY _offset ROWS UNBOUNDED PRECEDING)"
+"""The greatest timestamp so far in a record's partition. It merges partitions, and keeps the order of each."""
 
 
 class Source(Stage):
@@ -18,22 +22,28 @@ class Source(Stage):
     The pipeline puts the good records of a step into the view `records`. A table keeps the last one of each key.
 
     slots        the id of each column, by its name
-    timed        its partitions count for the watermark
-    drops_late   and its late records are left out
+    timed        stages act on its watermark, so each record needs an event time
+    counts       its partitions count for the watermark, perhaps only for the queries that read the result
+    guards       they say which of its records are late
+    has_grace    the grace is not the default
+    skips_empty  its records without a value give no row
     lookup       a lookup join reads it
     needs_keys   tasks split its records by their keys, and those without one may be in any partition
     """
 
     rule = "source"
 
-    def __init__(self, relation: Relation, grace: int) -> None:
+    def __init__(self, relation: Relation, grace: int | None, default_grace: int) -> None:
         super().__init__(what=f"reads the {relation.kind} {relation.name}")
         self.relation = relation
-        self.grace = grace
+        self.has_grace = grace is not None
+        self.grace = default_grace if grace is None else grace
         self.types = {**dict((*relation.columns, *relation.pseudocolumns)), KEY_BYTES: "BLOB", **RECORD_COLUMNS}
-        self.slots = {name: name if name in RECORD_COLUMNS else f"c{at}" for at, name in enumerate(self.types)}
+        self.slots = {name: name if name in RECORD_COLUMNS else f"c{name.encode().hex()}" for name in self.types}
         self.key = [self.slots[name] for name in relation.key or [KEY_BYTES]]
-        self.timed = self.drops_late = self.lookup = self.needs_keys = False
+        self.guards: list[Guard] = []
+        self.timed = self.counts = self.lookup = self.needs_keys = False
+        self.skips_empty = relation.kind == "stream" and relation.dialect == "ksqldb"
         self.keeps_rows = False
 
     @property
@@ -76,7 +86,7 @@ class Source(Stage):
 class Scan(Stage):
     """One mention of a source, with ids of its own."""
 
-    def __init__(self, source: Source, ids: dict[str, str]) -> None:
+    def __init__(self, source: Source, ids: dict[str, str], *, by_offset: bool) -> None:
         super().__init__(source)
         relation = source.relation
         self.source = source
@@ -89,7 +99,9 @@ class Scan(Stage):
             "partition": ids["rowpartition" if "rowpartition" in pseudo else "_partition"],
             "offset": ids["rowoffset" if "rowoffset" in pseudo else "_offset"],
             "key": ids[KEY_BYTES],
+            "empty": ids["_deleted"],
         }
+        self.record["order"] = ids["_arrival"] if by_offset else self.record["time"]
         self.key = [ids[name] for name in relation.key or [KEY_BYTES]]
         if self.is_table:
             self.keys = [self.key]

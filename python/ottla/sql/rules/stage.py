@@ -27,14 +27,26 @@ class Time(NamedTuple):
     """Of a column that follows the watermark: all rows that are still to come are above `watermark - lag`."""
 
     lag: int
-    sources: tuple[Source, ...]
+    sources: tuple[Source, ...]  # those whose event time it is
     window: str = ""  # for a bound of a window, the id of that window's end
     base: str = ""  # and the id of the time that it was made from
 
-    def watch(self, *, drops_late: bool = True) -> None:
+    def watch(self, guard: Guard | None) -> None:
+        """Says that a stage acts on the watermark, and which records it cannot take."""
         for source in self.sources:
             source.timed = True
-            source.drops_late |= drops_late
+            source.guards += [guard] if guard else []
+
+
+class Guard(NamedTuple):
+    """A record is late if its time is at or below `watermark - lag`. With windows, all of its first window must be."""
+
+    lag: int
+    slide: int = 1
+    size: int = 1
+
+    def first_in_time(self, watermark: int) -> int:
+        return (watermark - self.lag + 1 - self.size) // self.slide * self.slide + self.size
 
 
 class Horizon(NamedTuple):
@@ -69,7 +81,9 @@ class Stage:
     keys      sets of columns of which each identifies a row
     implies   pairs of columns and another column that they determine
     times     the columns that follow the watermark
-    record    the ids of the "time", "partition", "offset" and "key" of the record that a row came from
+    record    the ids of the "time", "partition", "offset" and "key" of the record that a row came from, of whether
+              it was "empty", and of the time that puts it in "order"
+    joined_on after a join of streams, for each equality of other columns than times, the SQL that may stand for it
     needed    the columns that later stages use
     """
 
@@ -80,13 +94,15 @@ class Stage:
         first = inputs[0] if inputs else None
         self.inputs = list(inputs)
         self.what = what
-        self.name = ""  # the plan numbers its stages
+        self.name = ""  # of its tables; the plan gives it
+        self.number = 0  # for people
         self.is_table: bool = first.is_table if first else False
         self.columns: set[str] = set(first.columns) if first else set()
         self.keys: list[list[str]] = list(first.keys) if first else []
         self.implies: list[tuple[frozenset[str], str]] = list(first.implies) if first else []
         self.times: dict[str, Time] = dict(first.times) if first else {}
         self.record: dict[str, str] = dict(first.record) if first else {}
+        self.joined_on: list[list[str]] = first.joined_on if first else []
         self.only_upserts = False  # a row of this table is never deleted
         self.needed: set[str] = set()
         self.reading: Reading = "nothing"
@@ -118,6 +134,10 @@ class Stage:
         """What bounds its state, for people. A stage without state has no text."""
         return ""
 
+    def delays(self) -> bool:
+        """Whether some of its output waits for the watermark."""
+        return self.rule in ("hold", "close") or bool(getattr(self, "retention", None))
+
     def split_by(self) -> Collection[str] | None:
         """Rows that differ in one of these columns never affect each other. None says so of all rows."""
         return None
@@ -137,6 +157,10 @@ class Stage:
 
     def create(self, store: Store) -> None:
         """Creates its tables."""
+
+    def late(self, store: Store) -> str | None:
+        """A query for the partitions and offsets of the step's records that only its state shows to be late."""
+        return None
 
     def run(self, step: Step) -> None:
         """Brings its delta and its rows up to date. The inputs have run before."""
@@ -164,7 +188,7 @@ class Retention(NamedTuple):
         if duration is None or stream.is_table or not stream.times:
             return None
         column = min(stream.times, key=lambda id: bool(stream.times[id].window))
-        stream.times[column].watch(drops_late=False)
+        stream.times[column].watch(None)
         return Retention(column, duration)
 
     def due(self, stage: Stage, step: Step) -> str | None:
