@@ -45,7 +45,7 @@ SAMPLES = {
     "TIMESTAMP WITH TIME ZONE": [*STAMPS, "2026-01-31 12:00:00.5+02"],
     "TIMESTAMP_S": STAMPS,
     "TIMESTAMP_MS": [*STAMPS, "2026-01-31 12:00:00.001"],
-    "TIMESTAMP_NS": [*STAMPS, "2026-01-31 12:00:00.000000001"],
+    "TIMESTAMP_NS": [*STAMPS, "2026-01-31 12:00:00.000000001", "2262-04-11 23:47:16"],
 }
 
 
@@ -197,6 +197,8 @@ READINGS = {
     "TIMESTAMP_S": {"1000": "1970-01-01 00:00:01", "1001": BAD, '"2026-01-31T12:00:00.5"': BAD},
     "DATE": {"1": "1970-01-02", '"2026-01-31T12:00:00"': BAD, "9" * 10: BAD},
     "TIME": {"1500": "00:00:01.5", '"12:00:00+02"': BAD, "86400000": BAD, "-1": BAD},
+    "TIME WITH TIME ZONE": {'"12:00:00+01:30:05"': "12:00:00+01:30:05", '"2020-01-01 12:00:00"': BAD, '"epoch"': BAD},
+    "BIGNUM": {"1" * 50: "1" * 50, "1" * 10_001: BAD},
     "INTERVAL": {'"2 hours"': "02:00:00", '"soon"': BAD, '"0.0000001 seconds"': BAD, "7": BAD},
     "INTEGER[]": {"[1,null]": "[1, NULL]", "[]": "[]", "[1.5]": BAD, '[1,"2"]': BAD, "1": BAD, "{}": BAD},
     "INTEGER[2]": {"[1,2]": "[1, 2]", "[1]": BAD},
@@ -452,6 +454,27 @@ def test_a_record_that_expands_too_much_is_bad_and_large_ones_take_several_batch
     ]
 
 
+def test_the_elements_of_an_array_that_is_null_count_as_cells(db):
+    assert "cells" in decoded(db, stream({"a": "FLOAT[1536][]"}), [json.dumps({"a": [None] * 6000})])[0]
+
+
+def test_a_delimited_value_may_have_no_column(db):
+    relation = stream({"k": "VARCHAR"}, "table", key=("k",), value_format="delimited")
+    assert decoded(db, relation, ["", "x"], ["a", "b"]) == [("a",), "the value has 1 fields, not 0"]
+
+
+def test_ksqldbs_times_are_cut_to_milliseconds_or_raise(db):
+    def value(type, text):
+        rows = f"(SELECT {text}::{type} AS x, NULL AS _key, false AS _deleted, NULL AS _timestamp, 0 AS _partition)"
+        sql = formats.encode(stream({"x": type}, dialect="ksqldb"), rows, keyed=False)
+        return json.loads(db.execute(sql).fetchone()[1])["x"]
+
+    assert value("TIMESTAMP", "'1970-01-01 00:00:00.9996'") == value("TIME", "'00:00:00.9996'") == 999
+    assert (value("DATE", "'1969-12-31'"), value("TIME WITH TIME ZONE", "'12:00:00+02'")) == (-1, "12:00:00+02")
+    with pytest.raises(duckdb.Error, match="ksqlDB has no time infinity"):
+        value("TIMESTAMP", "'infinity'")
+
+
 def test_a_record_of_a_stream_without_a_value_is_a_row_of_nulls(db):
     assert decoded(db, stream({"k": "VARCHAR", "x": "INTEGER"}, key=("k",)), [None], ["a"]) == [("a", None)]
 
@@ -475,13 +498,13 @@ def test_delimited_fields_have_the_quotes_of_csv(db):
     [
         ("yyyy-MM-dd'T'HH:mm:ssX", "2026-01-31T12:00:00Z"),
         ("yyyy-MM-dd'T'HH:mm:ss.SSSZ", "2026-01-31T13:30:00.000+0130"),
-        ("d MMM yyyy '{at}' h a z", "31 Jan 2026 {at} 4 AM PST"),
+        ("d MMM yyyy '{at}' h a z", "31 Jan 2026 {at} 5 AM PDT"),
     ],
 )
 def test_timestamp_format_reads_the_event_time(db, pattern, text):
     relation = stream({"t": "VARCHAR"}, timestamp="t", timestamp_format=pattern)
-    rows = decoded(db, relation, [json.dumps({"t": text}), '{"t": "noon"}'], columns=["rowtime"])
-    assert rows == [("2026-01-31 12:00:00",), "t: expects a time, not noon"]
+    rows = decoded(db, relation, [json.dumps({"t": text}), json.dumps({"t": text + "X"})], columns=["rowtime"])
+    assert rows == [("2026-01-31 12:00:00",), f"t: expects a time, not {text}X"]
 
 
 def test_a_field_may_have_the_name_of_the_type_of_null():

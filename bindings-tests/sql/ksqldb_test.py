@@ -171,6 +171,19 @@ SCENARIOS = {
         "SELECT shop, amount > 3 AS big, COUNT(*) FROM sales WHERE id < 3 GROUP BY shop, amount > 3",
         [(b'{"SHOP":"north","BIG":true}', b"1"), (b'{"SHOP":"south","BIG":false}', b"1")],
     ),
+    "windowed tables": (
+        CLICKS + "CREATE TABLE n AS SELECT ip, COUNT(*) AS n FROM clicks WINDOW TUMBLING (SIZE 10 MINUTES) GROUP BY ip;"
+        "CREATE TABLE t AS SELECT ip, MAX(ts) AS ts FROM clicks WINDOW TUMBLING (SIZE 10 MINUTES) GROUP BY ip;"
+        "CREATE TABLE result AS SELECT n.ip, n, ts FROM n JOIN t ON n.ip = t.ip WHERE t.ip = 'a'",
+        [(window(b"a", 0), {"N": 3, "TS": NOON + 6 * MINUTE}), (window(b"a", 20), {"N": 1, "TS": NOON + 20 * MINUTE})],
+    ),
+    "distinct events": (
+        CLICKS + "SET 'cache.max.bytes.buffering' = '0';"
+        "CREATE TABLE seen AS SELECT ip, COUNT(*) AS n FROM clicks GROUP BY ip;"
+        "CREATE STREAM counts (ip VARCHAR KEY, n BIGINT) WITH (KAFKA_TOPIC='SEEN', VALUE_FORMAT='JSON');"
+        "CREATE STREAM result AS SELECT * FROM counts WHERE n = 1",
+        [(b"a", {"N": 1}), (b"b", {"N": 1})],
+    ),
     "a count of a table": (
         SHOPS + "CREATE TABLE result AS SELECT city, COUNT(*) AS n FROM shops GROUP BY city",
         [(b"Oslo", {"N": 1}), (b"Riga", {"N": 1})],
@@ -213,6 +226,16 @@ def test_raw_json_headers_and_records_without_a_value(ksql):
     )
     with ksql.sql("PRINT RESULT FROM BEGINNING LIMIT 2") as records:
         assert [row[1:3] for row in records] == [("a", '{"N":7,"A":"1","ID":"y","COUNT":2}'), ("b", None)]
+
+
+def test_insert_needs_the_names_of_its_stream_and_a_schema_that_exists(ksql):
+    ksql.sql(
+        f"{SALES} CREATE STREAM p (a INT) WITH (VALUE_FORMAT='PROTOBUF'); {declared('t', 'id INT KEY, a INT, b INT')}"
+    )
+    with pytest.raises(ottla.SqlError, match="has the columns ID, B, A, and T has ID, A, B"):
+        ksql.sql("INSERT INTO t SELECT id, amount AS b, 0 AS a FROM sales")
+    with pytest.raises(ottla.SqlError, match="needs a schema in the subject P-value"):
+        ksql.sql("INSERT INTO p VALUES (1)")
 
 
 def test_a_windowed_table_is_read_again_by_its_key(ksql):
@@ -282,12 +305,15 @@ VALUES = {
     ],
     "REGEXP_REPLACE(s, '(\\w)', '$1\\$')": "a$-b$",
     "ARRAY_DISTINCT(ARRAY[3, n, 1, 3, n])": [3, None, 1],
+    "FORMAT_DATE(PARSE_DATE('75', 'yy'), 'yyy')": "2075",
     "IFNULL(CAST(s AS INT), -1)": -1,
     "CAST(STRUCT(a := ARRAY[x], b := 1) AS STRUCT<a ARRAY<INT>, c INT>)": {"A": [2], "C": None},
 }
 REFUSED = {
     "SELECT list_sum(ARRAY[1]) FROM s": "ksqlDB has no function LIST_SUM",
     "SELECT i FROM s ORDER BY i": "SET dialect = 'duckdb' has them",
+    "SELECT FORMAT_TIMESTAMP(ROWTIME, 'yyyy') FROM s": "FROM_UNIXTIME",
+    "SELECT a.i FROM s a JOIN s b ON a.i = b.i": "needs WITHIN",
     "SELECT (SELECT 1) FROM s": "no such expression",
     "SELECT COUNT(*) FROM s": "needs GROUP BY",
     "SELECT REGEXP_REPLACE(s, 'a(?=b)', '') FROM s": "the syntax of RE2",

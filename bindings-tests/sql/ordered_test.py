@@ -149,6 +149,20 @@ def test_a_source_that_comes_slowly_loses_no_partner(kafka, join):
     assert sorted(row.id for row in query if row.ts) == list(range(60)) and query.status().late == 0
 
 
+@pytest.mark.parametrize("tasks", [1, 2])
+def test_neither_a_restart_nor_a_silent_task_holds_the_watermark_of_a_chain(kafka, tasks):
+    declare_events(kafka, "events", 0, 1, 2)
+    for at in range(130):
+        kafka.topic("events", value="json").send({"ts": START + 1000 * at}, partition=0)
+    copy = f"CREATE OR REPLACE STREAM copy WITH (tasks = {tasks}) AS FROM events"
+    kafka.sql(copy).wait()
+    kafka.sql(f"{copy} WHERE id ISNULL")
+    minutes = "SELECT count(*) AS n FROM tumble(copy, ts, INTERVAL 1 MINUTE) GROUP BY window_end EMIT FINAL"
+    query = kafka.sql(f"CREATE STREAM minutes AS {minutes}")
+    query.wait()
+    assert list(query) == [(60,), (60,)]
+
+
 def test_an_as_of_join_does_not_wait_for_a_table_that_never_changes(kafka):
     kafka.sql(
         "CREATE TABLE prices (item VARCHAR PRIMARY KEY, price INT); CREATE STREAM sales (item VARCHAR);"

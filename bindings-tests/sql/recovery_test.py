@@ -1,6 +1,7 @@
 """A task fails at each point of a step and of a snapshot, or finds that its topics have changed."""
 
 import contextlib
+import re
 import threading
 import time
 
@@ -278,7 +279,7 @@ def test_an_output_that_is_too_large_pauses_until_the_topic_takes_it(kafka):
     assert [len(row["text"]) for row in stream(kafka, "texts")] == [500] * 20 + [1, 1_500_000]
 
 
-def test_steps_are_replayed_with_the_revision_that_ran_them(kafka, other, monkeypatch):
+def test_steps_are_replayed_with_the_revision_that_ran_them(kafka, monkeypatch):
     never_snapshot(monkeypatch)
     monkeypatch.setattr(task._Attempt, "finish", lambda self: None)
     faults = Faults(monkeypatch)
@@ -287,7 +288,7 @@ def test_steps_are_replayed_with_the_revision_that_ran_them(kafka, other, monkey
     source.send_many({"n": n} for n in range(6))
     text = "CREATE OR REPLACE TABLE sums AS SELECT n % 2 AS odd, sum(n) * {} AS total"
     text += " FROM numbers WHERE n > {} GROUP BY odd"
-    other.sql(text.format(1, 0)).wait()
+    kafka.sql(text.format(1, 0)).wait()
     kafka.sql(text.format(10, 9), run=False)
     faults.armed.add(("sums", "_commit"))
     query = kafka.sql(text.format(100, 3))
@@ -295,6 +296,19 @@ def test_steps_are_replayed_with_the_revision_that_ran_them(kafka, other, monkey
     query.wait()
     assert {row["odd"]: row["total"] for row in table(kafka, "sums")} == {0: 600, 1: 1400}, "another revision replays"
     assert not faults.armed
+
+
+def test_a_program_replays_no_steps_with_the_revision_of_another(kafka, other, monkeypatch):
+    never_snapshot(monkeypatch)
+    monkeypatch.setattr(task._Attempt, "finish", lambda self: None)
+    numbers(kafka).send_many([{"n": 1}, {"n": 2}])
+    text = "CREATE OR REPLACE TABLE total AS SELECT sum(n) AS total FROM numbers WHERE n > {}".format
+    other.sql(text(0)).wait()
+    with pytest.raises(ottla.Error, match=f"which this program has not given.*{re.escape(text(0))}"):
+        kafka.sql(text(1)).wait()
+    kafka.sql(text(0)).wait()
+    kafka.sql(f"{text(1)}; INSERT INTO numbers VALUES (1), (4); RESUME total").wait()
+    assert table(kafka, "total") == [{"total": 7}]
 
 
 def test_a_replay_finds_the_same_records_late(kafka, monkeypatch):

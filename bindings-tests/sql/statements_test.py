@@ -227,6 +227,20 @@ def test_a_program_runs_no_other_definition_than_its_own(kafka, other):
     with pytest.warns(RuntimeWarning, match="exists with another definition, so this program does not run it"):
         assert kafka.sql(text).status().state == "stopped"
     refused(kafka, "CREATE OR REPLACE STREAM ids AS SELECT id FROM orders", "it reads other sources")
+    narrow = dataclasses.replace(own.sources[0], columns=own.sources[0].columns[:1])  # a name may then mean an alias
+    for change in ({"sources": (narrow,)}, {"options": dataclasses.replace(own.options, on_error="stop")}):
+        catalog.put(dataclasses.replace(own, **change))
+        with pytest.warns(RuntimeWarning, match="this program does not run it"):
+            kafka.sql(text)
+
+
+def test_or_replace_refuses_a_filter_that_has_moved_and_a_key_in_another_case(kafka):
+    kafka.sql("CREATE TABLE t (id INT PRIMARY KEY, v INT); CREATE TABLE u (id INT PRIMARY KEY, v INT)")
+    join = "CREATE OR REPLACE TABLE j AS SELECT t.id, u.v FROM t LEFT JOIN {} u ON t.id = u.id {}".format
+    pairs = "CREATE OR REPLACE TABLE p AS SELECT id AS {}, v, count(*) FROM t GROUP BY ALL".format
+    kafka.sql(f"{join('(FROM u WHERE v > 0)', '')}; {pairs('x')}", run=False)
+    refused(kafka, join("u", "WHERE u.v > 0"), "another condition")
+    refused(kafka, pairs("X"), "its key is")
 
 
 def test_late_bad_and_stale_rows_are_told_without_being_asked_for(kafka, other):

@@ -14,7 +14,8 @@ namespace {
 using Kind = Column::Kind;
 
 constexpr int64_t kMillisecond = 1'000'000;
-constexpr int64_t kTimestampMax = 9'223'000'000'000'000'000;  // DuckDB cannot print all that 64 bits hold
+constexpr int64_t kTimestampMin = -9'223'286'400'000'000'000;  // DuckDB cannot print all that 64 bits hold
+constexpr size_t kDigitsMax = 10'000;                          // DuckDB takes quadratic time for them
 
 // DuckDB's infinite times are the greatest number and its negation.
 template <class Cell>
@@ -62,6 +63,12 @@ Column::Column(Type type, std::vector<Column> parts, Reading& reading)
   if (width_ == 0 && type_.kind != Kind::structure && type_.kind != Kind::tuple) bounds_ = {0};
   for (size_t at = 0; at < parts_.size(); ++at) {
     name_sizes_ |= size_bit(parts_by_name_.emplace(folded(parts_[at].type_.name), at)->first);
+  }
+  for (const Column& part : parts_) cell_count_ += part.cell_count_;
+  if (has_items()) {
+    const auto size = static_cast<size_t>(type_.kind == Kind::list ? std::max<int64_t>(type_.low, 0) : 0);
+    array_cell_count_ = std::min<size_t>(size * (cell_count_ - 1), UINT32_MAX);
+    cell_count_ = 1 + array_cell_count_;
   }
   if (!reading.small_letters.empty()) name_sizes_ = UINT64_MAX;  // such a letter may change its size
 }
@@ -122,6 +129,7 @@ bool Column::add_bytes(std::string_view bytes) {
 
 bool Column::add_null() {
   data_.append(width_, '\0');
+  reading_->cells_left -= std::min(reading_->cells_left, array_cell_count_);
   for (size_t at = 0; !has_items() && at < parts_.size(); ++at) parts_[at].add_null();
   return end_row(false);
 }
@@ -168,6 +176,7 @@ bool Column::add_string(std::string_view characters) {
   switch (type_.kind) {
     case Kind::text: return add_bytes(characters);
     case Kind::string:
+      if (type_.high != 0 && !is_time_with_offset(characters)) return false;
       return (type_.low < 0 || !has_more_places(characters, static_cast<size_t>(type_.low))) && add_bytes(characters);
     case Kind::bytes: return append_from_base64(characters, data_) && end_row();
     case Kind::decimal: return add_number(characters);
@@ -196,7 +205,8 @@ bool Column::add_number(std::string_view digits) {
              add_cell<int64_t>(static_cast<int64_t>(*number));
     }
     case Kind::digits:
-      return digits.find_first_not_of("0123456789", digits.starts_with('-') ? 1 : 0) == digits.npos &&
+      return digits.size() <= kDigitsMax &&
+             digits.find_first_not_of("0123456789", digits.starts_with('-') ? 1 : 0) == digits.npos &&
              add_bytes(digits);
     case Kind::float32: return add_cell(real_of<float>(digits));
     case Kind::float64: return add_cell(real_of<double>(digits));
@@ -217,7 +227,7 @@ bool Column::add_time(std::optional<Int128> nanoseconds) {
   const Int128 cell = type_.low == 9 ? *nanoseconds : *nanoseconds / 1000;
   if (type_.low < 9 && cell * 1000 != *nanoseconds) return false;
   if (type_.low < 6 && cell % power_of_ten(static_cast<int>(6 - type_.low)) != 0) return false;
-  return cell >= -kTimestampMax && cell <= kTimestampMax && add_cell<int64_t>(static_cast<int64_t>(cell));
+  return cell >= kTimestampMin && cell < INT64_MAX && add_cell<int64_t>(static_cast<int64_t>(cell));
 }
 
 bool Column::add_big_endian(std::string_view bytes) {

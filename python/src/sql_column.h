@@ -34,7 +34,7 @@ class Column {
     float64,
     decimal,  // the precision and the scale
     text,     // the characters of a string, or the text of any other value
-    string,   // a string that DuckDB will cast; the most places that a fraction in it may have, or -1
+    string,   // a string that DuckDB will cast; the most places of a fraction in it or -1, and 1 for a time
     json,
     bytes,
     date,
@@ -102,7 +102,9 @@ class Column {
   Type type_;
   std::vector<Column> parts_;
   Reading* reading_;
-  size_t width_;  // of a cell in `data_`; 0 if it has none of a fixed size
+  size_t width_;                 // of a cell in `data_`; 0 if it has none of a fixed size
+  size_t cell_count_ = 1;        // of a NULL
+  size_t array_cell_count_ = 0;  // those of them that only DuckDB makes: the elements of an array
 
   std::vector<uint8_t> is_set_;
   std::string data_;

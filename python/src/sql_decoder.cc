@@ -171,6 +171,7 @@ class Payload {
   // The quotes are those of RFC 4180. An empty field is NULL, in ksqlDB also one in quotes.
   std::string read_delimited(std::string_view rest) {
     if (rest.ends_with('\n')) rest.remove_suffix(rest.ends_with("\r\n") ? 2 : 1);
+    if (rest.empty() && place_count_ == 0) return {};
     size_t count = 0;
     size_t next = 0;  // of the columns
     for (bool has_more = true; has_more; ++count) {

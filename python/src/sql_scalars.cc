@@ -194,6 +194,14 @@ std::optional<Int128> nanoseconds_of_timestamp(std::string_view text) {
   return reader.is_done() ? std::optional(time) : std::nullopt;
 }
 
+bool is_time_with_offset(std::string_view text) {
+  TextReader reader(text);
+  reader.time();
+  reader.offset();
+  if (reader.take(':')) reader.two_digits(59);
+  return reader.is_done();
+}
+
 bool append_from_base64(std::string_view text, std::string& out) {
   constexpr std::string_view kDigits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
   if (text.size() % 4 != 0) return false;

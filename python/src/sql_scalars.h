@@ -27,6 +27,7 @@ std::optional<Real> real_of(std::string_view text);
 std::optional<int64_t> days_of_date(std::string_view text);
 std::optional<int64_t> nanoseconds_of_time(std::string_view text);
 std::optional<Int128> nanoseconds_of_timestamp(std::string_view text);
+bool is_time_with_offset(std::string_view text);  // it may also have none
 
 // After false, `out` may have a part of the bytes.
 bool append_from_base64(std::string_view text, std::string& out);

@@ -36,7 +36,7 @@ def schema(name: str, columns: Sequence[Column], dialect: Dialect = "duckdb") ->
 
 def _type(name: str, type: str, dialect: Dialect) -> Any:
     kind, parts, scale = shape(type)
-    if dialect == "ksqldb" and kind.startswith("TIME"):
+    if dialect == "ksqldb" and (kind == "TIME" or kind.startswith("TIMESTAMP")):
         is_time = kind == "TIME"
         return {"type": "int" if is_time else "long", "logicalType": "time-millis" if is_time else "timestamp-millis"}
     if kind in _PRIMITIVES:

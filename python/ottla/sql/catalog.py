@@ -23,7 +23,7 @@ from ottla._range import Range
 from ottla._sync import run_blocking
 from ottla.errors import Error, FencedError, TimedOutError, UnknownTopicError
 from ottla.sql import database
-from ottla.sql.model import Column, Options, Relation, Select
+from ottla.sql.model import SECOND, Column, Options, Relation, Select
 from ottla.sql.plan import Plan, plan_query
 from ottla.sql.watermarks import NEVER
 
@@ -168,13 +168,9 @@ class Catalog:
         ):
             return None
         for writer in writers:
-            statuses = self.statuses(writer)
-            for index in range(writer.options.tasks):
-                marks.append(NEVER)
-                with contextlib.suppress(*MALFORMED):  # a task without a status promises nothing
-                    for mark, *ends in statuses[index]["written"]:
-                        if all(read.get(at, end) >= end for at, end in enumerate(ends)):
-                            marks[-1] = typed(int, mark)
+            statuses, idle = self.statuses(writer), writer.options.idle
+            found = [_promise(statuses.get(index, {}), read, idle) for index in range(writer.options.tasks)]
+            marks += [max(found)[0] if is_idle else mark for mark, is_idle in found]  # as for a silent partition
         return min(marks, default=None)
 
     def refresh(self, *, age_max: float = 0) -> None:
@@ -271,6 +267,18 @@ class Catalog:
         """Stores the status of a task as JSON, outside any transaction, and waits until it is stored."""
         value = None if status is None else json.dumps(status).encode()
         self._topic.send(value, key=_status_key(definition, index), partition=0).result()
+
+
+def _promise(status: Any, read: Mapping[int, int], idle: int | None) -> tuple[int, bool]:
+    """A task's watermark for a reader at these offsets, and whether the task is silent and the reader has all of it."""
+    mark, is_read = NEVER, True
+    with contextlib.suppress(*MALFORMED):  # a task without a status promises nothing
+        for promised, *ends in status["written"]:
+            if is_read := all(read.get(at, end) >= end for at, end in enumerate(ends)):
+                mark = typed(int, promised)
+        is_silent = idle is not None and status["updated"] - status["reported"] >= idle / SECOND
+        return mark, is_read and is_silent and status["settled"] and status["state"] == "running"
+    return mark, False
 
 
 def _status_key(definition: Definition, index: int) -> str:

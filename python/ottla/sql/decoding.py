@@ -67,7 +67,7 @@ def _field(name: str, type: str, is_printed: bool) -> Field:
     if kind in ("TIME", "TIME_NS"):
         return Field(name, "time", _PLACES.get(kind, 6))
     if kind not in _KINDS or (kind == "BLOB" and is_printed):
-        return Field(name, "string", 6 if kind.startswith(("INTERVAL", "TIME")) else -1)
+        return Field(name, "string", 6 if kind.startswith(("INTERVAL", "TIME")) else -1, kind.startswith("TIME"))
     fields = [_field(part.name or f"_{at}", part.type, is_printed) for at, part in enumerate(parts)]
     return Field(name, _KINDS[kind], -1 if size is None else size, parts=fields)
 

@@ -90,6 +90,8 @@ class Create(Statement):
             rest = tuple(column for column in relation.columns if self.discovers and column.name.lower() not in taken)
             relation = dataclasses.replace(relation, columns=self.columns + rest, key=self.key)
         relation = dataclasses.replace(relation, name=self.name, kind=self.kind, topic=self.topic, **self.given)
+        if self.discovers and relation.dialect == "ksqldb":
+            relation = dataclasses.replace(relation, is_inferred=True)
         if self.query is None and relation.window is not None:
             columns = (*relation.columns, *(Column(name, "BIGINT") for name in WINDOW_BOUNDS))
             relation = dataclasses.replace(relation, columns=columns, key=(*relation.key, *WINDOW_BOUNDS))
@@ -153,7 +155,7 @@ class Control(Statement):
 
 @dataclasses.dataclass(frozen=True)
 class Set(Statement):
-    """SET or UNSET. A name other than "dialect" and "auto.offset.reset" tunes ksqlDB, and has no effect here."""
+    """SET or UNSET of the dialect, or of a property of ksqlDB."""
 
     name: str
     value: str | None  # None restores the default
@@ -216,7 +218,7 @@ _INSTEAD = {
 }
 _SETTINGS = {"dialect": ("'duckdb'", "'ksqldb'"), "auto.offset.reset": ("'earliest'", "'latest'")}
 _TUNING = re.compile(
-    r"(ksql\.streams\.)?(cache\.max\.bytes\.buffering|commit\.interval\.ms|processing\.guarantee|max\.task\.idle\.ms"
+    r"(cache\.max\.bytes\.buffering|commit\.interval\.ms|processing\.guarantee|max\.task\.idle\.ms"
     r"|num\.stream\.threads)|ksql\.(query\.pull\.table\.scan|suppress|query\.push\.v2)\.enabled"
 )
 
@@ -258,7 +260,7 @@ def _statement(reader: Reader, dialect: Dialect) -> Statement:
 
 def _set(reader: Reader, *, has_value: bool) -> Set:
     first = reader.pop()
-    name = first.word.lower().strip("'").removeprefix("ksql.streams." * ("offset" in first.word))
+    name = first.word.lower().strip("'").removeprefix("ksql.streams.")
     if name not in _SETTINGS and not _TUNING.fullmatch(name):
         raise reader.error("dialect and 'auto.offset.reset' can be set; a query takes its options in WITH (...)", first)
     if not has_value:

@@ -227,7 +227,9 @@ class Feed:
         self.batches = {}
         if not self.is_new and not self._add_partitions():
             self.seek(self.offsets)
-            self.batches, moved = self.poll(timeout, dict.fromkeys(self._held_back(), 0))
+            plan = self.pipeline.plan
+            count_max = min(plan.options.batch_max, _STEP_RECORDS_MAX) if plan.result.is_table else _STEP_RECORDS_MAX
+            self.batches, moved = self.poll(timeout, dict.fromkeys(self._held_back(), 0), count_max)
             self._follow_writers(has_records=bool(moved))
             watermark = self._lift(moved)
             if not moved and max(watermark, self.pipeline.next_watermark()) <= self.pipeline.watermarks.current:
@@ -239,7 +241,7 @@ class Feed:
                 self.check_topics()  # DROP may have given up waiting, and a record would create a deleted topic
             yield step
 
-    def poll(self, timeout: float, ends: Offsets) -> tuple[dict[str, Any], Offsets]:
+    def poll(self, timeout: float, ends: Offsets, count_max: int = _STEP_RECORDS_MAX) -> tuple[dict[str, Any], Offsets]:
         """The next records before `ends` by source, and the offsets that have moved."""
         batches: dict[str, Any] = {}
         moved: Offsets = {}
@@ -247,7 +249,7 @@ class Feed:
             own = {(self.topics[name], at): end for (name, at), end in ends.items() if name in names.values()}
             wait = 0 if moved else timeout if len(self._consumers) == 1 else min(timeout, 0.02)
             try:
-                batch = consumer.poll_arrow(wait, _STEP_RECORDS_MAX, ends=own)
+                batch = consumer.poll_arrow(wait, count_max, ends=own)
             except Error as error:
                 if error.code == ErrorCode.OFFSET_OUT_OF_RANGE:
                     self._check_positions()

@@ -101,15 +101,15 @@ def check(relation: Relation, *, writes: bool = True) -> None:
         _avro_schemas(relation)
 
 
-def _unquoted(type: str, value: str, form: Form) -> str:
+def _unquoted(type: str, value: str, form: Form, is_ksqldb: bool) -> str:
     """The JSON of a value, without the quotes of a string."""
     if type in ("VARCHAR", "JSON"):
         return f"({value})::VARCHAR"
-    text = json_values.write(type, value, form)
+    text = json_values.write(type, value, form, is_ksqldb=is_ksqldb)
     return f"CASE WHEN starts_with({text}, '\"') THEN json_extract_string({text}, '$') ELSE {text} END"
 
 
-def _write_kafka(type: str, value: str, form: Form) -> str:
+def _write_kafka(type: str, value: str, form: Form, is_ksqldb: bool) -> str:
     if type in NUMBER_SIZES:
         data = f"{json_values.normal(type, value) if form == 'key' else value}::BIT::BLOB"
         # Nobody can tell the text "12345678" from a number of eight bytes. So that number gets a zero before it.
@@ -117,30 +117,34 @@ def _write_kafka(type: str, value: str, form: Form) -> str:
         is_large = f"{value} >= {ord('+') << 8 * NUMBER_SIZES[type] - 8}" if json_values.is_integer(type) else "true"
         escape = f"WHEN CASE WHEN {is_large} THEN {is_numeral} END THEN '\\x00'::BLOB"
     else:
-        data = f"({value})" if type == "BLOB" else f"encode({_unquoted(type, value, form)})"
+        data = f"({value})" if type == "BLOB" else f"encode({_unquoted(type, value, form, is_ksqldb)})"
         escape = f"WHEN {data}[1:5] = {NULL} THEN {NULL}"
-    return data if form == "ksqldb" else f"CASE {escape} || {data} ELSE coalesce({data}, {NULL}) END"
+    return data if is_ksqldb else f"CASE {escape} || {data} ELSE coalesce({data}, {NULL}) END"
 
 
 def _write(relation: Relation, what: str, values: dict[Column, str]) -> str:
     """The bytes of a key or a value, or the JSON text that its schema encodes."""
     layout, typed = layout_of(relation, what), is_typed(relation, what)
-    form: Form = "ksqldb" if relation.dialect == "ksqldb" else "key" if what == "key" else "typed" if typed else "json"
+    is_ksqldb = relation.dialect == "ksqldb"
+    form: Form = "key" if what == "key" else "typed" if typed else "json"
     if layout == "kafka":
         [(column, value)] = values.items()
-        return _write_kafka(column.type, value, form)
+        return _write_kafka(column.type, value, form, is_ksqldb)
     if layout == "delimited":
         delimiter = delimiter_of(relation, what)
         special = literal(f'^$|["\\r\\n\\x{{{ord(delimiter):x}}}]')
         texts = [
             f"""CASE WHEN regexp_matches({text}, {special}) THEN '"' || replace({text}, '"', '""') || '"' """
             f"ELSE coalesce({text}, '') END"
-            for text in (_unquoted(type, value, form) for (_, type), value in values.items())
+            for text in (_unquoted(type, value, form, is_ksqldb) for (_, type), value in values.items())
         ]
         return f"encode(concat_ws({literal(delimiter)}, {', '.join(texts or [literal('')])}))"
-    fields = [(field_name(relation, name), json_values.write(type, it, form)) for (name, type), it in values.items()]
+    fields = [
+        (field_name(relation, name), json_values.write(type, it, form, is_ksqldb=is_ksqldb))
+        for (name, type), it in values.items()
+    ]
     text = json_values.write_object(fields) if layout == "object" else fields[0][1]
-    if layout == "json" and form != "ksqldb":  # it would be a tombstone
+    if layout == "json" and not is_ksqldb:  # it would be a tombstone
         text = f"coalesce({text}, 'null')"
     return text if typed else f"encode({text})"
 

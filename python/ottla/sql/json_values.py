@@ -10,9 +10,9 @@ from ottla.errors import SqlError
 from ottla.sql.database import literal
 from ottla.sql.model import Column
 
-Form = Literal["json", "key", "typed", "ksqldb"]
+Form = Literal["json", "key", "typed"]
 """Where a text belongs. In a key, 0 and -0 have the same text, as they are one group. A typed text is on its way to a
-schema. In both, a value of the type JSON is a string. ksqlDB has its times as numbers."""
+schema. In both, a value of the type JSON is a string."""
 
 _STRING = r'"(?:[^"\\]|\\.)*"'
 _TEXTS = ("VARCHAR", "UUID", "ENUM", "BIT", "INTERVAL", "DATE", "TIME")  # and the types whose names begin so
@@ -70,13 +70,13 @@ def write_object(fields: Sequence[tuple[str, str]]) -> str:
     return "concat('{', " + "".join(piece + ", " for piece in pieces) + "'}')"
 
 
-def write(type: str, value: str, form: Form, depth: int = 0) -> str:
-    """`value` as a VARCHAR with JSON, or NULL."""
+def write(type: str, value: str, form: Form, depth: int = 0, *, is_ksqldb: bool = False) -> str:
+    """`value` as a VARCHAR with JSON, or NULL. ksqlDB has its times as numbers."""
     kind, parts, size = shape(type)
     variable = f"_one{depth}"
 
     def part(index: int, value: str) -> str:
-        return write(parts[index].type, value, form, depth + 1)
+        return write(parts[index].type, value, form, depth + 1, is_ksqldb=is_ksqldb)
 
     def joined(start: str, items: str, text: str, end: str) -> str:
         # array_to_string() is a macro that repeats its argument, so its cost would double with each level.
@@ -96,8 +96,11 @@ def write(type: str, value: str, form: Form, depth: int = 0) -> str:
         items = " || ',' || ".join(f"coalesce({text}, 'null')" for _, text in fields)
         text = write_object(fields) if kind == "STRUCT" else f"'[' || {items} || ']'"
         return f"CASE WHEN {value} IS NOT NULL THEN {text} END"
-    if form == "ksqldb" and kind.startswith(("DATE", "TIME")):
-        return f"(epoch_ms({value}){' // 86400000' * (kind == 'DATE')})::VARCHAR"
+    if is_ksqldb and (kind in ("DATE", "TIME") or kind.startswith("TIMESTAMP")):
+        is_wrong = f"{value} = TIME '24:00'" if kind == "TIME" else f"isinf({value})"
+        number = f"epoch_ms(date_trunc('millisecond', {value}))" if kind != "TIME" else f"epoch_us({value}) // 1000"
+        number = f"{value} - DATE '1970-01-01'" if kind == "DATE" else number
+        return f"CASE WHEN {is_wrong} THEN error('ksqlDB has no time ' || {value}) ELSE ({number})::VARCHAR END"
     if form == "key":
         value = normal(type, value)
     if form in ("key", "typed") and kind == "JSON":

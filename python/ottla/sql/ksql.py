@@ -484,7 +484,8 @@ class _Blocks:
             raise reader.error("this WINDOW cannot follow this join; put the join into a stream of its own", place)
         where = reader.until("GROUP BY")
         if not reader.take("GROUP BY") or not (groups := reader.until(*CLAUSES)):
-            raise reader.error("WINDOW needs GROUP BY; write GROUP BY ALL for one row in each window", place)
+            every = "1" if self._dialect == "ksqldb" else "ALL"
+            raise reader.error(f"WINDOW needs GROUP BY; write GROUP BY {every} for one row in each window", place)
 
         head = tokens[: start - 1]
         name: Tokens = (source.name,)

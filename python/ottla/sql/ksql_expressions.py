@@ -17,6 +17,8 @@ from ottla.sql.syntax import Node
 _SIZE_MAX = 20_000  # nodes of one translated expression; a template may repeat its arguments
 _NULL = '"NULL"'
 _DIGITS = {"INTEGER": (10, 0), "BIGINT": (19, 0), _NULL: (10, 0)}
+_TIMES = ("TIMESTAMP", "TIMESTAMP_S", "TIMESTAMP_MS", "TIMESTAMP_NS", "DATE", "TIME")
+_CONVERT = "FROM_UNIXTIME and UNIX_TIMESTAMP convert between times and milliseconds"
 _START = "(if($2 < 0, greatest(@len($1) + $2, 0), greatest($2 - 1, 0)) + 1 + 0 * $2)"
 _GROUP = "CASE WHEN regexp_matches($2, $1) THEN regexp_extract($2, $1, {}) END"
 _REPLACEMENT = r"replace(regexp_replace(replace($3, '\$', chr(1)), '\$(\d)', '\\\1', 'g'), chr(1), '$')"
@@ -215,6 +217,8 @@ class Expressions:
                 "from_bytes and to_bytes convert BYTES" if "BLOB" in (source, target) else "to_json_string gives a text"
             )
             raise self._binder.refuse(f"in ksqlDB's dialect {given} cannot be cast to {type}; {advice}", node)
+        if "VARCHAR" not in (source, target) and source != _NULL and len({it in _TIMES for it in (source, target)}) > 1:
+            raise self._binder.refuse(f"{given} is no {type}; {_CONVERT}", node)
         template = _TEXTS.get(source) if target == "VARCHAR" else _OF_TEXTS.get(target) if source == "VARCHAR" else None
         if target in ("INTEGER", "BIGINT") and source in ("BIGINT", "DECIMAL", "DOUBLE"):
             high = 2 ** (31 if target == "INTEGER" else 63) - 1
@@ -250,6 +254,8 @@ class Expressions:
         if name == "list_reduce" and len(types) == 3:
             return self.make("CASE WHEN $2 NOTNULL THEN if($1 ISNULL, $2, $3) END", *arguments[::2], self.typed(call))
         first = next((type for type in types if type != _NULL), "VARCHAR")
+        if name in ("convert_tz", "unix_timestamp", "unix_date") and first in _DIGITS:
+            raise self._binder.refuse(f"{name.upper()} needs a time, and not a number; {_CONVERT}", node)
         keys = [f"{name}{count}{type}" for count in (f"/{len(types)}", "") for type in (f" {_kind(first)}", "")]
         template = next((DIFFERENT[key] for key in keys if key in DIFFERENT), None)
         if template is None or (name == "+" and len(types) != 2):

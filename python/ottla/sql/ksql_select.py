@@ -108,7 +108,11 @@ class _Translation:
             return self._join(table)
         name = source_name(filtered["from_table"] if filtered else table)
         if (relation := self._lookup(name) if name else None) is None:
-            reason = f"there is no stream, table or topic {name}" if name else "ksqlDB reads only streams and tables"
+            reason = (
+                f"there is no stream, table or topic {name}"
+                if name
+                else "in ksqlDB a SELECT needs FROM with a stream or a table"
+            )
             raise self._binder.refuse(reason, table)
         alias = table["alias"] or name or ""
         self._sources[alias] = relation
@@ -135,6 +139,10 @@ class _Translation:
         left = self._from(join["left"], None)
         key, window, first = self._key, self._window, next(iter(self._sources.values()))
         lefts, right = set(self._sources), self._from(join["right"], None)
+        if (window is None, window == 0) != (self._window is None, self._window == 0):
+            raise self._binder.refuse("both sides of a join need keys with windows of the same kind, or without", right)
+        windows = zip(key[-2:], self._key[-2:][: 0 if window is None else 1 if window else 2])
+        is_of_streams = first.kind == list(self._sources.values())[-1].kind == "stream"
         self._window = window
         written, *bounds = syntax.conjuncts(join["condition"]) or [join]
         is_own = any(part.get("function_name", "").startswith("to_") for part in syntax.walk(bounds[-1:]))
@@ -142,6 +150,9 @@ class _Translation:
             raise self._binder.refuse(
                 "in ksqlDB a join has ON with one equality; SET dialect = 'duckdb' has more", written
             )
+        if is_of_streams and not bounds:
+            raise self._binder.refuse("a join of streams needs WITHIN, as in JOIN b WITHIN 1 HOUR ON ...", written)
+        bounds += [self._binder.parse("$1 = $2", ours[0], theirs[0]) for ours, theirs in windows]
         sides = [self._value(written[side]) for side in ("left", "right")]
         if not any(part.get("column_names", [""])[0] in lefts for part in syntax.walk(sides[0])):
             sides.reverse()
@@ -175,7 +186,8 @@ class _Translation:
             values = [name for name, _ in relation.columns if name not in relation.key]
             for name in [*values, *relation.key] if is_repartitioned else [*relation.key, *values]:
                 if wanted in ("", alias.upper()):
-                    yield _Item(f"{alias}_{name}" if len(self._sources) > 1 else name, self._own(alias, name) or {})
+                    own = name.upper() if relation.dialect != "ksqldb" or relation.is_inferred else name
+                    yield _Item(f"{alias}_{own}" if len(self._sources) > 1 else own, self._own(alias, name) or {})
 
     def _items(self, nodes: list[Node], is_repartitioned: bool) -> list[_Item]:
         items: list[_Item] = []

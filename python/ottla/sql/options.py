@@ -130,6 +130,7 @@ OPTIONS = {
     "on_error": Option(("on_error",), _one_of("dead_letter", "stop")),
     "memory_limit": Option(("memory_limit",), _size),
     "state_max": Option(("state_max",), _size),
+    "batch_max": Option(("batch_max",), _count),
     "tasks": Option(("tasks",), _count),
 }
 OF_QUERY = tuple(field.name for field in dataclasses.fields(Options))

@@ -11,10 +11,14 @@ from ottla.sql.database import literal
 
 _LETTERS = dict(
     pair.split("=")
-    for pair in "yyyy=%Y uuuu=%Y yy=%y MMMM=%B MMM=%b MM=%m M=%-m dd=%d d=%-d DDD=%j EEEE=%A EEE=%a E=%a HH=%H H=%-H "
+    for pair in "yyyy=%Y yyy=%Y y=%Y uuuu=%Y yy=%y "
+    "MMMM=%B MMM=%b MM=%m M=%-m dd=%d d=%-d DDD=%j EEEE=%A EEE=%a E=%a HH=%H H=%-H "
     "hh=%I h=%-I a=%p mm=%M m=%-M ss=%S s=%-S SSS=%g SSSSSS=%f SSSSSSSSS=%n".split()
 )
-_ONLY_PARSED = {"z": "%Z", "zz": "%Z", "zzz": "%Z", "VV": "%Z", "S": "%g", "SS": "%g"}
+_ONLY_PARSED = {"z": "%z", "zz": "%z", "zzz": "%z", "S": "%g", "SS": "%g"}
+# DuckDB's own names of zones are others, and an unknown one raises an error that try() does not catch.
+_ZONES = {"+00": "UTC|GMT", "+01": "CET", "+02": "CEST", "+09": "JST", "-04": "EDT", "-05": "EST|CDT"}
+_ZONES |= {"-06": "CST|MDT", "-07": "MST|PDT", "-08": "PST"}
 _OFFSETS = ("X", "XX", "XXX", "x", "xx", "xxx", "Z", "ZZ", "ZZZ")
 
 
@@ -27,7 +31,8 @@ def _pieces(pattern: str) -> list[str]:
         elif found[0] in _LETTERS:
             pieces[-1] += _LETTERS[found[0]]
         elif found[1] or found[0] in "[]{}#'":
-            raise ValueError(f"{found[0]} is not supported in a pattern; use strftime or strptime")
+            advice = "write yyyy" if found[1] == "Y" else "the reference of SQL lists the letters"
+            raise ValueError(f"{found[0]} is not supported in a pattern; {advice}")
         else:
             text = found[0][1:-1].replace("''", "'") or "'" if found[0][0] == "'" else found[0]
             pieces[-1] += text.replace("%", "%%")
@@ -41,10 +46,17 @@ def _text(text: str) -> str:
 def parsing(pattern: str, *, has_zone: bool = False) -> str:
     """A TIMESTAMP in UTC. The zone counts only if the text names none."""
     pieces = _pieces(pattern)
+    text = "{0}"
+    for offset, names in _ZONES.items() if any(letters[0] == "z" for letters in pieces[1::2]) else ():
+        text = f"regexp_replace({text}, '({names})( |$)', '{offset}\\2')"
     pieces[1::2] = [_ONLY_PARSED.get(letters, "%z") for letters in pieces[1::2]]
-    text = r"regexp_replace({0}, '(\d ?)Z', '\1+00')" if "%z" in pieces[1::2] else "{0}"
-    time = f"strptime({text}, {_text(''.join(pieces))})::TIMESTAMP"
-    return f"convert_tz({time}, {{1}}, 'UTC')" if has_zone and not {"%z", "%Z"} & {*pieces[1::2]} else time
+    specifiers = re.findall("%.", format := "".join(pieces))
+    text = rf"regexp_replace({text}, '(\d ?)[Zz]', '\1+00')" if "%z" in specifiers else text
+    time = f"strptime({text}, {_text(format)})"
+    time = f"make_timestamp(epoch_ns({time}) // 1000)" if "%n" in specifiers else f"{time}::TIMESTAMP"
+    if "%y" in specifiers:  # Java counts from 2000
+        time = f"({time} + to_years(100 * (year({time}) < 2000)::INTEGER))"
+    return f"convert_tz({time}, {{1}}, 'UTC')" if has_zone and "%z" not in specifiers else time
 
 
 def printing(pattern: str, *, has_zone: bool = False) -> str:

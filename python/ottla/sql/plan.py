@@ -92,6 +92,8 @@ class Plan:
             raise binder.refuse("a continuous query needs a stream or a table to read")
         if self.kind == "stream" and stage.is_table:
             raise binder.refuse("these rows change as records come; say CREATE TABLE, or use a window and EMIT FINAL")
+        if self._is_ksqldb and self.kind == "table" and not stage.is_table and binder.select.emit != "final":
+            raise binder.refuse("these rows are a stream; say CREATE STREAM, or add GROUP BY")
         stage, self.key_ids = self._choose_key(planner, result)
         self.keyed = self.key_ids is not None
         self._key_values = [key_part(id, binder.types[id]) if self.kind == "table" else id for id in self.key_ids or ()]

@@ -53,10 +53,11 @@ def _state(plan: Plan, stage: Stage) -> Any:
 
 def _table_filters(plan: Plan) -> list[Any]:
     """What decides which rows a table has. Its present rows would not follow a change."""
-    filters = [stage.rest for stage in plan.stages if isinstance(stage, Map) and stage.is_table and stage.rest.sql]
+    maps = [stage for stage in plan.stages if isinstance(stage, Map) and stage.is_table and stage.rest.sql]
+    filters = [(stage.rest, [it.name for it in stage.ancestors() if it.bound()]) for stage in maps]
     constants = [stage.rows() for stage in plan.stages if isinstance(stage, Constant)]
     has_table = any(stage.is_table and stage.rule not in ("source", "map", "constant") for stage in plan.stages)
-    return [filters, constants, _meanings(plan, (id for it in filters for id in it.uses))] * (
+    return [filters, constants, _meanings(plan, (id for it in maps for id in it.rest.uses))] * (
         has_table or plan.result.is_table
     )
 
@@ -102,8 +103,7 @@ def unreadable(old: Relation, new: Relation) -> str | None:
     if is_by_place and list(types) != [name.lower() for name, _ in new.columns]:
         return "its format has no names for other columns"
     for field in dataclasses.fields(Relation):
-        before, after = (str(getattr(it, field.name)) for it in (old, new))
-        is_same = before == after if field.name == "topic" else before.lower() == after.lower()
-        if not is_same and field.name not in ("columns", "lost_time", "ahead_max"):
+        before, after = (getattr(it, field.name) for it in (old, new))
+        if before != after and field.name not in ("name", "columns", "lost_time", "ahead_max"):
             return f"its {field.name} is {after}, and was {before}"
     return None

@@ -36,6 +36,7 @@ from ottla.sql.task import dead_letter_topic, topic_settings
 
 Result = Union[Rows, Query, Changes, Message]
 
+_CACHE = "cache.max.bytes.buffering"  # without that cache, ksqlDB writes each change of a table
 _ATTEMPTS_MAX = 10  # of a CREATE while others change the same name
 
 
@@ -91,9 +92,8 @@ class Session:
 
     @property
     def _defaults(self) -> Options:
-        return Options(
-            self._settings.get("auto.offset.reset") or ("latest" if self.chosen_dialect == "ksqldb" else "earliest")
-        )
+        start = self._settings.get("auto.offset.reset") or ("latest" if self.chosen_dialect == "ksqldb" else "earliest")
+        return Options(start, batch_max=1 if self._settings.get(_CACHE) == "0" else Options.batch_max)
 
     def flush(self) -> None:
         if self._closing.is_set():
@@ -154,9 +154,11 @@ class Session:
         if isinstance(statement, dialect.Print):
             return self._print(statement, names)
         assert isinstance(statement, dialect.Set)
+        self._settings[statement.name] = statement.value
+        if (statement.name, statement.value) == (_CACHE, "0"):
+            return Message("Later tables get a change for each record. They then take only about 100 records a second")
         if statement.name not in ("dialect", "auto.offset.reset"):
             return Message(f"{statement.name} tunes ksqlDB, and has no effect here")
-        self._settings[statement.name] = statement.value
         return Message(
             f"Later queries have the dialect {self.chosen_dialect}, and start at the {self._defaults.start} offset"
         )
@@ -217,16 +219,18 @@ class Session:
                 f"there is no topic {statement.topic}; SHOW TOPICS lists the topics", statement, statement.topic
             )
         relation = Relation("t", "stream", topic, (Column("value", "BLOB"),), value_format="kafka")
-        value = "coalesce(try(decode(value)), value::VARCHAR)"
+        key, value = "rowkey", "coalesce(try(decode(value)), value::VARCHAR)"
         with contextlib.suppress(SqlError):  # nothing tells its columns
             if (found := discover(self.link, topic)).value_format in REGISTRY_FORMATS:
-                relation = dataclasses.replace(found, name="t", kind="stream", dialect="duckdb")
+                relation = dataclasses.replace(found, name="t", kind="stream")
+                key = f"concat_ws(',', {', '.join(map(database.quote, found.key))})" if found.key else key
                 value = json_values.write_object(
-                    [(name, json_values.write(type, database.quote(name), "json")) for name, type in found.columns]
+                    [
+                        (name, json_values.write(type, database.quote(name), "json"))
+                        for name, type in formats.parts_of(found, "value")
+                    ]
                 )
-        items = (
-            f'rowtime, rowkey::VARCHAR AS "key", {value} AS "value", rowpartition AS "partition", rowoffset AS "offset"'
-        )
+        items = f'rowtime, {key} AS "key", {value} AS "value", rowpartition AS "partition", rowoffset AS "offset"'
         select = Select(f"SELECT {items} FROM t WHERE rowoffset % {statement.interval} = 0", emit="changes")
         start = Options("earliest" if statement.from_beginning else "latest")
         return self._changes(plan_query(select, lambda name: relation, start), statement.limit)
@@ -291,9 +295,7 @@ class Session:
         new = dataclasses.replace(
             new, id=old.id, starts=old.starts, options=dataclasses.replace(new.options, start=start)
         )
-        if (old.relation, old.sources, old.options) == (new.relation, new.sources, new.options) and self._means(
-            old, new
-        ):
+        if self._means(old, new) and start == old.options.start:
             return old
         reason = replacing.obstacle(old.plan(), new.plan()) or replacing.unreadable(old.relation, new.relation)
         if reason := reason or ("it has another start" if start != old.options.start else None):
@@ -307,16 +309,21 @@ class Session:
         return dataclasses.replace(new, revision=old.revision + 1)
 
     def _means(self, stored: Definition, given: Definition) -> bool:
-        """Whether a query of the catalog reads, computes and writes what this program has said."""
-        if stored.select is None or given.select is None or len(stored.sources) != len(given.sources):
+        """Whether a query of the catalog is what this program has said, except for where it has started."""
+        if stored.select is None or given.select is None:
             return False
         with self.store.cursor() as db:
             first, second = (
                 dataclasses.replace(it, sql=syntax.render(db, syntax.parse(db, it.sql)), rewritten=False)
                 for it in (stored.select, given.select)
             )
-        pairs = zip((given.relation, *given.sources), (stored.relation, *stored.sources))
-        return first == second and all(replacing.extends(*pair) for pair in pairs)
+        options = dataclasses.replace(given.options, start=stored.options.start)
+        return (first, stored.relation, stored.sources, stored.options) == (
+            second,
+            given.relation,
+            given.sources,
+            options,
+        )
 
     def _definition(self, statement: dialect.Create, names: _Names) -> Definition:
         if statement.query is None:
@@ -510,7 +517,10 @@ class Session:
         if not new.is_query or new.is_insert:
             return
         named = [definition for definition in self.catalog.definitions() if definition.relation.topic == topic]
-        drop = _ending(sorted(named, key=lambda definition: not definition.is_insert)) or f"DROP STREAM {_name(topic)}"
+        drop = (
+            _ending(sorted(named, key=lambda definition: not definition.is_insert))
+            or f"DROP {new.relation.kind.upper()} {_name(topic)}"
+        )
         instead = f"choose another name or kafka_topic, or delete it: {drop} DELETE TOPIC"
         if not new.revision and starts != ends:
             raise SqlError(f"topic {topic} has records that this query has not written; {instead}")
@@ -536,9 +546,9 @@ class Session:
                     return self._define(name, lambda old, names: old or given(names), given, run)
                 selects = [f"SELECT row_number() OVER (), * FROM ({sql}\n)"]
             columns = insert.targets(relation, statement.columns, statement.text)
-            sent = formats.Codec(self.link, relation).send(
-                None, insert.records(db, relation, columns, selects, statement.text)
-            )
+            codec = formats.Codec(self.link, relation)
+            codec.check_subjects()
+            sent = codec.send(None, insert.records(db, relation, columns, selects, statement.text))
         return Message(f"Inserted {sent} {'row' if sent == 1 else 'rows'} into {relation.name}")
 
     def _target(self, statement: dialect.InsertValues | dialect.InsertSelect, names: _Names) -> Relation:
@@ -564,7 +574,11 @@ class Session:
             )
         columns = insert.targets(relation, statement.columns, statement.text, continuous=True)
         select = statement.query.select(names)
-        types = [type for _, type in plan_query(select, names, given, "stream").columns]
+        found, types = zip(*plan_query(select, names, given, "stream").columns)
+        wanted = [column.name for column in columns]
+        if select.dialect == "ksqldb" and [*map(str.upper, found)] != [*map(str.upper, wanted)]:
+            reason = f"the SELECT has the columns {', '.join(found)}, and {relation.name} has {', '.join(wanted)}"
+            raise _error(f"{reason}; in ksqlDB they must be the same", statement, statement.name)
         with self.store.cursor() as db:
             select = insert.continuous(db, relation, columns, select, types)
         return self._query(name, statement.text, relation, select, plan_query(select, names, given, "stream"))

@@ -67,6 +67,7 @@ class Entry:
     totals: dict[str, int] = dataclasses.field(default_factory=dict)  # the counters of the status
     counts: dict[str, int] = dataclasses.field(default_factory=dict)  # of a step: its records, by source
     watermark: int = 0  # of a step: that of the query after it
+    marks: list[Any] = dataclasses.field(default_factory=list)  # of a step: source, partition and its watermark
     has_late: bool = False  # of a step: some of its records were late
     skipped: list[Any] = dataclasses.field(default_factory=list)
     copies: dict[str, str] = dataclasses.field(default_factory=dict)  # of a step: the file with a source's records

@@ -126,6 +126,8 @@ def reason_of(error: duckdb.Error) -> str:
     reason = re.sub(r"\s*(You might need to|In order to select one, please).* add explicit type casts\.", "", reason)
     if re.search(r"""['"]\+\((VARCHAR|STRING_LITERAL), (VARCHAR|STRING_LITERAL)\)""", reason):
         return "+ does not join texts; write ||, or SET dialect = 'ksqldb'"
+    if re.search(r"'[-+]\(BIGINT, INTERVAL\)", reason):
+        return "a time cannot be added to a number; from_unixtime() makes a TIMESTAMP of milliseconds"
     if re.search(r"Cannot compare values of type TIMESTAMP\w* and type (INTEGER|BIGINT)", reason):
         return "a TIMESTAMP cannot be compared with a number; epoch_ms() gives its milliseconds"
     return re.sub(r"Candidate (functions|macros):", "It takes these arguments:", reason)
@@ -141,7 +143,10 @@ def sql_error(error: duckdb.Error, select: Select) -> SqlError:
             if after and (found := select.sql.find(line[start : caret + after])) >= 0:
                 at = found + caret - start
                 break
-    return SqlError(reason_of(error), *select.place(at))
+    reason = reason_of(error)
+    if select.dialect == "ksqldb":
+        reason = reason.replace("ANY_VALUE", "LATEST_BY_OFFSET")
+    return SqlError(reason, *select.place(at))
 
 
 def typed_nulls(types: dict[str, str]) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import collections
 import contextlib
 import dataclasses
+import functools
 import logging
 import pathlib
 import shutil
@@ -192,7 +193,9 @@ class Task:
         status: Status,
         on_report: Callable[[], None],
         wait_for_lookups: Callable[[Link, Catalog, Definition, Callable[[str], None]], None],
+        trusts: Callable[[Definition], bool],
     ) -> None:
+        """`trusts` says whether it may replay steps with an earlier revision, which anybody may have written."""
         self.definition = definition
         self.index = index
         self.status = status
@@ -203,6 +206,7 @@ class Task:
         self._catalog = catalog
         self._on_report = on_report
         self._wait_for_lookups = wait_for_lookups
+        self._trusts = trusts
         self._backoff = _BACKOFF_SECONDS[0]
         self._name = f"query {definition.name}" + (f", task {index}" if definition.options.tasks > 1 else "")
 
@@ -248,7 +252,10 @@ class Task:
             try:
                 started = monotonic()
                 opened = stack.enter_context(contextlib.ExitStack())
-                while (attempt := _Attempt(opened, link, self._catalog, log, definition, self.index)).hand_over():
+                recover = functools.partial(
+                    _Attempt, opened, link, self._catalog, log, definition, self.index, self._trusts
+                )
+                while (attempt := recover()).hand_over():
                     opened.close()
                 seconds = monotonic() - started
                 _log.info("%s runs from step %d, after %.2f s of recovery", self._name, attempt.number, seconds)
@@ -300,6 +307,7 @@ class _Attempt:
         log: StateLog,
         definition: Definition,
         index: int,
+        trusts: Callable[[Definition], bool],
     ) -> None:
         self._link, self._log, self._definition, self._index = link, log, definition, index
         directory = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="ottla-sql-")))
@@ -310,6 +318,12 @@ class _Attempt:
         self._origin, self._successor = first, None
         self._plan = plan = definition.plan()
         if (former := Definition.from_json(first.definition.encode())).revision != definition.revision:
+            is_same = (former.select, former.sources) == (definition.select, definition.sources)
+            if steps and plan.has_state and not is_same and not trusts(former):
+                raise Paused(
+                    "its last steps must be replayed with an earlier revision, which this program has not given. "
+                    f"RESUME it where a worker runs, or first run that statement here, with OR REPLACE: {former.text}"
+                )
             self._successor = definition, plan
             self._definition, self._plan = definition, plan = former, former.plan()
             if reason := replacing.obstacle(plan, self._successor[1]):
@@ -412,6 +426,10 @@ class _Attempt:
                 for _ in feed.pipeline.run(batches, group[-1].entry.watermark, replay=skipped):
                     pass
             feed.offsets.update(ends)
+            marks = {(name, at): mark for entry, _ in group for name, at, mark in entry.marks}
+            feed.pipeline.watermarks.marks.update(
+                {key: marks[key] for key in marks.keys() & feed.pipeline.watermarks.marks}
+            )
         self._spool.clear()
 
     def _merged(self, steps: list[Stored]) -> Iterator[list[Stored]]:
@@ -498,6 +516,7 @@ class _Attempt:
         entry = Entry(
             self.number + 1, moved, watermark=step.watermark, has_late=step.late > 0, skipped=list(step.skipped)
         )
+        entry.marks = [[*key, mark] for key, mark in self.feed.pipeline.watermarks.marks.items() if key in moved]
         copies = self._files / "copies"
         for at, (name, records) in enumerate(self.feed.batches.items()):
             select = "FROM _records" if is_whole else f"FROM _records WHERE {self._is_in_step(name, moved)}"

@@ -6,6 +6,7 @@ Only fencing makes a query exactly once. The rules here keep two processes from 
 from __future__ import annotations
 
 import atexit
+import collections
 import contextlib
 import dataclasses
 import functools
@@ -42,6 +43,7 @@ _PUBLISH_SECONDS = 0.2  # the least time between two statuses of a task
 _STOP_SECONDS = 3  # how long tasks may take to end a step and to write a last snapshot
 _FAREWELL_SECONDS = 2  # and how long their last statuses and leaving the group may take
 _SLOT_COUNT = 32
+_GIVEN_MAX = 1000  # definitions that a program remembers, to replay their steps after it has replaced them
 _NO_WORKER = "no worker runs it; start one with `ottla sql --serve`"
 
 _log = logging.getLogger("ottla.sql")
@@ -83,6 +85,9 @@ class _Supervisor:
 
     def _poll(self, stack: contextlib.ExitStack) -> None:
         """Finds out what `_since` needs. The stack is closed at the end."""
+
+    def _trusts(self, revision: Definition) -> bool:
+        return True
 
     def _may_start(self) -> bool:
         """Whether it may start a task, which fences any other owner."""
@@ -151,7 +156,16 @@ class _Supervisor:
                 before = self._stored(definition, key[1]) or Status()
                 first = dataclasses.replace(before, state="starting", reason=None, worker=self.name, since=since)
                 self._running[key] = _Running(
-                    Task(self._link, self._catalog, definition, key[1], first, self._wake.set, _wait_for_lookups)
+                    Task(
+                        self._link,
+                        self._catalog,
+                        definition,
+                        key[1],
+                        first,
+                        self._wake.set,
+                        _wait_for_lookups,
+                        self._trusts,
+                    )
                 )
         for running in self._running.values():
             task = running.task
@@ -233,6 +247,7 @@ class LocalWorker(_Supervisor):
     def __init__(self, connection: BaseConnection) -> None:
         super().__init__(connection)
         self._chosen: dict[str, tuple[Definition, float]] = {}  # by id, with its rank
+        self._given: collections.deque[Definition] = collections.deque(maxlen=_GIVEN_MAX)
         self._lock = threading.Lock()
 
     def start(self, definition: Definition, *, standby: bool = False) -> None:
@@ -245,12 +260,16 @@ class LocalWorker(_Supervisor):
         with self._lock:
             if self._stopping.is_set() or self._pid != os.getpid():
                 raise ClosedError(ErrorCode.CLOSED, "the queries of this connection were stopped", fatal=True)
+            self._given.append(definition)
             if not self.has_chosen(definition) or not (standby or (definition.id, 0) in self._running):
                 self._chosen[definition.id] = definition, 1 / time.time() if standby else time.time()
             if self._thread.ident is None:
                 atexit.register(self.close)  # it runs before the connections and clusters are closed
                 self._thread.start()
         self.wake()
+
+    def _trusts(self, revision: Definition) -> bool:
+        return any(revision.is_exactly(given) for given in list(self._given))
 
     def has_chosen(self, definition: Definition) -> bool:
         return definition.id in self._chosen and self._chosen[definition.id][0].is_exactly(definition)
@@ -503,9 +522,13 @@ def _wait_for_lookups(link: Link, catalog: Catalog, definition: Definition, on_w
 
 def _promised(catalog: Catalog, source: Relation, reader: Definition, local: LocalWorker | None) -> int:
     """The watermark that a reader will have for a source when it has read all that its writers have reported."""
-    tasks = [task for writer in catalog.writers(source) for task in task_statuses(catalog, writer, local)]
+    marks = []
+    for writer in catalog.writers(source):
+        tasks = task_statuses(catalog, writer, local)
+        own = [task.written[-1][0] if task.written else NEVER for task in tasks]
+        marks += [max(own) if task.settled and writer.options.idle is not None else it for task, it in zip(tasks, own)]
     grace = source.grace if reader.options.grace is None else reader.options.grace
-    return min((task.written[-1][0] if task.written else NEVER for task in tasks), default=NEVER) - (grace or 0)
+    return min(marks, default=NEVER) - (grace or 0)
 
 
 def _wait_for(
