@@ -171,6 +171,14 @@ SCENARIOS = {
         "SELECT shop, amount > 3 AS big, COUNT(*) FROM sales WHERE id < 3 GROUP BY shop, amount > 3",
         [(b'{"SHOP":"north","BIG":true}', b"1"), (b'{"SHOP":"south","BIG":false}', b"1")],
     ),
+    "windows after a join": (
+        CLICKS
+        + declared("hosts", "ip VARCHAR PRIMARY KEY, land VARCHAR", kind="TABLE")
+        + inserted("hosts", "'b', 'no'")
+        + "CREATE TABLE result AS SELECT land, COUNT(*) AS n FROM clicks c JOIN hosts h ON c.ip = h.ip "
+        "WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY land",
+        [(window(b"no", 0), {"N": 1})],
+    ),
     "windowed tables": (
         CLICKS + "CREATE TABLE n AS SELECT ip, COUNT(*) AS n FROM clicks WINDOW TUMBLING (SIZE 10 MINUTES) GROUP BY ip;"
         "CREATE TABLE t AS SELECT ip, MAX(ts) AS ts FROM clicks WINDOW TUMBLING (SIZE 10 MINUTES) GROUP BY ip;"

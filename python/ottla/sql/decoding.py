@@ -213,7 +213,7 @@ def _time_of(type: str, value: str, pattern: str | None) -> str:
         return f"{value}::TIMESTAMP"
     text = f"{value}::VARCHAR"
     if pattern is not None:
-        return f"try({patterns.parsing(pattern).format(text, literal('UTC'))})"
+        return f"try({patterns.parsing(pattern, may_raise=False).format(text, literal('UTC'))})"
     iso = r"\d{4,}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d*)?)?"  # DuckDB's casts accept much else, and TIMESTAMPTZ is slow
     return f"""CASE WHEN regexp_full_match({text}, '{iso}Z?)?') THEN try_cast({text} AS TIMESTAMP)
         WHEN regexp_full_match({text}, '{iso}[-+]\\d\\d(:?\\d\\d)?)') THEN try({text}::TIMESTAMPTZ::TIMESTAMP)

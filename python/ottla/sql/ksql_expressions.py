@@ -106,6 +106,10 @@ def _kind(type: str) -> str:
     return "LIST" if type.endswith("]") else type.partition("(")[0].removesuffix(" WITH TIME ZONE")
 
 
+def _is_constant(node: Node) -> bool:
+    return not any(part["type"] == "COLUMN_REF" for part in syntax.walk(node))
+
+
 def _digits(type: str) -> tuple[int, int]:
     return _DIGITS.get(type) or json_values.digits(type)
 
@@ -129,7 +133,7 @@ class Expressions:
         types: dict[str, str] = {}
 
         def stand_in(part: Node) -> Node | None:
-            if "sqltype" not in part or part["class"] == "CONSTANT" or part["sqltype"] == _NULL:
+            if "sqltype" not in part or part["sqltype"] == _NULL or _is_constant(part):
                 return None
             types[name := f"_{len(types)}"] = part["sqltype"]
             return syntax.column(name)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import itertools
 from collections.abc import Iterator
 from typing import NamedTuple
@@ -21,6 +22,7 @@ from ottla.sql.ksql_expressions import Expressions
 from ottla.sql.model import WINDOW_BOUNDS, Relation, Select
 from ottla.sql.syntax import Node, signature
 
+_OTHER = "SET dialect = 'duckdb'"
 _POSITIONS = {"ROWPARTITION": "INTEGER", "ROWOFFSET": "BIGINT"}
 
 
@@ -101,6 +103,9 @@ class _Translation:
     def _value(self, node: Node) -> Node:
         return self.expressions.guarded(self.expressions.translate(node))
 
+    def _all(self, conditions: list[Node]) -> Node:
+        return functools.reduce(functools.partial(self._binder.parse, "$1 AND $2"), conditions)
+
     # --- FROM
 
     def _from(self, table: Node, filtered: Node | None) -> Node:
@@ -139,26 +144,23 @@ class _Translation:
         left = self._from(join["left"], None)
         key, window, first = self._key, self._window, next(iter(self._sources.values()))
         lefts, right = set(self._sources), self._from(join["right"], None)
-        if (window is None, window == 0) != (self._window is None, self._window == 0):
+        ours, theirs = first.window, self._window
+        if (ours is None, ours == 0) != (theirs is None, theirs == 0):
             raise self._binder.refuse("both sides of a join need keys with windows of the same kind, or without", right)
-        windows = zip(key[-2:], self._key[-2:][: 0 if window is None else 1 if window else 2])
+        windows = zip(key[-2:], self._key[-2:][: 0 if ours is None else 1 if ours else 2])
         is_of_streams = first.kind == list(self._sources.values())[-1].kind == "stream"
         self._window = window
         written, *bounds = syntax.conjuncts(join["condition"]) or [join]
         is_own = any(part.get("function_name", "").startswith("to_") for part in syntax.walk(bounds[-1:]))
         if written["type"] != "COMPARE_EQUAL" or (bounds and not is_own) or len(bounds) > 2:
-            raise self._binder.refuse(
-                "in ksqlDB a join has ON with one equality; SET dialect = 'duckdb' has more", written
-            )
+            raise self._binder.refuse(f"in ksqlDB a join has ON with one equality; {_OTHER} has more", written)
         if is_of_streams and not bounds:
             raise self._binder.refuse("a join of streams needs WITHIN, as in JOIN b WITHIN 1 HOUR ON ...", written)
-        bounds += [self._binder.parse("$1 = $2", ours[0], theirs[0]) for ours, theirs in windows]
+        bounds += [self._binder.parse("$1 = $2", a[0], b[0]) for a, b in windows]
         sides = [self._value(written[side]) for side in ("left", "right")]
         if not any(part.get("column_names", [""])[0] in lefts for part in syntax.walk(sides[0])):
             sides.reverse()
-        condition = self._binder.parse(
-            " AND ".join(["$1 = $2", *(f"${at + 3}" for at in range(len(bounds)))]), *sides, *bounds
-        )
+        condition = self._all([self._binder.parse("$1 = $2", *sides), *bounds])
         is_key = bool(key) and signature(sides[0]) in map(signature, key[0])
         columns = [side for side in sides if side["class"] == "COLUMN_REF"]
         if first.kind == "table" and not is_key:  # a foreign key
@@ -249,17 +251,10 @@ class _Translation:
     def select(self, node: Node, is_persistent: bool) -> Select:
         binder, select = self._binder, self._binder.select
         ctes = node["cte_map"]["map"]
-        is_plain = (
-            node["type"] == "SELECT_NODE" and not node["qualify"] and node["aggregate_handling"] == "STANDARD_HANDLING"
-        )
-        if (
-            not is_plain
-            or any(cte["key"] != "_filtered" for cte in ctes)
-            or any(it["type"] != "LIMIT_MODIFIER" for it in node["modifiers"])
-        ):
-            raise binder.refuse(
-                "ksqlDB has no WITH, UNION, DISTINCT, ORDER BY or QUALIFY; SET dialect = 'duckdb' has them"
-            )
+        has_more = node["type"] != "SELECT_NODE" or node["qualify"] or node["aggregate_handling"] != "STANDARD_HANDLING"
+        modifiers = {modifier["type"] for modifier in node["modifiers"]} - {"LIMIT_MODIFIER"}
+        if has_more or modifiers or any(cte["key"] != "_filtered" for cte in ctes):
+            raise binder.refuse(f"ksqlDB has no WITH, UNION, DISTINCT, ORDER BY or QUALIFY; {_OTHER} has them")
         filtered = ctes[0]["value"]["query_node"] if ctes else None
         node["from_table"] = self._from(node["from_table"], filtered)
         for block in filter(None, (node, filtered)):
@@ -277,9 +272,8 @@ class _Translation:
             raise binder.refuse("in ksqlDB an aggregate needs GROUP BY; write GROUP BY 1 for one row")
         node["having"] = node["having"] and self._value(node["having"])
         if is_persistent:
-            items = self._with_key(
-                items, any(item["class"] == "STAR" for item in node["select_list"]) and bool(select.partition_by)
-            )
+            has_star = any(item["class"] == "STAR" for item in node["select_list"])
+            items = self._with_key(items, has_star and bool(select.partition_by))
         node["select_list"] = [{**value, "alias": name} for name, value in items]
         key = tuple(quote(item.name) for item in items[: len(self._key) * is_persistent])
         sql = syntax.render(binder.db, node)
@@ -297,10 +291,7 @@ class _Translation:
         expressions.groups = {signature(it): group for it, group in zip(plain, groups)}
         conditions = [expressions.make("$1 NOTNULL", group) for group in groups]
         conditions += [expressions.make("$1 >= 0", self._made["WINDOWSTART"])] if bounds else []
-        conditions += [node["where_clause"]] if node["where_clause"] else []
-        node["where_clause"] = self._binder.parse(
-            " AND ".join(f"${at + 1}" for at in range(len(conditions))), *conditions
-        )
+        node["where_clause"] = self._all([*conditions, *syntax.conjuncts(node["where_clause"])])
         kept = [[self._made[name]] for name in WINDOW_BOUNDS] if bounds else self._key[-2:] * (self._window is not None)
         node["group_expressions"] = groups + (bounds or [names[0] for names in kept])
         node["group_sets"] = [list(range(len(node["group_expressions"])))]

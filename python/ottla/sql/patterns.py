@@ -16,7 +16,6 @@ _LETTERS = dict(
     "hh=%I h=%-I a=%p mm=%M m=%-M ss=%S s=%-S SSS=%g SSSSSS=%f SSSSSSSSS=%n".split()
 )
 _ONLY_PARSED = {"z": "%z", "zz": "%z", "zzz": "%z", "S": "%g", "SS": "%g"}
-# DuckDB's own names of zones are others, and an unknown one raises an error that try() does not catch.
 _ZONES = {"+00": "UTC|GMT", "+01": "CET", "+02": "CEST", "+09": "JST", "-04": "EDT", "-05": "EST|CDT"}
 _ZONES |= {"-06": "CST|MDT", "-07": "MST|PDT", "-08": "PST"}
 _OFFSETS = ("X", "XX", "XXX", "x", "xx", "xxx", "Z", "ZZ", "ZZZ")
@@ -43,16 +42,20 @@ def _text(text: str) -> str:
     return re.sub("[{}]", lambda found: f"' || chr({ord(found[0])}) || '", literal(text))
 
 
-def parsing(pattern: str, *, has_zone: bool = False) -> str:
-    """A TIMESTAMP in UTC. The zone counts only if the text names none."""
+def parsing(pattern: str, *, has_zone: bool = False, may_raise: bool = True) -> str:
+    """A TIMESTAMP in UTC. The zone counts only if the text names none.
+
+    may_raise   a text may name any zone. For an unknown one DuckDB raises an error that try() does not catch
+    """
     pieces = _pieces(pattern)
-    text = "{0}"
-    for offset, names in _ZONES.items() if any(letters[0] == "z" for letters in pieces[1::2]) else ():
+    text, has_name = "{0}", any(letters[0] == "z" for letters in pieces[1::2])
+    for offset, names in _ZONES.items() if has_name else ():
         text = f"regexp_replace({text}, '({names})( |$)', '{offset}\\2')"
     pieces[1::2] = [_ONLY_PARSED.get(letters, "%z") for letters in pieces[1::2]]
     specifiers = re.findall("%.", format := "".join(pieces))
     text = rf"regexp_replace({text}, '(\d ?)[Zz]', '\1+00')" if "%z" in specifiers else text
-    time = f"strptime({text}, {_text(format)})"
+    formats = [format, *[format.replace("%z", "%Z")] * (has_name and may_raise)]
+    time = f"strptime({text}, [{', '.join(map(_text, formats))}])"
     time = f"make_timestamp(epoch_ns({time}) // 1000)" if "%n" in specifiers else f"{time}::TIMESTAMP"
     if "%y" in specifiers:  # Java counts from 2000
         time = f"({time} + to_years(100 * (year({time}) < 2000)::INTEGER))"

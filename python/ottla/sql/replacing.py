@@ -42,11 +42,8 @@ def _meanings(plan: Plan, ids: Iterable[str]) -> dict[str, Any]:
 
 def _state(plan: Plan, stage: Stage) -> Any:
     if isinstance(stage, Source):
-        return (
-            stage.relation.name,
-            stage.key,
-            {name: it for name, it in stage.types.items() if stage.slots[name] in stage.needed},
-        )
+        kept = {name: type for name, type in stage.types.items() if stage.slots[name] in stage.needed}
+        return stage.relation.name, stage.key, kept
     own = {name: value for name, value in vars(stage).items() if name not in _FOR_PLANNING}
     return type(stage), own, _meanings(plan, (id for source in stage.inputs for id in source.needed))
 
@@ -57,9 +54,8 @@ def _table_filters(plan: Plan) -> list[Any]:
     filters = [(stage.rest, [it.name for it in stage.ancestors() if it.bound()]) for stage in maps]
     constants = [stage.rows() for stage in plan.stages if isinstance(stage, Constant)]
     has_table = any(stage.is_table and stage.rule not in ("source", "map", "constant") for stage in plan.stages)
-    return [filters, constants, _meanings(plan, (id for it in maps for id in it.rest.uses))] * (
-        has_table or plan.result.is_table
-    )
+    meanings = _meanings(plan, (id for stage in maps for id in stage.rest.uses))
+    return [filters, constants, meanings] if has_table or plan.result.is_table else []
 
 
 def obstacle(old: Plan, new: Plan) -> str | None:
