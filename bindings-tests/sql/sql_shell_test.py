@@ -269,6 +269,15 @@ def test_the_prompt_survives_errors_and_ctrl_c_and_runs_queries_until_it_ends(se
     assert kafka.sql("SHOW QUERIES")["state"] == ["stopped"]
 
 
+def test_the_prompt_warns_of_all_dead_letters_and_a_script_of_those_that_it_misses(servers, kafka, orders):
+    orders.send({"customer": "cy", "amount": "much"}).result()
+    with pytest.warns(RuntimeWarning, match=(told := "query spent: its result lacks 1 bad record")):
+        kafka.sql(SPENT).wait()
+    with terminal(servers) as shell:
+        assert [told in shell.type("SELECT 1;\n") for _ in range(2)] == [True, False]
+    assert [told in run("--bootstrap", servers, text)[2] for text in ("SELECT 1", "FROM spent")] == [False, True]
+
+
 def test_ctrl_c_inside_a_finalizer_is_not_lost():
     program = """
 import signal, sys, time, weakref

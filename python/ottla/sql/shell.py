@@ -62,7 +62,8 @@ class Shell:
             except SqlError as error:
                 is_placed = error.position is not None and error.args[1] == statement.text
                 raise (_moved(error, text, start, line) if is_placed else error) from None
-            self._session.warn_of_dead_letters(it for it in self._session.catalog.definitions() if it.is_query)
+            if self._has_prompt:  # a script is warned only of the queries whose results it reads
+                self._session.warn_of_dead_letters(it for it in self._session.catalog.definitions() if it.is_query)
 
     def read(self, lines: Iterable[str]) -> None:
         """Executes each statement as soon as it has come. The last one needs no semicolon."""
