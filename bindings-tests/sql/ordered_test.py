@@ -130,6 +130,19 @@ def test_a_backlog_through_a_chain_gives_the_batch_answer(kafka, options, key):
     assert "waits until the queries that write mixed have the watermark" in final.status().waits_for
 
 
+def test_a_chain_waits_for_the_slowest_source_of_its_first_query(kafka):
+    declare_events(kafka, "fast", 130, 1, 1)
+    declare_events(kafka, "slow", 0, 1, 1)
+    kafka.sql("CREATE STREAM mixed WITH (partitions = 1) AS FROM fast UNION ALL FROM slow")
+    minutes = "SELECT count(*) AS n FROM tumble(mixed, ts, INTERVAL 1 MINUTE) GROUP BY window_end EMIT FINAL"
+    query = kafka.sql(f"CREATE STREAM minutes AS {minutes}")
+    query.wait()
+    kafka.topic("slow", value="json").send_many({"ts": START + 1000 * at} for at in range(130))
+    query.wait()
+    assert query.status().late == 0, "a record is late"
+    assert list(query) == [(120,), (120,)]
+
+
 @pytest.mark.parametrize("join", ["JOIN", "LEFT JOIN"])
 def test_a_source_that_comes_slowly_loses_no_partner(kafka, join):
     declare_events(kafka, "orders", 60, 10, 2)
