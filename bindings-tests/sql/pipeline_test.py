@@ -10,7 +10,7 @@ from ottla.sql.model import SECOND, Column
 from ottla.sql.pipeline import Paused
 from ottla.sql.watermarks import NEVER, Watermarks, thinned
 
-pytestmark = pytest.mark.not_sanitized("it runs DuckDB and none of our C++")
+pytestmark = pytest.mark.not_sanitized("it is slow there, and formats_test.py runs the decoder")
 
 TEN = "tumble(a, ts, INTERVAL 10 SECOND)"
 SESSIONS = "session(a, ts, k, INTERVAL 3 SECOND)"
