@@ -470,14 +470,14 @@ def windows(note, bench, count):
 
 
 def bad_records(note, bench, count):
-    """Of so many bids, 100 are bad: cut off, not UTF-8, without a value, with a text for a number, or with a URL for
+    """Of so many bids, 100 are bad: cut off, not UTF-8, not an object, with a text for a number, or with a URL for
     which the query's cast raises. The dead letters must be these records, byte for byte, and the result the others."""
     query = Query("STREAM", "SELECT auction, price, CAST(split_part(url, '=', 2) AS INTEGER) AS channel_id FROM bid")
     events, good = nexmark.Events(count * 50 // 46 + 50), f"encode({nexmark.json_of('bid')})"
     damaged = [
         f"{good}[:50]",
         rf"{good} || '\xFF'::BLOB",
-        "NULL",
+        "'[1]'::BLOB",
         f"""encode(replace(decode({good}), '"price":' || price, '"price":"high"'))""",
         f"encode(replace(decode({good}), '=', '=x'))",
     ]
