@@ -93,8 +93,7 @@ SCENARIOS = {
     ),
     "tumbling windows": (
         CLICKS + "CREATE TABLE result AS SELECT ip, COUNT(*) AS n, TIMESTAMPTOSTRING(WINDOWEND, 'HH:mm', 'Asia/Tokyo') "
-        "AS until "
-        "FROM clicks WINDOW TUMBLING (SIZE 10 MINUTES) WHERE ip = 'a' GROUP BY ip",
+        "AS until FROM clicks WINDOW TUMBLING (SIZE 10 MINUTES) WHERE ip = 'a' GROUP BY ip",
         [(window(b"a", 0), {"N": 3, "UNTIL": "21:10"}), (window(b"a", 20), {"N": 1, "UNTIL": "21:30"})],
     ),
     "hopping windows": (
@@ -149,8 +148,7 @@ SCENARIOS = {
         declared("scores", "points MAP<VARCHAR, INT>, words VARCHAR")
         + inserted("scores", "MAP('a' := 3, 'b' := 8), 'x,yz'")
         + "CREATE STREAM result AS SELECT TRANSFORM(FILTER(points, (k, v) => v > 5), (k, v) => UCASE(k), (k, v) "
-        "=> v / 3) AS m, "
-        "REDUCE(SPLIT(words, ','), 0, (n, word) => n + LEN(word)) AS letters FROM scores",
+        "=> v / 3) AS m, REDUCE(SPLIT(words, ','), 0, (n, word) => n + LEN(word)) AS letters FROM scores",
         [(None, {"M": {"B": 2}, "LETTERS": 3})],
     ),
     "times": (

@@ -127,9 +127,8 @@ class Session:
             self.catalog.refresh()
             if not self._settings.get("dialect") and (meaning := dialect.looks_like_ksqldb(statement)):
                 warn(
-                    f"this statement has ksqlDB's syntax, but DuckDB's meaning: {meaning}. SET dialect = "
-                    "'ksqldb' gives "
-                    "ksqlDB's meaning, and SET dialect = 'duckdb' ends this warning"
+                    f"this statement has ksqlDB's syntax, but DuckDB's meaning: {meaning}. "
+                    "SET dialect = 'ksqldb' gives ksqlDB's meaning, and SET dialect = 'duckdb' ends this warning"
                 )
             result = self._execute(statement, run, _Names(self, variables or {}))
         return result
@@ -280,11 +279,9 @@ class Session:
             new = self._definition(statement, names)
             if old is not None and old.is_query and statement.query is not None:
                 return self._revision(old, new, has_start="start" in statement.query.given)
-            return (
-                old
-                if old and (old.relation, old.read_only, old.select) == (new.relation, new.read_only, new.select)
-                else new
-            )
+            if old and (old.relation, old.read_only, old.select) == (new.relation, new.read_only, new.select):
+                return old
+            return new
 
         given = functools.partial(self._definition, statement)
         return self._define(statement.name, define, given, run, statement.partitions, statement.replicas)
@@ -303,8 +300,9 @@ class Session:
             lost = " and ".join(name for name, found in bounds.items() if any(found.starts.values()))
             raise SqlError(
                 f"{old.name} cannot go on from where it is, because {reason}. To delete its rows and compute "
-                "them anew, "
-                f"first say {_ending([old])} DELETE TOPIC" + f". The oldest records of {lost} are gone" * bool(lost)
+                f"them anew, first say {_ending([old])} DELETE TOPIC"
+                + f". The oldest records of {lost} are gone"
+                * bool(lost)
             )
         return dataclasses.replace(new, revision=old.revision + 1)
 
