@@ -384,7 +384,11 @@ def test_users_log_in_and_see_what_their_acls_allow(tmp_path, open_tab):
         )
         admin.click("Close").sees("topic orders*").audit()
         admin.go("/topics").click("Create topic").fill(topic="orders").submit("ottla topic create", "is created")
-        with admin.context.expect_page() as opened:  # another tab of the same browser needs no login
+        admin.page.evaluate("""() => {
+            const post = BroadcastChannel.prototype.postMessage;
+            BroadcastChannel.prototype.postMessage = function (data) { setTimeout(() => post.call(this, data), 1000) };
+        }""")
+        with admin.context.expect_page() as opened:  # another tab needs no login, even if this one is slow to answer
             admin.page.evaluate("open(location.href, '_blank', 'noopener')")
         opened.value.get_by_role("button", name="Log out").wait_for()
         opened.value.close()

@@ -22,6 +22,8 @@ export const session = {
   info: null,
   /** @type {(error: ApiError) => void} */
   onEnded: () => {},
+  /** Another tab has given its token. */
+  onToken: () => {},
 };
 
 // A frame may be denied its storage. Then the token lasts until the frame is loaded again.
@@ -42,15 +44,15 @@ export function setToken(value) {
 const tabs = new BroadcastChannel("session");
 tabs.onmessage = (/** @type {MessageEvent} */ { data }) => {
   if (data === "?" && token && session.info) tabs.postMessage(token);
-  else if (data !== "?" && !session.info) setToken(data);
+  if (data === "?" || session.info || data === token) return;
+  setToken(data);
+  session.onToken();
 };
 
-/** Returns whether another tab has given its token. */
+/** Waits a moment for their answers, so that the login form does not flash up. A busy tab answers later. */
 export async function askOtherTabs() {
-  const before = token;
   tabs.postMessage("?");
   await sleep(100);
-  return token !== before;
 }
 
 /** @param {number} ms */

@@ -202,6 +202,8 @@ async function start() {
   query.delete("link");
   history.replaceState(null, "", link(path, query));
   for (let hasTried = false; ;) {
+    let hasNewToken = false;
+    session.onToken = () => void (hasNewToken = true);
     try {
       session.info = await call("session");
       return navigate();
@@ -223,7 +225,11 @@ async function start() {
         await sleep(1000);
         continue;
       }
-      if (hasTried) return showLogin(error.needs, linkToken);
+      if (hasNewToken) continue;
+      if (hasTried) {
+        session.onToken = start;
+        return showLogin(error.needs, linkToken);
+      }
       hasTried = true;
       if (!linkToken || error.needs.length > 1) await askOtherTabs();
       else await logIn(linkToken).catch(askOtherTabs);
