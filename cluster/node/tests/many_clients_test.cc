@@ -210,6 +210,8 @@ TEST_F(ManyClients, two_hundred_slow_senders_do_not_delay_others) {
         const char byte = at < frame.size() ? frame[at] : 'x';
         for (TestClient& client : slow) client.send({&byte, 1});
         ++sent;
+        // Without a pause the node would never sleep, and the test would measure its share of a busy machine.
+        std::this_thread::sleep_for(std::chrono::milliseconds(20));
       }
     });
     expect_undisturbed();
