@@ -38,6 +38,11 @@ ONLY_IN = [
     ),
     (r"^(immintrin|nmmintrin|wmmintrin|arm_acle|cpuid)\.h$", ["core/base"], "intrinsics only in core/base"),
     (r"^(sys/auxv|asm/hwcap)\.h$", ["core/base"], "only core/base asks what the CPU can do"),
+    (
+        r"^sys/random\.h$",
+        ["core/base/keyed_hash.cc", "core/os"],
+        "no random device in core, except for the secret of hash tables, which nothing can observe",
+    ),
     (r"^(zlib|lz4.*|zstd.*|snappy.*)\.h$", ["core/record"], "compression libraries only in core/record"),
     (
         r"^(kj|capnp)/",
@@ -149,6 +154,7 @@ CORE_C_SYMBOLS = re.compile(
 # More C functions for some modules, each with its reason.
 MODULE_C_SYMBOLS = [
     ("core/base", r"^(fprintf|stderr|__fprintf_chk)$", "the report of a failed assertion when no hook is set"),
+    ("core/base", r"^getentropy$", "the secret of hash tables"),
     (
         "core/record",
         r"^(crc32|adler32|(in|de)flate.*|LZ4.*|XXH.*|ZSTD.*|snappy_.*|malloc|free|calloc)$",
@@ -184,6 +190,7 @@ CORE_CXX_FORBIDDEN = [
 STATE_EXEMPT = {
     "ottla::(anonymous namespace)::crash_hook": "a crash has no object to ask",
     "ottla::crc32c_extend(unsigned int, ottla::BytesView)::kernel": "constant after the first call, which asks the CPU",
+    "ottla::process_hash_secret()::secret": "constant after the first call",
 }
 CONSTANT_SECTIONS = (
     ".rodata",

@@ -323,12 +323,15 @@ void Host::apply_effects(Instant now) {
     }
   }
   if (peers_ != nullptr && !effects_.messages.empty()) peers_->send(effects_.messages);
-  effects_.clear();
   for (const ConnectionId id : touched_) {
     ClientSocket* connection = find(id);
     if (connection != nullptr && connection->can_send()) (void)send_to(*connection);
   }
   touched_.clear();
+  for (const ConnectionId id : effects_.discard) {
+    if (ClientSocket* connection = find(id)) remove_connection(*connection);
+  }
+  effects_.clear();
 }
 
 void Host::close_expired(Instant now) {

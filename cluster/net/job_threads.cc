@@ -30,10 +30,11 @@ void JobThreads::work() {
     if (scheduler_.can_take()) added_.notify_one();
     Entry& entry = taken->entry;
     Submitter& submitter = *entry.submitter;
-    ++submitter.stepping_;
+    submitter.stepping_.push_back(entry.job.get());
     lock.unlock();
-    const Job::Step step = entry.job->step();
+    const Job::Step step = entry.job->is_cancelled() ? Job::Step::done : entry.job->step();
     lock.lock();
+    std::erase(submitter.stepping_, entry.job.get());
     scheduler_.step_ended(taken->priority);
     if (submitter.closed_) {
       entry.job.reset();
@@ -43,7 +44,6 @@ void JobThreads::work() {
       submitter.finished_.emplace_back(entry.id, std::move(entry.job));
       if (!submitter.any_finished_.exchange(true, std::memory_order_release)) submitter.notify_();
     }
-    --submitter.stepping_;
     if (submitter.closed_) stepped_.notify_all();
   }
 }
@@ -52,7 +52,8 @@ JobThreads::Submitter::~Submitter() {
   std::unique_lock lock(threads_.mutex_);
   closed_ = true;
   threads_.scheduler_.erase_if([this](const Entry& entry) { return entry.submitter == this; });
-  threads_.stepped_.wait(lock, [this] { return stepping_ == 0; });
+  for (Job* job : stepping_) job->cancel();
+  threads_.stepped_.wait(lock, [this] { return stepping_.empty(); });
 }
 
 void JobThreads::Submitter::start(JobId id, std::unique_ptr<Job> job) {

@@ -57,7 +57,7 @@ class JobThreads::Submitter {
 
   // `notify` is called on one of the threads when the first job is ready for take_finished().
   Submitter(JobThreads& threads, std::function<void()> notify) : threads_(threads), notify_(std::move(notify)) {}
-  // Drops the jobs that wait, and waits for the steps that run. `notify` is not called any more.
+  // Drops the jobs that wait, cancels those that run, and waits for their steps. `notify` is not called any more.
   ~Submitter();
   Submitter(const Submitter&) = delete;
   Submitter& operator=(const Submitter&) = delete;
@@ -74,7 +74,7 @@ class JobThreads::Submitter {
   std::atomic<bool> any_finished_{false};
   // Guarded by the threads' mutex:
   Finished finished_;
-  size_t stepping_ = 0;
+  std::vector<Job*> stepping_;
   bool closed_ = false;
 };
 

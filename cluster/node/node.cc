@@ -8,6 +8,7 @@
 #include "cluster/net/socket.h"
 #include "cluster/node/broker_handler.h"
 #include "cluster/node/config/data_directory.h"
+#include "cluster/node/config/memory_limit.h"
 #include "cluster/node/descriptor_budget.h"
 #include "cluster/node/membership/address_book.h"
 #include "cluster/node/membership/membership.h"
@@ -181,6 +182,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   broker.time_advances = options.time_advances;
   const DescriptorBudget descriptors = DescriptorBudget::of_this_process(options.nodes_in_process);
   broker.files_open_max = descriptors.files_max;
+  broker.memory = memory_budget(settings, options.nodes_in_process);
   broker.boot_id = boot_id();
   broker.replication_window_size = static_cast<size_t>(settings.get(settings::kReplicationWindowBytes));
   broker.admin = options.admin;

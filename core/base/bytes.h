@@ -101,6 +101,12 @@ class Bytes {
   [[nodiscard]] BytesView view() const { return {data_, size_}; }
   operator BytesView() const { return view(); }  // NOLINT(google-explicit-constructor): a slice is readable bytes
 
+  // The memory that this slice keeps alive, and the number of slices that do so at this moment.
+  [[nodiscard]] size_t block_size() const { return block_ == nullptr ? 0 : block_->capacity; }
+  [[nodiscard]] size_t reference_count() const {
+    return block_ == nullptr ? 0 : block_->references.load(std::memory_order_relaxed);
+  }
+
   [[nodiscard]] Bytes slice(size_t position, size_t size) const {
     OTTLA_ASSERT(position <= size_ && size <= size_ - position, position, size, size_);
     Bytes result(*this);

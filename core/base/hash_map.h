@@ -1,6 +1,8 @@
 // Hash containers that cannot be iterated. The order of a hash table depends on the hash, the library and the history,
 // so a decision that follows it cannot be replayed. These containers look up, insert and erase; ask for sorted keys if
 // you need all of them. Keys that are pointers can be looked up but not listed.
+//
+// The hash has a secret, so a client may choose the keys.
 #pragma once
 
 #include <algorithm>
@@ -11,6 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/keyed_hash.h"
+
 namespace ottla {
 
 // Sorting pointers, plain or smart, would sort addresses, which differ from run to run.
@@ -20,7 +24,7 @@ inline constexpr bool kOrderedByAddress = std::is_pointer_v<K> || requires(const
   *key;
 };
 
-template <class K, class V, class Hash = std::hash<K>>
+template <class K, class V, class Hash = KeyedHash>
 class HashMap {
  public:
   // Pointers to values stay valid until their key is erased.
@@ -62,7 +66,11 @@ class HashMap {
   std::unordered_map<K, V, Hash> table_;
 };
 
-template <class K, class Hash = std::hash<K>>
+// For ids that Ottla counts up itself, and looks up for every request. They need no secret.
+template <class K, class V>
+using CounterMap = HashMap<K, V, std::hash<K>>;
+
+template <class K, class Hash = KeyedHash>
 class HashSet {
  public:
   bool insert(const K& key) { return table_.try_emplace(key).second; }

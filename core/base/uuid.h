@@ -27,12 +27,3 @@ struct Uuid {
 };
 
 }  // namespace ottla
-
-template <>
-struct std::hash<ottla::Uuid> {
-  size_t operator()(const ottla::Uuid& id) const noexcept {
-    uint64_t halves[2];
-    __builtin_memcpy(halves, id.bytes.data(), sizeof halves);
-    return static_cast<size_t>(halves[0] ^ (halves[1] * 0x9e3779b97f4a7c15));
-  }
-};

@@ -95,6 +95,7 @@ Broker::Parts::Parts(const BrokerOptions& given, BrokerId id, Instant at, Timest
       connections(connection_options(*given.settings), *this, *sink, metrics.get(), &budget) {
   options.sink = sink;
   budget = TurnBudget(options.turn_work_max);
+  memory = options.memory;
   listeners = &options.listeners;
   registry_url = options.registry_url;
   metadata_cache->budget = TurnBudget(options.turn_work_max);
@@ -108,6 +109,7 @@ Broker::Parts::Parts(const BrokerOptions& given, BrokerId id, Instant at, Timest
 // Whatever holds a request is destroyed first, because requests return to the pool of the connections. The coordinators
 // reject what still waits after the purgatory is gone, so their callbacks must not park or wake a request then.
 Broker::Parts::~Parts() {
+  jobs->forget_running();
   connections.close_all("the broker is destroyed");
   append_queue.reset();
   shares.reset();
@@ -442,6 +444,7 @@ void Broker::completed(JobId id, JobResult result) {
   p.woken = true;
   p.append_queue->flush();
   p.jobs->ended(*result);
+  if (result->is_cancelled()) return;
   if (p.password_checks->completed(id, *result)) return;
   if (p.schema_registry != nullptr && p.schema_registry->jobs().completed(id)) return;
   if (p.controller->completed(id, *result)) return;

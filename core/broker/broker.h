@@ -29,6 +29,7 @@
 #include "core/io/disk.h"
 #include "core/metadata/image.h"
 #include "core/model/limits.h"
+#include "core/model/memory_budget.h"
 #include "core/model/principal.h"
 #include "core/model/settings_values.h"
 
@@ -96,6 +97,7 @@ struct BrokerOptions {
   int64_t turn_work_max = kTurnWorkDefault;
   // Files that the broker keeps open at one time, in all data directories and jobs together. At least kFilesOpenMin.
   size_t files_open_max = 768;
+  MemoryBudget memory;
   const TimeAdvances* time_advances = nullptr;  // only in a test cluster; outlives the broker
   const SchemaParser* schema_parser = nullptr;  // outlives the broker; null: registry_request() must not be called
   // Where a client of a listener finds the registry; empty if it is off, or out of that client's reach. The call may

@@ -38,6 +38,8 @@ struct Effects {
   // The host closes these once their outputs are sent. The broker has forgotten them, so client_closed() must not
   // follow.
   std::vector<ConnectionId> close;
+  // Some of those that close. Their outputs hold much memory, so the host drops what it cannot send at once.
+  std::vector<ConnectionId> discard;
   // For other nodes. The host opens a link to a node when it has something for it, and drops what it cannot send.
   std::vector<PeerEnvelope> messages;
   // The host runs these, at the same time if it can, and passes the results to completed().
@@ -50,6 +52,7 @@ struct Effects {
     outputs.clear();
     reading.clear();
     close.clear();
+    discard.clear();
     messages.clear();
     jobs.clear();
   }

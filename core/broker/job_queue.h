@@ -2,16 +2,22 @@
 //
 // A fetch may start a read for each of thousands of partitions. Only a few such jobs (Job::is_throttled()) go to the
 // host at a time. So they hold few files open, and other jobs of their priority do not wait behind all of them.
+//
+// A job whose work a client decides is started for its user. Users take turns, and one cannot hold all threads. Such a
+// job bounds its own work and memory, and is cancelled when its request is gone.
 #pragma once
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
+#include "core/base/fair_queue.h"
 #include "core/io/job.h"
 #include "core/model/limits.h"
 
@@ -19,59 +25,62 @@ namespace ottla {
 
 class JobQueue final : public Jobs {
  public:
+  // Cancels its job when it is destroyed, unless the job has ended. The queue outlives it.
+  class Handle {
+   public:
+    Handle() = default;
+    Handle(JobQueue& queue, JobId id) : queue_(&queue), id_(id) {}
+    Handle(Handle&& other) noexcept : queue_(std::exchange(other.queue_, nullptr)), id_(other.id_) {}
+    Handle& operator=(Handle other) noexcept {
+      std::swap(queue_, other.queue_);
+      std::swap(id_, other.id_);
+      return *this;
+    }
+    ~Handle() {
+      if (queue_ != nullptr) queue_->cancel(id_);
+    }
+    [[nodiscard]] JobId id() const { return id_; }
+
+   private:
+    JobQueue* queue_ = nullptr;
+    JobId id_{0};
+  };
+
   void set_throttled_max(size_t count) { throttled_max_ = count; }
 
-  JobId start(std::unique_ptr<Job> job) override {
-    const JobId id = count_new(*job);
-    if (is_throttled(*job)) {
-      throttled_.emplace_back(id, std::move(job));
-    } else {
-      started_.emplace_back(id, std::move(job));
-    }
-    return id;
-  }
-
-  // For a job that a client can make run for long. Only limits::kLongJobsMax of them take a thread at a time.
-  JobId start_long(std::unique_ptr<Job> job) {
-    const JobId id = count_new(*job);
-    long_waiting_.emplace_back(id, std::move(job));
-    return id;
-  }
+  JobId start(std::unique_ptr<Job> job) override;
+  // `user` is a Principal::account_name(). The owner of a cancelled job gets no result.
+  [[nodiscard]] Handle start_for(std::string user, std::unique_ptr<Job> job);
 
   // Appends the jobs that may run now to `out`.
-  void take(std::vector<std::pair<JobId, std::unique_ptr<Job>>>& out) {
-    for (auto& job : started_) out.push_back(std::move(job));
-    started_.clear();
-    for (; !throttled_.empty() && throttled_running_ < throttled_max_; ++throttled_running_) {
-      out.push_back(std::move(throttled_.front()));
-      throttled_.pop_front();
-    }
-    for (; !long_waiting_.empty() && long_running_.size() < limits::kLongJobsMax; long_waiting_.pop_front()) {
-      long_running_.push_back(long_waiting_.front().second.get());
-      out.push_back(std::move(long_waiting_.front()));
-    }
-  }
-
-  void ended(const Job& job) {
-    --counts_[static_cast<size_t>(job.priority())];
-    if (is_throttled(job)) --throttled_running_;
-    std::erase(long_running_, &job);
-  }
+  void take(std::vector<std::pair<JobId, std::unique_ptr<Job>>>& out);
+  void ended(const Job& job);
+  // The host may have destroyed the jobs that run, so no handle touches them from now on.
+  void forget_running() { running_.clear(); }
 
   // The jobs that have not ended, whether they wait or run.
   [[nodiscard]] int64_t count(JobPriority priority) const { return counts_[static_cast<size_t>(priority)]; }
+  [[nodiscard]] size_t running_for_users() const { return running_.size(); }
 
  private:
-  JobId count_new(const Job& job) {
-    ++counts_[static_cast<size_t>(job.priority())];
-    return JobId(next_id_++);
-  }
-  static bool is_throttled(const Job& job) { return job.is_throttled() && job.priority() != JobPriority::metadata; }
+  struct Waiting {
+    std::string user;
+    std::unique_ptr<Job> job;
+  };
+  struct Running {
+    JobId id;
+    std::string user;
+    Job* job;
+  };
+
+  JobId count_new(const Job& job);
+  void cancel(JobId id);
 
   std::vector<std::pair<JobId, std::unique_ptr<Job>>> started_;
   std::deque<std::pair<JobId, std::unique_ptr<Job>>> throttled_;
-  std::deque<std::pair<JobId, std::unique_ptr<Job>>> long_waiting_;
-  std::vector<const Job*> long_running_;
+  std::map<JobId, Waiting> waiting_;  // the jobs of users
+  FairQueue<JobId> turns_;            // the same, and some that were cancelled
+  std::vector<Running> running_;
   size_t throttled_running_ = 0;
   size_t throttled_max_ = 16;
   uint64_t next_id_ = 1;

@@ -112,12 +112,12 @@ class Purgatory final : public Parking {
   std::vector<uint32_t> free_entries_;
   std::vector<Watch> watches_;
   std::vector<uint32_t> free_watches_;
-  HashMap<LogNumber, Watched> by_log_;  // keeps logs that are not watched now: most will be again
+  CounterMap<LogNumber, Watched> by_log_;  // keeps logs that are not watched now: most will be again
   size_t watched_count_ = 0;
   std::vector<Deadline> deadlines_;  // a heap with the nearest on top; some are of requests that have gone since
   uint64_t next_sequence_ = 0;
   HashMap<ControllerRequestId, ParkedId> controller_requests_;
-  HashMap<JobId, ParkedId> jobs_;
+  CounterMap<JobId, ParkedId> jobs_;
   std::vector<ImageWaiter> wait_for_image_;  // in the order of responses
   std::vector<ParkedId> waking_;
   size_t count_ = 0;

@@ -58,7 +58,7 @@ Services::Services(BrokerId id, SettingValues& node, LogSink& log_sink, Entropy&
       share_router(std::make_unique<ShareRouter>(*this)),
       schema_lookup(std::make_unique<SchemaLookup>(*this)) {}
 
-Services::~Services() = default;
+Services::~Services() { jobs->forget_running(); }
 
 const SettingValues& Services::topic_settings(const TopicImage& topic) const { return topics->values(*image, topic); }
 const TopicLogConfig& Services::topic_log_config(const TopicImage& topic) const { return topics->rules(*image, topic); }

@@ -73,6 +73,7 @@ struct Services {
   Entropy* const entropy;
   const std::vector<BrokerListener>* listeners = nullptr;
   decltype(BrokerOptions::registry_url) registry_url = nullptr;
+  MemoryBudget memory;
   std::string cluster_id;
   std::string sasl_secret;           // see BrokerOptions
   bool are_disks_set_full = false;   // Broker::set_disks_full()

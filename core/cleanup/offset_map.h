@@ -15,20 +15,11 @@
 #include <vector>
 
 #include "core/base/bytes.h"
+#include "core/base/keyed_hash.h"
 #include "core/model/ids.h"
 #include "core/model/limits.h"
 
 namespace ottla {
-
-using HashSecret = std::array<uint64_t, 2>;
-
-struct KeyHash {
-  uint64_t low = 0;
-  uint64_t high = 0;
-
-  friend bool operator==(const KeyHash&, const KeyHash&) = default;
-};
-KeyHash hash_key(BytesView key, const HashSecret& secret);
 
 class OffsetMap {
  public:

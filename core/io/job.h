@@ -25,6 +25,7 @@
 // A crash drops jobs between steps or inside one, in the simulator and in reality. So the destructor only frees memory.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -71,7 +72,13 @@ class Job {
   [[nodiscard]] JobPriority priority() const { return priority_; }
   void set_priority(JobPriority priority) { priority_ = priority; }
 
+  // Nobody waits for the result any more: the request is gone, or the host stops. Any thread may call these. The host
+  // need not begin another step, and a step that can take long looks at the flag and returns early.
+  void cancel() { is_cancelled_.store(true, std::memory_order_relaxed); }
+  [[nodiscard]] const std::atomic<bool>& is_cancelled() const { return is_cancelled_; }
+
  private:
+  std::atomic<bool> is_cancelled_{false};
   JobPriority priority_ = JobPriority::request;
 };
 

@@ -203,7 +203,7 @@ class LogDirectory final : public LogHost {
   Options options_;
   std::unique_ptr<DirectoryLock> lock_;
   std::map<TopicPartition, std::unique_ptr<Log>> logs_;
-  HashMap<LogNumber, Log*> by_number_;
+  CounterMap<LogNumber, Log*> by_number_;
   uint64_t next_number_;
   uint64_t found_end_ = 0;  // the first number of a log that the start did not find
   const size_t logs_per_turn_;
@@ -219,8 +219,8 @@ class LogDirectory final : public LogHost {
     size_t job_count = 0;
     std::optional<TopicPartition> removed;
   };
-  HashMap<JobId, LogJob> log_jobs_;
-  HashMap<LogNumber, Holders> holders_;
+  CounterMap<JobId, LogJob> log_jobs_;
+  CounterMap<LogNumber, Holders> holders_;
   std::set<TopicPartition> names_in_use_;
 
   SyncRounds rounds_;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <tuple>
 
 #include "core/base/strong_id.h"
 #include "core/base/uuid.h"
@@ -36,14 +37,8 @@ struct TopicPartition {
   PartitionIndex partition;
 
   friend auto operator<=>(const TopicPartition&, const TopicPartition&) = default;
+  [[nodiscard]] auto fields() const { return std::tie(topic, partition); }
   [[nodiscard]] std::string text() const { return topic + "-" + std::to_string(partition.value()); }
 };
 
 }  // namespace ottla
-
-template <>
-struct std::hash<ottla::TopicPartition> {
-  size_t operator()(const ottla::TopicPartition& at) const noexcept {
-    return std::hash<std::string>{}(at.topic) * 31 + std::hash<ottla::PartitionIndex>{}(at.partition);
-  }
-};

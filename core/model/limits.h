@@ -56,6 +56,10 @@ inline constexpr size_t kSliceSizeMin = 4 * kKiB;  // smaller pieces are copied 
 // takes gzip and zstd many times as long. Larger batches are jobs.
 inline constexpr size_t kInlineUncompressedMax = 64 * kKiB;
 inline constexpr size_t kInlineConvertedMax = 16 * kKiB;
+// Records that a job compresses again, unless max.message.bytes is larger. Above the second size it uses no level above
+// the default, because the highest levels take seconds and 17 MB for each MiB.
+inline constexpr size_t kConvertedSizeMax = 16 * kMiB;
+inline constexpr size_t kHighlyCompressedSizeMax = kMiB;
 // Record errors that one Produce response lists. The producer treats the other records of such a batch as valid, and
 // gets their errors when it sends them again.
 inline constexpr size_t kRecordErrorsMax = 10'000;
@@ -115,6 +119,14 @@ inline constexpr size_t kRequestsInFlightMax = 32;         // begun, without a r
 inline constexpr size_t kOutputUnsentMax = kMiB;           // per connection; beyond it no further request is begun
 inline constexpr size_t kPooledBlockBytesMax = 16 * kMiB;  // free in the pool of buffers
 inline constexpr size_t kPooledRequestsMax = 256;          // free in the pool of requests
+inline constexpr size_t kPooledRequestsSizeMax = 4 * kMiB;  // of their arenas
+inline constexpr size_t kClosingOutputSizeMax = 16 * kKiB;  // memory of the output for which a close waits
+
+// --- Jobs that a user's request starts (core/broker/job_queue.h)
+
+inline constexpr size_t kUserJobsMax = 3;        // that run at a time
+inline constexpr size_t kJobsOfOneUserMax = 2;   // so another user always finds a thread
+inline constexpr size_t kJobResultSizeMax = kMiB;  // a job that has converted this much leaves the other batches to the next
 
 // --- The log
 
@@ -347,7 +359,6 @@ inline constexpr size_t kBatchSchemasMax = 256;
 inline constexpr size_t kSchemaLookupMax = 1024;
 inline constexpr size_t kKnownSchemasMax = 4096;
 inline constexpr size_t kSchemaViolationsMax = 100;
-inline constexpr size_t kLongJobsMax = 2;  // that decode payloads at a time
 
 // --- Schema formats (cluster/schema)
 
@@ -406,6 +417,7 @@ inline constexpr size_t kJsonSchemaPatternsMemoryMax = 64 * kMiB;  // and for al
 // --- Relations between the limits
 
 static_assert(kUnauthenticatedFrameSizeMax < kFrameSizeMax);
+static_assert(kJobsOfOneUserMax < kUserJobsMax);
 static_assert(kArenaSizeMin < kArenaSizeMax);
 static_assert(arena_size_max(0) == kArenaSizeMin && arena_size_max(kFrameSizeMax) == kArenaSizeMax);
 static_assert(kArenaSizePerFrameByte * kFrameSizeMax > kArenaSizeMax,

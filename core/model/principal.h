@@ -21,6 +21,10 @@ struct Principal {
   static std::optional<Principal> parse(std::string_view text);
 
   [[nodiscard]] std::string text() const { return type + ":" + name; }
+  // The name under which a client takes turns with others, and shares memory. Anonymous clients differ by their host.
+  [[nodiscard]] std::string account_name(std::string_view host) const {
+    return *this == anonymous() ? text() + "@" + std::string(host) : text();
+  }
   friend auto operator<=>(const Principal&, const Principal&) = default;
 };
 

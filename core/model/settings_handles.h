@@ -238,6 +238,7 @@ inline constexpr BooleanSetting kConsoleReadOnly{SettingScope::node, "ottla.cons
 inline constexpr TextSetting kAdminPasswordFile{SettingScope::node, "ottla.admin.password.file"};
 inline constexpr TextSetting kBootstrapSecretFile{SettingScope::node, "ottla.bootstrap.secret.file"};
 inline constexpr TextSetting kClusterId{SettingScope::node, "ottla.cluster.id"};
+inline constexpr IntegerSetting kMemoryBudgetBytes{SettingScope::node, "ottla.memory.budget.bytes"};
 inline constexpr IntegerSetting kInitialVersion{SettingScope::node, "ottla.initial.version"};
 inline constexpr IntegerSetting kMetricsLagIntervalMs{SettingScope::node, "ottla.metrics.lag.interval.ms"};
 inline constexpr TextSetting kMetricsListener{SettingScope::node, "ottla.metrics.listener"};

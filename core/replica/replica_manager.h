@@ -173,11 +173,7 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
     TopicId topic;
     PartitionIndex partition;
     friend bool operator==(const Key&, const Key&) = default;
-  };
-  struct KeyHash {
-    size_t operator()(const Key& key) const noexcept {
-      return std::hash<Uuid>{}(key.topic) + static_cast<size_t>(key.partition.value()) * 0x9e3779b97f4a7c15U;
-    }
+    [[nodiscard]] auto fields() const { return std::tie(topic, partition); }
   };
   struct LogLocation {
     size_t directory = 0;
@@ -262,8 +258,8 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
 
   ReplicaContext context_;
   std::vector<std::unique_ptr<Replica>> replicas_;  // the last one takes the place of one that is destroyed
-  HashMap<LogNumber, Replica*> by_number_;
-  HashMap<Key, Replica*, KeyHash> by_partition_;
+  CounterMap<LogNumber, Replica*> by_number_;
+  HashMap<Key, Replica*> by_partition_;
   std::vector<ReplicaNotice> notices_;
   TurnBudget budget_;         // for changes of the image, timers and closed links
   TurnBudget file_budget_;    // for creating and deleting logs

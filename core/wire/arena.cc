@@ -7,9 +7,10 @@
 namespace ottla::wire {
 
 void Arena::add_block(size_t at_least) {
-  const size_t doubled = blocks_ == nullptr ? kBlockSizeMin : blocks_->size * 2;
+  const size_t doubled = blocks_ == nullptr ? kBlockSizeMin : std::min(blocks_->size * 2, kBlockSizeMax);
   const size_t size = std::max(at_least, doubled);
   auto* block = new (::operator new(sizeof(Block) + size)) Block{blocks_, size};
+  memory_.charge(size);
   blocks_ = block;
   at_ = block->bytes();
   end_ = at_ + size;
@@ -18,6 +19,7 @@ void Arena::add_block(size_t at_least) {
 void Arena::free_blocks(Block* block) {
   while (block != nullptr) {
     Block* next = block->next;
+    memory_.release(block->size);
     ::operator delete(block);
     block = next;
   }
@@ -25,7 +27,7 @@ void Arena::free_blocks(Block* block) {
 
 void Arena::reset() {
   if (blocks_ == nullptr) return;
-  // The newest block is larger than all earlier ones together. So next time, the same message fits it alone.
+  // A block that is kept is larger than all earlier ones together. So next time, the same message fits it alone.
   free_blocks(blocks_->next);
   blocks_->next = nullptr;
   if (blocks_->size > limits::kArenaRetainedMax) {
@@ -35,12 +37,6 @@ void Arena::reset() {
     return;
   }
   at_ = blocks_->bytes();
-}
-
-size_t Arena::capacity() const {
-  size_t sum = 0;
-  for (const Block* block = blocks_; block != nullptr; block = block->next) sum += block->size;
-  return sum;
 }
 
 }  // namespace ottla::wire

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <type_traits>
 
+#include "core/base/memory_account.h"
 #include "core/wire/types.h"
 
 namespace ottla::wire {
@@ -20,9 +21,11 @@ class Arena {
  public:
   static constexpr size_t kAlignment = 8;  // enough for every type of types.h
   static constexpr size_t kBlockSizeMin = 4096;
-  static constexpr size_t kKeptSizeMax = size_t{256} * 1024;  // reset() keeps no more than this
+  static constexpr size_t kBlockSizeMax = size_t{1} << 20;  // unless one piece is larger
 
   Arena() = default;
+  // The account outlives the arena, and is charged for its blocks.
+  explicit Arena(MemoryAccount& account) : memory_(&account) {}
   Arena(const Arena&) = delete;
   Arena& operator=(const Arena&) = delete;
   ~Arena() { free_blocks(blocks_); }
@@ -61,7 +64,7 @@ class Arena {
   // Invalidates everything that was allocated. Keeps up to limits::kArenaRetainedMax bytes for the next message.
   void reset();
   // The number of bytes that the arena has allocated.
-  [[nodiscard]] size_t capacity() const;
+  [[nodiscard]] size_t capacity() const { return memory_.size(); }
 
  private:
   struct Block {
@@ -72,11 +75,12 @@ class Arena {
   static_assert(sizeof(Block) % kAlignment == 0);
 
   void add_block(size_t at_least);
-  static void free_blocks(Block* block);
+  void free_blocks(Block* block);
 
   std::byte* at_ = nullptr;
   std::byte* end_ = nullptr;
-  Block* blocks_ = nullptr;  // newest, largest first
+  Block* blocks_ = nullptr;  // newest first
+  MemoryAccount memory_;
 };
 
 }  // namespace ottla::wire

@@ -12,6 +12,7 @@
 #include "core/base/bytes.h"
 #include "core/base/json_writer.h"
 #include "core/base/result.h"
+#include "core/model/limits.h"
 #include "core/wire/arena.h"
 #include "core/wire/schema.h"
 
@@ -63,14 +64,15 @@ struct Gap {
 
 // Appends the message to `out`. If `gaps` is given, records of kSliceSizeMin bytes and more are left out and noted
 // there in order. The sender inserts them, from memory or from a file. Without `gaps`, all records must be in memory.
-// Fails with unexpected_null or string_too_long, and then leaves `out` and `gaps` unchanged.
+// Fails with unexpected_null or string_too_long, or with frame_size if `out` would have to grow for more than `size_max`
+// bytes. Then it leaves `out` and `gaps` unchanged.
 //
 // A field that the version does not have is dropped, whatever its value. A client must check that it asks for nothing
 // that the version cannot express.
 //
 // If `error_codes` is given, the message's error codes other than 0 are appended to it, at whatever depth they are.
 Result<void, Error> encode(const Message& message, const void* structure, Version version, BytesBuffer& out,
-                           std::vector<Gap>* gaps = nullptr, std::vector<int16_t>* error_codes = nullptr);
+                           std::vector<Gap>* gaps = nullptr, std::vector<int16_t>* error_codes = nullptr, size_t size_max = limits::kMessageSizeMax);
 
 // The number of bytes that encode() would append, including the gaps.
 size_t encoded_size(const Message& message, const void* structure, Version version);

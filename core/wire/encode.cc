@@ -23,6 +23,7 @@ struct EncodeState {
   std::vector<int16_t>* error_codes;
   Version version;
   size_t begin;  // where the message begins in `out`
+  size_t size_max;
   bool too_large;
   Error error;
 };
@@ -42,9 +43,9 @@ struct EncodeState {
 
 [[gnu::cold, gnu::noinline]] Cursor grow(EncodeState& w, Cursor at, size_t size) {
   const auto used = static_cast<size_t>(at - w.out.data());
-  w.too_large = used + size - w.begin > limits::kMessageSizeMax;
+  w.too_large = used + size - w.begin > w.size_max;
   w.out.resize(used);  // growing copies only the bytes that count as written
-  w.out.reserve(std::max(used + size, w.out.capacity() * 2));
+  w.out.reserve(std::max(used + size, std::min(w.out.capacity() * 2, w.begin + w.size_max)));
   w.end = w.out.data() + w.out.capacity();
   return w.out.data() + used;
 }
@@ -239,11 +240,11 @@ Cursor put_struct(EncodeState& w, Cursor at, const Schema& schema, const void* s
 }  // namespace
 
 Result<void, Error> encode(const Message& message, const void* structure, Version version, BytesBuffer& out,
-                           std::vector<Gap>* gaps, std::vector<int16_t>* error_codes) {
+                           std::vector<Gap>* gaps, std::vector<int16_t>* error_codes, size_t size_max) {
   OTTLA_ASSERT(message.versions.contains(version), message.name(), version);
   const size_t size_before = out.size();
   const size_t gaps_before = gaps == nullptr ? 0 : gaps->size();
-  EncodeState w{out, out.data() + out.capacity(), gaps, error_codes, version, size_before, false, {}};
+  EncodeState w{out, out.data() + out.capacity(), gaps, error_codes, version, size_before, size_max, false, {}};
   Cursor begin = reserve(w, out.data() + size_before, 1);
   Cursor at = message.flexible.contains(version) ? put_struct<true>(w, begin, *message.schema, structure)
                                                  : put_struct<false>(w, begin, *message.schema, structure);

@@ -42,11 +42,11 @@ Result<void, Error> encode_request(const Message& message, const void* structure
 
 Result<void, Error> encode_response(const Message& message, const void* structure, Version version,
                                     int32_t correlation_id, BytesBuffer& out, std::vector<Gap>* gaps,
-                                    std::vector<int16_t>* error_codes) {
+                                    std::vector<int16_t>* error_codes, size_t size_max) {
   const size_t begin = begin_frame(out);
   const size_t gaps_before = gaps == nullptr ? 0 : gaps->size();
   encode_response_header(message.key, version, correlation_id, out);
-  auto done = encode(message, structure, version, out, gaps, error_codes);
+  auto done = encode(message, structure, version, out, gaps, error_codes, size_max);
   if (!done.ok()) {
     out.resize(begin);
     return done;

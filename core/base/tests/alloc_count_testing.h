@@ -17,9 +17,14 @@ class AllocCount {
   AllocCount();
   // Allocations of this thread since construction.
   [[nodiscard]] uint64_t so_far() const;
+  // The bytes that this thread has allocated and not freed since construction: now, and at the most. A later AllocCount
+  // makes the peak begin again.
+  [[nodiscard]] int64_t size() const;
+  [[nodiscard]] int64_t peak_size() const;
 
  private:
   uint64_t start_;
+  int64_t start_size_;
 };
 
 }  // namespace ottla

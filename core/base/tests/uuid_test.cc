@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/base/hex.h"
+#include "core/base/keyed_hash.h"
 #include "core/base/prng.h"
 
 namespace ottla {
@@ -103,7 +104,7 @@ TEST(Uuid, draws_again_if_the_text_would_begin_with_a_dash) {
 TEST(Uuid, orders_by_its_bytes) {
   EXPECT_LT(of_hex("00000000000000000000000000000002"), of_hex("00000000000000000000000000000100"));
   EXPECT_LT(of_hex("7f000000000000000000000000000000"), of_hex("80000000000000000000000000000000"));
-  EXPECT_NE(std::hash<Uuid>{}(of_hex("00000000000000000000000000000001")), std::hash<Uuid>{}(Uuid::zero()));
+  EXPECT_NE(KeyedHash()(of_hex("00000000000000000000000000000001")), KeyedHash()(Uuid::zero()));
 }
 
 }  // namespace

@@ -735,6 +735,8 @@ class DelayedProduce final : public Parked {
     return true;
   }
 
+  JobQueue::Handle job;
+
  private:
   bool repark_if_needed() {
     operation_.resume_later(id_);
@@ -765,17 +767,15 @@ void ProduceOperation::wait(ProduceOperation&& operation) {
     logs = operation.watch_logs();
     if (std::exchange(operation.has_paused_, false)) loaded = operation.logs_loaded_meanwhile();
   }
+  const RequestContext& context = *operation.context_;
   auto* delayed = new (services.parking->memory()) DelayedProduce(std::move(operation));
   std::unique_ptr<Parked> parked(delayed);
   ParkedId id{0};
   if (batches.empty()) {
     id = services.parking->park(std::move(parked), deadline, logs);
   } else {
-    const bool is_long = std::ranges::any_of(batches, [](const auto& batch) { return batch.rules.schemas.decodes; });
-    auto validation = std::make_unique<BatchValidationJob>(std::move(batches));
-    const JobId job =
-        is_long ? services.jobs->start_long(std::move(validation)) : services.jobs->start(std::move(validation));
-    id = services.parking->await_job(job, std::move(parked), deadline);
+    delayed->job = services.jobs->start_for(context.account_name(), std::make_unique<BatchValidationJob>(std::move(batches)));
+    id = services.parking->await_job(delayed->job.id(), std::move(parked), deadline);
   }
   delayed->set_parked_id(id);
   for (const LogNumber log : loaded) services.parking->wake_later(id, log);

@@ -26,24 +26,14 @@ class PasswordCheck final : public Job {
 }  // namespace
 
 void PasswordVerifier::add(const std::string& address, std::weak_ptr<SaslAuthenticator> authenticator) {
-  const auto [at, is_new] = waiting_.try_emplace(address);
-  if (is_new) turns_.push_back(address);
-  std::erase_if(at->second, [](const auto& other) { return other.expired(); });
-  at->second.push_back(std::move(authenticator));
+  waiting_.erase_if(address, [](const auto& other) { return other.expired(); });
+  waiting_.push(address, std::move(authenticator));
   begin_next();
 }
 
 void PasswordVerifier::begin_next() {
-  while (!job_.has_value() && !turns_.empty()) {
-    const auto at = waiting_.find(turns_.front());
-    turns_.pop_front();
-    checked_ = std::move(at->second.front());
-    at->second.pop_front();
-    if (at->second.empty()) {
-      waiting_.erase(at);
-    } else {
-      turns_.push_back(at->first);
-    }
+  while (!job_.has_value() && !waiting_.empty()) {
+    checked_ = *waiting_.pop();
     if (const auto authenticator = checked_.lock())
       job_ = jobs_.start(std::make_unique<PasswordCheck>(authenticator->take_work()));
   }

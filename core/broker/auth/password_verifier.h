@@ -2,13 +2,12 @@
 // are. So only one runs at a time, which leaves the other threads to the disks, and the clients' addresses take turns.
 #pragma once
 
-#include <deque>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 
 #include "core/access/plain.h"
+#include "core/base/fair_queue.h"
 #include "core/io/job.h"
 
 namespace ottla {
@@ -30,8 +29,7 @@ class PasswordVerifier {
   void begin_next();
 
   Jobs& jobs_;
-  std::map<std::string, std::deque<std::weak_ptr<SaslAuthenticator>>> waiting_;  // by address
-  std::deque<std::string> turns_;                                                // of these addresses
+  FairQueue<std::weak_ptr<SaslAuthenticator>> waiting_;  // by address
   std::optional<JobId> job_;
   std::weak_ptr<SaslAuthenticator> checked_;  // by that job
 };

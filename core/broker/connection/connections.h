@@ -131,7 +131,7 @@ class Connections {
   BlockPool blocks_;
   RequestPool request_pool_;
   ResponseEncoder encoder_;
-  HashMap<ConnectionId, std::shared_ptr<Connection>> connections_;
+  CounterMap<ConnectionId, std::shared_ptr<Connection>> connections_;
   std::vector<std::shared_ptr<Connection>> touched_;
   std::vector<std::unique_ptr<Connection::Slot>> slots_;
   std::vector<Connection::Slot*> free_slots_;

@@ -74,6 +74,7 @@ class RequestContext {
   [[nodiscard]] Instant received() const { return start_.received; }
   [[nodiscard]] wire::Arena& arena() { return arena_; }
   [[nodiscard]] const Principal& principal() const { return start_.owner->principal(); }
+  [[nodiscard]] std::string account_name() const { return principal().account_name(client_host()); }
   [[nodiscard]] SaslAuthenticator* authenticator() { return start_.owner->authenticator(); }
   void end_authentication(const SaslStep& step) { start_.owner->end_authentication(step); }  // after the response
   [[nodiscard]] ClientThrottle* throttle() const { return start_.owner->throttle(*this); }   // null: no quota applies

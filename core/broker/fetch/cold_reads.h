@@ -34,7 +34,7 @@ class ColdReads {
  private:
   using Place = std::pair<LogNumber, Offset>;
   std::set<Place> running_;
-  HashMap<JobId, Place> by_job_;
+  CounterMap<JobId, Place> by_job_;
 };
 
 }  // namespace ottla

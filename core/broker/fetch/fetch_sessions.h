@@ -68,12 +68,7 @@ class FetchSession {
     std::string_view name;
     int32_t index;
     friend bool operator==(const Key&, const Key&) = default;
-  };
-  struct KeyHash {
-    size_t operator()(const Key& key) const noexcept {
-      return std::hash<Uuid>{}(key.topic_id) ^ std::hash<std::string_view>{}(key.name) ^
-             static_cast<size_t>(static_cast<uint32_t>(key.index)) * 0x9e3779b97f4a7c15U;
-    }
+    [[nodiscard]] auto fields() const { return std::tie(topic_id, name, index); }
   };
 
   int32_t id = 0;
@@ -104,7 +99,7 @@ class FetchSession {
   Instant created_;
   Instant used_;
   std::vector<uint32_t> dirty_;  // slots of dirty items in the order of their turns; some may be unused by now
-  HashMap<Key, uint32_t, KeyHash> slots_;
+  HashMap<Key, uint32_t> slots_;
   std::vector<uint32_t> free_;
   std::map<std::string, uint32_t, std::less<>> names_;  // the names that items point to, with the number of items
 };
@@ -162,7 +157,7 @@ class FetchSessions {
   Entropy& entropy_;
   LogSink& sink_;
   std::map<int32_t, std::unique_ptr<FetchSession>> sessions_;
-  HashMap<LogNumber, std::vector<Watcher>> watchers_;
+  CounterMap<LogNumber, std::vector<Watcher>> watchers_;
   size_t partition_count_ = 0;
   std::vector<ParkedId> waking_;  // empty between two calls; kept for its memory
 };

@@ -84,12 +84,7 @@ class RejectedBatches {
     ProducerId producer;
     ProducerEpoch epoch;
     friend bool operator==(const Key&, const Key&) = default;
-  };
-  struct KeyHash {
-    size_t operator()(const Key& key) const noexcept {
-      return std::hash<LogNumber>{}(key.log) * 31 + std::hash<ProducerId>{}(key.producer) * 7 +
-             std::hash<ProducerEpoch>{}(key.epoch);
-    }
+    [[nodiscard]] auto fields() const { return std::tie(log, producer, epoch); }
   };
   static Key key_of(const Log& log, const BatchView& batch) {
     return {.log = log.number(), .producer = batch.producer_id(), .epoch = batch.producer_epoch()};
@@ -105,8 +100,8 @@ class RejectedBatches {
   LogSink& sink_;
   const Instant& now_;
   Instant advanced_at_;
-  HashMap<Key, Refused, KeyHash> batches_;
-  HashMap<Key, Refused, KeyHash> older_;  // from before batches_ was last full
+  HashMap<Key, Refused> batches_;
+  HashMap<Key, Refused> older_;  // from before batches_ was last full
 };
 
 }  // namespace ottla

@@ -27,6 +27,8 @@ class ShareJobWait final : public Parked {
     return true;
   }
 
+  JobQueue::Handle handle;
+
  private:
   std::function<void(const AwaitedJob&)> ended_;
 };
@@ -345,8 +347,10 @@ void SharePartitionLeader::prepare_dead_letters(Log& log) {
   next_dead_letters_ = Instant::never();
   auto wait = std::make_unique<ShareJobWait<DeadLetterJob>>(
       counted([this](const DeadLetterJob& letters) { send_dead_letters(letters); }));
-  context_.services.parking->await_job(context_.services.jobs->start_long(std::move(*job)), std::move(wait),
-                                       Instant::never());
+  // The letters of all groups take their turns as one user.
+  wait->handle = context_.services.jobs->start_for("dead letters", std::move(*job));
+  const JobId id = wait->handle.id();
+  context_.services.parking->await_job(id, std::move(wait), Instant::never());
 }
 
 void SharePartitionLeader::send_dead_letters(const DeadLetterJob& letters) {

@@ -48,6 +48,7 @@ void BrokerHost::start() {
   options.admin = admin;
   options.schema_parser = &toy_parser();
   options.turn_work_max = turn_work_max;
+  options.memory = memory;
   auto started = Broker::start(options, now_, wall_);
   if (!started.ok()) give_up(started.error().text);
   broker_ = std::move(started).value();

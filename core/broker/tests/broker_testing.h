@@ -45,6 +45,7 @@ class BrokerHost {
   void cut_power();                          // the broker is gone, and everything that was not synced may be lost
   std::optional<AdminCredentials> admin;     // makes the cluster secure at the next start
   int64_t turn_work_max = kTurnWorkDefault;  // from the next start on
+  MemoryBudget memory;                       // the same
   [[nodiscard]] bool running() const { return broker_ != nullptr; }
   Broker& broker() { return *broker_; }
   sim::SimDisk& disk() { return disk_; }

@@ -37,18 +37,49 @@ TEST(JobQueue, gives_the_host_a_few_reads_at_a_time_and_all_other_jobs) {
   EXPECT_EQ(taken.size(), 102U);
 }
 
-TEST(JobQueue, keeps_long_jobs_from_taking_all_threads) {
+class UserJobs : public testing::Test {
+ protected:
+  JobId start(const std::string& user) {
+    return handles.emplace_back(queue.start_for(user, std::make_unique<IdleJob>(false, JobPriority::request))).id();
+  }
+
   JobQueue queue;
-  for (int job = 0; job < 10; ++job) queue.start_long(std::make_unique<IdleJob>(false, JobPriority::request));
-  const JobId other = queue.start(std::make_unique<IdleJob>(false, JobPriority::request));
   std::vector<std::pair<JobId, std::unique_ptr<Job>>> taken;
+  std::vector<JobQueue::Handle> handles;
+};
+
+TEST_F(UserJobs, of_one_user_leave_a_thread_to_another) {
+  for (int job = 0; job < 10; ++job) start("mallory");
   queue.take(taken);
-  EXPECT_EQ(taken[0].first, other);
-  for (size_t ended = 0; ended < taken.size(); ++ended) {
+  const JobId other = start("ann");
+  queue.take(taken);
+  ASSERT_EQ(taken.size(), limits::kJobsOfOneUserMax + 1);
+  EXPECT_EQ(taken.back().first, other);
+}
+
+TEST_F(UserJobs, take_turns_when_all_threads_are_busy) {
+  for (int job = 0; job < 100; ++job) start(job % 2 == 0 ? "mallory" : "trudy");
+  queue.take(taken);
+  ASSERT_EQ(taken.size(), limits::kUserJobsMax);
+  const JobId other = start("ann");
+  for (size_t ended = 0; ended < 3; ++ended) {
     queue.ended(*taken[ended].second);
     queue.take(taken);
-    ASSERT_EQ(taken.size(), std::min<size_t>(11, 1 + limits::kLongJobsMax + ended));
   }
+  EXPECT_EQ(std::ranges::count_if(taken, [&](const auto& job) { return job.first == other; }), 1);
+}
+
+TEST_F(UserJobs, end_with_their_handles) {
+  for (int job = 0; job < 10; ++job) start("ann");
+  queue.take(taken);
+  handles.clear();
+  for (const auto& [id, job] : taken) {
+    EXPECT_TRUE(job->is_cancelled());
+    queue.ended(*job);
+  }
+  queue.take(taken);
+  EXPECT_EQ(taken.size(), limits::kJobsOfOneUserMax);
+  EXPECT_EQ(queue.count(JobPriority::request), 0);
 }
 
 TEST(FileBudget, leaves_most_files_to_the_pools_and_some_to_the_jobs) {

@@ -79,7 +79,7 @@ class SyncRounds {
   Instant closed_due_;  // when the first of closed_ is to be synced
   // Lazy logs with flush.ms, by when they are due. A log is listed once.
   std::set<std::pair<Instant, LogNumber>> flushes_;
-  HashMap<LogNumber, Instant> flush_times_;
+  CounterMap<LogNumber, Instant> flush_times_;
   std::optional<Duration> round_time_;
 };
 

@@ -60,6 +60,10 @@ node("ottla.log.level", string, "info", "Lowest level of log lines that the prog
 node("ottla.machine", string, nullptr,
      "The machine that this node shares with others. Replicas and voters are spread over machines. Without a name, a "
      "node counts as a machine of its own. With ottla node --nodes, the default is the host name."),
+node("ottla.memory.budget.bytes", int64, nullptr,
+     "Memory that the node spends on requests, responses, sessions, groups and schemas. By default the nodes of a "
+     "process share half of the machine's memory, or of their cgroup's limit.")
+    .at_least(134217728),
 node("ottla.metrics.lag.interval.ms", int32, "5000",
      "Time between two measurements of the lag of consumer groups, by a node that has ottla.metrics.listener.")
     .at_least(100),

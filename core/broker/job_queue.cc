@@ -1,0 +1,65 @@
+#include "core/broker/job_queue.h"
+
+#include <algorithm>
+
+namespace ottla {
+namespace {
+
+bool waits_for_other_reads(const Job& job) { return job.is_throttled() && job.priority() != JobPriority::metadata; }
+
+}  // namespace
+
+JobId JobQueue::count_new(const Job& job) {
+  ++counts_[static_cast<size_t>(job.priority())];
+  return JobId(next_id_++);
+}
+
+JobId JobQueue::start(std::unique_ptr<Job> job) {
+  const JobId id = count_new(*job);
+  if (waits_for_other_reads(*job)) {
+    throttled_.emplace_back(id, std::move(job));
+  } else {
+    started_.emplace_back(id, std::move(job));
+  }
+  return id;
+}
+
+JobQueue::Handle JobQueue::start_for(std::string user, std::unique_ptr<Job> job) {
+  const JobId id = count_new(*job);
+  turns_.push(user, id);
+  waiting_.emplace(id, Waiting{std::move(user), std::move(job)});
+  return {*this, id};
+}
+
+void JobQueue::cancel(JobId id) {
+  if (const auto waiting = waiting_.extract(id)) --counts_[static_cast<size_t>(waiting.mapped().job->priority())];
+  if (const auto running = std::ranges::find(running_, id, &Running::id); running != running_.end())
+    running->job->cancel();
+}
+
+void JobQueue::take(std::vector<std::pair<JobId, std::unique_ptr<Job>>>& out) {
+  for (auto& job : started_) out.push_back(std::move(job));
+  started_.clear();
+  for (; !throttled_.empty() && throttled_running_ < throttled_max_; ++throttled_running_) {
+    out.push_back(std::move(throttled_.front()));
+    throttled_.pop_front();
+  }
+  while (!turns_.empty() && running_.size() < limits::kUserJobsMax) {
+    const std::optional<JobId> id = turns_.pop_if([&](const std::string& user, JobId) {
+      return static_cast<size_t>(std::ranges::count(running_, user, &Running::user)) < limits::kJobsOfOneUserMax;
+    });
+    if (!id.has_value()) return;
+    const auto waiting = waiting_.extract(*id);
+    if (waiting.empty()) continue;
+    running_.push_back({*id, std::move(waiting.mapped().user), waiting.mapped().job.get()});
+    out.emplace_back(*id, std::move(waiting.mapped().job));
+  }
+}
+
+void JobQueue::ended(const Job& job) {
+  --counts_[static_cast<size_t>(job.priority())];
+  const bool is_of_user = std::erase_if(running_, [&](const Running& running) { return running.job == &job; }) > 0;
+  if (!is_of_user && waits_for_other_reads(job)) --throttled_running_;
+}
+
+}  // namespace ottla
