@@ -85,6 +85,7 @@ stress.histories = $(call seeds,core_log_test,LogHistory.random_histories_violat
 stress.fuzz = @.ci/setup build clang$(then)@.ci/build fuzz$(then)@.ci/fuzz build/fuzz $(or $(COUNT),60)
 stress.mutants = $(with_tests)$(then)@.ci/mutants build/release $(call option,--only,$(ONLY)) $(call option,--sample,$(COUNT))
 stress.soak = $(with_tests)$(call long,cluster/cli/tests/node_soak.py)
+stress.hostile = $(with_tests)$(call long,bindings-tests/kafka/hostile_user_test.py)
 stress.faults = $(with_java)$(call long,bindings-tests/kafka/fault_test.py bindings-tests/kafka/share_fault_test.py)
 stress.chaos = $(with_tests)$(call long,bindings-tests/python/recipes_test.py)
 stress.sql-cases = $(with_tests)$(call long,--seed $(or $(SEED),1000000) bindings-tests/sql/oracle_test.py)

@@ -10,13 +10,14 @@ PAGE = (ROOT / "docs/reference/differences.md").read_text(encoding="utf-8")
 CLIENT_SCOPES = ("producer", "consumer", "admin", "clients", "producer_and_consumer")
 # The constants of limits.h, in the order of the page's rows.
 LIMITS = """
-    kFrameSizeMax kBatchUncompressedSizeMax kRequestElementsMax kTagsSkippedMax kPartitionsMax
+    kFrameSizeMax kBatchUncompressedSizeMax kConvertedSizeMax kHighlyCompressedSizeMax
+    kRequestElementsBase kRequestElementsMax kRequestTextSizeBase kTagsSkippedMax kPartitionsMax
     kPartitionsPerTopicMax kReplicasPerBrokerMax kQuorumVotersMax kAclsMax kClientQuotasMax kQuotaNameSizeMax
     kProducersMax kTransactionalIdsMax kTransactionRecordSizeMax kGroupStringSizeMax kShareGroupIdSizeMax
     kShareMemberTopicsMax kShareGroupsMax kStoredSharePartitionsMax kSubtopologiesMax
     kTopologyTopicsMax kStreamsTasksMax kPatternSizeMax
-    kConfigResourcesDescribedMax kAutoCreatedTopicsMax kFetchSessionPartitionsMax kPendingAuthenticationsMax
-    kUnauthenticatedRequestsMax
+    kConfigResourcesDescribedMax kOtherConfigsDescribedMax kAutoCreatedTopicsMax kFetchSessionPartitionsMax
+    kFetchSessionMissingMax kPendingAuthenticationsMax kUnauthenticatedRequestsMax
 """.split()
 VALUE = r'\s*("[^"]*"|\w+)'
 

@@ -177,12 +177,11 @@ def salted(password, salt, iterations):
 @functools.cache
 def batch(producer_id=-1, epoch=-1, transactional=False, sequence=0):
     """One empty record without a time."""
-    checked = (
-        struct.pack(
-            ">hiqqqhii", 16 * transactional, 0, -1, -1, producer_id, epoch, -1 if producer_id < 0 else sequence, 1
-        )
-        + b"\x0c\0\0\0\x01\0\0"
-    )
+    return batch_of(b"\x0c\0\0\0\x01\0\0", 1, 16 * transactional, producer_id, epoch, -1 if producer_id < 0 else sequence)
+
+
+def batch_of(records, count, attributes, producer_id=-1, epoch=-1, sequence=-1):
+    checked = struct.pack(">hiqqqhii", attributes, count - 1, -1, -1, producer_id, epoch, sequence, count) + records
     crc = 0xFFFFFFFF
     for byte in checked:
         crc ^= byte
@@ -192,9 +191,11 @@ def batch(producer_id=-1, epoch=-1, transactional=False, sequence=0):
 
 
 class Connection:
-    def __init__(self, address):
+    def __init__(self, address, tls=None):
         host, port = address.split(":")
         self.socket = socket.create_connection((host, int(port)), timeout=60)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_hostname=host)
         self.file = self.socket.makefile("rb")
 
     def close(self):

@@ -81,8 +81,8 @@ class SecuredNode(Node):
 
     protocol = "SASL_SSL"
 
-    def __init__(self, data, settings=None, trust=None):
-        super().__init__(data, {"ottla.secure": "true"} | (settings or {}))
+    def __init__(self, data, settings=None, trust=None, enter=()):
+        super().__init__(data, {"ottla.secure": "true"} | (settings or {}), enter)
         self.trust = trust or data / "ottla.secure/trust.pem"
         self.credentials = self.credentials_in(data / "ottla.secure/admin.properties")
 

@@ -27,7 +27,7 @@
 namespace ottla {
 namespace {
 
-constexpr size_t kJobThreads = 4;  // the fewest with which each priority has a thread (job_scheduler.h)
+constexpr size_t kJobThreads = limits::kUserJobsMax + 2;  // one each for syncs and metadata (job_scheduler.h)
 // Longest time that close() waits for clients that do not read their responses. It is short, because these clients
 // belong to the same program. Acknowledged records are synced in any case.
 constexpr Duration kDrainMax = Duration::from_ms(50);

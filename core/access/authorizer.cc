@@ -33,11 +33,6 @@ std::string StandardAcl::text() const {
          (resource.pattern == PatternType::prefixed ? "... for " : " for ") + principal.text() + " from " + host;
 }
 
-bool StandardAcl::is_equivalent(const StandardAcl& other) const {
-  return resource == other.resource && principal == other.principal && host == other.host &&
-         operation == other.operation && permission == other.permission;
-}
-
 bool StandardAclFilter::matches(const StandardAcl& acl) const {
   return resource.matches(acl.resource) && (!principal || *principal == acl.principal.text()) &&
          (!host || *host == acl.host) && (operation == AclOperation::any || operation == acl.operation) &&

@@ -35,8 +35,6 @@ struct StandardAcl {
   AclPermission permission = AclPermission::unknown;
 
   [[nodiscard]] std::string text() const;  // "DENY WRITE on TOPIC orders for User:alice from *"
-  // Compares everything but the id.
-  [[nodiscard]] bool is_equivalent(const StandardAcl& other) const;
 };
 
 // Selects ACLs to list or to delete.

@@ -37,6 +37,8 @@ namespace {
 
 // A turn repeats until no component makes progress, but at most this often. The next turn does the rest.
 constexpr int kRoundsMax = 64;
+// A client that reads no responses delays a stop by this much.
+constexpr Duration kClientDrainMax = Duration::from_s(3);
 
 // The controller waits until all brokers have new partitions or a change of ACLs or credentials, or know that another
 // one stops.
@@ -73,11 +75,12 @@ bool adds_partitions(const MetadataDelta& delta) {
   });
 }
 
-Connections::Options connection_options(const SettingValues& node) {
+Connections::Options connection_options(const SettingValues& node, MemoryBudget memory) {
   Connections::Options options{.frame_size_max = static_cast<size_t>(node.get(settings::kSocketRequestMaxBytes)),
                                .idle_max = milliseconds(node, settings::kConnectionsMaxIdleMs)};
   options.unauthenticated_frame_size_max = static_cast<size_t>(node.get(settings::kSaslServerMaxReceiveSize));
   options.failed_authentication_delay = milliseconds(node, settings::kConnectionFailedAuthenticationDelayMs);
+  options.memory_max = memory.of(MemoryShare::connections);
   options.quotas = QuotaOptions::of(node);
   if (*options.idle_max < Duration()) options.idle_max.reset();  // as in Kafka
   // With 0 a connection whose request waits would be due at every tick, and the loop would never rest.
@@ -92,12 +95,13 @@ Connections::Options connection_options(const SettingValues& node) {
 Broker::Parts::Parts(const BrokerOptions& given, BrokerId id, Instant at, Timestamp date)
     : Services(id, *given.settings, *given.sink, *given.entropy),
       options(given),
-      connections(connection_options(*given.settings), *this, *sink, metrics.get(), &budget) {
+      connections(connection_options(*given.settings, given.memory), *this, *sink, metrics.get(), &budget) {
   options.sink = sink;
   budget = TurnBudget(options.turn_work_max);
   memory = options.memory;
   listeners = &options.listeners;
   registry_url = options.registry_url;
+  *metadata_cache = MetadataCache(std::min(limits::kMetadataCacheSizeMax, memory.size() / 8));
   metadata_cache->budget = TurnBudget(options.turn_work_max);
   fetch_from_follower = has_rack_aware_selector(*given.settings);
   now = at;
@@ -211,7 +215,7 @@ void Broker::Parts::open(OpenDirectories opened) {
   shares = std::make_unique<ShareManager>(*this, options.turn_work_max);
   fetch_sessions =
       std::make_unique<FetchSessions>(static_cast<size_t>(node.get(settings::kMaxIncrementalFetchSessionCacheSlots)),
-                                      *parking, *options.entropy, *sink);
+                                      *parking, *options.entropy, *sink, memory.of(MemoryShare::sessions) / 2);
 
   groups = std::make_unique<GroupCoordinators>(GroupCoordinators::Options{.self = self,
                                                                           .node = options.settings,
@@ -303,7 +307,8 @@ void Broker::Parts::make_replicas() {
                               .profile = options.settings->profile(),
                               .replication_window_size = options.replication_window_size,
                               .fetch_from_follower = fetch_from_follower,
-                              .turn_work_max = options.turn_work_max},
+                              .turn_work_max = options.turn_work_max,
+                              .memory = memory},
       std::move(log_dirs), *jobs, *options.entropy, *options.sink, now);
 }
 
@@ -415,7 +420,7 @@ void Broker::client_accepted(ConnectionId connection, const ClientAddress& addre
 void Broker::client_opened(ConnectionId connection, ListenerId listener, const ClientAddress& address,
                            const Principal& principal) {
   const BrokerListener& at = parts_->options.listeners[listener.value()];
-  parts_->connections.opened(connection, listener, address.text, principal, !at.mechanisms.empty());
+  parts_->connections.opened(connection, listener, address.text, principal, !at.mechanisms.empty(), address.is_encrypted);
 }
 
 std::span<uint8_t> Broker::receive_buffer(ConnectionId connection) {
@@ -444,7 +449,7 @@ void Broker::completed(JobId id, JobResult result) {
   p.woken = true;
   p.append_queue->flush();
   p.jobs->ended(*result);
-  if (result->is_cancelled()) return;
+  if (result->is_cancelled() && !result->is_throttled()) return;  // a log waits for the end of its reads
   if (p.password_checks->completed(id, *result)) return;
   if (p.schema_registry != nullptr && p.schema_registry->jobs().completed(id)) return;
   if (p.controller->completed(id, *result)) return;
@@ -612,6 +617,7 @@ void Broker::take_effects(Effects& effects) {
   // This comes after all appends of the turn, so that one round syncs them all.
   p.replicas->sync();
   p.connections.collect(effects);
+  if (p.connections.take_abandoned()) p.parking->sweep_soon();
   for (const ConnectionId closed : effects.close) p.shares->sessions().connection_closed(closed);
   p.woken |= p.connections.has_work();
   p.collect_messages(effects.messages);
@@ -717,7 +723,7 @@ void Broker::Parts::continue_shutdown() {
     // that never come. This way they learn the new leaders at once.
     if ((!may_stop() && now < drain_until) || !has_resigned()) return;
     stage = Stage::draining;
-    drain_until = now + drain;
+    drain_until = now + std::min(drain, kClientDrainMax);
     connections.set_running(false);
     parking->complete_read_only();
     groups->stop_waiting();

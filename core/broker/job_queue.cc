@@ -31,8 +31,24 @@ JobQueue::Handle JobQueue::start_for(std::string user, std::unique_ptr<Job> job)
   return {*this, id};
 }
 
+JobQueue::Handle JobQueue::assign_to(std::string user, JobId id) {
+  OTTLA_ASSERT(!throttled_.empty() && throttled_.back().first == id, id);
+  turns_.push(user, id);
+  waiting_.emplace(id, Waiting{std::move(user), std::move(throttled_.back().second)});
+  throttled_.pop_back();
+  return {*this, id};
+}
+
 void JobQueue::cancel(JobId id) {
-  if (const auto waiting = waiting_.extract(id)) --counts_[static_cast<size_t>(waiting.mapped().job->priority())];
+  if (const auto waiting = waiting_.extract(id)) {
+    std::unique_ptr<Job>& job = waiting.mapped().job;
+    job->cancel();
+    if (waits_for_other_reads(*job)) {
+      throttled_.emplace_back(id, std::move(job));
+    } else {
+      --counts_[static_cast<size_t>(job->priority())];
+    }
+  }
   if (const auto running = std::ranges::find(running_, id, &Running::id); running != running_.end())
     running->job->cancel();
 }

@@ -51,6 +51,8 @@ class JobQueue final : public Jobs {
   JobId start(std::unique_ptr<Job> job) override;
   // `user` is a Principal::account_name(). The owner of a cancelled job gets no result.
   [[nodiscard]] Handle start_for(std::string user, std::unique_ptr<Job> job);
+  // Makes the throttled job that was started last a user's. If it is cancelled, it still goes back to its owner.
+  [[nodiscard]] Handle assign_to(std::string user, JobId id);
 
   // Appends the jobs that may run now to `out`.
   void take(std::vector<std::pair<JobId, std::unique_ptr<Job>>>& out);

@@ -18,6 +18,7 @@ struct alignas(std::max_align_t) Origin {
 
 constexpr size_t kWatchedKeptMax = 4096;  // logs that are remembered though no request watches them
 constexpr Duration kSweepInterval = Duration::from_s(5);
+constexpr Duration kSweepIntervalMin = Duration::from_ms(20);
 
 }  // namespace
 
@@ -110,6 +111,7 @@ void Purgatory::free(ParkedId id) {
     entry.first_watch = watches_[at].next_of_entry;
     unwatch(at);
   }
+  if (entry.job != JobId(0)) jobs_.erase(std::exchange(entry.job, JobId(0)));
   entry.used = false;
   ++entry.generation;
   free_entries_.push_back(slot_of(id));
@@ -129,20 +131,25 @@ void Purgatory::wake_with(ParkedId id, Wake&& wake) {
 }
 
 void Purgatory::wake_later(ParkedId id, LogNumber log) {
-  if (deferred_set_.emplace(id, log).second) deferred_.emplace_back(id, log);
+  if (deferred_set_.emplace(id, log).second) paused_.emplace_back(id, log);
 }
 
 void Purgatory::wake_deferred() {
-  while (!deferred_.empty() && budget_.has_left()) {
-    const auto [id, log] = deferred_.front();
-    deferred_set_.erase(deferred_.front());
-    deferred_.pop_front();
+  are_paused_first_ = !are_paused_first_;
+  while (!deferred_set_.empty() && budget_.has_left()) {
+    auto& queue = deferred_.empty() || (are_paused_first_ && !paused_.empty()) ? paused_ : deferred_;
+    const auto [id, log] = queue.front();
+    deferred_set_.erase(queue.front());
+    queue.pop_front();
     wake(id, Parked::Wake::advanced, log);
   }
 }
 
 void Purgatory::wake(ParkedId id, Parked::Wake why, LogNumber log) {
-  if (why == Parked::Wake::advanced && !budget_.has_left()) return wake_later(id, log);
+  if (why == Parked::Wake::advanced && !budget_.has_left()) {
+    if (deferred_set_.emplace(id, log).second) deferred_.emplace_back(id, log);
+    return;
+  }
   wake_with(id, [&](Parked& parked) {
     const bool done = parked.wake(why, log);
     budget_.spend(1);
@@ -208,6 +215,7 @@ void Purgatory::on_log_advanced(LogNumber log) {
 ParkedId Purgatory::await_job(JobId job, std::unique_ptr<Parked> parked, Instant deadline) {
   const ParkedId id = add(std::move(parked), deadline);
   jobs_[job] = id;
+  find(id)->job = job;
   return id;
 }
 
@@ -262,13 +270,16 @@ void Purgatory::tick(Instant now) {
   }
   if (now >= next_sweep_) {
     drop_abandoned();
+    last_sweep_ = now;
     next_sweep_ = now + kSweepInterval;
   }
 }
 
+void Purgatory::sweep_soon() { next_sweep_ = std::max(now_, last_sweep_ + kSweepIntervalMin); }
+
 Instant Purgatory::next_deadline() const {
   if (count_ == 0) return Instant::never();
-  if (!deferred_.empty()) return now_;
+  if (!deferred_set_.empty()) return now_;
   return deadlines_.empty() ? next_sweep_ : std::min(next_sweep_, deadlines_.front().at);
 }
 

@@ -38,9 +38,11 @@ class Purgatory final : public Parking {
   // The controller has answered. The request is woken when the image has caught up with the response.
   void on_response(ControllerReply reply, Offset image_end);
   void image_reached(Offset image_end);
-  // Wakes the requests that were left to a later turn, in their order, as far as the budget goes.
+  // Wakes the requests that were left to a later turn, as far as the budget goes.
   void wake_deferred();
   void tick(Instant now);
+  // A client has gone, so some requests may be abandoned.
+  void sweep_soon();
   [[nodiscard]] Instant next_deadline() const;
   // Makes all requests respond now, or only those that read.
   void stop() {
@@ -72,6 +74,7 @@ class Purgatory final : public Parking {
     uint32_t generation = 1;
     uint32_t first_watch = kNone;
     bool used = false;
+    JobId job{0};  // that it waits for. One that is cancelled never ends
     Instant deadline;
   };
   struct Deadline {
@@ -106,8 +109,12 @@ class Purgatory final : public Parking {
   ControllerChannel* controller_;
   TurnBudget unlimited_{INT64_MAX};
   TurnBudget& budget_;
+  // Requests that have used up a budget themselves, and those that found it used up. The two go first in turn, so a
+  // small request does not wait behind all large ones.
+  std::deque<std::pair<ParkedId, LogNumber>> paused_;
   std::deque<std::pair<ParkedId, LogNumber>> deferred_;
-  std::set<std::pair<ParkedId, LogNumber>> deferred_set_;  // the same, so that none is listed twice
+  bool are_paused_first_ = false;
+  std::set<std::pair<ParkedId, LogNumber>> deferred_set_;  // both, so that none is listed twice
   std::vector<Entry> entries_;
   std::vector<uint32_t> free_entries_;
   std::vector<Watch> watches_;
@@ -122,6 +129,7 @@ class Purgatory final : public Parking {
   std::vector<ParkedId> waking_;
   size_t count_ = 0;
   Instant now_;
+  Instant last_sweep_;
   Instant next_sweep_;
 };
 

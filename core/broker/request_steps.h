@@ -20,6 +20,7 @@ namespace ottla {
 //   bool done() const;
 //   int64_t step();                   // returns its work, in units of TurnBudget
 //   void finish(bool is_stopping);    // responds, or parks the request; it must respond if the broker is stopping
+//   bool abandoned() const;           // optional: as in Parked
 template <class Operation>
 class DelayedSteps final : public Parked {
  public:
@@ -37,6 +38,10 @@ class DelayedSteps final : public Parked {
   bool wake(Wake why, LogNumber) override {
     if (take_steps(services_, operation_, why == Wake::stopping)) return true;
     services_.parking->wake_later(id_);
+    return false;
+  }
+  [[nodiscard]] bool abandoned() const override {
+    if constexpr (requires { operation_.abandoned(); }) return operation_.abandoned();
     return false;
   }
 

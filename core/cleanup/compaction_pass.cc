@@ -41,7 +41,7 @@ CompactionPass::CompactionPass(CompactionInput input)
 }
 
 CompactionPass::Progress CompactionPass::step() {
-  if (input_.cancelled != nullptr && *input_.cancelled) return fail();
+  if (is_cancelled()) return fail();
   progress_ = Progress::more;
   run_phase();
   return error_.has_value() || damage_.has_value() ? fail() : progress_;
@@ -128,7 +128,7 @@ IoResult<> CompactionPass::map_step() {
 }
 
 void CompactionPass::map_batch(const BatchView& batch) {
-  if (map_full_ || damage_.has_value()) return;
+  if (map_full_ || damage_.has_value() || is_cancelled()) return;
   if (batch.attributes().control()) {
     std::optional<ControlRecordType> type;
     RecordIterator records(batch, scratch_);
@@ -234,7 +234,8 @@ IoResult<> CompactionPass::write_out(int64_t position) {
 }
 
 void CompactionPass::copy_batch(const BatchView& batch) {
-  if (damage_.has_value()) return;
+  // The batches of one step may expand to gigabytes. The next step of a cancelled pass fails, and drops its file.
+  if (damage_.has_value() || is_cancelled()) return;
   unread_ -= static_cast<int64_t>(batch.size());
   // The rest of the group must fit the file even if none of it is dropped.
   const int64_t size_left = limits::kSegmentSizeMax - content_->size() - unread_ - kPlaceholderSize;
@@ -317,7 +318,9 @@ CompactedGroup CompactionPass::take_group() {
 
 Job::Step CompactionJob::step() {
   const int64_t before = pass_->io_size();
+  pass_->job_cancelled = &is_cancelled();
   progress_ = pass_->step();
+  pass_->job_cancelled = nullptr;
   io_size_ += pass_->io_size() - before;
   return progress_ == CompactionPass::Progress::more && io_size_ < size_max_ ? Step::more : Step::done;
 }

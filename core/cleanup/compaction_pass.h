@@ -99,7 +99,11 @@ class CompactionPass {
   [[nodiscard]] const FilterCounts& counts() const { return filter_->counts(); }
   // Bytes read and written so far.
   [[nodiscard]] int64_t io_size() const { return io_size_; }
-  [[nodiscard]] bool is_cancelled() const { return input_.cancelled != nullptr && input_.cancelled->load(); }
+  [[nodiscard]] bool is_cancelled() const {
+    return (input_.cancelled != nullptr && *input_.cancelled) || (job_cancelled != nullptr && *job_cancelled);
+  }
+  // Set during a step. Only a host that stops cancels the job, and it drops the pass.
+  const std::atomic<bool>* job_cancelled = nullptr;
 
  private:
   class MapVisitor;

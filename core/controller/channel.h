@@ -18,6 +18,7 @@
 #include "core/metadata/features.h"
 #include "core/metadata/image.h"
 #include "core/model/errors.h"
+#include "core/model/limits.h"
 #include "core/model/principal.h"
 #include "core/replica/replica_log_info.h"
 #include "core/replica/replication_rules.h"
@@ -113,6 +114,11 @@ struct ProducerIdBlock {
 struct AlterPartitionResult {
   std::vector<ErrorCode> errors;
 };
+
+// The request is refused if that many wait. Clients get half of the places, so they cannot keep heartbeats out.
+inline size_t waiting_max(const ControllerRequest& request) {
+  return limits::kControllerRequestsMax / (std::holds_alternative<ForwardedRequest>(request.what) ? 2 : 1);
+}
 
 struct ControllerResponse {
   ErrorCode error =

@@ -133,7 +133,7 @@ void ControllerRuntime::continue_operations() {
 
 ControllerRequestId ControllerRuntime::send(ControllerRequest request) {
   const ControllerRequestId id(++last_request_);
-  if (queued_.size() + waiting_.size() + propagating_.size() + announcing_.size() >= limits::kControllerRequestsMax) {
+  if (queued_.size() + waiting_.size() + propagating_.size() + announcing_.size() >= waiting_max(request)) {
     replies_.push_back({id, error_response(ErrorCode::request_timed_out, "The controller has too much to do.")});
     return id;
   }

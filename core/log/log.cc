@@ -41,6 +41,7 @@ Log::Log(LogHost& host, LogNumber number, CheckpointedLogState origin, LogSettin
       pending_load_(origin.exact.has_value() ? origin.recovery_point : Offset(INT64_MAX)),
       sync_(origin.exact.has_value() ? log_end_ : origin.recovery_point) {
   ++host_.log_count;
+  sync_.batches().charge_to(host_.unsynced_memory);
 }
 
 Log::~Log() {

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "core/base/log_sink.h"
+#include "core/base/memory_account.h"
 #include "core/base/strong_id.h"
 #include "core/base/time.h"
 #include "core/io/disk.h"
@@ -52,6 +53,9 @@ class LogHost {
   bool is_start_synced = false;
   // A value of Disk::sync_all_failure_count() that was read earlier than any write that happens now.
   uint64_t sync_all_failures = 0;
+  // Of the UnsyncedBatches of all logs. The limit does not apply to the metadata log.
+  MemoryAccount unsynced_memory;
+  size_t unsynced_size_max = SIZE_MAX;
   // The total size of the slices that refer to copies in memory instead of files (ReadRequest::is_kept).
   const std::shared_ptr<std::atomic<int64_t>> copied_size = std::make_shared<std::atomic<int64_t>>(0);
 

@@ -352,7 +352,7 @@ bool Log::unload(Instant now) {
   epochs_ = {};
   producers_ = ProducerState(settings_->producers_max);
   pending_seal_ = {};
-  sync_.batches() = {};
+  sync_.batches().clear();
   state_ = LogState::dormant;
   host_.marks.hit(Mark::unloaded);
   return true;

@@ -36,9 +36,16 @@ constexpr size_t arena_size_max(size_t frame_size) {
 inline constexpr size_t kTagsSkippedMax = 50'000;
 
 // Elements in all arrays of one request: topics, partitions, names, numbers. Each element can cost the loop some work
-// while other clients wait, so a request with more is malformed. The limit is enough to name every partition of a
-// broker.
+// while other clients wait, so a request with more is malformed. The same holds for the size of all its strings and
+// bytes, without records. Both limits grow with the cluster, so that a request can name every partition of a broker.
+inline constexpr size_t kRequestElementsBase = 50'000;
 inline constexpr size_t kRequestElementsMax = 250'000;
+constexpr size_t request_elements_max(size_t partition_count) {
+  const size_t count = kRequestElementsBase + 4 * partition_count;
+  return count < kRequestElementsMax ? count : kRequestElementsMax;
+}
+inline constexpr size_t kRequestTextSizeBase = 8 * kMiB;
+constexpr size_t request_text_size_max(size_t partition_count) { return kRequestTextSizeBase + 256 * partition_count; }
 
 // Largest encoded message, not counting records that are sent from files. A larger one is not sent, and its connection
 // closes. (Most clients accept 100 MB.) The second limit is for the records of one fetch, whatever the settings allow.
@@ -69,6 +76,8 @@ inline constexpr size_t kRecordErrorSizeMax = 1000;  // a longer message is cut
 inline constexpr size_t kRejectedBatchesMax = 50'000;
 // Partitions in all fetch sessions together. When they are full, further clients fetch without a session.
 inline constexpr size_t kFetchSessionPartitionsMax = 500'000;
+inline constexpr size_t kFetchSessionMissingMax = 1000;  // partitions of a session that are unknown, elsewhere or denied
+inline constexpr size_t kFetchCopiedSizeMax = 4 * kMiB;  // of one response; further small pieces are sent from files
 inline constexpr size_t kTopicsWithMetricsMax = 1000;       // the other topics of a node share one series
 inline constexpr size_t kGroupTopicsWithMetricsMax = 5000;  // the same for the lag of a group in a topic
 inline constexpr size_t kCountedErrorsBodySizeMax =
@@ -126,6 +135,7 @@ inline constexpr size_t kClosingOutputSizeMax = 16 * kKiB;  // memory of the out
 
 inline constexpr size_t kUserJobsMax = 3;        // that run at a time
 inline constexpr size_t kJobsOfOneUserMax = 2;   // so another user always finds a thread
+inline constexpr size_t kJobBatchesMax = 256;  // that one job validates
 inline constexpr size_t kJobResultSizeMax = kMiB;  // a job that has converted this much leaves the other batches to the next
 
 // --- The log
@@ -173,6 +183,8 @@ inline constexpr int32_t kProducerIdBlockSize = 1000;         // Kafka's number
 
 inline constexpr size_t kAutoCreatedTopicsMax = 1000;  // by one Metadata request; the client asks again for the rest
 inline constexpr size_t kConfigResourcesDescribedMax = 20'000;  // by one DescribeConfigs request; the rest are refused
+inline constexpr size_t kOtherConfigsDescribedMax = 20'000;  // settings of groups and brokers in such a response
+inline constexpr size_t kAclFilterWorkMax = 2'000'000;  // ACLs that a DeleteAcls request compares; one that it lists again counts 100
 
 // --- Replicas
 

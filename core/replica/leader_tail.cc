@@ -23,8 +23,8 @@ void LeaderTail::add(std::span<const LeaderAppend> appends, std::span<const Appe
   OTTLA_ASSERT(runs_.empty() || runs_.back().end <= appended.front().first_offset, appended.front().first_offset);
   size_t size = 0;
   for (const LeaderAppend& append : appends) size += append.batch.size();
-  if (size_of_all_ + size + kRunOverhead > limits::kLeaderTailsSizeMax) return;
-  size_of_all_ += size + kRunOverhead;
+  if (all_.size + size + kRunOverhead > all_.size_max) return;
+  all_.size += size + kRunOverhead;
   BytesBuffer bytes(size);
   for (size_t at = 0; at < appends.size(); ++at) {
     const Log::BatchHeader header = Log::stored_header(appends[at], appended[at].first_offset);
@@ -70,7 +70,7 @@ std::optional<LeaderTail::Batches> LeaderTail::read(Offset start, size_t size_ma
 
 void LeaderTail::drop_below(Offset offset) {
   const auto kept = std::ranges::upper_bound(runs_, offset, {}, &Run::end);
-  for (auto run = runs_.begin(); run != kept; ++run) size_of_all_ -= run->bytes.size() + kRunOverhead;
+  for (auto run = runs_.begin(); run != kept; ++run) all_.size -= run->bytes.size() + kRunOverhead;
   runs_.erase(runs_.begin(), kept);
   if (runs_.empty() && runs_.capacity() > kIdleRunsMax) runs_ = std::vector<Run>();
 }

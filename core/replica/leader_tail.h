@@ -1,7 +1,7 @@
 // The newest batches of a leader's log, as they are in its file, until they are sent to the followers in the ISR. So
 // they are not read back for each follower. The messages to all followers share one copy of them.
 //
-// The tails of a node hold limits::kLeaderTailsSizeMax together. What does not fit is left out, and is read from the
+// The tails of a node hold Memory::size_max together. What does not fit is left out, and is read from the
 // log. An empty tail holds almost no memory.
 #pragma once
 
@@ -11,13 +11,18 @@
 
 #include "core/base/bytes.h"
 #include "core/log/log_types.h"
+#include "core/model/limits.h"
 
 namespace ottla {
 
 class LeaderTail {
  public:
-  // `size_of_all` counts the bytes in all tails of the node, and outlives them.
-  explicit LeaderTail(size_t& size_of_all) : size_of_all_(size_of_all) {}
+  // Of all tails of the node. It outlives them.
+  struct Memory {
+    size_t size = 0;
+    size_t size_max = limits::kLeaderTailsSizeMax;
+  };
+  explicit LeaderTail(Memory& all) : all_(all) {}
   ~LeaderTail() { clear(); }
   LeaderTail(const LeaderTail&) = delete;
   LeaderTail& operator=(const LeaderTail&) = delete;
@@ -41,7 +46,7 @@ class LeaderTail {
     Bytes bytes;
   };
 
-  size_t& size_of_all_;
+  Memory& all_;
   std::vector<Run> runs_;  // by offset; there may be gaps between them
 };
 

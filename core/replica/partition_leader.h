@@ -58,9 +58,8 @@ class PartitionLeader {
     Instant now;
   };
 
-  // `tails_size` is as for LeaderTail.
-  PartitionLeader(BrokerId self, const TopicId& topic, PartitionIndex index, size_t& tails_size)
-      : self_(self), topic_(topic), index_(index), tail_(tails_size) {}
+  PartitionLeader(BrokerId self, const TopicId& topic, PartitionIndex index, LeaderTail::Memory& tails)
+      : self_(self), topic_(topic), index_(index), tail_(tails) {}
 
   // Applies the next partition epoch, which settles a pending ISR change of an older one.
   void apply_image(const PartitionImage& image, int64_t min_isr);

@@ -229,7 +229,7 @@ void Replica::update_role(const PartitionImage& image, bool is_new_epoch) {
     as_leader_.reset();
   } else {
     if (as_leader_ == nullptr)
-      as_leader_ = std::make_unique<PartitionLeader>(context_.self, topic_id_, index, context_.tails_size);
+      as_leader_ = std::make_unique<PartitionLeader>(context_.self, topic_id_, index, context_.tails);
     as_leader_->apply_image(image, min_isr_);
   }
   if (is_leader() || leader_ == kNoBroker) {

@@ -29,6 +29,7 @@
 #include "core/log/replicated_log.h"
 #include "core/metadata/image.h"
 #include "core/model/errors.h"
+#include "core/replica/leader_tail.h"
 #include "core/replica/partition_follower.h"
 #include "core/replica/partition_leader.h"
 #include "core/replica/topic_settings.h"
@@ -54,7 +55,7 @@ struct ReplicaContext {
   Instant now;
   Duration lag_max;                    // replica.lag.time.max.ms
   size_t replication_window_size = 0;  // as in ReplicaManager::Options
-  size_t tails_size = 0;               // see LeaderTail
+  LeaderTail::Memory tails;
   bool fetch_from_follower = false;    // as in ReplicaManager::Options
   size_t catch_up_credit = 0;          // bytes that producers have added to what followers have to catch up with
   std::vector<DiskState> disks;        // by data directory

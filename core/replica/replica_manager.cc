@@ -54,7 +54,7 @@ ReplicaManager::ReplicaManager(const Options& options, std::vector<Directory> di
       budget_(options.turn_work_max),
       file_budget_(options.turn_work_max),
       notice_budget_(options.turn_work_max),
-      maintenance_(*options.node, logs_of(directories_), jobs, entropy),
+      maintenance_(*options.node, logs_of(directories_), jobs, entropy, options.memory.size() / 8),
       traffic_(*this, context_, *options.node, options.turn_work_max),
       repair_(*this, context_, logs_of(directories_), *options.node, jobs, sink),
       now_(now) {
@@ -65,6 +65,16 @@ ReplicaManager::ReplicaManager(const Options& options, std::vector<Directory> di
   context_.replication_window_size = options.replication_window_size;
   context_.fetch_from_follower = options.fetch_from_follower;
   context_.lag_max = Duration::from_ms(options.node->get(settings::kReplicaLagTimeMaxMs));
+  const size_t share = options.memory.of(MemoryShare::replication);
+  context_.tails.size_max = std::min(limits::kLeaderTailsSizeMax, share / 2);
+  for (const Directory& directory : directories_)
+    directory.logs->unsynced_size_max = (share - context_.tails.size_max) / directories_.size();
+}
+
+size_t ReplicaManager::memory_size() const {
+  size_t size = context_.tails.size;
+  for (const Directory& directory : directories_) size += directory.logs->unsynced_memory.size();
+  return size;
 }
 
 ReplicaManager::~ReplicaManager() = default;

@@ -35,6 +35,7 @@
 #include "core/metadata/delta.h"
 #include "core/metadata/image.h"
 #include "core/model/limits.h"
+#include "core/model/memory_budget.h"
 #include "core/model/settings_values.h"
 #include "core/replica/log_maintenance.h"
 #include "core/replica/replica.h"
@@ -82,6 +83,7 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
     size_t replication_window_size = 4 * limits::kMiB;  // bytes in flight to a follower, in each window
     bool fetch_from_follower = false;                   // then followers get a new high watermark without delay
     int64_t turn_work_max = kTurnWorkDefault;
+    MemoryBudget memory{};
   };
 
   ReplicaManager(const Options& options, std::vector<Directory> directories, Jobs& jobs, Entropy& entropy,
@@ -112,6 +114,8 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
   // The directory that a log is in, as an index into directories().
   [[nodiscard]] size_t directory_of(LogNumber number) const;
   [[nodiscard]] std::span<const Directory> directories() const { return directories_; }
+  // Of the batches that wait for followers or for a sync.
+  [[nodiscard]] size_t memory_size() const;
   [[nodiscard]] size_t in_use_count() const { return replicas_.size(); }
   // Some partitions have yet to be compared with the image, created or deleted.
   [[nodiscard]] bool is_applying() const {

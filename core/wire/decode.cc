@@ -71,8 +71,10 @@ Cursor read_array(DecodeState& r, Cursor at, const Field& field, void* to) {
   // A wrong count is refused before any memory is taken for it.
   const uint64_t count = length.value;
   if (count * min_wire_size<flexible>(field) > left(r, length.at)) return fail(r, at, Code::count);
-  if (count > r.elements_left) return fail(r, at, Code::elements);
-  r.elements_left -= count;
+  // A share consumer may send a byte for each record that it holds, and these cost little.
+  const uint64_t counted = field.kind == Kind::int8 ? count / 4 : count;
+  if (counted > r.elements_left) return fail(r, at, Code::elements);
+  r.elements_left -= counted;
   if (count == 0) {
     set_value(to, View());
     return length.at;

@@ -133,6 +133,7 @@ nav:
       - operating/monitoring.md
       - operating/runbook.md
       - operating/upgrades.md
+      - operating/memory.md
       - operating/limits.md
       - operating/failures.md
       - operating/quorum-recovery.md

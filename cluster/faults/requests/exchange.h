@@ -49,6 +49,7 @@ class Exchange final : public RequestOwner, public std::enable_shared_from_this<
   void unmute(RequestContext& context) override;
   SaslAuthenticator* authenticator() override { return client_.authenticator(); }
   void end_authentication(const SaslStep& sasl) override { client_.end_authentication(sasl); }
+  MemoryAccount* memory() override { return client_.owner_memory(); }
   ClientThrottle* throttle(const RequestContext&) override { return client_.throttle(); }
 
  private:

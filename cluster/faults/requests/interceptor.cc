@@ -97,7 +97,7 @@ void Interceptor::intercept(const SupportedApi& api, RequestContextPtr context) 
   // ApiVersions may have a version that cannot be decoded. Its client then asks again with an older one.
   if (shared_->is_exempt(context->client_id()) || !context->api().versions().contains(context->version()))
     return api.handle(services_, std::move(context));
-  void* message = const_cast<void*>(decode_body(*context, *services_.sink));
+  void* message = const_cast<void*>(decode_body(*context, services_));
   if (message == nullptr) return;
   ExchangeQueue& queue = queues_[context->connection()];
   Request request{.context = std::move(context), .message = message, .image = services_.image, .targets = {}};

@@ -106,5 +106,26 @@ TEST(JobThreads, drop_the_waiting_jobs_of_a_destroyed_submitter) {
   EXPECT_EQ(late_steps, 0);
 }
 
+TEST(JobThreads, cancel_a_step_that_runs_when_its_submitter_ends) {
+  struct Endless final : Job {
+    explicit Endless(std::atomic<bool>& flag) : has_begun(flag) {}
+    Step step() override {
+      for (has_begun = true; !is_cancelled();) std::this_thread::yield();
+      has_begun = false;
+      return Step::more;
+    }
+    [[nodiscard]] std::string_view name() const override { return "endless"; }
+    std::atomic<bool>& has_begun;
+  };
+  std::atomic<bool> is_running{false};
+  JobThreads threads(1);
+  {
+    JobThreads::Submitter submitter(threads, [] {});
+    submitter.start(JobId(1), std::make_unique<Endless>(is_running));
+    while (!is_running) std::this_thread::yield();
+  }
+  EXPECT_FALSE(is_running);
+}
+
 }  // namespace
 }  // namespace ottla

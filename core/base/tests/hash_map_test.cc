@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <bit>
 #include <memory>
+#include <set>
 #include <string>
 
 namespace ottla {
@@ -49,6 +51,19 @@ TEST(HashSet, distinguishes_new_keys_from_known_ones_and_lists_them_in_order) {
   EXPECT_FALSE(set.insert(3));
   EXPECT_TRUE(set.insert(1));
   EXPECT_EQ(set.sorted_keys(), (std::vector<int>{1, 3}));
+}
+
+TEST(KeyedHash, spreads_keys_that_collide_without_a_secret) {
+  constexpr uint64_t kBuckets = 85'229;
+  std::set<size_t> of_numbers;
+  std::set<size_t> of_ids;
+  for (uint64_t at = 0; at < 1000; ++at) {
+    of_numbers.insert(KeyedHash()(at * kBuckets) % kBuckets);
+    of_ids.insert(KeyedHash()(Uuid{std::bit_cast<std::array<uint8_t, 16>>(std::array{at * 0x9e3779b97f4a7c15, at})}) % kBuckets);
+  }
+  EXPECT_GT(of_numbers.size(), 500U);
+  EXPECT_GT(of_ids.size(), 500U);
+  EXPECT_NE(process_hash_secret(), HashSecret());
 }
 
 }  // namespace

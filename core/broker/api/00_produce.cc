@@ -39,6 +39,7 @@
 #include "core/broker/produce/schema_lookup.h"
 #include "core/broker/ready_wait.h"
 #include "core/broker/services.h"
+#include "core/model/limit_report.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 #include "core/model/topic_name.h"
@@ -68,7 +69,7 @@ class ProduceOperation {
   // Responds now, with `error` for each partition that is not done.
   void fail_remaining(ErrorCode error);
   // Takes the results of the job that checked the large batches.
-  void on_batches_validated(std::span<const Result<LeaderAppend, BatchValidationError>> results);
+  void on_batches_validated(const BatchValidationJob& job);
   // Whether the request has to be parked again: because a job must start, or because a check or a lookup was sent
   // and its response has no parked request to wake yet, or because it has paused and may have missed a
   // log's notice. Never while a job runs, or during a pause.
@@ -76,6 +77,12 @@ class ProduceOperation {
     return !has(Stage::validating) && !is_paused_ &&
            (has_paused_ || has(Stage::needs_validation_job) || (check_ != nullptr && !check_->waiting.has_value()) ||
             (has(Stage::awaiting_schemas) && !lookup_->waiting.has_value()));
+  }
+  // Nobody will learn the outcome, and the request only waits for a job or for acknowledgements. A producer with acks=0
+  // may close its connection at once, and its batches are still appended.
+  [[nodiscard]] bool abandoned() const {
+    return request_->acks != 0 && !context_->open() &&
+           (has(Stage::validating) || count(Stage::awaiting_acks) + count(Stage::done) == parts_.size());
   }
   // If it has paused, the parked request is woken in a later turn.
   void resume_later(ParkedId id) const {
@@ -204,6 +211,7 @@ class ProduceOperation {
   bool failed_ = false;
   TransactionCheckResult verified_;                                    // for the parts in that stage
   std::vector<Result<LeaderAppend, BatchValidationError>> validated_;  // the same
+  size_t validated_size_ = 0;  // charged to the request
   size_t next_part_ = 0;                                               // where append_all() continues
   bool is_paused_ = false;                                             // append_all() has not reached the last part
   bool has_paused_ = false;                                            // since the request began to watch its logs
@@ -307,6 +315,10 @@ bool ProduceOperation::append_all() {
   }
   next_part_ = 0;
   is_paused_ = false;
+  if (!validated_.empty()) {
+    validated_.clear();
+    context_->memory().release(validated_size_);
+  }
   return true;
 }
 
@@ -385,7 +397,8 @@ BatchToValidate ProduceOperation::to_validate(const PartitionStatus& part, const
   BatchToValidate input{.batch = context_->frame().slice_of(part.request->records->view()),
                         .rules = topic != nullptr ? services_->topic_log_config(*topic) : TopicLogConfig(),
                         .now = services_->wall,
-                        .zstd_allowed = context_->version() >= kZstdMinVersion};
+                        .zstd_allowed = context_->version() >= kZstdMinVersion,
+ .uncompressed_size_max = uncompressed_size_max(services_->memory)};
   if (topic == nullptr || !input.rules.schemas.is_on()) return input;
   input.topic = topic->name;
   input.image = services_->image;
@@ -398,6 +411,7 @@ BatchToValidate ProduceOperation::to_validate(const PartitionStatus& part, const
 void ProduceOperation::on_not_validated(PartitionStatus& part, const TopicImage& topic,
                                         const BatchValidationError& why) {
   if (why.too_large_for_event_loop) return set_stage(part, Stage::needs_validation_job);
+  if (why.exceeds_job_memory) report_limit(*services_->sink, Limit::job_memory, context_->account_name());
   if (why.exceeds_topic_limit) {
     const size_t limit = std::min(services_->topic_log_config(topic).batch_size_max, limits::kBatchSizeMax);
     return fail_for_size(part, why.code, limit, settings::kMaxMessageBytes.name, "message.max.bytes");
@@ -730,10 +744,11 @@ class DelayedProduce final : public Parked {
     OTTLA_UNREACHABLE("a reason to wake");
   }
   bool job_ended(const Job& job) override {
-    operation_.on_batches_validated(finished<BatchValidationJob>(job).results());
+    operation_.on_batches_validated(finished<BatchValidationJob>(job));
     if (!operation_.advance()) ProduceOperation::wait(std::move(operation_));
     return true;
   }
+  [[nodiscard]] bool abandoned() const override { return operation_.abandoned(); }
 
   JobQueue::Handle job;
 
@@ -802,6 +817,7 @@ std::vector<BatchToValidate> ProduceOperation::take_batches_for_job() {
     if (part.stage != Stage::needs_validation_job) continue;
     set_stage(part, Stage::validating);
     batches.push_back(to_validate(part, refresh_topic(part).image));
+    if (batches.size() == limits::kJobBatchesMax) break;
   }
   return batches;
 }
@@ -823,13 +839,14 @@ std::span<const LogNumber> ProduceOperation::watch_logs() {
   return logs.first(count);
 }
 
-void ProduceOperation::on_batches_validated(std::span<const Result<LeaderAppend, BatchValidationError>> results) {
-  validated_ = std::vector(results.begin(), results.end());
+void ProduceOperation::on_batches_validated(const BatchValidationJob& job) {
+  validated_ = std::vector(job.results());
+  context_->memory().charge(validated_size_ = job.converted_size());
   uint32_t at = 0;
   for (PartitionStatus& part : parts_) {
     if (part.stage != Stage::validating) continue;
     part.result = at++;
-    set_stage(part, Stage::validated);
+    set_stage(part, part.result < validated_.size() ? Stage::validated : Stage::needs_validation_job);
   }
   next_part_ = 0;
 }

@@ -132,6 +132,7 @@ class FetchOperation {
   // The attempt's parts of the response.
   std::span<PartitionResult> parts_;
   size_t part_count_ = 0;
+  size_t copied_size_ = 0;  // of records, into the arena
   size_t position_ = 0;      // of the attempt, in items_ or among the session's dirty items
   size_t unread_count_ = 0;  // items that it has yet to read
   std::optional<PausedAttempt> paused_;
@@ -559,6 +560,7 @@ void FetchOperation::respond() {
   if (refused_ && context_->version() >= kLeaderHintsMinVersion) response.node_endpoints = add_leader_hints(parts);
   response.responses = group_by_topic(parts);
   context_->respond(response, slices);
+  if (response.session_id == 0 && session_id_ != 0) services_->fetch_sessions->remove(session_id_);
   services_->fetch_scratch->clear();
 }
 
@@ -571,7 +573,8 @@ void FetchOperation::copy_small_slices(std::span<PartitionResult> parts) {
     if (part.size == 0) continue;
     FileSlice& slice = *next++;
     const auto size = static_cast<size_t>(part.size);
-    if (size >= limits::kSliceSizeMin) continue;
+    if (size >= limits::kSliceSizeMin || copied_size_ >= limits::kFetchCopiedSizeMax) continue;
+    copied_size_ += size;
     const std::span<uint8_t> bytes(static_cast<uint8_t*>(context_->arena().allocate(size)), size);
     const auto read = slice.file->read_cached(slice.position, bytes);
     if (!read.ok() || *read != size) continue;
@@ -588,7 +591,8 @@ const TopicImage* FetchOperation::refresh_topic(const PartitionResult& part) con
 }
 
 bool has_same_topic(const FetchPartition& a, const FetchPartition& b) {
-  return a.name == b.name && a.topic_id == b.topic_id;
+  const bool is_same_text = a.name.data() == b.name.data() && a.name.size() == b.name.size();  // it may be long
+  return (is_same_text || a.name == b.name) && a.topic_id == b.topic_id;
 }
 
 void FetchOperation::count_metrics(std::span<const PartitionResult> parts) {
@@ -610,6 +614,7 @@ void FetchOperation::count_metrics(std::span<const PartitionResult> parts) {
 // The session remembers what this response contains, so that the next one need not repeat it. Returns the session's id,
 // or 0 when there is none.
 int32_t FetchOperation::update_session(std::span<const PartitionResult> parts) {
+  size_t missing_count = 0;
   for (const PartitionResult& part : parts) {
     FetchPartition& item = *part.item;
     item.sent_high_watermark = part.response.high_watermark;
@@ -617,7 +622,9 @@ int32_t FetchOperation::update_session(std::span<const PartitionResult> parts) {
     item.returned_records = part.size > 0;
     item.failed = part.response.error_code != 0 || part.response.diverging_epoch.end_offset >= 0;
     item.more |= begins_session_ && has_paused_;  // nobody has watched its log during the pause
+    missing_count += item.log == LogNumber(0) ? 1 : 0;
   }
+  if (missing_count > limits::kFetchSessionMissingMax) return 0;
   FetchSession* fetch_session =
       begins_session_ ? services_->fetch_sessions->create(items_, by_id(), services_->now) : session();
   if (fetch_session == nullptr) return 0;
@@ -628,7 +635,7 @@ int32_t FetchOperation::update_session(std::span<const PartitionResult> parts) {
 std::span<wire::FetchResponse::Topic> FetchOperation::group_by_topic(std::span<const PartitionResult> parts) {
   wire::Arena& arena = context_->arena();
   const auto partitions = arena.array<wire::FetchResponse::Partition>(parts.size());
-  const auto topics = arena.array<wire::FetchResponse::Topic>(parts.size());
+  const auto topics = arena.array<wire::FetchResponse::Topic>(session_id_ != 0 ? parts.size() : request_->topics.size());
   size_t count = 0;
   size_t begin = 0;
   for (size_t i = 0; i < parts.size(); ++i) {

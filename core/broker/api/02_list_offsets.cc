@@ -84,7 +84,7 @@ void continue_search(Operation&& operation);
 
 class DelayedSearch final : public Parked {
  public:
-  explicit DelayedSearch(Operation&& operation) : operation_(std::move(operation)) {}
+  explicit DelayedSearch(Operation&& operation, JobQueue::Handle job = {}) : operation_(std::move(operation)), job_(std::move(job)) {}
 
   bool wake(Wake, LogNumber) override {  // at the deadline, or because the broker stops
     for (Search& search : operation_.searches) {
@@ -123,6 +123,7 @@ class DelayedSearch final : public Parked {
   }
 
   Operation operation_;
+  JobQueue::Handle job_;
 };
 
 LogResult<JobId> start(const Search& search, Log& log) {
@@ -139,7 +140,8 @@ void continue_search(Operation&& operation) {
                                                             : LogResult<JobId>(Failure(LogError(LogError::not_ready)));
     if (job.ok()) {
       Services& services = *operation.services;
-      services.parking->await_job(*job, std::make_unique<DelayedSearch>(std::move(operation)),
+      JobQueue::Handle handle = services.jobs->assign_to(operation.context->account_name(), *job);
+      services.parking->await_job(*job, std::make_unique<DelayedSearch>(std::move(operation), std::move(handle)),
                                   services.now + kSearchWaitMax);
       return;
     }
@@ -249,6 +251,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
 class OffsetListing : public PartitionSteps<Request> {
  public:
   using PartitionSteps::PartitionSteps;
+  [[nodiscard]] bool abandoned() const { return !context_->open(); }
 
   int64_t step() {
     const Request::Topic& topic = current_topic();
@@ -259,7 +262,8 @@ class OffsetListing : public PartitionSteps<Request> {
       topics_[run.topic].partitions = results_;
     }
     const auto [allowed, image] = authorizer_for(run).find_topic(AclOperation::describe, topic.name.view());
-    const bool check_twice = count_ <= 1000;  // the time for it grows with the square of the count
+    size_t listed_count = 0;
+    const bool check_twice = std::max(count_, topics_.size()) <= 1000;  // it takes quadratic time
     for (size_t at = run.begin; at < run.end; ++at) {
       const Request::Partition& partition = topic.partitions[at];
       Response::Partition& result = results_[at];
@@ -271,8 +275,9 @@ class OffsetListing : public PartitionSteps<Request> {
       } else {
         look_up(image, partition, result);
       }
+      listed_count += result.old_style_offsets.size();
     }
-    return 1 + run.size() * (check_twice ? 2 : 1);
+    return 1 + static_cast<int64_t>(listed_count / 32) + run.size() * (check_twice ? 2 : 1);
   }
 
   void finish(bool is_stopping) {

@@ -166,6 +166,7 @@ class ResponseBuilder {
   void encode_pending_topics() {
     if (topics_.empty()) return;
     draft_.pieces.push_back(encode_topics(topics_, context_.version(), *services_.metrics));
+    context_.memory().charge(draft_.pieces.back().size());
     draft_.topic_count += topics_.size();
     for (const Response::Topic& topic : topics_) draft_.has_failed_topic |= topic.error_code != 0;
     topics_.clear();
@@ -273,9 +274,10 @@ class ResponseBuilder {
     if (error != ErrorCode::topic_authorization_failed) add_operations(name, result);
   }
 
-  ErrorCode missing_topic_error(std::string_view name) const {
+  ErrorCode missing_topic_error(std::string_view name) {
     if (validate_topic_name(name)) return ErrorCode::invalid_topic_exception;
     if (draft_.created) {
+      spend(draft_.created->topics.size() / 128);
       for (const Created::Topic& topic : draft_.created->topics) {
         if (topic.name != wire::String(name)) continue;
         const ErrorCode error = error_from_wire(topic.error_code);
@@ -351,6 +353,7 @@ class UnfinishedMetadata final : public Parked {
   static void respond(Services& services, RequestContextPtr context, const Request& request, Draft draft,
                       bool must_finish) {
     if (ResponseBuilder(services, *context, request, draft).step(must_finish)) return;
+    services.budget.spend(kOwnWork);
     services.parking->park(
         std::make_unique<UnfinishedMetadata>(services, std::move(context), request, std::move(draft)),
         services.now + Duration::from_ns(1), {});

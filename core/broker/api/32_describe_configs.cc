@@ -15,6 +15,7 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/limit_monitor.h"
+#include "core/broker/request_steps.h"
 #include "core/model/limit_report.h"
 #include "core/model/limits.h"
 #include "core/model/topic_name.h"
@@ -232,34 +233,59 @@ class ConfigDescriber {
   const Request& request_;
 };
 
+// Describes one resource in each step.
+class ConfigListing {
+ public:
+  ConfigListing(Services& services, RequestContextPtr context, const Request& request)
+      : services_(services), context_(std::move(context)), request_(request) {
+    resources_ = context_->arena().array<ResourceKey>(request.resources.size());
+    for (size_t i = 0; i < resources_.size(); ++i) {
+      const Request::Resource& resource = request.resources[i];
+      resources_[i] = {resource.resource_type, resource.resource_name, &resource};
+    }
+    resources_ = distinct(resources_, context_->arena());
+    results_ = context_->arena().array<Response::Resource>(resources_.size());
+  }
+
+  [[nodiscard]] bool done() const { return next_ == resources_.size(); }
+  [[nodiscard]] bool abandoned() const { return !context_->open(); }
+
+  int64_t step() {
+    const ResourceKey& resource = resources_[next_];
+    Response::Resource& result = results_[next_];
+    if (++next_ > limits::kConfigResourcesDescribedMax || other_count_ > limits::kOtherConfigsDescribedMax) {
+      if (!std::exchange(has_refused_, true)) report_limit(*services_.sink, Limit::described_configs, context_->account_name());
+      result.resource_type = resource.type;
+      result.resource_name = resource.name;
+      ConfigDescriber::refuse(result, ErrorCode::invalid_request, "Too many resources in one request.");
+      return 1;
+    }
+    ConfigDescriber(services_, *context_, request_).describe(*resource.request, result);
+    if (resource.type != kTopic) other_count_ += result.configs.size();
+    return 2 + static_cast<int64_t>(result.configs.size());
+  }
+
+  void finish(bool) {
+    Response response;
+    response.results = results_;
+    context_->respond(response);
+  }
+
+ private:
+  Services& services_;
+  RequestContextPtr context_;
+  const Request& request_;
+  std::span<ResourceKey> resources_;
+  std::span<Response::Resource> results_;
+  size_t next_ = 0;
+  size_t other_count_ = 0;  // settings of groups and brokers, for which a client can invent any number of names
+  bool has_refused_ = false;
+};
+
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::DescribeConfigsRequest& request) {
-  wire::Arena& arena = context->arena();
-  std::span<ResourceKey> resources = arena.array<ResourceKey>(request.resources.size());
-  for (size_t i = 0; i < resources.size(); ++i) {
-    const Request::Resource& resource = request.resources[i];
-    resources[i] = {resource.resource_type, resource.resource_name, &resource};
-  }
-  resources = distinct(resources, arena);
-
-  const auto results = arena.array<Response::Resource>(resources.size());
-  ConfigDescriber describer(services, *context, request);
-  if (resources.size() > limits::kConfigResourcesDescribedMax) {
-    report_limit(*services.sink, Limit::described_configs, context->client_host());
-  }
-  for (size_t i = 0; i < resources.size(); ++i) {
-    if (i < limits::kConfigResourcesDescribedMax) {
-      describer.describe(*resources[i].request, results[i]);
-    } else {
-      results[i].resource_type = resources[i].type;
-      results[i].resource_name = resources[i].name;
-      ConfigDescriber::refuse(results[i], ErrorCode::invalid_request, "Too many resources in one request.");
-    }
-  }
-  Response response;
-  response.results = results;
-  context->respond(response);
+  DelayedSteps<ConfigListing>::run(services, {services, std::move(context), request});
 }
 
 }  // namespace ottla::api::describe_configs

@@ -40,6 +40,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
 class ProducerLookup : public PartitionSteps<Request> {
  public:
   using PartitionSteps::PartitionSteps;
+  [[nodiscard]] bool abandoned() const { return !context_->open(); }
 
   // One partition may have very many producers, so each is a step.
   int64_t step() {
@@ -54,6 +55,7 @@ class ProducerLookup : public PartitionSteps<Request> {
     if (run.size() == 0) return 1;
     const int32_t index = topic.partition_indexes[run.begin];
     if (!named_.emplace(topic.name.view(), index).second) return 1;
+    context_->memory().charge(64);  // the set's node
     Response::Partition& result = results_[described.partitions.size()];
     described.partitions = results_.first(described.partitions.size() + 1);
     result.partition_index = index;

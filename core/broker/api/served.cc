@@ -13,7 +13,7 @@ namespace {
 
 template <class M, void (*handler)(Services&, RequestContextPtr, const M&)>
 void decode_and_handle(Services& services, RequestContextPtr context) {
-  const void* body = decode_body(*context, *services.sink);
+  const void* body = decode_body(*context, services);
   if (body != nullptr) handler(services, std::move(context), *static_cast<const M*>(body));
 }
 
@@ -56,6 +56,26 @@ constexpr auto kIndex = index_by_key();
 constexpr int16_t kForControllers[] = {17, 18, 19, 20, 29, 30, 31, 32, 33, 36, 37, 38, 39, 40, 41,
                                        43, 44, 45, 46, 49, 50, 51, 55, 57, 60, 64, 80, 81, 94};
 
+// Takes the strings and bytes of a struct from `size_left`, but not its records. False if they are more, or if a string
+// is longer than Kafka reads.
+bool has_text_within(const wire::Schema& schema, const void* structure, size_t& size_left) {
+  for (const wire::Field& field : schema.all()) {
+    const bool is_struct = field.kind == wire::Kind::structure;
+    if ((!is_struct && field.kind != wire::Kind::string && field.kind != wire::Kind::bytes) || field.null_in(structure))
+      continue;
+    const void* member = field.is_pointer() ? wire::pointee_at(field.in(structure)) : field.in(structure);
+    const wire::View values = field.array ? wire::view_at(member) : wire::View(member, 1);
+    for (size_t at = 0; at < values.count; ++at) {
+      const void* value = wire::element_at(values, wire::element_size(field), at);
+      if (is_struct && !has_text_within(*field.nested, value, size_left)) return false;
+      const size_t size = is_struct ? 0 : wire::view_at(value).count;
+      if (size > size_left || (field.kind == wire::Kind::string && size > limits::kStringSizeMax)) return false;
+      size_left -= size;
+    }
+  }
+  return true;
+}
+
 }  // namespace
 
 std::span<const SupportedApi> supported_apis() { return kServed; }
@@ -70,15 +90,16 @@ bool is_controller_api(int16_t key) {
   return std::binary_search(std::begin(kForControllers), std::end(kForControllers), key);
 }
 
-const void* decode_body(RequestContext& context, LogSink& sink) {
+const void* decode_body(RequestContext& context, const Services& services) {
   const wire::Message& message = context.api().request();
   void* body = context.arena().allocate(message.schema->size);
   message.schema->set_defaults(body);
-  const auto size = wire::decode_prefix(message, context.body(), context.version(), context.arena(), body,
-                                        limits::kRequestElementsMax);
-  if (!size.ok()) {
-    if (size.error().code == wire::Error::Code::elements)
-      report_limit(sink, Limit::request_elements, context.client_host());
+  const size_t elements_max = limits::request_elements_max(services.image->partition_count());
+  size_t text_left = limits::request_text_size_max(services.image->partition_count());
+  const auto size = wire::decode_prefix(message, context.body(), context.version(), context.arena(), body, elements_max);
+  if (!size.ok() || (*size > limits::kStringSizeMax && !has_text_within(*message.schema, body, text_left))) {
+    if (size.ok() || size.error().code == wire::Error::Code::elements)
+      report_limit(*services.sink, Limit::request_elements, context.account_name());
     context.close_connection("a request that cannot be read");
     return nullptr;
   }

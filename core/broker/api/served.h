@@ -39,8 +39,8 @@ const SupportedApi* find_supported_api(int16_t key);
 // Whether a controller has this API, too. Its listeners serve the others as well, but do not list them.
 bool is_controller_api(int16_t key);
 
-// Decodes the request's body into its arena and returns the message. Null if it is malformed; the connection is closed
-// then.
-const void* decode_body(RequestContext& context, LogSink& sink);
+// Decodes the request's body into its arena and returns the message. Null if it is malformed or names too much; the
+// connection is closed then.
+const void* decode_body(RequestContext& context, const Services& services);
 
 }  // namespace ottla

@@ -24,7 +24,31 @@ constexpr size_t kDecodedPerUnit = 64;
 constexpr size_t kEncodedPerUnit = 256;
 constexpr int16_t kProduceKey = 0;
 
+constexpr size_t kConnectionSize = 2 * limits::kKiB;
+constexpr size_t kTlsSessionSize = 32 * limits::kKiB;  // with a record that has arrived in part
+
 }  // namespace
+
+// Clients that have not authenticated count as one user, because they can have any number of addresses.
+Connection::Connection(Connections& all, ConnectionId id, ListenerId listener, std::string host, Principal principal,
+                       bool requires_sasl, bool is_encrypted)
+    : all_(all),
+      id_(id),
+      listener_(listener),
+      host_(std::move(host)),
+      principal_(std::move(principal)),
+      authenticator_(requires_sasl ? std::make_shared<SaslAuthenticator>(host_) : nullptr),
+      user_(&all.memory_.join(requires_sasl ? "unauthenticated" : principal_.account_name(host_))),
+      memory_(&user_->memory),
+      fixed_size_(kConnectionSize + (is_encrypted ? kTlsSessionSize : 0)),
+      authentication_(requires_sasl ? Authentication::pending : Authentication::not_required) {
+  count_memory();
+}
+
+Connection::~Connection() {
+  memory_.set_parent(nullptr);
+  all_.memory_.leave(*user_);
+}
 
 // --- Receiving
 
@@ -45,15 +69,26 @@ std::span<uint8_t> Connection::free_space() {
     return receive_.free_space();
   }
 
-  size_t capacity = std::max(limits::kReceiveBufferMin, 2 * size);
-  if (all_.received_capacity_ < limits::kReceiveBuffersExpectedMax) {
+  const size_t whole = size + frame_left;
+  if (frame_left > 0 && whole > std::max(admitted_size_, limits::kReceiveBufferMin)) {
+    if (!all_.memory_.admit(*user_, id_, whole, all_.now_)) {
+      awaited_size_ = whole;
+      update_reading();
+      touch();
+      return {};
+    }
+    admitted_size_ = whole;
+  }
+  // The last step is larger, so that no copy takes more than half of the frame.
+  size_t capacity = std::max(limits::kReceiveBufferMin, size > limits::kMiB && whole <= 4 * size ? std::max(whole, 2 * size) : 2 * size);
+  if (all_.received_capacity_ < limits::kReceiveBuffersExpectedMax && !all_.memory_.is_scarce()) {
     capacity = std::max(capacity, std::min(last_frame_size_, limits::kReceiveBufferExpectedMax));
   }
-  if (frame_left > 0 && size > 0) capacity = std::min(capacity, std::max(size + frame_left, limits::kReceiveBufferMin));
+  if (frame_left > 0 && size > 0) capacity = std::min(capacity, std::max(whole, limits::kReceiveBufferMin));
   if (header_ == Header::first_unchecked) capacity = std::min(capacity, limits::kReceivedBeforeHeaderMax);
   OTTLA_ASSERT(capacity > size, capacity, size);
   receive_.move_to(capacity, all_.blocks_);
-  count_receive_buffer();
+  count_memory();
   return receive_.free_space();
 }
 
@@ -103,7 +138,7 @@ bool Connection::begin_next() {
   }
   const auto size = wire::frame_size(receive_.view(), frame_size_max());
   if (!size.ok()) {
-    if (load_be<int32_t>(receive_.view().data()) > 0) report_limit(all_.sink_, Limit::request_size, host_);
+    if (load_be<int32_t>(receive_.view().data()) > 0) report_limit(all_.sink_, Limit::request_size, principal_.account_name(host_));
     fail("a frame of a size that is not allowed");
     return false;
   }
@@ -147,6 +182,7 @@ bool Connection::begin_next() {
   RequestPool::Start start;
   start.frame = receive_.take(wire::kFramePrefixSize, **size, all_.blocks_);
   header_ = Header::unchecked;
+  admitted_size_ = 0;
   last_frame_size_ = **size + wire::kFramePrefixSize;
   const auto body = wire::decode_request_header(start.frame, start.header);
   if (!body.ok()) {
@@ -173,6 +209,7 @@ bool Connection::begin_next() {
 // The response has its size in front, as the message has.
 void Connection::take_raw_token(size_t size) {
   const Bytes message = receive_.take(wire::kFramePrefixSize, size, all_.blocks_);
+  admitted_size_ = 0;
   authenticator_->evaluate(message.view().text(), [this](const SaslStep& step) {
     if (step.outcome != SaslStep::Outcome::refused) {
       const size_t begin = wire::begin_frame(out_);
@@ -197,7 +234,7 @@ std::optional<std::string_view> Connection::sasl_user() const {
 }
 
 size_t Connection::frame_size_max() const {
-  const size_t most = all_.options_.frame_size_max;
+  const size_t most = all_.frame_size_max_;
   return authenticator_ == nullptr ? most : std::min(most, all_.options_.unauthenticated_frame_size_max);
 }
 
@@ -209,6 +246,11 @@ void Connection::end_authentication(const SaslStep& step) {
     principal_ = {"User", std::string(authenticator->user())};
     authentication_ = Authentication::authenticated;
     authenticator_.reset();
+    stop_waiting_for_memory();
+    ConnectionMemory::User& user = all_.memory_.join(principal_.account_name(host_));
+    memory_.set_parent(&user.memory);
+    all_.memory_.leave(*std::exchange(user_, &user));
+    touch();
   } else if (all_.options_.failed_authentication_delay == Duration()) {
     close("authentication failed");
   } else {
@@ -284,9 +326,20 @@ void Connection::respond(RequestContext& context, const OutgoingResponse& respon
   if (!encode(context, charged, first ? out_ : slot.out, first ? gaps_ : slot.gaps)) return;
   slot.responded = true;
   slot.size = slot.out.size();
-  for (const ResponseGap& gap : slot.gaps) slot.size += gap.size();
+  slot.memory_size = slot.out.capacity();
+  for (const ResponseGap& gap : slot.gaps) {
+    slot.size += gap.size();
+    slot.memory_size += gap.memory_size();
+  }
   waiting_size_ += slot.size;
+  waiting_memory_ += slot.memory_size;
   if (first) release_completed();
+  // One event can answer thousands of requests, so a large response is not left to the end of the turn.
+  if (out_.capacity() + waiting_memory_ > BlockPool::kSizes[2]) {
+    count_memory();
+    if (all_.memory_.is_exceeded() && user_->memory.size() > all_.memory_.half())
+      return close_for_memory();
+  }
   if (authentication_ == Authentication::revoked) revoke_session();
   touch();
 }
@@ -297,7 +350,9 @@ bool Connection::encode(RequestContext& context, const OutgoingResponse& respons
   const size_t size_before = out.size();
   const size_t gaps_before = gaps.size();
   if (!all_.encoder_.encode(context, response, out, gaps)) {
-    fail("a response that the request's version cannot express");
+    report_limit(all_.sink_, Limit::response_size, user_->name);
+    fail("a response that is too large, or that the request's version cannot express");
+    if (out_.empty()) out_ = BytesBuffer();
     return false;
   }
   size_t size = out.size() - size_before;
@@ -327,6 +382,7 @@ void Connection::release_completed() {
       }
     }
     waiting_size_ -= slot->size;
+    waiting_memory_ -= slot->memory_size;
     all_.release_to_pool(slot);
     --all_.in_flight_;
     ++first_slot_;
@@ -345,15 +401,18 @@ void Connection::release_completed() {
 void Connection::flush(Effects& effects) {
   if (out_.empty() && gaps_.empty()) return;
   out_expected_ = std::min(out_.size(), BlockPool::kSizes[2]);
+  unsent_memory_.newer += out_.capacity();
   const Bytes bytes = out_.freeze();
   size_t at = 0;
   for (ResponseGap& gap : gaps_) {
+    unsent_memory_.newer += gap.memory_size();
     if (gap.position > at) push(effects, {.connection = id_, .bytes = bytes.slice(at, gap.position - at), .slice = {}});
     push(effects, {.connection = id_, .bytes = std::move(gap.bytes), .slice = std::move(gap.slice)});
     at = gap.position;
   }
   if (at < bytes.size()) push(effects, {.connection = id_, .bytes = bytes.slice(at, bytes.size() - at), .slice = {}});
   gaps_.clear();
+  if (gaps_.capacity() > kGapsRetainedMax) gaps_ = decltype(gaps_)();
   gap_bytes_ = 0;
 }
 
@@ -363,10 +422,17 @@ void Connection::push(Effects& effects, Output output) {
   effects.outputs.push_back(std::move(output));
 }
 
+void Connection::UnsentMemory::sent(size_t size, size_t unsent) {
+  older_left -= std::min(older_left, size);
+  if (older_left == 0) *this = {.older = unsent == 0 ? 0 : newer, .older_left = unsent};
+}
+
 void Connection::sent(size_t size) {
   OTTLA_ASSERT(size <= unsent_, size, unsent_);
   unsent_ -= size;
   all_.unsent_ -= size;
+  unsent_memory_.sent(size, unsent_);
+  count_memory();
   all_.mark_active(*this);
   if (blocked_ || is_paused()) touch();
 }
@@ -380,7 +446,7 @@ void Connection::update_reading() {
   if (!open()) return;
   const bool output_full = output_size() > limits::kOutputUnsentMax;
   const bool is_held_back = waits_for_budget_ || mute_count_ > 0;
-  const bool pauses = output_full || (blocked_ && (is_held_back || receive_.size() >= limits::kReceiveBufferMin / 2));
+  const bool pauses = output_full || awaited_size_ > 0 || (blocked_ && (is_held_back || receive_.size() >= limits::kReceiveBufferMin / 2));
   if (pauses == is_paused()) return;
   if (pauses) {
     reading_ = reading_ == Reading::active ? Reading::pausing : Reading::paused;
@@ -405,9 +471,22 @@ void Connection::touch() {
   all_.touched_.push_back(shared_from_this());
 }
 
-void Connection::count_receive_buffer() {
+void Connection::count_memory() {
   all_.received_capacity_ = all_.received_capacity_ - counted_capacity_ + receive_.capacity();
   counted_capacity_ = receive_.capacity();
+  const size_t size = !open() ? 0 : fixed_size_ + std::max(counted_capacity_, admitted_size_) + out_.capacity() + waiting_memory_ + unsent_memory_.size();
+  memory_.charge(size - std::exchange(buffers_size_, size));
+}
+
+void Connection::stop_waiting_for_memory() {
+  if (std::exchange(awaited_size_, 0) > 0) all_.memory_.stop_waiting(*user_, id_);
+}
+
+void Connection::close_for_memory() {
+  report_limit(all_.sink_, Limit::connection_memory, user_->name);
+  out_ = BytesBuffer();
+  gaps_.clear();
+  close("its user holds too much memory");
 }
 
 void Connection::fail(std::string_view reason) {
@@ -428,11 +507,13 @@ void Connection::forget(State next) {
   throttle_until(all_.now_);
   for (size_t i = first_slot_; i < slots_.size(); ++i) all_.release_to_pool(slots_[i]);
   all_.in_flight_ -= in_flight();
+  all_.has_abandoned_ |= in_flight() > 0;
+  stop_waiting_for_memory();
   waiting_size_ = 0;
   slots_.clear();
   first_slot_ = 0;
   if (!processing_) receive_.clear();
-  count_receive_buffer();
+  count_memory();
   if (authenticator_ != nullptr) all_.pending_.erase(id_);
   authenticator_.reset();  // it may hold a request, which holds this connection
   all_.unlink(*this);

@@ -9,7 +9,8 @@
 //
 // Overload. The broker stops reading a connection, and begins no more of its requests, while kRequestsInFlightMax of
 // them are in flight, or while more than limits::kOutputUnsentMax bytes of responses are not sent. The same holds while
-// the connection waits for its share of a turn's budget, and while a quota throttles it.
+// the connection waits for its share of a turn's budget or for memory (connection_memory.h), and while a quota
+// throttles it.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +24,7 @@
 #include "core/base/time.h"
 #include "core/broker/api/served.h"
 #include "core/broker/auth/sasl_authenticator.h"
+#include "core/broker/connection/connection_memory.h"
 #include "core/broker/connection/receive_buffer.h"
 #include "core/broker/connection/request_context.h"
 #include "core/broker/effects.h"
@@ -35,8 +37,9 @@ class Connections;
 
 class Connection final : public RequestOwner, public std::enable_shared_from_this<Connection> {
  public:
-  Connection(Connections& all, ConnectionId id, ListenerId listener, std::string host, Principal principal)
-      : all_(all), id_(id), listener_(listener), host_(std::move(host)), principal_(std::move(principal)) {}
+  Connection(Connections& all, ConnectionId id, ListenerId listener, std::string host, Principal principal,
+             bool requires_sasl, bool is_encrypted);
+  ~Connection() override;
 
   // --- RequestOwner
   [[nodiscard]] ConnectionId id() const override { return id_; }
@@ -50,13 +53,15 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   void unmute(RequestContext&) override;
   SaslAuthenticator* authenticator() override { return authenticator_.get(); }
   void end_authentication(const SaslStep& step) override;
+  MemoryAccount* memory() override { return &memory_; }
   ClientThrottle* throttle(const RequestContext& context) override;
 
   [[nodiscard]] size_t in_flight() const { return slots_.size() - first_slot_; }
-  [[nodiscard]] size_t memory() const { return receive_.capacity() + out_.capacity(); }
 
  private:
   friend class Connections;
+
+  static constexpr size_t kGapsRetainedMax = 128;  // places that a list keeps for the next response
 
   enum class State : uint8_t {
     open,
@@ -80,7 +85,18 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
     BytesBuffer out;
     std::vector<ResponseGap> gaps;
     size_t size = 0;  // including the gaps
+    size_t memory_size = 0;
     bool responded = false;
+  };
+  // The memory of the outputs that the host has not sent. It is kept as two sums, and the older one is released when its
+  // last byte is sent.
+  struct UnsentMemory {
+    size_t older = 0;
+    size_t older_left = 0;  // bytes to send
+    size_t newer = 0;
+
+    void sent(size_t size, size_t unsent);
+    [[nodiscard]] size_t size() const { return older + newer; }
   };
 
   std::span<uint8_t> free_space();
@@ -117,7 +133,9 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   // has no SASL.
   [[nodiscard]] std::optional<std::string_view> sasl_user() const;
   void touch();
-  void count_receive_buffer();
+  void count_memory();
+  void close_for_memory();
+  void stop_waiting_for_memory();
 
   Connections& all_;
   const ConnectionId id_;
@@ -125,6 +143,10 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   const std::string host_;
   Principal principal_;
   std::shared_ptr<SaslAuthenticator> authenticator_;  // until the client has authenticated
+  ConnectionMemory::User* user_;
+  MemoryAccount memory_;  // of its requests, and buffers_size_
+  size_t buffers_size_ = 0;
+  const size_t fixed_size_;  // what it costs the broker and the host while it is idle
   State state_ = State::open;
   Authentication authentication_ = Authentication::not_required;
   Reading reading_ = Reading::active;
@@ -137,6 +159,8 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   bool touched_ = false;           // listed in Connections::touched_
 
   ReceiveBuffer receive_;
+  size_t admitted_size_ = 0;  // of the large frame that is being received
+  size_t awaited_size_ = 0;  // of the frame that waits for memory; 0: none does
   size_t last_frame_size_ = 0;
   size_t counted_capacity_ = 0;  // its share of Connections::received_capacity_
   uint32_t mute_count_ = 0;
@@ -154,6 +178,8 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   size_t out_expected_ = 0;
   size_t waiting_size_ = 0;  // bytes of responses in slots
   size_t unsent_ = 0;        // bytes that the host has and has not sent
+  size_t waiting_memory_ = 0;
+  UnsentMemory unsent_memory_;
 
   // The list of all connections by their last activity.
   Instant active_;

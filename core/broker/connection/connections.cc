@@ -12,6 +12,7 @@ namespace ottla {
 namespace {
 
 constexpr Duration kTrimInterval = Duration::from_s(1);
+constexpr Duration kMemoryCheckInterval = Duration::from_ms(5);  // memory is also freed between two turns
 
 }  // namespace
 
@@ -20,12 +21,10 @@ Connections::~Connections() {
 }
 
 void Connections::opened(ConnectionId id, ListenerId listener, std::string host, Principal principal,
-                         bool requires_sasl) {
-  auto connection = std::make_shared<Connection>(*this, id, listener, std::move(host), std::move(principal));
+                         bool requires_sasl, bool is_encrypted) {
+  auto connection = std::make_shared<Connection>(*this, id, listener, std::move(host), std::move(principal), requires_sasl, is_encrypted);
   append_newest(*connection);
   if (requires_sasl) {
-    connection->authentication_ = Connection::Authentication::pending;
-    connection->authenticator_ = std::make_shared<SaslAuthenticator>(connection->host_);
     pending_.add(id, connection->host_, now_);
   } else {
     pending_.erase(id);
@@ -113,14 +112,13 @@ bool Connections::admit(Connection& connection) {
   if (connection.waits_for_budget_) return false;
   if (std::exchange(admitted_, nullptr) == &connection || (waiting_.empty() && budget_.has_left())) return true;
   connection.waits_for_budget_ = true;
-  waiting_.push_back(connection.id_);
+  waiting_.push(connection.user_->name, connection.id_);
   return false;
 }
 
 void Connections::admit_waiting() {
   while (!waiting_.empty() && budget_.has_left()) {
-    const auto* found = connections_.find(waiting_.front());
-    waiting_.pop_front();
+    const auto* found = connections_.find(*waiting_.pop());
     if (found == nullptr) continue;
     const std::shared_ptr<Connection> connection = *found;
     connection->waits_for_budget_ = false;
@@ -132,6 +130,44 @@ void Connections::admit_waiting() {
 
 void Connections::collect(Effects& effects) {
   evict_unauthenticated(effects);
+  collect_touched(effects);
+  if (!memory_.has_waiting() && !memory_.is_exceeded()) return;
+  admit_frames();
+  close_largest();
+  collect_touched(effects);
+}
+
+void Connections::admit_frames() {
+  while (const std::optional<ConnectionId> id = memory_.admit_next(now_)) {
+    Connection& connection = **connections_.find(*id);
+    connection.admitted_size_ = std::exchange(connection.awaited_size_, 0);
+    connection.count_memory();
+    connection.touch();
+  }
+}
+
+// The requests of closed connections end soon, so they count as freed. But they cannot be freed here, and if they are
+// many, their user loses all his connections.
+void Connections::close_largest() {
+  size_t excess = memory_.excess();
+  if (excess == 0) return;
+  const ConnectionMemory::User& user = memory_.largest_user();
+  std::vector<Connection*> holders;
+  size_t of_closed = user.memory.size();
+  for (Connection* at = oldest_; at != nullptr; at = at->newer_) {
+    if (at->user_ != &user) continue;
+    holders.push_back(at);
+    of_closed -= at->memory_.size();
+  }
+  excess -= std::min({excess, of_closed, memory_.half() / 4});
+  std::ranges::sort(holders, std::greater(), [](const Connection* at) { return std::pair(at->memory_.size(), at->id_); });
+  for (auto at = holders.begin(); at != holders.end() && excess > 0; ++at) {
+    excess -= std::min(excess, (*at)->memory_.size());
+    (*at)->close_for_memory();
+  }
+}
+
+void Connections::collect_touched(Effects& effects) {
   for (size_t i = 0; i < touched_.size(); ++i) {
     Connection& connection = *touched_[i];
     connection.touched_ = false;
@@ -140,13 +176,14 @@ void Connections::collect(Effects& effects) {
     if (connection.authentication_ != Connection::Authentication::failed || is_closing) connection.flush(effects);
     if (is_closing) {
       effects.close.push_back(connection.id_);
+      if (connection.unsent_memory_.size() > limits::kClosingOutputSizeMax) effects.discard.push_back(connection.id_);
       unsent_ -= std::exchange(connection.unsent_, 0);
       connections_.erase(connection.id_);
       if (metrics_ != nullptr) metrics_->connection_closed();
       continue;
     }
     connection.receive_.release_if_empty();
-    connection.count_receive_buffer();
+    connection.count_memory();
     connection.update_reading();
     connection.report_reading(effects);
   }
@@ -217,7 +254,8 @@ Instant Connections::next_deadline() const {
   if (!waiting_.empty()) return now_;
   const Instant delay_end = failed_authentications_.empty() ? Instant::never() : failed_authentications_.front().first;
   const Instant throttle_end = throttled_.empty() ? Instant::never() : throttled_.begin()->first;
-  return std::min({next_idle_deadline(), delay_end, throttle_end, pending_.next_deadline(),
+  const Instant memory_check = memory_.has_waiting() ? now_ + kMemoryCheckInterval : Instant::never();
+  return std::min({std::min(next_idle_deadline(), memory_check), delay_end, throttle_end, pending_.next_deadline(),
                    blocks_.kept() > 0 ? next_trim_ : Instant::never()});
 }
 
@@ -270,6 +308,7 @@ Connection::Slot* Connections::take_slot() {
 void Connections::release_to_pool(Connection::Slot* slot) {
   slot->out = BytesBuffer();
   slot->gaps.clear();
+  if (slot->gaps.capacity() > Connection::kGapsRetainedMax) slot->gaps = decltype(slot->gaps)();
   slot->size = 0;
   slot->responded = false;
   free_slots_.push_back(slot);
@@ -277,7 +316,7 @@ void Connections::release_to_pool(Connection::Slot* slot) {
 
 size_t Connections::memory(ConnectionId id) const {
   const auto* connection = connections_.find(id);
-  return connection == nullptr ? 0 : (*connection)->memory();
+  return connection == nullptr ? 0 : (*connection)->receive_.capacity() + (*connection)->out_.capacity();
 }
 
 }  // namespace ottla

@@ -19,6 +19,7 @@
 #include "core/broker/connection/block_pool.h"
 #include "core/broker/connection/connection.h"
 #include "core/model/limits.h"
+#include "core/model/memory_budget.h"
 
 namespace ottla {
 
@@ -44,6 +45,7 @@ class Connections {
     size_t unauthenticated_frame_size_max = limits::kUnauthenticatedFrameSizeMax;
     Duration failed_authentication_delay{};  // until the client gets the response, and its connection is closed
     QuotaOptions quotas{};
+    size_t memory_max = MemoryBudget().of(MemoryShare::connections);
   };
 
   // Without a budget every request begins as soon as its connection allows.
@@ -61,7 +63,7 @@ class Connections {
 
   // These do the work of Broker's client_ functions.
   void arrived(ConnectionId id, const std::string& host) { pending_.add(id, host, now_); }
-  void opened(ConnectionId id, ListenerId listener, std::string host, Principal principal, bool requires_sasl = false);
+  void opened(ConnectionId id, ListenerId listener, std::string host, Principal principal, bool requires_sasl = false, bool is_encrypted = false);
   std::span<uint8_t> receive_buffer(ConnectionId id);
   void received(ConnectionId id, size_t size);
   void sent(ConnectionId id, size_t size);
@@ -76,8 +78,8 @@ class Connections {
   [[nodiscard]] bool is_running() const { return running_; }
   // Goes on with connections that were blocked by earlier requests. True if a request was begun.
   bool run();
-  // Resumes the connections that wait for the turn's budget. They begin one request each, round-robin, until the budget
-  // is used up again.
+  // Resumes the connections that wait for the turn's budget. They begin one request each until the budget is used up
+  // again. Users take turns, and so do the connections of each.
   void admit_waiting();
   // Adds the turn's outputs, closed connections and changes of reading to `effects`.
   void collect(Effects& effects);
@@ -90,6 +92,10 @@ class Connections {
   // A turn has something to do here.
   [[nodiscard]] bool has_work() const { return !touched_.empty(); }
 
+  // Whether a connection has closed with requests in flight, since the last call.
+  bool take_abandoned() { return std::exchange(has_abandoned_, false); }
+
+  [[nodiscard]] size_t memory_size() const { return memory_.size(); }
   [[nodiscard]] size_t count() const { return connections_.size(); }
   [[nodiscard]] size_t in_flight() const { return in_flight_; }
   [[nodiscard]] size_t throttled_count() const { return throttled_.size(); }
@@ -107,6 +113,9 @@ class Connections {
   void evict_unauthenticated(Effects& effects);
   void shorten_throttle(Connection& connection, Instant end);
   void end_throttles();
+  void collect_touched(Effects& effects);
+  void admit_frames();
+  void close_largest();
   // Whether the connection's next request may begin. If not, the connection waits behind the others.
   bool admit(Connection& connection);
   [[nodiscard]] Instant next_idle_deadline() const;
@@ -117,6 +126,8 @@ class Connections {
   void release_to_pool(Connection::Slot* slot);
 
   Options options_;
+  ConnectionMemory memory_{options_.memory_max};
+  const size_t frame_size_max_ = std::min(options_.frame_size_max, memory_.half());
   RequestSink& requests_;
   LogSink& sink_;
   Metrics* metrics_;
@@ -124,13 +135,14 @@ class Connections {
   TurnBudget& budget_;
   QuotaManager quotas_;
   std::set<std::pair<Instant, ConnectionId>> throttled_;  // open connections, by the end of their throttle
-  std::deque<ConnectionId> waiting_;                      // for the budget; some may have closed
+  FairQueue<ConnectionId> waiting_;                      // for the budget; some may have closed
   const Connection* admitted_ = nullptr;                  // it has left that queue, and may begin one request
   bool running_ = false;
+  bool has_abandoned_ = false;
   Instant now_;
   BlockPool blocks_;
   RequestPool request_pool_;
-  ResponseEncoder encoder_;
+  ResponseEncoder encoder_{std::min(limits::kMessageSizeMax, options_.memory_max / 4)};
   CounterMap<ConnectionId, std::shared_ptr<Connection>> connections_;
   std::vector<std::shared_ptr<Connection>> touched_;
   std::vector<std::unique_ptr<Connection::Slot>> slots_;

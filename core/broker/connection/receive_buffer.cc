@@ -15,7 +15,7 @@ void ReceiveBuffer::received(size_t size) {
 Bytes ReceiveBuffer::take(size_t skip, size_t size, BlockPool& pool) {
   OTTLA_ASSERT(skip + size <= this->size(), skip, size, this->size());
   Bytes taken;
-  if (size <= limits::kFrameCopiedMax) {
+  if (size <= limits::kFrameCopiedMax || size < capacity() / 4) {
     BytesBlock* small = pool.take(size);
     std::memcpy(small->data, block_->data + begin_ + skip, size);
     taken = Bytes::adopt(small, size);

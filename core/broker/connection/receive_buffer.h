@@ -25,8 +25,8 @@ class ReceiveBuffer {
   [[nodiscard]] std::span<uint8_t> free_space() const { return {block_->data + end_, free_size()}; }
   void received(size_t size);
 
-  // Drops the first `skip` bytes and takes the next `size`: a small frame as a copy, a large one as a slice of the
-  // block.
+  // Drops the first `skip` bytes and takes the next `size`. A frame that is small, or a small part of the block, is
+  // copied, so that it does not keep the block. Others are slices.
   Bytes take(size_t skip, size_t size, BlockPool& pool);
 
   // Moves the bytes into a block of `capacity`, which must leave space for more.

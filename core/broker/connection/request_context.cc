@@ -59,11 +59,14 @@ RequestContextPtr RequestPool::take(Start start) {
   } else {
     context = free_.back();
     free_.pop_back();
+    free_size_ -= context->arena_.capacity();
   }
   ++out_;
   context->response_version_ = start.header.api_version;
   context->responded_ = false;
   context->mutes_ = false;
+  context->memory_.charge(sizeof(RequestContext) + start.frame.block_size());
+  context->memory_.set_parent(start.owner->memory());
   context->start_ = std::move(start);
   return RequestContextPtr(context);
 }
@@ -84,9 +87,12 @@ RequestContextPtr RequestPool::take(std::shared_ptr<RequestOwner> owner, Bytes f
 void RequestPool::release_to_pool(RequestContext* context) {
   OTTLA_ASSERT(context->responded_ || !context->open(), context->start_.header.api_key);
   --out_;
+  context->memory_.set_parent(nullptr);
   context->start_ = {};
   context->arena_.reset();
-  if (free_.size() < limits::kPooledRequestsMax) {
+  context->memory_.release(context->memory_.size() - context->arena_.capacity());
+  if (free_.size() < limits::kPooledRequestsMax && free_size_ < limits::kPooledRequestsSizeMax) {
+    free_size_ += context->arena_.capacity();
     free_.push_back(context);
   } else {
     delete context;
@@ -119,13 +125,13 @@ bool ResponseEncoder::encode(const RequestContext& context, const OutgoingRespon
   OTTLA_ASSERT(response.message->key == key, response.message->key, key);
   if (response.slices.empty()) {
     return wire::encode_response(*response.message, response.response, version, correlation_id, out, nullptr,
-                                 &error_codes_)
+                                 &error_codes_, size_max_)
         .ok();
   }
 
   left_out_.clear();
   if (!wire::encode_response(*response.message, response.response, version, correlation_id, out, &left_out_,
-                             &error_codes_)
+                             &error_codes_, size_max_)
            .ok()) {
     return false;
   }

@@ -57,6 +57,8 @@ class RequestOwner {
   virtual SaslAuthenticator* authenticator() { return nullptr; }
   // The client has authenticated, or has failed to. A failure closes the connection.
   virtual void end_authentication(const SaslStep&) {}
+  // It is charged for the requests, and lives as long as this object.
+  virtual MemoryAccount* memory() { return nullptr; }
   // The quotas of the request's client. Null if none applies to it.
   virtual ClientThrottle* throttle(const RequestContext&) { return nullptr; }
 };
@@ -73,6 +75,9 @@ class RequestContext {
   void shorten_body(size_t size) { start_.body = start_.body.first(size); }  // to the part that the message takes
   [[nodiscard]] Instant received() const { return start_.received; }
   [[nodiscard]] wire::Arena& arena() { return arena_; }
+  // It has the frame and the arena. A handler that waits charges it for what else it holds, and need not release that.
+  [[nodiscard]] MemoryAccount& memory() { return memory_; }
+  [[nodiscard]] MemoryAccount* owner_memory() const { return start_.owner->memory(); }
   [[nodiscard]] const Principal& principal() const { return start_.owner->principal(); }
   [[nodiscard]] std::string account_name() const { return principal().account_name(client_host()); }
   [[nodiscard]] SaslAuthenticator* authenticator() { return start_.owner->authenticator(); }
@@ -130,7 +135,8 @@ class RequestContext {
   wire::Version response_version_ = 0;
   bool responded_ = false;
   bool mutes_ = false;
-  wire::Arena arena_;
+  MemoryAccount memory_;
+  wire::Arena arena_{memory_};
   RequestPool* pool_ = nullptr;
 };
 
@@ -162,6 +168,7 @@ class RequestPool {
   void release_to_pool(RequestContext* context);
 
   std::vector<RequestContext*> free_;
+  size_t free_size_ = 0;  // of their arenas
   size_t out_ = 0;
 };
 
@@ -171,12 +178,19 @@ struct ResponseGap {
   Bytes bytes;
   FileSlice slice;
   [[nodiscard]] size_t size() const { return slice.file ? static_cast<size_t>(slice.size) : bytes.size(); }
+  // What it keeps in memory until it is sent. The responses that share bytes from a cache share their cost.
+  [[nodiscard]] size_t memory_size() const {
+    if (slice.file) return 4 * sizeof(Output) + (slice.file->descriptor() < 0 ? size() : 0);
+    return 4 * sizeof(Output) + size() / (std::max<size_t>(bytes.reference_count(), 2) - 1);
+  }
 };
 
 class ResponseEncoder {
  public:
-  // Appends the frame of a response to `out`, and its gaps to `gaps`. False if the request's version cannot express the
-  // response, for example because a string is too long for it; then nothing was appended.
+  explicit ResponseEncoder(size_t size_max = limits::kMessageSizeMax) : size_max_(size_max) {}
+
+  // Appends the frame of a response to `out`, and its gaps to `gaps`. False if the response is too large, or one of its
+  // strings is too long for the request's version; then nothing was appended.
   bool encode(const RequestContext& context, const OutgoingResponse& response, BytesBuffer& out,
               std::vector<ResponseGap>& gaps);
   // Returns the error codes of the last response, unless its body was encoded already.
@@ -186,6 +200,7 @@ class ResponseEncoder {
   bool encode_throttled(const RequestContext& context, OutgoingResponse response, BytesBuffer& out,
                         std::vector<ResponseGap>& gaps);
 
+  size_t size_max_;
   std::vector<int16_t> error_codes_;
   std::vector<wire::Gap> left_out_;  // used during one call; kept for its memory
   wire::Arena scratch_;              // the same

@@ -99,7 +99,10 @@ void read_records(Services& services, Log& log, FetchPartition& item, Offset end
   if (limits.isolation == Isolation::committed && !list_aborted(services, log, item, found->end_max, read, limits)) {
     return;
   }
-  limits.size_left -= std::min(limits.size_left, found->records.size);
+  // A small batch may lie inside thousands of aborted transactions, so their list counts, too.
+  const auto aborted_count = static_cast<int64_t>(read.response.aborted_transactions.or_empty().size());
+  services.budget.spend(aborted_count / 32);
+  limits.size_left -= std::min(limits.size_left, found->records.size + 16 * aborted_count);
   limits.at_least_one = false;
   read.records = std::move(found->records);
 }

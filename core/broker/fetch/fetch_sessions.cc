@@ -9,6 +9,13 @@
 #include "core/model/limits.h"
 
 namespace ottla {
+namespace {
+
+// With its places in the vectors, which double, and its entries in the maps. A session keeps a slot that it has freed.
+constexpr size_t kSessionSlotSize = 2 * sizeof(FetchPartition) + 160;
+constexpr size_t kSessionNameSize = 96;  // without the text
+
+}  // namespace
 
 void FetchSession::begin_fetch(Instant now) {
   epoch = epoch == INT32_MAX ? 1 : epoch + 1;
@@ -44,9 +51,14 @@ void FetchSession::responded() {
   advanced.clear();
 }
 
+bool FetchSessions::has_space_for(size_t partition_count) const {
+  return partition_count_ + partition_count <= limits::kFetchSessionPartitionsMax &&
+         memory_.size() + partition_count * kSessionSlotSize <= memory_max_;
+}
+
 FetchSession* FetchSessions::create(std::span<const FetchPartition> items, bool by_id, Instant now) {
   if (sessions_max_ == 0) return nullptr;
-  while (sessions_.size() >= sessions_max_ || partition_count_ + items.size() > limits::kFetchSessionPartitionsMax) {
+  while (sessions_.size() >= sessions_max_ || !has_space_for(items.size())) {
     if (evict_one(items.size(), now)) continue;
     report_limit(sink_, Limit::fetch_sessions);
     return nullptr;
@@ -55,6 +67,7 @@ FetchSession* FetchSessions::create(std::span<const FetchPartition> items, bool 
   FetchSession& session = *made;
   session.id = new_id();
   session.by_id = by_id;
+  session.memory_.set_parent(&memory_);
   session.created_ = session.used_ = now;
   sessions_.emplace(session.id, std::move(made));
   for (const FetchPartition& item : items) {
@@ -112,6 +125,7 @@ void FetchSessions::remove(int32_t id) {
 }
 
 bool FetchSessions::upsert(FetchSession& session, const FetchPartition& item) {
+  if (item.name.size() > limits::kTopicNameSizeMax) return false;
   const FetchSession::Key key{.topic_id = item.topic_id, .name = item.name, .index = item.index};
   if (const uint32_t* slot = session.slots_.find(key); slot != nullptr) {
     FetchPartition& known = session.items[*slot];
@@ -128,7 +142,7 @@ bool FetchSessions::upsert(FetchSession& session, const FetchPartition& item) {
     session.mark_dirty(*slot);
     return true;
   }
-  if (partition_count_ >= limits::kFetchSessionPartitionsMax) {
+  if (!has_space_for(1)) {
     report_limit(sink_, Limit::fetch_sessions);
     return false;
   }
@@ -136,6 +150,7 @@ bool FetchSessions::upsert(FetchSession& session, const FetchPartition& item) {
   if (session.free_.empty()) {
     slot = static_cast<uint32_t>(session.items.size());
     session.items.emplace_back();
+    session.memory_.charge(kSessionSlotSize);
   } else {
     slot = session.free_.back();
     session.free_.pop_back();
@@ -148,7 +163,7 @@ bool FetchSessions::upsert(FetchSession& session, const FetchPartition& item) {
   added.log = LogNumber(0);
   auto name = session.names_.find(item.name);
   if (name == session.names_.end()) name = session.names_.emplace(item.name, 0).first;
-  ++name->second;
+  if (name->second++ == 0) session.memory_.charge(kSessionNameSize + item.name.size());
   added.name = name->first;
   session.slots_[{.topic_id = added.topic_id, .name = added.name, .index = added.index}] = slot;
   ++partition_count_;
@@ -158,6 +173,7 @@ bool FetchSessions::upsert(FetchSession& session, const FetchPartition& item) {
 }
 
 void FetchSessions::forget(FetchSession& session, const FetchSession::Key& key) {
+  if (key.name.size() > limits::kTopicNameSizeMax) return;
   const uint32_t* found = session.slots_.find(key);
   if (found == nullptr) return;
   const uint32_t slot = *found;
@@ -169,7 +185,10 @@ void FetchSessions::forget(FetchSession& session, const FetchSession::Key& key) 
   item.used = false;
   item.dirty = listed;
   session.slots_.erase(key);
-  if (--name->second == 0) session.names_.erase(name);
+  if (--name->second == 0) {
+    session.memory_.release(kSessionNameSize + name->first.size());
+    session.names_.erase(name);
+  }
   session.free_.push_back(slot);
   --partition_count_;
 }

@@ -5,9 +5,9 @@
 // and a fetch looks at dirty partitions alone: a thousand idle ones cost nothing. A partition stays dirty while it has
 // something to return, and moves behind the others when it has returned records, so that each has its turn.
 //
-// The sessions are bounded in number, and so are their partitions together. A new session may take the place of one
+// The sessions are bounded in number, and so are their partitions and their memory. A new session may take the place of one
 // that was not used for two minutes, or of a smaller one that is at least as old. Otherwise the client fetches
-// without a session (id 0).
+// without a session (id 0). So does a client that names many partitions which it cannot read here.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +21,7 @@
 #include "core/base/entropy.h"
 #include "core/base/hash_map.h"
 #include "core/base/log_sink.h"
+#include "core/base/memory_account.h"
 #include "core/base/time.h"
 #include "core/broker/parking.h"
 #include "core/model/ids.h"
@@ -96,6 +97,7 @@ class FetchSession {
 
   void mark_dirty(uint32_t slot);
 
+  MemoryAccount memory_;
   Instant created_;
   Instant used_;
   std::vector<uint32_t> dirty_;  // slots of dirty items in the order of their turns; some may be unused by now
@@ -121,15 +123,16 @@ class FetchSessions {
  public:
   static constexpr Duration kEvictableAfter = Duration::from_s(120);
 
-  FetchSessions(size_t sessions_max, Parking& parking, Entropy& entropy, LogSink& sink)
-      : sessions_max_(sessions_max), parking_(parking), entropy_(entropy), sink_(sink) {}
+  FetchSessions(size_t sessions_max, Parking& parking, Entropy& entropy, LogSink& sink, size_t memory_max = SIZE_MAX)
+      : sessions_max_(sessions_max), memory_max_(memory_max), parking_(parking), entropy_(entropy), sink_(sink) {}
 
   // Creates a session with the items in their state after the first response. Returns null if the cache is full.
   FetchSession* create(std::span<const FetchPartition> items, bool by_id, Instant now);
   FetchSession* find(int32_t id);
   void remove(int32_t id);
 
-  // Adds the item, or changes what is wanted of it, and makes it dirty. False: there are too many partitions.
+  // Adds the item, or changes what is wanted of it, and makes it dirty. False: the cache is full, or no topic can have
+  // that name.
   bool upsert(FetchSession& session, const FetchPartition& item);
   void forget(FetchSession& session, const FetchSession::Key& key);
   // The item's partition is in this log now. The item becomes dirty when the log advances.
@@ -140,6 +143,7 @@ class FetchSessions {
   void partitions_added();
 
   [[nodiscard]] size_t count() const { return sessions_.size(); }
+  [[nodiscard]] size_t memory_size() const { return memory_.size(); }
   [[nodiscard]] size_t partition_count() const { return partition_count_; }
 
  private:
@@ -148,11 +152,14 @@ class FetchSessions {
     uint32_t item;
   };
 
+  [[nodiscard]] bool has_space_for(size_t partition_count) const;
   bool evict_one(size_t size, Instant now);
   void unwatch(const FetchSession& session, uint32_t slot);
   [[nodiscard]] int32_t new_id();
 
   size_t sessions_max_;
+  size_t memory_max_;
+  MemoryAccount memory_;
   Parking& parking_;
   Entropy& entropy_;
   LogSink& sink_;

@@ -62,7 +62,7 @@ Instant ControllerRouter::next_deadline() const {
 ControllerRequestId ControllerRouter::send(ControllerRequest request) {
   if (options_.single_node) return options_.controller->send(std::move(request));
   const uint64_t correlation_id = ++last_correlation_id_;
-  if (pending_.size() >= limits::kControllerRequestsMax) {
+  if (pending_.size() >= waiting_max(request)) {
     if (options_.sink != nullptr) report_limit(*options_.sink, Limit::controller_requests);
     replies_.push_back({ControllerRequestId(correlation_id),
                         refusal(ErrorCode::request_timed_out, "Too many requests wait for the controller.")});

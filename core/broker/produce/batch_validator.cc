@@ -19,6 +19,22 @@ BatchValidationError to_error(BatchError refusal) {
 
 BatchValidationError needs_job() { return {.message = {}, .records = {}, .too_large_for_event_loop = true}; }
 
+BatchValidationError expands_too_far() {
+  return {.code = error_code(BatchErrorKind::uncompressed_too_large),
+          .message = "The batch is too large when it is decompressed. The limit is a 48th of the broker's "
+                     "ottla.memory.budget.bytes, and at most 128 MiB, or 16 MiB if compression.type changes its codec. "
+                     "Send smaller batches.",
+          .records = {},
+          .exceeds_job_memory = true};
+}
+static_assert(uncompressed_size_max(MemoryBudget(48 * limits::kMiB)) == limits::kMiB &&
+              limits::kBatchUncompressedSizeMax == 128 * limits::kMiB && limits::kConvertedSizeMax == 16 * limits::kMiB);
+
+bool has_high_level(const TopicLogConfig& topic) {
+  const std::optional<LevelRange> levels = level_range(*topic.compression);
+  return levels.has_value() && topic.compression_level > levels->default_level;
+}
+
 }  // namespace
 
 // The check stops at the first error. A record that breaks a rule of the topic may be one of many, and the response
@@ -34,7 +50,8 @@ BatchValidationError BatchValidator::find_error(const BatchView& batch, const Ap
       refusal = found.error();
     }
   }
-  if (refusal.kind == BatchErrorKind::uncompressed_too_large && where == Where::event_loop) return needs_job();
+  if (refusal.kind == BatchErrorKind::uncompressed_too_large)
+    return where == Where::event_loop ? needs_job() : expands_too_far();
   if (record_errors.empty()) return to_error(refusal);
   // One error code stands for the whole batch. Kafka lets a wrong timestamp decide it.
   const auto timestamp_error = std::find_if(
@@ -52,9 +69,13 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
   if (!batch.ok()) return Failure(to_error(batch.error()));
   const TopicLogConfig& topic = input.rules;
 
+  const bool is_compressed = batch->attributes().compression() != CompressionType::none;
+  // A stream may take long without any output.
+  if (event_loop && is_compressed && batch->body().size() > limits::kInlineUncompressedMax) return Failure(needs_job());
+
   AppendConstraints rules;
   rules.batch_size_max = std::min(topic.batch_size_max, limits::kBatchSizeMax);
-  rules.uncompressed_size_max = event_loop ? limits::kInlineUncompressedMax : limits::kBatchUncompressedSizeMax;
+  rules.uncompressed_size_max = event_loop ? limits::kInlineUncompressedMax : input.uncompressed_size_max;
   rules.keys_required = topic.compacted;
   rules.zstd_allowed = input.zstd_allowed;
   if (topic.timestamp_type == TimestampType::create_time) {
@@ -66,10 +87,9 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
     rules.observer = &schemas.emplace(topic.schemas, input.topic, *input.schemas);
   }
   const auto facts = check_append(*batch, rules, scratch_);
-  const bool is_compressed = batch->attributes().compression() != CompressionType::none;
   if (!facts.ok()) {
     // Nobody knows how far the check has come, and the search for the error reads the records again.
-    last_work_ = (batch->size() + (is_compressed ? limits::kInlineUncompressedMax : 0)) / 128;
+    last_work_ = (batch->size() + (is_compressed ? rules.uncompressed_size_max : 0)) / 128;
     return Failure(find_error(*batch, rules, facts.error(), where));
   }
   last_work_ = batch->size() / 4096 + static_cast<size_t>(facts->record_count) / 32;
@@ -93,18 +113,23 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
   append.now = input.now;
   if (topic.compression.has_value() && *topic.compression != batch->attributes().compression()) {
     const bool cheap =
-        *topic.compression == CompressionType::none || facts->records_size <= limits::kInlineConvertedMax;
+        *topic.compression == CompressionType::none || (facts->records_size <= limits::kInlineConvertedMax && !has_high_level(topic));
     if (event_loop && !cheap) return Failure(needs_job());
-    last_work_ += 50 + facts->records_size / 32;
-    OTTLA_TRY(append.batch, convert(*batch, topic));
+    last_work_ += 50 + facts->records_size / (has_high_level(topic) ? 1 : 32);
+    OTTLA_TRY(append.batch, convert(*batch, facts->records_size, topic));
   }
   return append;
 }
 
-Result<Bytes, BatchValidationError> BatchValidator::convert(const BatchView& batch, const TopicLogConfig& rules) {
+Result<Bytes, BatchValidationError> BatchValidator::convert(const BatchView& batch, size_t records_size, const TopicLogConfig& rules) {
+  // The builder chooses its own base timestamp, which can make each record longer, and a codec can add a sixth.
+  const size_t built_size = (records_size + kVarlongMax * static_cast<size_t>(batch.record_count())) / 5 * 6;
+  if (built_size > limits::kBatchSizeMax || records_size > std::max(limits::kConvertedSizeMax, rules.batch_size_max))
+    return Failure(expands_too_far());
+  const bool is_too_slow = has_high_level(rules) && records_size > limits::kHighlyCompressedSizeMax;
   builder_.start({.base_offset = batch.base_offset(),
                   .compression = *rules.compression,
-                  .compression_level = rules.compression_level,
+                  .compression_level = is_too_slow ? std::nullopt : rules.compression_level,
                   .producer_id = batch.producer_id(),
                   .producer_epoch = batch.producer_epoch(),
                   .base_sequence = batch.base_sequence(),
@@ -126,12 +151,19 @@ Result<Bytes, BatchValidationError> BatchValidator::convert(const BatchView& bat
     converted_.clear();
     return Failure(to_error(BatchErrorKind::size_too_large));
   }
-  return converted_.freeze();
+  // A codec reserves space for the worst case, and the log may keep the result until its next sync.
+  const Bytes converted = converted_.freeze();
+  return converted.size() < converted.block_size() / 2 ? Bytes::copy_of(converted) : converted;
 }
 
 Job::Step BatchValidationJob::step() {
-  results_.push_back(validator_.validate(batches_[results_.size()], BatchValidator::Where::background_job));
-  return results_.size() == batches_.size() ? Step::done : Step::more;
+  constexpr int64_t kWorkMax = 20'000;
+  const BatchToValidate& input = batches_[results_.size()];
+  const auto& result = results_.emplace_back(validator_.validate(input, BatchValidator::Where::background_job));
+  if (result.ok() && result->batch.data() != input.batch.data()) converted_size_ += result->batch.size();
+  work_ += validator_.last_work();
+  const bool is_full = converted_size_ >= limits::kJobResultSizeMax || work_ >= kWorkMax;
+  return is_full || results_.size() == batches_.size() ? Step::done : Step::more;
 }
 
 }  // namespace ottla

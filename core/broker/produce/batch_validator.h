@@ -16,17 +16,24 @@
 #include "core/io/job.h"
 #include "core/log/log.h"
 #include "core/model/errors.h"
+#include "core/model/memory_budget.h"
 #include "core/record/batch_builder.h"
 #include "core/record/batch_check.h"
 #include "core/record/decompression_scratch.h"
 
 namespace ottla {
 
+// Of a compressed batch. Whoever reads it may hold it three times: in the codec's window, as a record, and converted.
+constexpr size_t uncompressed_size_max(MemoryBudget memory) {
+  return std::min(limits::kBatchUncompressedSizeMax, memory.of(MemoryShare::jobs) / limits::kUserJobsMax / 3);
+}
+
 struct BatchToValidate {
   Bytes batch;
   TopicLogConfig rules;
   Timestamp now;
   bool zstd_allowed = true;  // not with Produce below version 7
+  size_t uncompressed_size_max = limits::kBatchUncompressedSizeMax;  // see the function of this name
   // Only with rules.schemas (schema_check.h).
   std::shared_ptr<const KnownSchemas> schemas{};
   std::string_view topic{};
@@ -42,6 +49,7 @@ struct BatchValidationError {
   bool too_large_for_event_loop = false;  // not refused: a job has to validate the batch
   SchemaCheck::Findings schemas{};        // if it needs schemas, the batch is not refused either
   bool exceeds_topic_limit = false;       // max.message.bytes
+  bool exceeds_job_memory = false;
 };
 
 class BatchValidator {
@@ -50,13 +58,13 @@ class BatchValidator {
 
   // The batch as it may be appended. The caller adds the guard of its transaction.
   Result<LeaderAppend, BatchValidationError> validate(const BatchToValidate& input, Where where);
-  // Of the last call on the event loop, in units of TurnBudget.
+  // Of the last call, in units of TurnBudget.
   [[nodiscard]] int64_t last_work() const { return static_cast<int64_t>(last_work_); }
 
  private:
   BatchValidationError find_error(const BatchView& batch, const AppendConstraints& rules, BatchError refusal,
                                   Where where);
-  Result<Bytes, BatchValidationError> convert(const BatchView& batch, const TopicLogConfig& rules);
+  Result<Bytes, BatchValidationError> convert(const BatchView& batch, size_t records_size, const TopicLogConfig& rules);
 
   DecompressionScratch scratch_;
   BatchBuilder builder_;
@@ -64,7 +72,8 @@ class BatchValidator {
   size_t last_work_ = 0;
 };
 
-// Validates one batch in each step.
+// Validates one batch in each step. It ends early when it holds much or has worked for long, so that its results are
+// appended, and other users have their turn.
 class BatchValidationJob final : public Job {
  public:
   static constexpr std::string_view kName = "batch validation";
@@ -73,13 +82,16 @@ class BatchValidationJob final : public Job {
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
 
-  // In the order of the batches.
+  // Of the first batches, in their order.
   [[nodiscard]] const std::vector<Result<LeaderAppend, BatchValidationError>>& results() const { return results_; }
+  [[nodiscard]] size_t converted_size() const { return converted_size_; }
 
  private:
   std::vector<BatchToValidate> batches_;
   BatchValidator validator_;
   std::vector<Result<LeaderAppend, BatchValidationError>> results_;
+  size_t converted_size_ = 0;
+  int64_t work_ = 0;
 };
 
 }  // namespace ottla

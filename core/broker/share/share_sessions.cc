@@ -57,9 +57,16 @@ bool ShareSessions::add(ShareSession& session, const ShareTopicPartition& partit
   }
   if (!session.fetched.try_emplace(partition).second) return true;
   // The node's limit exempts small sessions, so that a few large ones cannot lock the others out.
-  const bool is_node_full = ++partition_count_ > limits::kShareSessionsPartitionsMax;
+  const size_t memory_max = context_.services.memory.of(MemoryShare::sessions) / 2;
+  const bool is_node_full = ++partition_count_ > limits::kShareSessionsPartitionsMax || memory_size() > memory_max / 2;
+  if (memory_size() > memory_max) return false;
   return session.fetched.size() + session.forgotten.size() <=
          (is_node_full ? limits::kSmallShareSessionPartitionsMax : limits::kShareSessionPartitionsMax);
+}
+
+size_t ShareSessions::memory_size() const {
+  constexpr size_t kEntrySize = 128;  // in a session's map and in a partition's list of waiters
+  return count() * 2 * sizeof(ShareSession) + partition_count_ * kEntrySize + context_.by_log.size() * 2 * sizeof(SharePartitionLeader);
 }
 
 void ShareSessions::forget(ShareSession& session, const ShareTopicPartition& partition) {

@@ -49,6 +49,8 @@ class ShareSessions {
   bool add(ShareSession& session, const ShareTopicPartition& partition);
   void forget(ShareSession& session, const ShareTopicPartition& partition);
 
+  // With the share-partitions that they use.
+  [[nodiscard]] size_t memory_size() const;
   [[nodiscard]] size_t count() const { return by_member_.size(); }
 
  private:

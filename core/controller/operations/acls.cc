@@ -1,8 +1,10 @@
 // CreateAcls and DeleteAcls. To create an ACL that exists is no error, and changes nothing.
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "core/access/authorizer.h"
+#include "core/base/hash_map.h"
 #include "core/controller/operations/operations.h"
 #include "core/model/limits.h"
 #include "core/wire/records/metadata_security.h"
@@ -49,6 +51,15 @@ wire::AccessControlEntryRecord record_of(const StandardAcl& acl, std::string_vie
   return record;
 }
 
+// Equal for ACLs that differ only in their ids.
+std::string identity_of(const StandardAcl& acl) {
+  std::string identity{static_cast<char>(acl.resource.type), static_cast<char>(acl.resource.pattern),
+                       static_cast<char>(acl.operation), static_cast<char>(acl.permission)};
+  for (const std::string* text : {&acl.resource.name, &acl.principal.type, &acl.principal.name, &acl.host})
+    identity.append(std::to_string(text->size())).append(":").append(*text);
+  return identity;
+}
+
 void fill_result(wire::DeleteAclsResponse::MatchingAcl& result, const StandardAcl& acl, const Operation& operation) {
   result.error_message = wire::null;
   result.resource_type = static_cast<int8_t>(acl.resource.type);
@@ -63,20 +74,21 @@ void fill_result(wire::DeleteAclsResponse::MatchingAcl& result, const StandardAc
 }  // namespace
 
 wire::CreateAclsResponse create_acls(Operation& operation, const wire::CreateAclsRequest& request) {
-  std::vector<StandardAcl> existing = read_acls(operation.image);
+  HashSet<std::string> existing;
+  for (const StandardAcl& acl : read_acls(operation.image)) existing.insert(identity_of(acl));
   const auto results = operation.arena.array<wire::CreateAclsResponse::CreationResult>(request.creations.size());
   for (size_t i = 0; i < results.size(); ++i) {
     StandardAcl acl;
     ApiError error = read(request.creations[i], acl);
-    const bool exists =
-        std::ranges::any_of(existing, [&](const StandardAcl& other) { return other.is_equivalent(acl); });
+    const std::string identity = identity_of(acl);
+    const bool exists = existing.contains(identity);
     if (!error && !exists && existing.size() >= limits::kAclsMax)
       error = {ErrorCode::policy_violation, "There are " + std::to_string(existing.size()) + " ACLs already."};
     error.write_to(results[i], operation);
     if (error || exists) continue;
     acl.id = Uuid::random(operation.entropy);
     operation.records.add(record_of(acl, acl.principal.text()));
-    existing.push_back(std::move(acl));
+    existing.insert(identity);
   }
   wire::CreateAclsResponse response;
   response.results = results;
@@ -86,19 +98,34 @@ wire::CreateAclsResponse create_acls(Operation& operation, const wire::CreateAcl
 wire::DeleteAclsResponse delete_acls(Operation& operation, const wire::DeleteAclsRequest& request) {
   using Response = wire::DeleteAclsResponse;
   const std::vector<StandardAcl> existing = read_acls(operation.image);
+  std::vector<const StandardAcl*> all;
+  std::map<std::string_view, std::vector<const StandardAcl*>> by_name;
+  for (const StandardAcl& acl : existing) by_name[acl.resource.name].push_back(all.emplace_back(&acl));
+  size_t work = 0;
   std::set<Uuid> removed;  // two filters may select the same ACL
   const auto results = operation.arena.array<Response::FilterResult>(request.filters.size());
   for (size_t i = 0; i < results.size(); ++i) {
     results[i].error_message = wire::null;
+    if (work > limits::kAclFilterWorkMax) {
+      results[i].error_code = static_cast<int16_t>(ErrorCode::policy_violation);
+      results[i].error_message = "Too many filters; send this one again.";
+      continue;
+    }
+    const auto& name = request.filters[i].resource_name_filter;
+    const bool is_exact = name && request.filters[i].pattern_type_filter != static_cast<int8_t>(PatternType::match);
     const StandardAclFilter filter = read_filter(request.filters[i]);
     std::vector<const StandardAcl*> matching;
-    for (const StandardAcl& acl : existing) {
-      if (filter.matches(acl)) matching.push_back(&acl);
+    for (const StandardAcl* acl : is_exact ? by_name[name->view()] : all) {
+      ++work;
+      if (filter.matches(*acl)) matching.push_back(acl);
     }
     const auto result = operation.arena.array<Response::MatchingAcl>(matching.size());
     for (size_t k = 0; k < result.size(); ++k) {
       fill_result(result[k], *matching[k], operation);
-      if (!removed.insert(matching[k]->id).second) continue;
+      if (!removed.insert(matching[k]->id).second) {
+        work += 100;
+        continue;
+      }
       wire::RemoveAccessControlEntryRecord record;
       record.id = matching[k]->id;
       operation.records.add(record);

@@ -42,8 +42,11 @@ class Election {
  public:
   Election(Operation& operation, int8_t type) : operation_(operation), live_(live_brokers(operation)), type_(type) {}
 
-  void one(std::string_view name, int32_t index) {
-    add_result(name, index, elect(operation_, live_, operation_.image.find_topic(name), index, type_));
+  void some(std::string_view name, wire::Array<int32_t> indexes) {
+    if (indexes.empty()) return;
+    const TopicImage* topic = operation_.image.find_topic(name);
+    std::vector<PartitionResult>& results = results_[std::string(name)];
+    for (const int32_t index : indexes) add_result(results, index, elect(operation_, live_, topic, index, type_));
   }
 
   // Partitions that need no election are left out of the response.
@@ -60,16 +63,16 @@ class Election {
     };
     if (!walk_partitions(operation_, wants, visit)) return;
     for (const auto& [topic, index, error] : done) {
-      add_result(topic, index, error == ErrorCode::none ? ApiError() : not_available(type_));
+      add_result(results_[topic], index, error == ErrorCode::none ? ApiError() : not_available(type_));
     }
   }
 
-  void add_result(std::string_view name, int32_t index, const ApiError& error) {
+  void add_result(std::vector<PartitionResult>& results, int32_t index, const ApiError& error) {
     operation_.look_count += Operation::kLooksPerWork / 4;
     PartitionResult result;
     result.partition_id = index;
     error.write_to(result, operation_);
-    results_[std::string(name)].push_back(result);
+    results.push_back(result);
   }
 
   wire::Array<ElectionResult> results() {
@@ -101,9 +104,7 @@ wire::ElectLeadersResponse elect_leaders(Operation& operation, const wire::Elect
   }
   Election election(operation, request.election_type);
   if (request.topic_partitions) {
-    for (const auto& topic : *request.topic_partitions) {
-      for (const int32_t index : topic.partitions) election.one(topic.topic, index);
-    }
+    for (const auto& topic : *request.topic_partitions) election.some(topic.topic, topic.partitions);
   } else {
     election.all();
   }

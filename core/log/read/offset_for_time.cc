@@ -79,7 +79,7 @@ Job::Step OffsetForTime::search_chunk(const Part& part) {
   BytesView rest = buffer_.view().from(static_cast<size_t>(position_ - chunk->start));
   while (!rest.empty()) {
     size_t size = 0;
-    if (search_batch(rest, size)) return Step::done;
+    if (is_cancelled() || search_batch(rest, size)) return Step::done;
     rest = rest.from(size);
   }
   position_ = chunk->end;

@@ -9,7 +9,7 @@ namespace ottla {
 void UnsyncedBatches::push(const std::array<uint8_t, batch_format::kHeaderSize>& header, Bytes body,
                            Offset base_offset) {
   const size_t added = header.size() + body.size();
-  if (size_ + added > limits::kUnsyncedRetainedMax) {
+  if (size() + added > limits::kUnsyncedRetainedMax) {
     // A partial suffix is useless. (The batch is whole below the durable end once its base is.)
     return forget(base_offset + 1);
   }
@@ -24,12 +24,12 @@ void UnsyncedBatches::push(const std::array<uint8_t, batch_format::kHeaderSize>&
   batch.body = std::move(body);
   batch.base_offset = base_offset;
   ++count_;
-  size_ += added;
+  memory_.charge(added);
 }
 
 void UnsyncedBatches::release(Offset durable_end) {
   while (count_ > 0 && ring_[first_].base_offset < durable_end) {
-    size_ -= batch_format::kHeaderSize + ring_[first_].body.size();
+    memory_.release(batch_format::kHeaderSize + ring_[first_].body.size());
     ring_[first_].body = Bytes();
     first_ = (first_ + 1) % ring_.size();
     --count_;
@@ -41,7 +41,7 @@ void UnsyncedBatches::clear() {
   ring_ = decltype(ring_)();
   first_ = 0;
   count_ = 0;
-  size_ = 0;
+  memory_.set(0);
   missing_end_.reset();
 }
 

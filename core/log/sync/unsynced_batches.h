@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/base/bytes.h"
+#include "core/base/memory_account.h"
 #include "core/model/ids.h"
 #include "core/record/batch_format.h"
 
@@ -22,6 +23,8 @@ struct UnsyncedBatch {
 
 class UnsyncedBatches {
  public:
+  // The account outlives this object.
+  void charge_to(MemoryAccount& account) { memory_.set_parent(&account); }
   void push(const std::array<uint8_t, batch_format::kHeaderSize>& header, Bytes body, Offset base_offset);
   // Drops the batches below `durable_end`.
   void release(Offset durable_end);
@@ -41,16 +44,16 @@ class UnsyncedBatches {
   std::vector<UnsyncedBatch> take();
 
   // False when a batch between the durable end and the log end is missing here: there was more than
-  // limits::kUnsyncedRetainedMax.
+  // limits::kUnsyncedRetainedMax, or than LogHost::unsynced_size_max in all logs.
   [[nodiscard]] bool complete() const { return !missing_end_.has_value(); }
   [[nodiscard]] size_t count() const { return count_; }
-  [[nodiscard]] size_t size() const { return size_; }
+  [[nodiscard]] size_t size() const { return memory_.size(); }
 
  private:
   std::vector<UnsyncedBatch> ring_;
   size_t first_ = 0;
   size_t count_ = 0;
-  size_t size_ = 0;
+  MemoryAccount memory_;
   std::optional<Offset> missing_end_;
 };
 

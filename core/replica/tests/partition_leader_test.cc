@@ -79,8 +79,8 @@ class PartitionLeaderTest : public testing::Test {
   Offset high_watermark_;
   bool persisted_ = false;
   bool reported_on_disk_ = false;  // by its last request
-  size_t tails_size_ = 0;
-  PartitionLeader leader_{BrokerId(1), TopicId(), PartitionIndex(0), tails_size_};
+  LeaderTail::Memory tails_;
+  PartitionLeader leader_{BrokerId(1), TopicId(), PartitionIndex(0), tails_};
 };
 
 TEST_F(PartitionLeaderTest, waits_for_all_that_are_in_sync) {

@@ -304,12 +304,12 @@ TEST_F(ReplicationTrafficTest, reads_what_exceeds_the_tails_from_the_log_and_fre
 }
 
 TEST(LeaderTail, serves_whole_batches_from_any_of_its_batches_and_never_across_a_gap) {
-  size_t size_of_all = 0;
+  LeaderTail::Memory tails;
   const LeaderAppend two{.batch = batch_of({"a", "b"}, {}, Timestamp::from_ms(1)), .epoch = LeaderEpoch(1)};
   const size_t size = two.batch.size();
   const auto at = [](int64_t first) { return AppendedBatch{Offset(first), Offset(first + 1)}; };
   {
-    LeaderTail tail(size_of_all);
+    LeaderTail tail(tails);
     tail.add(std::vector{two, two, two}, std::vector{at(0), at(2), at(4)});
     tail.add(std::vector{two}, std::vector{at(6)});
     tail.add(std::vector{two}, std::vector{at(10)});
@@ -330,7 +330,7 @@ TEST(LeaderTail, serves_whole_batches_from_any_of_its_batches_and_never_across_a
     EXPECT_EQ(end_from(4, size), -1);
     EXPECT_EQ(end_from(6, size), 8);
   }
-  EXPECT_EQ(size_of_all, 0U);
+  EXPECT_EQ(tails.size, 0U);
 }
 
 TEST_F(ReplicationTrafficTest, limits_the_rate_for_catching_up_but_not_for_the_isr) {

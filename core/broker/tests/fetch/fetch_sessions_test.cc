@@ -66,6 +66,32 @@ TEST(SessionCache, makes_room_for_partitions_by_dropping_unused_sessions) {
   EXPECT_EQ(sessions.count(), 50U);
 }
 
+TEST(SessionCache, keeps_no_long_names_and_counts_the_slots_that_were_freed) {
+  Purgatory parking;
+  sim::SeededEntropy entropy(1);
+  sim::SimLog log;
+  FetchSessions sessions(1000, parking, entropy, log, 600'000);
+  std::vector<FetchPartition> items(1000);
+  for (size_t at = 0; at < items.size(); ++at) items[at].index = static_cast<int32_t>(at);
+  FetchSession* first = sessions.create(items, false, Instant());
+  ASSERT_NE(first, nullptr);
+  for (const FetchPartition& item : items) sessions.forget(*first, {{}, {}, item.index});
+  EXPECT_EQ(sessions.create(items, false, Instant()), nullptr);
+  sessions.remove(first->id);
+  const std::string name(limits::kTopicNameSizeMax + 1, 'x');
+  items.back().name = name;
+  EXPECT_EQ(sessions.create(items, false, Instant()), nullptr);
+  EXPECT_EQ(sessions.memory_size(), 0U);
+}
+
+TEST_F(Sessions, end_when_they_get_many_partitions_that_do_not_exist) {
+  const int32_t id = begin();
+  std::vector<std::pair<int32_t, int64_t>> missing;
+  for (int32_t index = 3; missing.size() <= limits::kFetchSessionMissingMax; ++index) missing.emplace_back(index, 0);
+  EXPECT_EQ(next(id, 1, missing).session_id, 0);
+  EXPECT_EQ(next(id, 2).error_code, code(ErrorCode::fetch_session_id_not_found));
+}
+
 TEST_F(Sessions, repeat_the_records_of_a_partition_that_was_named_twice) {
   produce("a");
   MultiPartitionFetch twice("t", {{0, 1}, {0, 0}});
