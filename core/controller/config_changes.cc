@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "core/access/dead_letter_owner.h"
 #include "core/controller/partition_change.h"
 #include "core/model/quoted.h"
 #include "core/model/settings_handles.h"
@@ -256,6 +257,41 @@ ApiError check_changes(const Operation& operation, const ConfigResource& resourc
       return {refusal_code(resource, name, *value), refusal_message(scope, name, *value, set.error().text)};
   }
   return check_consistency(resource, values, changes);
+}
+
+ApiError authorize_dead_letters(Operation& operation, const ConfigResource& resource, ConfigChanges& changes) {
+  if (resource.type != ConfigResource::Type::group) return {};
+  const std::string principal(dead_letter_owner::kPrincipal);
+  const std::string host(dead_letter_owner::kHost);
+  changes.erase(principal);
+  changes.erase(host);
+  const auto dead_letters_with = [&](const ConfigChanges& changed) {
+    SettingValues values(SettingScope::group, operation.node.profile(), &operation.node);
+    if (const ConfigMap* existing = operation.image.configs(resource)) {
+      for (const auto& [name, value] : *existing) {
+        if (!changed.contains(name)) (void)values.set(name, value, ConfigSource::dynamic_group).ok();
+      }
+    }
+    for (const auto& [name, value] : changed) {
+      if (value) (void)values.set(name, *value, ConfigSource::dynamic_group).ok();
+    }
+    return std::pair(std::string(values.find(settings::kDeadLetterTopicName).value_or("")),
+                     values.get(settings::kDeadLetterCopyRecord));
+  };
+  const auto [old_topic, copied] = dead_letters_with({});
+  const auto [topic, copies] = dead_letters_with(changes);
+  if (topic == old_topic && (copied || !copies)) return {};
+  changes[principal] = changes[host] = std::nullopt;
+  if (topic.empty() || operation.authorizer == nullptr) return {};
+  if (!operation.authorize(AclOperation::read, ResourceType::group, resource.name))
+    return {ErrorCode::group_authorization_failed,
+            "Group authorization failed. Dead letters need permission to READ the group."};
+  if (!operation.authorize(AclOperation::write, ResourceType::topic, topic))
+    return {ErrorCode::topic_authorization_failed,
+            "Topic authorization failed. Dead letters need permission to WRITE to " + topic + "."};
+  changes[principal] = operation.client->principal.text();
+  changes[host] = operation.client->client_host;
+  return {};
 }
 
 void add_changes(Operation& operation, const ConfigResource& resource, const ConfigChanges& changes) {

@@ -21,6 +21,10 @@ ApiError check_resource(const MetadataImage& image, int8_t type, std::string_vie
 // Checks the resource's settings as they would be after `changes`.
 ApiError check_changes(const Operation& operation, const ConfigResource& resource, const ConfigChanges& changes);
 
+// Brokers write dead letters in the name of the client that has named their topic, or has turned copies on. Checks its
+// permissions if the valid `changes` do either, and adds its identity to them (core/access/dead_letter_owner.h).
+ApiError authorize_dead_letters(Operation& operation, const ConfigResource& resource, ConfigChanges& changes);
+
 // Adds a record for each setting that really changes.
 void add_changes(Operation& operation, const ConfigResource& resource, const ConfigChanges& changes);
 

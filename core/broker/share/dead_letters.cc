@@ -2,8 +2,11 @@
 
 #include <algorithm>
 
+#include "core/access/authorizer.h"
+#include "core/access/dead_letter_owner.h"
 #include "core/broker/topic_log_config.h"
 #include "core/metadata/features.h"
+#include "core/model/limit_report.h"
 #include "core/model/settings_handles.h"
 
 namespace ottla {
@@ -31,17 +34,38 @@ Result<const TopicImage*, std::string> find_dead_letter_topic(const Services& se
   return topic;
 }
 
-Result<void, ReadStop> read_dead_records(const DeadLetterSource& source, DeadLetterJob::Input& input) {
+// Dead letters that were turned on while no ACLs were enforced have no owner.
+Result<void, std::string> authorize_dead_letter_copies(const Services& services, const DeadLetterSource& source) {
+  const ConfigMap* configs = services.image->configs(ConfigResource::Type::group, source.group);
+  if (services.authorizer == nullptr || configs == nullptr) return {};
+  const auto name = configs->find(dead_letter_owner::kPrincipal);
+  const auto host = configs->find(dead_letter_owner::kHost);
+  if (name == configs->end() || host == configs->end()) return {};
+  const std::optional<Principal> owner = Principal::parse(name->second);
+  const std::string& topic = source.log.partition().topic;
+  if (owner &&
+      services.authorizer->authorize({*owner, host->second}, AclOperation::read, ResourceType::topic, topic).allowed)
+    return {};
+  return Failure(name->second + " has turned on the dead letters, and needs READ on the topic " + topic);
+}
+
+std::string source_too_large(const DeadLetterJob::Input& input) {
+  return "a batch of " + input.source.text() + " needs a larger ottla.memory.budget.bytes";
+}
+
+// False: the first batch is too large.
+Result<bool, ReadStop> read_dead_records(const DeadLetterSource& source, DeadLetterJob::Input& input) {
   input.bare_end = source.log.log_start();
-  if (input.due.front().first < input.bare_end) return {};
+  if (input.due.front().first < input.bare_end) return true;
   OTTLA_TRY(const LogRead read, source.reader.read(source.log, input.due.front().first, kDeadLettersSize));
   input.bare_end = read.first_base;
-  if (read.records.size == 0) return {};
+  if (read.records.size == 0) return true;
+  if (static_cast<size_t>(read.records.size) > input.source_size_max) return false;
   BytesBuffer stored;
   const auto copied = source.reader.copy(read.records, stored);
   if (!copied.ok()) return Failure(source.reader.on_error(source.log, copied.error()));
   input.stored = stored.freeze();
-  return {};
+  return true;
 }
 
 }  // namespace
@@ -51,11 +75,14 @@ Result<std::unique_ptr<DeadLetterJob>, std::string> DeadLetterJob::prepare(const
                                                                            std::vector<UnfinishedRange> due) {
   OTTLA_TRY(const TopicImage* topic, find_dead_letter_topic(services, source));
   const TopicPartition& origin = source.log.partition();
+  // The job holds the stored batch, the codec's window, a record and its letter.
+  const size_t source_size_max = services.memory.of(MemoryShare::jobs) / limits::kUserJobsMax / 4;
   Input input{.group = std::string(source.group),
               .source = origin,
               .topic = topic->id,
               .partition = PartitionIndex(origin.partition.value() % static_cast<int32_t>(topic->partitions.size())),
               .batch_size_max = std::min(services.topic_log_config(*topic).batch_size_max, limits::kBatchSizeMax),
+              .source_size_max = std::min(source_size_max, limits::kBatchUncompressedSizeMax),
               .now = services.wall,
               .due = std::move(due),
               .bare_end = source.log.log_end(),
@@ -65,9 +92,15 @@ Result<std::unique_ptr<DeadLetterJob>, std::string> DeadLetterJob::prepare(const
     return Failure("the topic " + source.settings.dead_letter_topic + " has a partition without a leader");
   }
   if (source.settings.copies_dead_records) {
+    if (const auto allowed = authorize_dead_letter_copies(services, source); !allowed.ok())
+      return Failure(allowed.error());
     const auto read = read_dead_records(source, input);
     if (!read.ok() && read.error() == ReadStop::cold) return std::unique_ptr<DeadLetterJob>();
     if (!read.ok()) return Failure("the records cannot be read from " + origin.text());
+    if (!*read) {
+      report_limit(*services.sink, Limit::job_memory, source.group);
+      return Failure(source_too_large(input));
+    }
   }
   return std::make_unique<DeadLetterJob>(std::move(input));
 }
@@ -92,6 +125,7 @@ Job::Step DeadLetterJob::step() {
 }
 
 std::string DeadLetterJob::problem(const std::string& topic) const {
+  if (is_source_too_large_) return source_too_large(input_);
   if (due_.empty()) return "the topic " + topic + " needs a larger max.message.bytes";
   return "a batch of " + input_.source.text() + " is damaged";
 }
@@ -102,10 +136,11 @@ void DeadLetterJob::add_bare(Offset end) {
 
 // A record that compaction has removed gets a bare letter.
 bool DeadLetterJob::add_copies(const BatchView& source) {
-  RecordIterator records(source, scratch_);
+  RecordIterator records(source, scratch_, input_.source_size_max);
   for (RecordView record; wants_below(source.next_offset());) {
     const auto more = records.next(record);
-    if (!more.ok()) return false;
+    if (!more.ok()) is_source_too_large_ = more.error().kind == BatchErrorKind::uncompressed_too_large;
+    if (!more.ok() || is_cancelled()) return false;
     add_bare(*more ? record.offset() : source.next_offset());
     if (*more && wants_below(record.offset() + 1)) add({input_.now, record.key(), record.value()}, record.headers());
   }
@@ -126,9 +161,16 @@ void DeadLetterJob::add(RecordToAppend letter, HeadersView of_record) {
   const std::string partition = std::to_string(input_.source.partition.value());
   const std::string offset = std::to_string(next_.value());
   const std::string count = std::to_string(due_.front().delivery_count);
+  constexpr size_t kOwnHeaderCount = 6;
+  const size_t header_count = static_cast<size_t>(of_record.count()) + kOwnHeaderCount;
+  if (header_count * sizeof(HeaderView) > input_.source_size_max) {
+    is_source_too_large_ = true;
+    due_ = {};
+    return;
+  }
   std::vector<HeaderView> headers;
+  headers.reserve(header_count);
   for (const HeaderView& own : of_record) {
-    if (2 * headers.size() > input_.batch_size_max) break;  // a header takes two bytes, so the letter does not fit
     // The record may be a dead letter itself.
     if (!own.key.text().starts_with(kDeadLetterHeaderPrefix)) headers.push_back(own);
   }

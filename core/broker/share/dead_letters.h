@@ -1,5 +1,6 @@
 // Builds the dead letters of a share-partition (KIP-1191): a record for each one that was rejected or has run out of
-// attempts. The broker writes them without asking ACLs, so their topic must have opted in.
+// attempts. Their topic must have opted in, and the client that has named it needs permissions
+// (core/access/dead_letter_owner.h).
 #pragma once
 
 #include <map>
@@ -41,6 +42,7 @@ class DeadLetterJob final : public Job {
     TopicId topic;
     PartitionIndex partition;
     size_t batch_size_max;
+    size_t source_size_max;  // of a batch that is copied from, stored and uncompressed
     Timestamp now;
     std::vector<UnfinishedRange> due;
     Offset bare_end;  // the records below it get no key and no value
@@ -60,6 +62,7 @@ class DeadLetterJob final : public Job {
   [[nodiscard]] const Bytes& batch() const { return batch_; }
   // The records that have a letter in the batch.
   [[nodiscard]] const std::vector<UnfinishedRange>& offsets() const { return offsets_; }
+  [[nodiscard]] bool is_source_too_large() const { return is_source_too_large_; }
   // Explains why the batch has no letters.
   [[nodiscard]] std::string problem(const std::string& topic) const;
 
@@ -75,6 +78,7 @@ class DeadLetterJob final : public Job {
   std::span<const UnfinishedRange> due_;  // empty when the batch is full
   Offset next_;                           // in the first of them
   BytesView unread_;
+  bool is_source_too_large_ = false;
   DecompressionScratch scratch_;
   BatchBuilder builder_;
   BytesBuffer bytes_;

@@ -7,6 +7,7 @@
 #include "core/broker/partition_access.h"
 #include "core/broker/peers/share_router.h"
 #include "core/log/read/offset_for_time.h"
+#include "core/model/limit_report.h"
 #include "core/share/truncation.h"
 
 namespace ottla {
@@ -343,7 +344,11 @@ void SharePartitionLeader::prepare_dead_letters(Log& log) {
       DeadLetterJob::prepare(context_.services, {key_.group, settings_, log, dead_letter_reader_, reasons_}, due);
   if (!job.ok()) return report_dead_letter_problem(job.error());
   if (*job == nullptr) return;
-  context_.budget.spend(8 + static_cast<int64_t>(job.value()->input().stored.size() / 4096));
+  const DeadLetterJob::Input& input = job.value()->input();
+  context_.budget.spend(8 + static_cast<int64_t>(input.stored.size() / 4096));
+  // The larger the batches, the fewer wait in memory.
+  if (input.stored.size() * context_.dead_letter_write_count > input.source_size_max)
+    return poll_at(now() + kWaitForOthers);
   next_dead_letters_ = Instant::never();
   auto wait = std::make_unique<ShareJobWait<DeadLetterJob>>(
       counted([this](const DeadLetterJob& letters) { send_dead_letters(letters); }));
@@ -354,6 +359,7 @@ void SharePartitionLeader::prepare_dead_letters(Log& log) {
 }
 
 void SharePartitionLeader::send_dead_letters(const DeadLetterJob& letters) {
+  if (letters.is_source_too_large()) report_limit(*context_.services.sink, Limit::job_memory, key_.group);
   if (letters.offsets().empty()) return report_dead_letter_problem(letters.problem(settings_.dead_letter_topic));
   auto on_written = counted([this, offsets = letters.offsets()](ErrorCode error) {
     if (error != ErrorCode::none) {

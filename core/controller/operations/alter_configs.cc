@@ -34,6 +34,7 @@ ApiError replace_configs(Operation& operation, const AlterResource& requested) {
     }
   }
   if (ApiError error = check_changes(operation, resource, changes)) return error;
+  if (ApiError error = authorize_dead_letters(operation, resource, changes)) return error;
   add_changes(operation, resource, changes);
   return {};
 }

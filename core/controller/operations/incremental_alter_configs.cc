@@ -79,6 +79,7 @@ ApiError alter_incrementally(Operation& operation, const IncrementalResource& re
     changes.emplace(std::string(config.name.view()), std::move(value));
   }
   if (ApiError error = check_changes(operation, resource, changes)) return error;
+  if (ApiError error = authorize_dead_letters(operation, resource, changes)) return error;
   add_changes(operation, resource, changes);
   return {};
 }

@@ -1,13 +1,19 @@
 #include <gtest/gtest.h>
 
+#include "core/access/dead_letter_owner.h"
+#include "core/base/tests/alloc_count_testing.h"
 #include "core/broker/tests/share/share_testing.h"
+#include "core/model/resource_pattern.h"
+#include "core/wire/messages/30_create_acls.h"
+#include "core/wire/messages/33_alter_configs.h"
+#include "core/wire/messages/44_incremental_alter_configs.h"
 
 namespace ottla::share_test {
 namespace {
 
 class DeadLetterTest : public testing::Test {
  protected:
-  DeadLetterTest() {
+  explicit DeadLetterTest(BrokerHost::Settings node = {}) : host(std::move(node)) {
     host.configure({{kTopicSetting, "dlq.a"}, {"errors.deadletterqueue.copy.record.enable", "true"}});
   }
 
@@ -110,6 +116,92 @@ TEST_F(DeadLetterTest, a_letter_needs_no_consumer_after_a_failed_save) {
   host.pass(Duration::from_s(1));
   EXPECT_EQ(letters(), std::vector{"0 key0=value" + headers(0)});
   EXPECT_EQ(host.metric("partitions"), 0);
+}
+
+TEST_F(DeadLetterTest, a_batch_that_expands_beyond_the_memory_of_a_job_waits) {
+  host.append({.value = std::string(20 << 20, 'v'), .compression = CompressionType::gzip});
+  ann.fetch(1);
+  ann.acknowledge({{0, 0, {kReject}}});
+  host.stop();
+  host.memory = MemoryBudget(MemoryBudget::kSizeMin);
+  host.start_again();
+  ShareMember(host, "bob").fetch(1);
+  const AllocCount count;
+  create_topic("dlq.a");
+  host.pass(Duration::from_s(2));
+  EXPECT_LT(count.peak_size(), 8 << 20);
+  EXPECT_EQ(host.progress().ottla_dead_letter_problem.view(),
+            "a batch of a-0 needs a larger ottla.memory.budget.bytes");
+}
+
+class DeadLetterAclTest : public DeadLetterTest {
+ protected:
+  DeadLetterAclTest()
+      : DeadLetterTest({{"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
+                        {"super.users", "User:ANONYMOUS"}}) {
+    allow(AclOperation::alter_configs, ResourceType::group, "g");
+  }
+
+  void allow(AclOperation operation, ResourceType type, std::string_view name) {
+    wire::CreateAclsRequest::Creation acl;
+    acl.resource_type = static_cast<int8_t>(type);
+    acl.resource_name = name;
+    acl.principal = "User:eve";
+    acl.host = "127.0.0.1";
+    acl.operation = static_cast<int8_t>(operation);
+    acl.permission_type = static_cast<int8_t>(AclPermission::allow);
+    host.call_and_wait<wire::CreateAclsResponse>(wire::CreateAclsRequest{std::span(&acl, 1)}, 3);
+  }
+  ErrorCode alter(std::string_view name, const char* value, int8_t operation = 0) {
+    using Request = wire::IncrementalAlterConfigsRequest;
+    const Request::Config config{name, operation, value};
+    const Request::Resource group{32, "g", std::span(&config, 1)};
+    return error_from_wire(host.call<wire::IncrementalAlterConfigsResponse>(eve, Request{std::span(&group, 1)}, 1)
+                               .responses[0]
+                               .error_code);
+  }
+  ErrorCode replace_all(const char* topic) {
+    using Request = wire::AlterConfigsRequest;
+    const Request::Config config{kTopicSetting, topic};
+    const Request::Resource group{32, "g", std::span(&config, 1)};
+    return error_from_wire(
+        host.call<wire::AlterConfigsResponse>(eve, Request{std::span(&group, 1)}, 2).responses[0].error_code);
+  }
+
+  ConnectionId eve = host.connect(ListenerId(0), {"User", "eve"});
+};
+
+TEST_F(DeadLetterAclTest, turning_them_on_needs_read_on_the_group_and_write_on_the_topic) {
+  EXPECT_EQ(alter(kTopicSetting, "dlq.eve"), ErrorCode::group_authorization_failed);
+  EXPECT_EQ(replace_all("dlq.eve"), ErrorCode::group_authorization_failed);
+  EXPECT_EQ(alter(kTopicSetting, "dlq.eve", 2), ErrorCode::invalid_config) << "it is not a list";
+  EXPECT_EQ(replace_all("dlq.a"), ErrorCode::none) << "the topic stays, and copies end";
+  allow(AclOperation::read, ResourceType::group, "g");
+  EXPECT_EQ(alter(kTopicSetting, "dlq.eve"), ErrorCode::topic_authorization_failed);
+  EXPECT_EQ(alter("errors.deadletterqueue.copy.record.enable", "TRUE"), ErrorCode::topic_authorization_failed);
+  allow(AclOperation::write, ResourceType::topic, "dlq.eve");
+  EXPECT_EQ(replace_all("dlq.eve"), ErrorCode::none);
+  EXPECT_EQ(alter(kTopicSetting, "", 1), ErrorCode::none);
+  EXPECT_EQ(host.broker().image()->configs(ConfigResource::Type::group, "g"), nullptr);
+}
+
+TEST_F(DeadLetterAclTest, records_are_copied_only_if_the_owner_may_read_them) {
+  create_topic("dlq.eve");
+  allow(AclOperation::read, ResourceType::group, "g");
+  allow(AclOperation::write, ResourceType::topic, "dlq.eve");
+  ASSERT_EQ(alter(kTopicSetting, "dlq.eve"), ErrorCode::none);
+  EXPECT_EQ(alter(dead_letter_owner::kPrincipal, "User:ANONYMOUS"), ErrorCode::invalid_config);
+  EXPECT_EQ(alter(dead_letter_owner::kPrincipal, "", 1), ErrorCode::none);
+  host.append();
+  ann.fetch(1);
+  ann.acknowledge({{0, 0, {kReject}}});
+  host.pass(Duration::from_s(2));
+  EXPECT_EQ(host.fetch("dlq.eve", false).high_watermark, 0) << "eve got a record";
+  EXPECT_EQ(host.progress().ottla_dead_letter_problem.view(),
+            "User:eve has turned on the dead letters, and needs READ on the topic a");
+  allow(AclOperation::read, ResourceType::topic, "a");
+  host.pass(Duration::from_s(2));
+  EXPECT_EQ(host.fetch("dlq.eve", false).high_watermark, 1);
 }
 
 }  // namespace
