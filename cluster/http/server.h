@@ -32,6 +32,8 @@ struct HttpRoute {
   bool (*shows_authentication)(int32_t status) = [](int32_t status) {
     return status < 500 && status != 401 && status != 429;
   };
+  // The connection of a call has closed, so its work may end. The route must still respond, and may do so from here.
+  std::function<void(HttpCallId)> cancel = nullptr;
 };
 
 class HttpServer final : public ProtocolHandler {

@@ -28,6 +28,7 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
   void queue_registry_request(HttpCallId id, HttpRequest request, const ClientAddress& address) {
     registry_requests_.push_back({id, std::move(request), address});
   }
+  void queue_abandoned_request(HttpCallId id) { abandoned_requests_.push_back(id); }
   void on_http_response(std::function<void(HttpCallId, HttpResponse)> callback) {
     on_http_response_ = std::move(callback);
   }
@@ -79,6 +80,8 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
     for (QueuedRequest& each : registry_requests_)
       broker_.registry_request(each.id, std::move(each.request), kFirstClientListener, each.address);
     registry_requests_.clear();
+    for (const HttpCallId id : abandoned_requests_) broker_.registry_request_abandoned(id);
+    abandoned_requests_.clear();
     broker_.take_effects(effects);
     for (auto& [id, response] : effects.http_responses) on_http_response_(id, std::move(response));
   }
@@ -97,6 +100,7 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
   ForeignNodeCallback on_foreign_node_;
   DelayedSyncs delayed_syncs_;
   std::vector<QueuedRequest> registry_requests_;
+  std::vector<HttpCallId> abandoned_requests_;
   std::function<void(HttpCallId, HttpResponse)> on_http_response_;
 };
 

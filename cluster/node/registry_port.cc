@@ -75,7 +75,8 @@ Result<RegistryAddress, StartError> RegistryPort::open() {
   HttpRoute route{.path = "",
                   .handle = [this](HttpCallId id, HttpRequest request,
                                    const ClientAddress& address) { handle(id, std::move(request), address); },
-                  .error = registry::error_response};
+                  .error = registry::error_response,
+                  .cancel = [this](HttpCallId id) { cancel(id); }};
   // The nodes of one loop give their parts to the one port.
   const size_t sharing_count = options_.links == nullptr ? 1 : options_.nodes_in_process;
   HttpServer::Options server{.routes = {std::move(route)},
@@ -118,6 +119,17 @@ void RegistryPort::handle(HttpCallId id, HttpRequest request, const ClientAddres
   calls_.emplace(id.value(), member->handler);
   member->handler->queue_registry_request(id, std::move(request), address);
   member->host->request_turn();
+}
+
+void RegistryPort::cancel(HttpCallId id) {
+  const auto call = calls_.extract(id.value());
+  if (call.empty()) return;
+  for (const Member& member : members_) {
+    if (member.handler != call.mapped()) continue;
+    member.handler->queue_abandoned_request(id);
+    member.host->request_turn();
+  }
+  port_->server.respond(id, registry::error_response(kOutcomeUnknown, "The connection has closed."));
 }
 
 }  // namespace ottla

@@ -51,6 +51,7 @@ class RegistryPort {
     Host* host;
   };
   void handle(HttpCallId id, HttpRequest request, const ClientAddress& address);
+  void cancel(HttpCallId id);
 
   Loop& loop_;
   const NodeOptions options_;

@@ -5,13 +5,16 @@
 #include "cluster/schema/codec.h"
 
 namespace ottla::avro {
-Result<CodecPtr, std::string> parse(std::string_view text, std::span<const ResolvedReference> references);
+Result<CodecPtr, std::string> parse(std::string_view text, std::span<const ResolvedReference> references,
+                                    SchemaBudget& budget);
 }
 
 namespace ottla::json_schema {
-Result<CodecPtr, std::string> parse(std::string_view text, std::span<const ResolvedReference> references);
+Result<CodecPtr, std::string> parse(std::string_view text, std::span<const ResolvedReference> references,
+                                    SchemaBudget& budget);
 }
 
 namespace ottla::protobuf {
-Result<CodecPtr, std::string> parse(std::string_view text, std::span<const ResolvedReference> references);
+Result<CodecPtr, std::string> parse(std::string_view text, std::span<const ResolvedReference> references,
+                                    SchemaBudget& budget);
 }

@@ -451,7 +451,7 @@ void Broker::completed(JobId id, JobResult result) {
   p.jobs->ended(*result);
   if (result->is_cancelled() && !result->is_throttled()) return;  // a log waits for the end of its reads
   if (p.password_checks->completed(id, *result)) return;
-  if (p.schema_registry != nullptr && p.schema_registry->jobs().completed(id)) return;
+  if (p.schema_registry != nullptr && p.schema_registry->jobs().completed(*result)) return;
   if (p.controller->completed(id, *result)) return;
   for (DiskMonitor& monitor : p.disk_monitors) {
     if (monitor.completed(id, *result, p.now)) return;
@@ -465,6 +465,11 @@ void Broker::registry_request(HttpCallId id, HttpRequest request, ListenerId lis
   OTTLA_ASSERT(parts_->schema_registry != nullptr);
   parts_->woken = true;
   parts_->schema_registry->requests().add(id, std::move(request), listener, address);
+}
+
+void Broker::registry_request_abandoned(HttpCallId id) {
+  parts_->woken = true;
+  parts_->schema_registry->requests().abandon(id);
 }
 
 // --- Other nodes

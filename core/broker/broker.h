@@ -153,6 +153,8 @@ class Broker {
   // --- The schema registry. The host serves HTTP, and chooses the ids. The client must authenticate as those of the
   // listener do. Each request gets one response in the effects within a bounded time, unless the broker is destroyed.
   void registry_request(HttpCallId id, HttpRequest request, ListenerId listener, const ClientAddress& address);
+  // The client has gone. The work for the request ends, and there need be no response. A write may still happen.
+  void registry_request_abandoned(HttpCallId id);
 
   // --- Monitoring
   // Checks that an HTTP client authenticates as those of the listener do, and may describe the cluster. `done` gets the

@@ -21,11 +21,16 @@ std::string references_too_deep() {
 
 }  // namespace
 
-void Finding::run() {
-  is_done = true;
-  if (schema->error || (writer != nullptr && writer->error)) return;
-  const Schema& parsed = *schema->schema;
+size_t Finding::run(Workspace& workspace, SchemaBudget& budget) {
+  texts.clear();
+  const ParsedPtr own = workspace.get(*schema);
+  const ParsedPtr other = writer == nullptr ? own : workspace.get(*writer);
+  if (budget.exceeded()) return 0;
+  if (own->schema == nullptr) return heap_size(schema->error.emplace(own->error));
+  if (other->schema == nullptr) return heap_size(writer->error.emplace(other->error));
+  const Schema& parsed = *own->schema;
   switch (question) {
+    case Question::validity: schema->flaw = parsed.flaw(); break;
     case Question::canonical_text: texts.push_back(parsed.canonical_text()); break;
     case Question::normalized_text: texts.push_back(parsed.normalized_text()); break;
     case Question::serialized_text:
@@ -35,15 +40,17 @@ void Finding::run() {
       texts.emplace_back(sha2(Sha2::sha256, BytesView::of(parsed.meaning())).view().text());
       break;
     case Question::incompatibilities:
-      texts = parsed.incompatibilities(*writer->schema);
+      texts = parsed.incompatibilities(*other->schema, budget);
       texts.resize(std::min(texts.size(), limits::kRegistryMessagesMax));
   }
+  return heap_size(texts);
 }
 
 void Analysis::begin(State& state) {
   state_ = &state;
   visited_.clear();
-  linked_.clear();
+  visits_before_.reset();
+  is_cut_short_ = false;
   asked_.clear();
   total_size_ = inline_size_ = 0;
 }
@@ -58,9 +65,9 @@ ParsePtr Analysis::parse_new(const SchemaContent& content, std::string_view cont
     new_content_ = std::make_shared<const SchemaContent>(content);
   ParsePtr parse = resolve(new_content_, 0, context, 0);
   if (visited_.size() <= limits::kSchemaReferencesMax + 1 && total_size_ <= limits::kSchemaWithReferencesSizeMax) {
+    ask(Question::validity, parse);
     return parse;
   }
-  linked_.clear();
   visited_.clear();
   return failed_parse(new_content_, "it refers to too much; expects at most " +
                                         std::to_string(limits::kSchemaReferencesMax) + " schemas with " +
@@ -78,6 +85,7 @@ ParsePtr Analysis::link(const SchemaContentPtr& content, uint64_t serial, std::s
   total_size_ += content->size();
   Parse linked{.content = content, .serial = serial, .weight = content->text.size()};
   for (const Reference& reference : content->references) {
+    if (!may_visit()) return failed_parse(content, "it has too many references");
     const VersionPtr version = state_->find(qualify(reference.subject, context), reference.version);
     if (version == nullptr || version->content->type != content->type) {
       return failed_parse(content, "the reference " + quoted(reference.name) + " names version " +
@@ -93,13 +101,11 @@ ParsePtr Analysis::link(const SchemaContentPtr& content, uint64_t serial, std::s
   }
   if (linked.depth > limits::kSchemaReferenceDepthMax) return failed_parse(content, references_too_deep());
 
-  const auto fits = [&](const ParsePtr& known) {
-    return known != nullptr && known->content == content && known->references == linked.references;
-  };
   ParsePtr& kept = parses_[serial];
-  if (!fits(kept)) kept = state_->parsed_schemas().find(serial);
-  if (!fits(kept)) kept = std::make_shared<Parse>(std::move(linked));
-  linked_.push_back(kept);
+  if (kept == nullptr || kept->content != content || kept->references != linked.references) {
+    kept = std::make_shared<Parse>(std::move(linked));
+  }
+  kept->cached = state_->environment().cache.find(content);
   return kept;
 }
 
@@ -107,7 +113,6 @@ FindingPtr Analysis::ask(Question question, const ParsePtr& schema, const ParseP
   const auto make = [&](bool is_done) { return std::make_shared<Finding>(Finding{question, schema, writer, is_done}); };
   // Each step makes a failed parse anew, so a finding about it would never be found again.
   if (schema->error || (writer != nullptr && writer->error)) return make(true);
-  total_size_ += schema->content->text.size() + (writer == nullptr ? 0 : writer->content->text.size());
   FindingPtr& finding =
       findings_[{question, schema->serial, writer == nullptr ? std::nullopt : std::optional(writer->serial)}];
   if (finding == nullptr || finding->schema != schema || finding->writer != writer) finding = make(false);
@@ -116,47 +121,51 @@ FindingPtr Analysis::ask(Question question, const ParsePtr& schema, const ParseP
 }
 
 Analysis::Progress Analysis::finish() {
-  if (total_size_ > limits::kRegistryWorkSizeMax) return Progress::too_large;
+  if (asked_.empty()) return Progress::done;
+  Environment& environment = state_->environment();
+  if (budget_ == nullptr) budget_ = std::make_shared<SchemaBudget>(environment.job_size_max);
+  if (budget_->exceeded()) return Progress::over_budget;
   size_t weight = 0;
-  for (const ParsePtr& parse : linked_) weight += parse->is_done() ? 0 : parse->weight;
   for (const FindingPtr& finding : asked_) {
     weight += finding->schema->weight + (finding->writer == nullptr ? 0 : finding->writer->weight);
   }
-  const size_t inline_size_max = state_->parser().is_quick_for_short_texts() ? limits::kRegistryInlineWorkSizeMax : 0;
+  const size_t inline_size_max = environment.parser.is_quick_for_short_texts() ? limits::kRegistryInlineWorkSizeMax : 0;
   if (inline_size_ + weight > inline_size_max) return Progress::needs_work;
   inline_size_ += weight;
-  const std::vector<ParsePtr> linked = linked_;
-  take_work()();
-  for (const ParsePtr& parse : linked) {
-    if (parse->schema != nullptr && parse->content != new_content_) state_->parsed_schemas().add(parse);
-  }
-  return Progress::done;
+  environment.cache.add(take_work()(nullptr));
+  return budget_->exceeded() ? Progress::over_budget : Progress::done;
 }
 
-std::function<void()> Analysis::take_work() {
-  return [parser = &state_->parser(), parses = std::exchange(linked_, {}), findings = std::exchange(asked_, {})] {
-    for (const ParsePtr& parse : parses) {
-      if (!parse->is_done()) parse->run(*parser);
-    }
+Work Analysis::take_work() {
+  return [parser = &state_->environment().parser, budget = budget_,
+          findings = std::exchange(asked_, {})](const std::atomic<bool>* is_cancelled) {
+    budget->watch(is_cancelled);
+    Workspace workspace(*parser, *budget);
     for (const FindingPtr& finding : findings) {
-      if (!finding->is_done) finding->run();
+      if (finding->is_done) continue;
+      finding->is_done =
+          workspace.run(*finding->schema, finding->writer.get(), [&] { return finding->run(workspace, *budget); });
+      if (!finding->is_done) return ParsedList();
     }
+    return workspace.list();
   };
 }
 
-std::function<std::vector<Result<SchemaPtr, std::string>>()> prepare_parsing(State& state, const Versions& versions) {
-  Analysis analysis;
-  analysis.begin(state);
-  std::vector<ParsePtr> parses;
-  for (const VersionPtr& version : versions) parses.push_back(analysis.parse(*version));
-  return [work = analysis.take_work(), parses] {
-    work();
-    std::vector<Result<SchemaPtr, std::string>> results;
-    for (const ParsePtr& parse : parses) {
-      parse->error ? results.emplace_back(Failure(*parse->error)) : results.emplace_back(parse->schema);
-    }
-    return results;
+bool Analysis::may_visit() {
+  if (!visits_before_) visits_before_ = state_->visit_count();
+  is_cut_short_ = static_cast<size_t>(state_->visit_count() - *visits_before_) > limits::kRegistryVisitsMax;
+  return !is_cut_short_;
+}
+
+size_t Analysis::memory_size() const {
+  size_t size = new_content_ == nullptr ? 0 : new_content_->memory_size();
+  const auto size_of = [](const Parse& parse) {
+    return 2 * kMapEntrySize + sizeof parse + heap_size(parse.references) + (parse.error ? parse.error->size() : 0);
   };
+  for (const auto& entry : parses_) size += size_of(*entry.second);
+  for (const auto& entry : visited_) size += entry.second->error ? size_of(*entry.second) : 0;
+  for (const auto& entry : findings_) size += 2 * kMapEntrySize + sizeof(Finding) + heap_size(entry.second->texts);
+  return size;
 }
 
 }  // namespace ottla::registry

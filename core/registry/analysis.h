@@ -14,7 +14,14 @@
 
 namespace ottla::registry {
 
-enum class Question : uint8_t { canonical_text, normalized_text, serialized_text, meaning, incompatibilities };
+enum class Question : uint8_t {
+  validity,
+  canonical_text,
+  normalized_text,
+  serialized_text,
+  meaning,
+  incompatibilities
+};
 
 struct Finding {
   Question question;
@@ -24,7 +31,8 @@ struct Finding {
   // One text, or any number of messages. Empty if a schema is invalid, or has no such text.
   std::vector<std::string> texts{};
 
-  void run();
+  // Returns the size of what it has found.
+  size_t run(Workspace& workspace, SchemaBudget& budget);
 };
 using FindingPtr = std::shared_ptr<Finding>;
 
@@ -33,24 +41,34 @@ class Analysis {
   // Begins a step. The state is used until the step ends.
   void begin(State& state);
 
+  // The version is parsed only for a question about it.
   ParsePtr parse(const Version& version);
   // For a schema that is not stored. It must be the first of its step, because what the step has seen until then counts
   // towards the limits on references.
   ParsePtr parse_new(const SchemaContent& content, std::string_view context);
   FindingPtr ask(Question question, const ParsePtr& schema, const ParsePtr& writer = nullptr);
 
-  enum class Progress : uint8_t { done, needs_work, too_large };
+  enum class Progress : uint8_t { done, needs_work, over_budget };
   // Does what was asked for, if it is little.
   Progress finish();
   // It touches neither the state nor this object.
-  std::function<void()> take_work();
+  Work take_work();
+  // All work of the call shares it. Neither this nor memory_size() may be called while work runs.
+  [[nodiscard]] const SchemaBudget& budget() const { return *budget_; }
+  [[nodiscard]] size_t memory_size() const;
+  // False once the step has visited too many versions. Its results mean nothing then, and is_cut_short() is true.
+  bool may_visit();
+  [[nodiscard]] bool is_cut_short() const { return is_cut_short_; }
   // The size of the texts that finish() has worked on in this step.
   [[nodiscard]] size_t inline_size() const { return inline_size_; }
 
  private:
+  using ParsesBySerial = std::map<uint64_t, ParsePtr>;
+
   ParsePtr resolve(const SchemaContentPtr& content, uint64_t serial, std::string_view context, size_t depth);
   ParsePtr link(const SchemaContentPtr& content, uint64_t serial, std::string_view context, size_t depth);
 
+  std::shared_ptr<SchemaBudget> budget_;  // null before the first work
   SchemaContentPtr new_content_;
   // An entry may come from another state, whose serials mean other contents. So each is checked before it is used.
   ParsesBySerial parses_;
@@ -58,15 +76,12 @@ class Analysis {
 
   // --- Of this step
   State* state_ = nullptr;
-  ParsesBySerial visited_;        // null while its references are resolved
-  std::vector<ParsePtr> linked_;  // each is after its references. The cache gets them when they are done
+  ParsesBySerial visited_;                // null while its references are resolved
+  std::optional<int64_t> visits_before_;  // from the first reference on
+  bool is_cut_short_ = false;
   std::vector<FindingPtr> asked_;
   size_t total_size_ = 0;
   size_t inline_size_ = 0;
 };
-
-// Returns a function that parses these versions with their references. It needs the state no more, and may run once on
-// any thread. Its results are in the order of the versions.
-std::function<std::vector<Result<SchemaPtr, std::string>>()> prepare_parsing(State& state, const Versions& versions);
 
 }  // namespace ottla::registry

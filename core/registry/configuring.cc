@@ -24,7 +24,8 @@ Failure<Refusal> nothing_to_delete(const Operation& operation, const std::string
   return refuse(Code::no_subject, subject_text(operation.subject) + " not found. It has no " + what + " of its own.");
 }
 
-OrRefusal<void> require_room_for_setting(const Operation& operation) {
+OrRefusal<void> require_room_for_setting(Operation& operation) {
+  OTTLA_TRY_DONE(operation.require_memory(operation.subject.size()));
   if (operation.state.setting_count() < 2 * limits::kRegistrySubjectsMax) return {};
   return refuse(Code::too_large, "The registry holds at most " + std::to_string(2 * limits::kRegistrySubjectsMax) +
                                      " configs and modes; delete some");
@@ -73,6 +74,8 @@ Answer put_config(Operation& operation) {
   Config config = sent;
   if (const Config* own = operation.state.own_config(operation.subject)) {
     config.fill_from(*own);
+    const size_t added_size = sent.alias.value_or("").size() + sent.group.value_or("").size();
+    if (added_size > 0) OTTLA_TRY_DONE(operation.require_memory(added_size));
   } else {
     OTTLA_TRY_DONE(require_room_for_setting(operation));
   }

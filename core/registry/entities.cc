@@ -6,6 +6,7 @@
 #include "core/base/endian.h"
 #include "core/model/quoted.h"
 #include "core/registry/guid.h"
+#include "core/registry/subject.h"
 
 namespace ottla::registry {
 namespace {
@@ -90,10 +91,26 @@ size_t SchemaContent::size() const {
   return total;
 }
 
-JsonValue SchemaContent::properties() const {
-  const JsonValue described = parse_stored_json(metadata);
-  const JsonValue* found = described.find("properties");
-  return found == nullptr ? JsonValue() : *found;
+size_t SchemaContent::memory_size() const {
+  size_t total = sizeof(SchemaContent) + kMapEntrySize + heap_size(text) + heap_size(metadata) + heap_size(rule_set) +
+                 heap_size(references) + heap_size(properties);
+  for (const Reference& reference : references) total += heap_size(reference.name) + heap_size(reference.subject);
+  for (const auto& [name, value] : properties) total += heap_size(name) + heap_size(value);
+  return total;
+}
+
+std::optional<std::string_view> SchemaContent::property(std::string_view name) const {
+  const auto found = std::ranges::partition_point(properties, [&](const auto& each) { return each.first < name; });
+  if (found == properties.end() || found->first != name) return std::nullopt;
+  return found->second;
+}
+
+size_t Version::memory_size() const {
+  constexpr size_t kIndexCount = 4;
+  const size_t entry_size = 2 * kMapEntrySize + subject.size() + context_of(subject).size();
+  size_t total = (1 + kIndexCount) * entry_size;
+  for (const Reference& reference : content->references) total += entry_size + reference.subject.size();
+  return total;
 }
 
 Result<SchemaContent, std::string> read_content(const JsonValue& object) {
@@ -122,6 +139,12 @@ Result<SchemaContent, std::string> read_content(const JsonValue& object) {
   }
   OTTLA_TRY(content.metadata, read_tidy_object(object, "metadata"));
   OTTLA_TRY(content.rule_set, read_tidy_object(object, "ruleSet"));
+  const JsonValue* properties = content.metadata.empty() ? nullptr : object.find("metadata")->find("properties");
+  if (properties != nullptr) {
+    JsonValue tidy = *properties;
+    tidy_json(tidy);
+    for (const auto& [name, value] : tidy.members()) content.properties.emplace_back(name, value.text());
+  }
   return content;
 }
 

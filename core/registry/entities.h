@@ -19,7 +19,7 @@ struct Reference {
   std::string name;
   std::string subject;  // as it was given. Without a context it is in that of the schema
   int32_t version = 0;
-  friend bool operator==(const Reference&, const Reference&) = default;
+  friend auto operator<=>(const Reference&, const Reference&) = default;
 };
 
 // Two equal ones are the same schema, and share an id.
@@ -29,12 +29,14 @@ struct SchemaContent {
   std::string rule_set{};  // the same
   std::vector<Reference> references{};
   std::string text{};
+  // The member "properties" of the metadata, sorted by name.
+  std::vector<std::pair<std::string, std::string>> properties{};
 
   // The GUID that Confluent's server gives it. Different schemas can have the same.
   [[nodiscard]] Uuid digest() const;
   [[nodiscard]] size_t size() const;
-  // The member "properties" of the metadata.
-  [[nodiscard]] JsonValue properties() const;
+  [[nodiscard]] size_t memory_size() const;
+  [[nodiscard]] std::optional<std::string_view> property(std::string_view name) const;
   friend bool operator==(const SchemaContent&, const SchemaContent&) = default;
 };
 using SchemaContentPtr = std::shared_ptr<const SchemaContent>;
@@ -52,6 +54,9 @@ struct Version {
   Uuid digest{};  // of the content
   SchemaContentPtr content{};
   uint64_t serial = 0;  // of the content. No other content of this state ever has it
+
+  // With its entries in a state's indexes, and without its content.
+  [[nodiscard]] size_t memory_size() const;
 };
 using VersionPtr = std::shared_ptr<const Version>;
 using Versions = std::vector<VersionPtr>;

@@ -36,6 +36,7 @@ VersionPtr Operation::first_readable(const Versions& versions) {
       const VersionPtr user = std::move(users.back());
       users.pop_back();
       if (may_read(user->subject)) return version;
+      if (!analysis.may_visit()) return nullptr;
       for (VersionPtr& referrer : state.referrers(*user)) {
         if (seen.emplace(referrer->subject, referrer->number).second) users.push_back(std::move(referrer));
       }
@@ -48,9 +49,10 @@ OrRefusal<void> Operation::finish_analysis() {
   const Analysis::Progress progress = analysis.finish();
   if (progress == Analysis::Progress::done) return {};
   if (progress == Analysis::Progress::needs_work) return refuse(Code::needs_work, {});
+  limit = analysis.budget().exceeded();
   return refuse(Code::too_large,
-                "The request would parse or compare more than " + std::to_string(limits::kRegistryWorkSizeMax) +
-                    " bytes of schemas; delete old versions, or choose a level that is not transitive");
+                "Parsing and comparing the schemas takes " + analysis.budget().excess() +
+                    "; use smaller schemas, delete old versions, or choose a level that is not transitive");
 }
 
 OrRefusal<void> Operation::require_subject(bool with_deleted) const {
@@ -106,10 +108,16 @@ Answer Operation::describe(const VersionPtr& version) {
   return describe_version(*version, *contents[0]);
 }
 
-JsonValue Operation::properties(const SchemaContent& content) {
-  constexpr size_t kJsonBytesPerUnit = 32;
-  cost += static_cast<int64_t>(content.metadata.size() / kJsonBytesPerUnit);
-  return content.properties();
+OrRefusal<void> Operation::require_memory(size_t size) {
+  const Environment& environment = state.environment();
+  if (state.counts().memory_size + size <= environment.state_size_max &&
+      *environment.contents_size <= Environment::kStatesMax * environment.state_size_max) {
+    return {};
+  }
+  limit = Limit::schema_memory;
+  return refuse(Code::too_large,
+                "The registry has at most " + std::to_string(environment.state_size_max) +
+                    " bytes of memory; delete schemas with permanent=true, or raise ottla.memory.budget.bytes");
 }
 
 JsonValue describe_version(const Version& version, const SchemaContent& formatted) {

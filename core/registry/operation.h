@@ -68,7 +68,11 @@ struct Operation {
   Analysis& analysis;
   std::string subject;  // after an alias was followed
   CoordinatorRecords records{};
-  int64_t cost = 0;  // beyond that of the state's lookups and of the analysis
+  int64_t cost = 0;              // beyond that of the state's lookups and of the analysis
+  std::optional<Limit> limit{};  // that made it refuse
+  // With needs_work: it makes the answer in a job, and does not use the state.
+  std::function<JsonValue()> render{};
+  size_t rendered_size = 0;  // about that of this answer
 
   [[nodiscard]] bool flag(std::string_view parameter) const;
 
@@ -89,7 +93,8 @@ struct Operation {
   // The versions' contents, in the format that the request asks for.
   OrRefusal<std::vector<SchemaContentPtr>> formatted(const Versions& versions);
   OrRefusal<JsonValue> describe(const VersionPtr& version);
-  JsonValue properties(const SchemaContent& content);
+  // Refuses if the state may not grow by this much.
+  OrRefusal<void> require_memory(size_t size);
 };
 
 JsonValue describe_version(const Version& version, const SchemaContent& formatted);

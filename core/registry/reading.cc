@@ -192,19 +192,27 @@ Answer list_schemas(Operation& operation) {
   keep_wanted(operation, versions);
   if (operation.flag("latestOnly")) keep_latest(versions);
   keep_page(operation, versions);
-  size_t size = 0;
+  constexpr size_t kOtherMembersSize = 100;
+  size_t size = versions.size() * kOtherMembersSize;
   for (const VersionPtr& version : versions) size += version->subject.size() + version->content->size();
-  if (size > limits::kRegistryResponseSizeMax) {
+  const size_t size_max = operation.state.environment().response_size_max;
+  if (size > size_max) {
     return refuse(Code::too_large, "The schemas have " + std::to_string(size) + " bytes; ask for at most " +
-                                       std::to_string(limits::kRegistryResponseSizeMax) + " with offset and limit");
+                                       std::to_string(size_max) + " with offset and limit");
   }
-  OTTLA_TRY(const auto contents, operation.formatted(versions));
+  OTTLA_TRY(auto contents, operation.formatted(versions));
   // Each is written at once, because a tree of them all would take many times the memory.
-  JsonValue list = JsonValue::array();
-  for (size_t at = 0; at < versions.size(); ++at) {
-    list.elements().push_back(verbatim_json(describe_version(*versions[at], *contents[at]).dump()));
-  }
-  return list;
+  auto render = [listed = std::move(versions), shown = std::move(contents)] {
+    JsonValue list = JsonValue::array();
+    for (size_t at = 0; at < listed.size(); ++at) {
+      list.elements().push_back(verbatim_json(describe_version(*listed[at], *shown[at]).dump()));
+    }
+    return list;
+  };
+  if (size <= limits::kRegistryInlineListSizeMax) return render();
+  operation.render = std::move(render);
+  operation.rendered_size = size;
+  return refuse(Code::needs_work, {});
 }
 
 Answer list_subjects(Operation& operation) {
@@ -265,15 +273,14 @@ Answer get_version_by_metadata(Operation& operation) {
     if (field.name == "value") values.push_back(field.value);
   }
   if (keys.size() != values.size()) return refuse(Code::bad_request, "Expects one parameter value for each key");
+  std::set<std::pair<std::string_view, std::string_view>> wanted;
+  for (size_t at = 0; at < keys.size(); ++at) wanted.emplace(keys[at], values[at]);
   Versions versions = operation.state.versions(operation.subject);
   keep_wanted(operation, versions);
   for (; !versions.empty(); versions.pop_back()) {
-    const JsonValue properties = operation.properties(*versions.back()->content);
-    const auto has = [&](std::string_view key, std::string_view value) {
-      const JsonValue* property = properties.find(key);
-      return property != nullptr && property->text() == value;
-    };
-    if (std::ranges::equal(keys, values, has)) return operation.describe(versions.back());
+    const auto has = [&](const auto& each) { return versions.back()->content->property(each.first) == each.second; };
+    operation.cost += static_cast<int64_t>(std::min(wanted.size(), versions.back()->content->properties.size()) / 8);
+    if (std::ranges::all_of(wanted, has)) return operation.describe(versions.back());
   }
   return refuse(Code::no_schema, "Schema not found: no version has these properties in its metadata");
 }

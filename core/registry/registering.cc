@@ -28,6 +28,7 @@ OrRefusal<void> pin_reference(Operation& operation, Reference& reference, bool w
   if (const auto why = check_scope_name(subject)) {
     return invalid_schema("a reference has the subject " + quoted(reference.subject) + "; " + *why);
   }
+  if (!operation.analysis.may_visit()) return invalid_schema("it has too many references");
   const bool is_latest = reference.version == kLatestVersion;
   const VersionPtr version =
       is_latest ? operation.state.latest(subject, false) : operation.state.find(subject, reference.version);
@@ -81,7 +82,10 @@ OrRefusal<ParsePtr> parse_and_rewrite(Operation& operation, SchemaContent& conte
 void inherit_metadata(const Operation& operation, SchemaContent& content) {
   const VersionPtr latest = operation.state.latest(operation.subject, false);
   if (latest == nullptr) return;
-  if (find_member(operation.body, "metadata") == nullptr) content.metadata = latest->content->metadata;
+  if (find_member(operation.body, "metadata") == nullptr) {
+    content.metadata = latest->content->metadata;
+    content.properties = latest->content->properties;
+  }
   if (find_member(operation.body, "ruleSet") == nullptr) content.rule_set = latest->content->rule_set;
 }
 
@@ -119,12 +123,9 @@ OrRefusal<VersionPtr> find_same_meaning(Operation& operation, const ParsePtr& pa
 Versions versions_to_compare(Operation& operation, const SchemaContent& content) {
   const Config config = operation.state.config(operation.subject);
   const auto group_of = [&](const SchemaContent& member) {
-    if (config.group.value_or("").empty()) return std::string();
-    const JsonValue properties = operation.properties(member);
-    const JsonValue* property = properties.find(*config.group);
-    return property == nullptr ? std::string() : property->text();
+    return !config.group || config.group->empty() ? std::string_view() : member.property(*config.group).value_or("");
   };
-  const std::string group = group_of(content);
+  const std::string_view group = group_of(content);
   const bool is_transitive = level_name(*config.level).ends_with("_TRANSITIVE");
   Versions compared;
   for (Versions all = operation.state.versions(operation.subject); !all.empty(); all.pop_back()) {
@@ -224,17 +225,22 @@ Uuid choose_guid(const State& state, const Version& version) {
   return guid;
 }
 
-OrRefusal<void> require_room(const Operation& operation, const Version& version) {
+OrRefusal<void> require_room(Operation& operation, const Version& version) {
   const State& state = operation.state;
   const State::Counts counts = state.counts();
   const Versions versions = state.versions(version.subject);
   const size_t version_count = versions.size();
   size_t metadata_size = version.content->metadata.size();
-  for (const VersionPtr& earlier : versions) metadata_size += earlier->content->metadata.size();
+  size_t reference_count = version.content->references.size();
+  for (const VersionPtr& earlier : versions) {
+    metadata_size += earlier->content->metadata.size();
+    reference_count += earlier->content->references.size();
+  }
   const bool is_new_context = state.highest_id(context_of(version.subject)) == 0;
   const std::tuple<const char*, size_t, size_t> bounds[] = {
       {"versions in a subject", version_count + 1, limits::kSubjectVersionsMax},
       {"bytes of metadata in a subject", metadata_size, limits::kSubjectMetadataSizeMax},
+      {"references in a subject", reference_count, limits::kSubjectReferencesMax},
       {"versions", counts.versions + 1, limits::kRegistryVersionsMax},
       {"subjects", version_count == 0 ? counts.subjects + 1 : 0, limits::kRegistrySubjectsMax},
       {"contexts", is_new_context ? state.context_count() + 1 : 0, limits::kRegistryContextsMax},
@@ -244,6 +250,7 @@ OrRefusal<void> require_room(const Operation& operation, const Version& version)
     return refuse(Code::too_large, "The registry holds at most " + std::to_string(count_max) + " " + what +
                                        "; only a delete with permanent=true makes room");
   }
+  OTTLA_TRY_DONE(operation.require_memory(version.memory_size() + version.content->memory_size()));
   return check_size("The schema as it would be stored", version.content->text.size(), limits::kSchemaSizeMax);
 }
 
@@ -301,10 +308,15 @@ OrRefusal<VersionPtr> find_registered(Operation& operation, const ParsePtr& pars
   inherit_metadata(operation, content);
   if (VersionPtr same = find_same(operation, content, false)) return same;
   if (!wants_normalized(operation)) return VersionPtr();
+  const auto sorted = [](std::vector<Reference> references) {
+    std::ranges::sort(references);
+    return references;
+  };
+  const std::vector<Reference> wanted = sorted(content.references);
   return find_same_meaning(operation, parse, [&](const VersionPtr& version) {
     const SchemaContent& stored = *version->content;
     return !version->is_deleted && stored.metadata == content.metadata && stored.rule_set == content.rule_set &&
-           std::ranges::is_permutation(stored.references, content.references);
+           sorted(stored.references) == wanted;
   });
 }
 
@@ -355,9 +367,7 @@ Answer find_or_add_version(Operation& operation) {
                                                : " is in import mode; give an \"id\", or set the mode READWRITE"));
   }
   if (parse->error) return invalid_schema(*parse->error);
-  if (const std::string flaw = parse->schema->flaw(); !flaw.empty() && wants_normalized(operation)) {
-    return invalid_schema(flaw);
-  }
+  if (!parse->flaw.empty() && wants_normalized(operation)) return invalid_schema(parse->flaw);
   OTTLA_TRY_DONE(require_compatible(operation, parse, content));
 
   Version version{.subject = subject};

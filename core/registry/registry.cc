@@ -205,13 +205,13 @@ OrRefusal<void> authorize_route(const Route& route, Operation& operation) {
   return {};
 }
 
-HttpResponse response_of(const Answer& answer) {
+HttpResponse response_of(const Answer& answer, size_t size_max = SIZE_MAX) {
   if (!answer.ok()) return error_response(static_cast<int32_t>(answer.error().code), answer.error().message);
   HttpResponse response{.content_type = std::string(kRegistryMediaType), .body = answer->dump()};
-  if (response.body.size() <= limits::kRegistryResponseSizeMax) return response;
+  if (response.body.size() <= size_max) return response;
   return error_response(static_cast<int32_t>(Code::too_large),
                         "The response has " + std::to_string(response.body.size()) + " bytes; ask for at most " +
-                            std::to_string(limits::kRegistryResponseSizeMax) + " with offset and limit");
+                            std::to_string(size_max) + " with offset and limit");
 }
 
 }  // namespace
@@ -225,6 +225,13 @@ HttpResponse error_response(int32_t code, std::string_view message) {
           .body = object.dump()};
 }
 
+size_t request_size(const HttpRequest& request) {
+  constexpr size_t kBookkeepingSize = 1536;
+  size_t size = kBookkeepingSize + heap_size(request.target) + heap_size(request.headers) + heap_size(request.body);
+  for (const HttpField& header : request.headers) size += heap_size(header.name) + heap_size(header.value);
+  return size;
+}
+
 struct Call::Data {
   HttpRequest request;
   std::string cluster_id;
@@ -233,6 +240,8 @@ struct Call::Data {
   // A job fills it in if the body is large.
   std::shared_ptr<std::optional<Answer>> body{};
   Analysis analysis{};
+  std::shared_ptr<HttpResponse> rendered{};  // by a job
+  size_t rendered_size = 0;
 
   OrRefusal<const Route*> read_request() {
     OTTLA_TRY(const Route* found, find_route(request, arguments));
@@ -256,9 +265,19 @@ const HttpRequest& Call::request() const { return data_->request; }
 Call::Needs Call::needs() const { return data_->route.ok() ? (*data_->route)->needs : Needs::nothing; }
 bool Call::is_repeatable() const { return data_->request.method != "DELETE"; }
 
+size_t Call::memory_size() const {
+  const Data& data = *data_;
+  const HttpTarget& target = data.arguments.target;
+  const bool has_body = data.body != nullptr && data.body->has_value() && (*data.body)->ok();
+  return request_size(data.request) + data.request.target.size() + heap_size(target.path) + heap_size(target.query) +
+         (has_body ? heap_size((*data.body)->value()) : data.request.body.size()) + data.analysis.memory_size() +
+         data.rendered_size;
+}
+
 Call::Step Call::advance(State& state, const Permissions& permissions) {
   Data& data = *data_;
   if (!data.route.ok()) return {.response = response_of(Failure(data.route.error()))};
+  if (const auto rendered = std::exchange(data.rendered, nullptr)) return {.response = std::move(*rendered)};
   const Route& route = **data.route;
   const JsonValue no_body;
   const bool has_body = data.body != nullptr && data.body->has_value() && (*data.body)->ok();
@@ -271,17 +290,34 @@ Call::Step Call::advance(State& state, const Permissions& permissions) {
   }
   if (data.body != nullptr && !has_body) {
     if (data.body->has_value()) return {.response = response_of(**data.body)};
-    return {.work = [body = data.body, text = data.request.body] { body->emplace(read_body(text)); }};
+    return {.work = [body = data.body, text = data.request.body](const std::atomic<bool>*) {
+      body->emplace(read_body(text));
+      return ParsedList();
+    }};
   }
 
   const int64_t visits_before = state.visit_count();
   data.analysis.begin(state);
   const Answer answer = route.handle(operation);
   Step step;
-  if (!answer.ok() && answer.error().code == Code::needs_work) {
+  step.limit = operation.limit;
+  const size_t size_max = state.environment().response_size_max;
+  if (data.analysis.is_cut_short()) {
+    step.limit = Limit::job_work;
+    step.response = response_of(refuse(Code::too_large, "The request would follow references to more than " +
+                                                            std::to_string(limits::kRegistryVisitsMax) +
+                                                            " versions; use fewer references, or delete old versions"));
+  } else if (operation.render) {
+    data.rendered = std::make_shared<HttpResponse>();
+    data.rendered_size = operation.rendered_size;
+    step.work = [rendered = data.rendered, render = std::move(operation.render), size_max](const std::atomic<bool>*) {
+      *rendered = response_of(render(), size_max);
+      return ParsedList();
+    };
+  } else if (!answer.ok() && answer.error().code == Code::needs_work) {
     step.work = data.analysis.take_work();
   } else {
-    step.response = response_of(answer);
+    step.response = response_of(answer, size_max);
     if (step.response.status == 200) step.records = std::move(operation.records);
   }
   constexpr int64_t kVisitsPerUnit = 8;

@@ -29,6 +29,9 @@ class Permissions {
 // The status is the code's first three digits.
 HttpResponse error_response(int32_t code, std::string_view message);
 
+// What a request holds, with the bookkeeping around it.
+size_t request_size(const HttpRequest& request);
+
 // One request, from its arrival until its response.
 class Call {
  public:
@@ -41,12 +44,13 @@ class Call {
   struct Step {
     // Parsing or a check that is too long for the event loop. It may run on any thread, and touches neither the state
     // nor the call. advance() follows when it is done, with the state of that time.
-    std::function<void()> work{};
+    Work work{};
     // Without work: the records to write in one batch, and the response for when they, and all that the call has seen,
     // are committed.
     CoordinatorRecords records{};
     HttpResponse response{};
-    int64_t cost = 1;  // of this step, in units of TurnBudget
+    int64_t cost = 1;              // of this step, in units of TurnBudget
+    std::optional<Limit> limit{};  // that the response is about; the caller reports it
   };
 
   Call(HttpRequest request, std::string cluster_id);
@@ -57,6 +61,8 @@ class Call {
   [[nodiscard]] Needs needs() const;
   // Whether it may be sent to a leader again, if nobody knows what became of it. A delete may not.
   [[nodiscard]] bool is_repeatable() const;
+  // What the call and its work hold while they wait. It must not be called while work runs.
+  [[nodiscard]] size_t memory_size() const;
   // Decides from the beginning each time, so it may be called again with any state. It keeps the results of its work.
   Step advance(State& state, const Permissions& permissions);
 

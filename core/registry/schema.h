@@ -2,7 +2,7 @@
 // simulator has a toy format.
 //
 // A schema is immutable, and any thread may use it. All functions depend only on their arguments. Their time and their
-// recursion are bounded (limits.h), whatever the input.
+// recursion are bounded (limits.h), whatever the input. A broker also gives them a budget, which bounds their sum.
 #pragma once
 
 #include <memory>
@@ -14,6 +14,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/result.h"
+#include "core/registry/schema_budget.h"
 
 namespace ottla {
 
@@ -49,7 +50,12 @@ class Schema {
 
   // Why this schema cannot read what `writer`, which has the same type, may write. Each message names the field and the
   // cure. Empty: it can.
-  [[nodiscard]] virtual std::vector<std::string> incompatibilities(const Schema& writer) const = 0;
+  [[nodiscard]] virtual std::vector<std::string> incompatibilities(const Schema& writer,
+                                                                   SchemaBudget& budget) const = 0;
+  [[nodiscard]] std::vector<std::string> incompatibilities(const Schema& writer) const {
+    SchemaBudget unlimited;
+    return incompatibilities(writer, unlimited);
+  }
 
   // A payload is a record's key or value without its magic byte and its id. With Protobuf it begins with the message
   // indexes.
@@ -57,7 +63,11 @@ class Schema {
   // there is none. It is valid as long as the schema.
   [[nodiscard]] virtual std::string_view record_name(BytesView payload) const = 0;
   // Checks that the payload is one value of this schema, with no bytes left over. The error names the field.
-  [[nodiscard]] virtual Result<void, std::string> validate(BytesView payload) const = 0;
+  [[nodiscard]] virtual Result<void, std::string> validate(BytesView payload, SchemaBudget& budget) const = 0;
+  [[nodiscard]] Result<void, std::string> validate(BytesView payload) const {
+    SchemaBudget unlimited;
+    return validate(payload, unlimited);
+  }
   // Why validate() refuses every payload, such as a pattern that cannot be run. Empty if it works.
   [[nodiscard]] virtual std::string why_not_validating() const { return {}; }
 };
@@ -73,9 +83,11 @@ class SchemaParser {
  public:
   virtual ~SchemaParser() = default;
   // The error says what is wrong and where, and what would be right. A Protobuf text may be a FileDescriptorProto in
-  // base64. The result keeps what it needs of the references.
+  // base64. The result keeps what it needs of the references. What it holds beyond them is added to the
+  // budget's kept_size(), with the most that its patterns may cache later.
   [[nodiscard]] virtual Result<SchemaPtr, std::string> parse(SchemaType type, std::string_view text,
-                                                             std::span<const ResolvedReference> references) const = 0;
+                                                             std::span<const ResolvedReference> references,
+                                                             SchemaBudget& budget) const = 0;
   // True if short texts are quick to parse and to compare, so that the event loop may do it. No real format is like
   // that: a few patterns, or defaults within defaults, take up to seconds.
   [[nodiscard]] virtual bool is_quick_for_short_texts() const { return false; }

@@ -24,8 +24,8 @@ std::string digest_key(const Uuid& digest, SchemaType type, std::string_view con
 
 }  // namespace
 
-State::State(Timeline& timeline, const SchemaParser& parser)
-    : parser_(parser),
+State::State(Timeline& timeline, Environment& environment)
+    : environment_(environment),
       versions_(timeline),
       by_id_(timeline),
       by_guid_(timeline),
@@ -47,6 +47,7 @@ bool State::replay(BytesView key_bytes, std::optional<BytesView> value_bytes) {
   if (value.is_object() != value_bytes.has_value() || subject.find('\0') != std::string::npos) return false;
 
   if (type == "SCHEMA") return replay_version(subject, int_member(*key, "version").value_or(0), value);
+  const size_t settings_size_before = settings_size(subject);
   if (type == "HIGHEST_ID") {
     raise_highest_id(text_member(*key, "context"), int_member(value, "id").value_or(0));
   } else if (type == "CONFIG") {
@@ -73,7 +74,24 @@ bool State::replay(BytesView key_bytes, std::optional<BytesView> value_bytes) {
   } else {
     return false;
   }
+  Counts total = counts();
+  total.memory_size = total.memory_size + settings_size(subject) - settings_size_before;
+  counts_.set(0, total);
   return true;
+}
+
+size_t State::settings_size(std::string_view scope) const {
+  const size_t entry_size = 2 * kMapEntrySize + scope.size();
+  const size_t mode_size = own_mode(scope) == nullptr ? 0 : entry_size;
+  const Config* own = own_config(scope);
+  if (own == nullptr) return mode_size;
+  return mode_size + entry_size + sizeof(Config) + own->alias.value_or("").size() + own->group.value_or("").size();
+}
+
+size_t State::added_size(const Version& version) const {
+  const auto shares_content = [&](const VersionPtr& other) { return other->content == version.content; };
+  const bool is_shared = find_by_id(context_of(version.subject), version.id, shares_content) != nullptr;
+  return version.memory_size() + (is_shared ? 0 : version.content->memory_size());
 }
 
 bool State::replay_version(const std::string& subject, int32_t number, const JsonValue& value) {
@@ -98,7 +116,12 @@ bool State::replay_version(const std::string& subject, int32_t number, const Jso
     version.serial = same->serial;
   } else {
     version.digest = content->digest();
-    version.content = std::make_shared<const SchemaContent>(std::move(*content));
+    const auto release = [total = environment_.contents_size](const SchemaContent* freed) {
+      *total -= freed->memory_size();
+      delete freed;
+    };
+    version.content = SchemaContentPtr(new SchemaContent(std::move(*content)), release);
+    *environment_.contents_size += version.content->memory_size();
     version.serial = generation_;
   }
   version.guid = parse_guid(text_member(value, "guid")).value_or(version.digest);
@@ -113,6 +136,7 @@ void State::put(Version version) {
   total.subjects += first(versions_, name_key(version.subject)) == nullptr ? 1 : 0;
   total.schemas += find_by_id(context_of(version.subject), version.id) == nullptr ? 1 : 0;
   total.versions += 1;
+  total.memory_size += added_size(version);
   total.size += version.content->size();
   counts_.set(0, total);
   update_indexes(std::make_shared<const Version>(std::move(version)), true);
@@ -124,6 +148,7 @@ void State::remove(const VersionPtr& version) {
   total.subjects -= first(versions_, name_key(version->subject)) == nullptr ? 1 : 0;
   total.schemas -= find_by_id(context_of(version->subject), version->id) == nullptr ? 1 : 0;
   total.versions -= 1;
+  total.memory_size -= added_size(*version);
   total.size -= version->content->size();
   counts_.set(0, total);
 }

@@ -1,5 +1,5 @@
-// What the records of the topic __schemas say, and a bounded cache of parsed schemas. The leader's coordinator has one,
-// and so has each node's view. It follows the timeline, and calls see the newest state.
+// What the records of the topic __schemas say. The leader's coordinator has one, and so has each node's view.
+// It follows the timeline, and calls see the newest state.
 //
 // Subjects are qualified (subject.h). Soft-deleted versions are found like others, unless a function says otherwise.
 // A Version is immutable, so any thread may keep one.
@@ -8,15 +8,15 @@
 #include <functional>
 
 #include "core/registry/entities.h"
-#include "core/registry/parsed_schemas.h"
+#include "core/registry/environment.h"
 #include "core/state_machine/timeline.h"
 
 namespace ottla::registry {
 
 class State {
  public:
-  // Both outlive the state, and the parser outlives all work.
-  State(Timeline& timeline, const SchemaParser& parser);
+  // Both outlive the state.
+  State(Timeline& timeline, Environment& environment);
   // False: the record is of an unknown kind, and is ignored. None of the API's rules apply to a record.
   bool replay(BytesView key, std::optional<BytesView> value);
   // It rises with every replay. A rollback does not change it.
@@ -26,7 +26,8 @@ class State {
     size_t subjects = 0;
     size_t versions = 0;
     size_t schemas = 0;
-    size_t size = 0;  // of the versions' contents
+    size_t size = 0;         // of the versions' contents
+    size_t memory_size = 0;  // of versions, contents and settings
   };
   [[nodiscard]] Counts counts() const;
   [[nodiscard]] size_t context_count() const { return highest_ids_.size(); }
@@ -60,9 +61,7 @@ class State {
   // The subject that this one is an alias of, or else this one.
   [[nodiscard]] std::string follow_alias(std::string_view subject) const;
 
-  // --- Parsing (analysis.h)
-  [[nodiscard]] const SchemaParser& parser() const { return parser_; }
-  ParsedSchemas& parsed_schemas() { return parsed_schemas_; }
+  [[nodiscard]] Environment& environment() const { return environment_; }
 
  private:
   // A key is what the index is about, and then the version's subject and number.
@@ -71,12 +70,15 @@ class State {
   bool replay_version(const std::string& subject, int32_t number, const JsonValue& value);
   void put(Version version);
   void remove(const VersionPtr& version);
+  // What a version that is not in the indexes adds to the memory.
+  [[nodiscard]] size_t added_size(const Version& version) const;
+  [[nodiscard]] size_t settings_size(std::string_view scope) const;
   void update_indexes(const VersionPtr& version, bool is_added);
   void raise_highest_id(std::string_view context, int32_t id);
   [[nodiscard]] VersionPtr first(const Index& index, std::string_view prefix, const Match& match = {}) const;
   [[nodiscard]] Versions all(const Index& index, std::string_view prefix) const;
 
-  const SchemaParser& parser_;
+  Environment& environment_;
   Index versions_;
   Index by_id_;
   Index by_guid_;
@@ -86,7 +88,6 @@ class State {
   TimelineMap<std::string, Config> configs_;
   TimelineMap<std::string, Mode> modes_;
   TimelineMap<int, Counts> counts_;  // one entry, so that a rollback restores it
-  ParsedSchemas parsed_schemas_;
   uint64_t generation_ = 0;
   mutable int64_t visit_count_ = 0;
 };

@@ -49,7 +49,8 @@ class ToySchema final : public Schema {
     return type_ == SchemaType::protobuf ? std::optional(" " + canonical_text()) : std::nullopt;
   }
   [[nodiscard]] std::string flaw() const override { return fields_.contains("flaw") ? "it has a flaw" : ""; }
-  [[nodiscard]] std::vector<std::string> incompatibilities(const Schema& writer) const override {
+  [[nodiscard]] std::vector<std::string> incompatibilities(const Schema& writer, SchemaBudget& budget) const override {
+    budget.spend(step_count());
     std::vector<std::string> messages;
     for (const auto& [name, is_required] : fields_) {
       if (!is_required || static_cast<const ToySchema&>(writer).fields_.contains(name)) continue;
@@ -60,7 +61,8 @@ class ToySchema final : public Schema {
   [[nodiscard]] std::string_view record_name(BytesView) const override {
     return std::string_view(items_[0]).substr(0, items_[0].find('?'));
   }
-  [[nodiscard]] Result<void, std::string> validate(BytesView payload) const override {
+  [[nodiscard]] Result<void, std::string> validate(BytesView payload, SchemaBudget& budget) const override {
+    if (!budget.spend(step_count())) return Failure(budget.excess());
     std::vector<std::string> names = split_toy_list(payload.text());
     std::ranges::sort(names);
     for (const std::string& name : names) {
@@ -74,6 +76,8 @@ class ToySchema final : public Schema {
   [[nodiscard]] const ToyFields& fields() const { return fields_; }
 
  private:
+  [[nodiscard]] size_t step_count() const { return fields_.contains("slow") ? limits::kSchemaStepsMax / 10 : 1; }
+
   SchemaType type_;
   std::vector<std::string> items_;
   ToyFields fields_;
@@ -84,7 +88,8 @@ class ToyParser final : public SchemaParser {
   [[nodiscard]] bool is_quick_for_short_texts() const override { return true; }
   constexpr ~ToyParser() override {}  // NOLINT(modernize-use-equals-default): GCC 12 cannot evaluate a defaulted one
   [[nodiscard]] Result<SchemaPtr, std::string> parse(SchemaType type, std::string_view text,
-                                                     std::span<const ResolvedReference> references) const override {
+                                                     std::span<const ResolvedReference> references,
+                                                     SchemaBudget& budget) const override {
     const auto is_name_character = [](char c) {
       return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
     };
@@ -101,6 +106,8 @@ class ToyParser final : public SchemaParser {
       const ToyFields& more = static_cast<const ToySchema&>(*reference.schema).fields();
       fields.insert(more.begin(), more.end());
     }
+    budget.keep(sizeof(ToySchema) + heap_size(items));
+    for (const auto& field : fields) budget.keep(kMapEntrySize + heap_size(field.first));
     return SchemaPtr(std::make_shared<ToySchema>(type, std::move(items), std::move(fields)));
   }
 };

@@ -2,7 +2,8 @@
 //
 // A text is a list of fields, such as "a,b,c?". A name consists of letters, digits and '_'. Spaces are ignored. A
 // reader needs each of its fields without a '?' in the writer. A schema also has the fields of its references. The
-// normalized text is sorted. A field with the name "flaw" is a flaw.
+// normalized text is sorted. A field with the name "flaw" is a flaw. With a field "slow", each comparison and each
+// validation spends a tenth of limits::kSchemaStepsMax.
 //
 // A payload is a list of names. It is valid if the schema has them all, and if no field without a '?' is missing. The
 // record's name is that of the first field.

@@ -30,8 +30,8 @@ class AvroCodec final : public Codec {
   }
   [[nodiscard]] std::string flaw() const override { return document_->flaw; }
 
-  [[nodiscard]] std::vector<std::string> incompatibilities(const Schema& writer) const override {
-    auto plan = make_plan(root_, *document_of(writer)->root);
+  [[nodiscard]] std::vector<std::string> incompatibilities(const Schema& writer, SchemaBudget& budget) const override {
+    auto plan = make_plan(root_, *document_of(writer)->root, &budget);
     if (!plan.ok()) return {plan.error()};
     return std::move((*plan)->incompatibilities);
   }
@@ -46,9 +46,10 @@ class AvroCodec final : public Codec {
     return named->kind == Kind::record ? std::string_view(named->name) : std::string_view();
   }
 
-  [[nodiscard]] Result<void, std::string> validate(BytesView payload) const override {
+  [[nodiscard]] Result<void, std::string> validate(BytesView payload, SchemaBudget& budget) const override {
     Fault fault;
     PayloadReader in(payload, fault);
+    in.charge_to(budget);
     if (root_.kind == Kind::bytes || (in.skip(root_) && in.finish())) return {};
     return Failure(fault.text());
   }
@@ -71,7 +72,7 @@ class AvroCodec final : public Codec {
     }
     // Readers must take what we write, and a payload this small for its values may exceed their limit.
     if (encoder.step_count() > limits::kAvroValuesBase + limits::kAvroValuesPerByteMax * (out.size() - start)) {
-      return validate(out.view().from(start));
+      return Schema::validate(out.view().from(start));
     }
     return {};
   }
@@ -84,11 +85,13 @@ class AvroCodec final : public Codec {
 
 }  // namespace
 
-Result<CodecPtr, std::string> parse(std::string_view text, std::span<const ResolvedReference> references) {
+Result<CodecPtr, std::string> parse(std::string_view text, std::span<const ResolvedReference> references,
+                                    SchemaBudget& budget) {
   std::vector<DocumentPtr> documents;
   for (const ResolvedReference& reference : references) documents.push_back(AvroCodec::document_of(*reference.schema));
-  OTTLA_TRY(DocumentPtr document, parse_document(text, std::move(documents)));
+  OTTLA_TRY(DocumentPtr document, parse_document(text, std::move(documents), budget));
   OTTLA_TRY(std::string canonical, print_canonical(*document));
+  budget.keep(heap_size(canonical));
   return CodecPtr(std::make_shared<AvroCodec>(std::move(document), std::move(canonical)));
 }
 

@@ -58,6 +58,10 @@ bool Encoder::encode(const Type& type, const JsonValue& value, BytesBuffer& out)
 
 bool Encoder::spend(size_t steps) {
   steps_ += steps;
+  if (budget_ != nullptr &&
+      !(budget_->spend(4 * steps) && budget_->has_room(2 * (heap_size(members_) + out_->size())))) {
+    return false;
+  }
   return steps_ <= limits::kAvroStepsMax ||
          fault_.set("takes too many steps to encode; expects fewer values, or {\"BRANCH\": value} for each union");
 }

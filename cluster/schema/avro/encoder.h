@@ -14,7 +14,7 @@ class Encoder {
     default_to_check,  // the same, but any string passes for bytes, a fixed or an enum, as in Java; the output is useless
   };
 
-  explicit Encoder(Input input) : input_(input) {}
+  explicit Encoder(Input input, SchemaBudget* budget = nullptr) : input_(input), budget_(budget) {}
 
   // False: fault() says why, and `out` has a part of the value.
   bool encode(const Type& type, const JsonValue& value, BytesBuffer& out);
@@ -37,6 +37,7 @@ class Encoder {
   bool refuse(const JsonValue& value, std::string_view expected);
 
   Input input_;
+  SchemaBudget* budget_;
   BytesBuffer* out_ = nullptr;
   Fault fault_;
   size_t depth_ = 0;

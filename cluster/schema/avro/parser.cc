@@ -103,7 +103,7 @@ std::string qualified(std::string_view name, std::string_view space) {
 // After an error, its functions return null or false.
 class Parser {
  public:
-  explicit Parser(Document& document) : document_(document) {}
+  Parser(Document& document, SchemaBudget& budget) : document_(document), budget_(budget) {}
 
   Result<void, std::string> run() {
     if (!add_references() || (document_.root = parse(document_.json, "")) == nullptr) return Failure(error_);
@@ -115,7 +115,9 @@ class Parser {
       return Failure(error_);
     }
     for (const auto& [first, again] : repeated_) {
-      if (shape_text(*first) == shape_text(*again)) continue;
+      const std::string shape = shape_text(*first);
+      if (!budget_.spend(shape.size())) return Failure(budget_.excess());
+      if (shape == shape_text(*again)) continue;
       return Failure("the type " + first->name + " has two different definitions; expects one, and its name elsewhere");
     }
     check_defaults();
@@ -123,6 +125,10 @@ class Parser {
   }
 
  private:
+  static constexpr size_t kTypeSize = sizeof(Type) + 3 * kAllocationOverhead;
+  // Of a field, a branch or the items. Vectors may be half empty.
+  static constexpr size_t kChildSize = kMapEntrySize + 2 * sizeof(DataType::Child);
+
   struct Place {
     const Type* named = nullptr;
     std::string_view field{};
@@ -152,6 +158,8 @@ class Parser {
         if ((count += reference->types.size()) > limits::kAvroReferencedTypesMax) {
           return fail("refers to too many types; expects at most " + std::to_string(limits::kAvroReferencedTypesMax));
         }
+        if (!budget_.keep(kMapEntrySize) || !budget_.borrow(reference->named_types.size() * kMapEntrySize))
+          return false;
         if (reference->root->is_named()) document_.referenced_names.insert(reference->root->name);
         for (const Type* type : reference->named_types) {
           const auto [known, is_new] = names_.emplace(type->name, type);
@@ -163,6 +171,7 @@ class Parser {
   }
 
   const Type* parse(const JsonValue& json, std::string_view space) {
+    if (budget_.exceeded()) return nullptr;
     const std::string* word = json.is_string() ? &json.text() : string_member(json, "type");
     if (word == nullptr && !json.is_array()) {
       fail(json.is_object() ? "has an object without a string in \"type\"; expects one such as {\"type\": \"long\"}"
@@ -176,6 +185,7 @@ class Parser {
                                          : find_kind(*word, json.is_object() ? Kind::map : Kind::string);
     if (!kind) return find_named(*word, space);
     if (kind == Kind::record || kind == Kind::enumeration || kind == Kind::fixed) return define(*kind, json, space);
+    budget_.keep(kTypeSize);
     Type& type = document_.types.emplace_back();
     type.kind = *kind;
     type.json = &json;
@@ -190,6 +200,7 @@ class Parser {
     const JsonValue* json = type.json->find(member);
     if (json == nullptr)
       return fail("lacks " + excerpt(member) + " in its " + describe(type) + "; expects a type there");
+    budget_.keep(kChildSize);
     return type.children.emplace_back(parse(*json, space)) != nullptr;
   }
 
@@ -197,7 +208,7 @@ class Parser {
     for (const JsonValue& json : type.json->elements()) {
       if (json.is_array()) return fail("has a union in a union; expects all branches in one array");
       const Type* branch = parse(json, space);
-      if (branch == nullptr) return false;
+      if (branch == nullptr || !budget_.keep(kChildSize + heap_size(branch->name))) return false;
       if (!type.indexes.emplace(branch->branch_name(), type.children.size()).second) {
         return fail("has " + excerpt(branch->branch_name()) + " twice in a union; expects each type once");
       }
@@ -220,6 +231,8 @@ class Parser {
 
   Type& add_named(const std::string& full_name) {
     Type& type = document_.types.emplace_back();
+    budget_.keep(kTypeSize + 2 * heap_size(full_name));
+    budget_.borrow(2 * kMapEntrySize);
     type.name = full_name;
     const auto [known, is_new] = names_.emplace(type.name, &type);
     if (is_new) {
@@ -292,7 +305,7 @@ class Parser {
     for (const JsonValue& alias : listed->elements()) {
       if (seen.insert(alias.text()).second) aliases.push_back(alias.text());
     }
-    return true;
+    return budget_.keep(heap_size(aliases));
   }
 
   bool parse_type_aliases(Type& type) {
@@ -301,7 +314,8 @@ class Parser {
     std::set<std::string> seen;
     for (const std::string_view alias : aliases) {
       std::string full_name = qualified(alias, namespace_of(type.name));
-      if (!check_size(full_name)) return false;
+      const size_t size = kMapEntrySize + heap_size(full_name);
+      if (!check_size(full_name) || !budget_.keep(size) || !budget_.borrow(size)) return false;
       if (!is_name(simple_name(alias), false)) note_flaw(name_problem("alias", alias));
       if (seen.insert(full_name).second) type.aliases.push_back(std::move(full_name));
     }
@@ -321,7 +335,7 @@ class Parser {
       return fail("has no valid \"symbols\"; expects an array of strings");
     }
     for (const JsonValue& symbol : listed->elements()) {
-      if (!check_name(symbol.text())) return false;
+      if (!check_name(symbol.text()) || !budget_.keep(kMapEntrySize + sizeof(std::string_view))) return false;
       if (!type.indexes.emplace(symbol.text(), type.symbols.size()).second) {
         return fail("has the symbol " + symbol.text() + " twice; expects each once");
       }
@@ -347,6 +361,8 @@ class Parser {
       if (type == nullptr) return fail("has no \"type\"; expects one such as \"string\"");
       Field field{.name = *name, .type = parse(*type, namespace_of(record.name)), .json = &json};
       if (field.type == nullptr || !parse_aliases(json, field.aliases) || !parse_order(field)) return false;
+      // meaning() spells out the name of each field's type.
+      budget_.keep(kChildSize + 2 * sizeof(Field) + heap_size(*name) + field.type->name.size());
       parse_default(field);
       record.fields.push_back(std::move(field));
     }
@@ -368,13 +384,14 @@ class Parser {
     const JsonValue* value = field.default_value = field.json->find("default");
     if (value == nullptr || !value->is_string()) return;
     if (field.type->kind != Kind::float32 && field.type->kind != Kind::float64) return;
-    const auto number = parse_json(value->text());
+    const auto number = parse_json(value->text(), {.value_count_max = 1});
     if (!number.ok() || !number->is_number()) return;
+    budget_.keep(sizeof(JsonValue) + 2 * kAllocationOverhead);
     field.default_value = &document_.numbers.emplace_back(JsonValue::of_digits(double_text(*number->real())));
   }
 
   void check_defaults() {
-    Encoder checker(Encoder::Input::default_to_check);
+    Encoder checker(Encoder::Input::default_to_check, &budget_);
     BytesBuffer ignored;
     for (const Type& type : document_.types) {
       for (const Field& field : type.fields) {
@@ -387,6 +404,7 @@ class Parser {
   }
 
   Document& document_;
+  SchemaBudget& budget_;
   std::map<std::string_view, const Type*> names_;
   std::map<std::string_view, Type*> undefined_;  // names that are in use, and whose definition has not come yet
   std::vector<std::pair<const Type*, Place>> used_early_;
@@ -397,13 +415,15 @@ class Parser {
 
 }  // namespace
 
-Result<DocumentPtr, std::string> parse_document(std::string_view text, std::vector<DocumentPtr> references) {
-  auto json = parse_json(text, {.allows_comments = true});
+Result<DocumentPtr, std::string> parse_document(std::string_view text, std::vector<DocumentPtr> references,
+                                                SchemaBudget& budget) {
+  auto json = budget.read_json(text, {.allows_comments = true});
   if (!json.ok()) return Failure("the schema is not valid JSON: " + json.error());
   auto document = std::make_shared<Document>();
   document->json = std::move(*json);
   document->references = std::move(references);
-  OTTLA_TRY_DONE(Parser(*document).run());
+  budget.keep(heap_size(document->json) + heap_size(document->references));
+  OTTLA_TRY_DONE(Parser(*document, budget).run());
   return DocumentPtr(std::move(document));
 }
 

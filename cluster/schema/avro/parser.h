@@ -9,6 +9,7 @@ namespace ottla::avro {
 using DocumentPtr = std::shared_ptr<const Document>;
 
 // The text may use every named type of the references, and of their references.
-Result<DocumentPtr, std::string> parse_document(std::string_view text, std::vector<DocumentPtr> references);
+Result<DocumentPtr, std::string> parse_document(std::string_view text, std::vector<DocumentPtr> references,
+                                                SchemaBudget& budget);
 
 }  // namespace ottla::avro

@@ -18,6 +18,8 @@ class PayloadReader {
         fault_(fault) {}
 
   [[nodiscard]] size_t depth() const { return depth_; }
+  // Each value takes a step from now on.
+  void charge_to(SchemaBudget& budget) { budget_ = &budget; }
 
   bool read_boolean(bool& value) {
     if (at_ == end_) return cut_off();
@@ -123,7 +125,7 @@ class PayloadReader {
   bool count_values(uint64_t count) {
     if (count > values_left_) return refuse_count();
     values_left_ -= count;
-    return true;
+    return budget_ == nullptr || budget_->spend(count);
   }
 
   bool cut_off() { return fault_.set("is cut off; expects more bytes"); }
@@ -137,6 +139,7 @@ class PayloadReader {
   uint64_t values_left_;  // a null and an empty record take no bytes, so the size alone does not bound the time
   size_t depth_;
   Fault& fault_;
+  SchemaBudget* budget_ = nullptr;
 };
 
 }  // namespace ottla::avro

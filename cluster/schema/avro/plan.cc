@@ -18,9 +18,13 @@ class Planner {
  public:
   explicit Planner(Plan& plan) : plan_(plan) {}
 
-  bool run(const Type& reader, const Type& writer) {
+  bool run(const Type& reader, const Type& writer, SchemaBudget* budget) {
     step_for(reader, writer, nullptr);
-    for (size_t at = 0; at < plan_.steps.size() && !is_exhausted(); ++at) resolve(plan_.steps[at]);
+    for (size_t at = 0; at < plan_.steps.size() && !is_exhausted(); ++at) {
+      const size_t before = work_;
+      resolve(plan_.steps[at]);
+      if (budget != nullptr && !budget->borrow((work_ - before) * sizeof(Step::Part))) return false;
+    }
     return !is_exhausted();
   }
 
@@ -200,9 +204,9 @@ std::string missing_symbol_problem(const Type& reader, std::string_view symbol) 
          " lacks; add the symbol, or give the enum a default";
 }
 
-Result<std::unique_ptr<Plan>, std::string> make_plan(const Type& reader, const Type& writer) {
+Result<std::unique_ptr<Plan>, std::string> make_plan(const Type& reader, const Type& writer, SchemaBudget* budget) {
   auto plan = std::make_unique<Plan>();
-  if (Planner(*plan).run(reader, writer)) return plan;
+  if (Planner(*plan).run(reader, writer, budget)) return plan;
   return Failure(std::string("the two schemas take too many steps to compare; expects fewer types, or fewer aliases"));
 }
 

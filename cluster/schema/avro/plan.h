@@ -56,6 +56,7 @@ inline constexpr std::string_view kMissingFieldProblem =
 std::string missing_symbol_problem(const Type& reader, std::string_view symbol);
 
 // Both types outlive the plan. An error: it takes more than limits::kAvroStepsMax.
-Result<std::unique_ptr<Plan>, std::string> make_plan(const Type& reader, const Type& writer);
+Result<std::unique_ptr<Plan>, std::string> make_plan(const Type& reader, const Type& writer,
+                                                     SchemaBudget* budget = nullptr);
 
 }  // namespace ottla::avro

@@ -24,6 +24,7 @@ class Printer {
   std::vector<const Type*> left_out;  // named types whose definition a flat style has not written
 
   void type(const Type& type, std::string_view space) {
+    if (style_ == Style::canonical && out.size() > limits::kSchemaSizeMax) return;
     if (!type.is_named()) return definition(type, space);
     const bool is_new = known_.insert(type.name).second;
     if (style_ < Style::flat && is_new) return definition(type, space);

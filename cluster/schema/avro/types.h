@@ -12,6 +12,7 @@
 
 #include "cluster/schema/data_type.h"
 #include "core/json/json.h"
+#include "core/registry/schema_budget.h"
 
 namespace ottla::avro {
 

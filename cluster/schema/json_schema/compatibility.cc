@@ -25,7 +25,7 @@ using Gaps = std::vector<const Gap*>;
 
 class Prover {
  public:
-  Prover() {
+  explicit Prover(SchemaBudget& budget) : steps_(limits::kJsonSchemaStepsMax, &budget) {
     nothing_.rules.push_back({Keyword::type});
     nothing_.kinds = 0;
   }
@@ -64,12 +64,14 @@ class Prover {
 
   const Gap* gap(std::string text, std::string step = {}) {
     steps_.take(32);
+    steps_.borrow(sizeof(Gap) + heap_size(step) + heap_size(text));
     return &gaps_.emplace_back(Gap{std::move(step), std::move(text)});
   }
   const Gap* all_of(Gaps causes, std::string step = {}) {
     if (causes.empty()) return nullptr;
     if (causes.size() == 1 && step.empty()) return causes.front();
     steps_.take(16);
+    steps_.borrow(sizeof(Gap) + heap_size(step) + heap_size(causes));
     return &gaps_.emplace_back(Gap{std::move(step), {}, std::move(causes)});
   }
   const Gap* under(std::string_view step, const Gap* cause) {
@@ -129,6 +131,7 @@ class Prover {
       claim.is_assumed = true;
       return nullptr;
     }
+    steps_.borrow(kMapEntrySize + sizeof(Claim) + heap_size(entry->first));
     claim.value_depth = value_depth_;
     const size_t proved_before = proved_.size();
     ++depth_;
@@ -536,7 +539,7 @@ class Prover {
     return prove_each(declared, names, rule.schema()) == nullptr;
   }
 
-  Steps steps_{limits::kJsonSchemaStepsMax};
+  Steps steps_;
   Sameness sameness_{steps_};
   Node nothing_;
   const JsonValue constants_[3] = {JsonValue::of_boolean(true), JsonValue::of_boolean(false), JsonValue()};
@@ -553,6 +556,8 @@ class Prover {
 
 }  // namespace
 
-std::vector<std::string> compare(const Node& reader, const Node& writer) { return Prover().run(reader, writer); }
+std::vector<std::string> compare(const Node& reader, const Node& writer, SchemaBudget& budget) {
+  return Prover(budget).run(reader, writer);
+}
 
 }  // namespace ottla::json_schema

@@ -6,6 +6,6 @@
 namespace ottla::json_schema {
 
 // Schema::incompatibilities().
-std::vector<std::string> compare(const Node& reader, const Node& writer);
+std::vector<std::string> compare(const Node& reader, const Node& writer, SchemaBudget& budget);
 
 }  // namespace ottla::json_schema

@@ -9,7 +9,7 @@ namespace {
 
 class Compiler {
  public:
-  explicit Compiler(Graph& graph) : graph_(graph) {}
+  Compiler(Graph& graph, SchemaBudget& budget) : graph_(graph), budget_(budget), resources_(budget) {}
 
   Result<void, std::string> run() {
     OTTLA_TRY(const Place root, resources_.load(*graph_.document));
@@ -18,6 +18,7 @@ class Compiler {
     for (size_t at = 0; at < queue_.size() && error_.empty(); ++at) {
       current_ = queue_[at];
       read_node();
+      charge_rules(*current_.node);
     }
     if (error_.empty()) finish_nodes();
     if (!error_.empty()) return Failure(std::move(error_));
@@ -48,21 +49,36 @@ class Compiler {
              " parts, with those of its references";
   }
 
+  void keep(size_t size) {
+    if (!budget_.keep(size) && error_.empty()) error_ = budget_.excess();
+  }
+  void charge_rules(Node& node) {
+    node.rules.shrink_to_fit();
+    keep(heap_size(node.rules));
+    for (const Rule& rule : node.rules) {
+      keep(heap_size(rule.names) + heap_size(rule.schemas) + 2 * rule.number.digit_count());
+    }
+  }
+
   const Scope* enter(const Resource& resource) {
     if (resource.dynamic_anchors.empty() || !error_.empty()) return current_.scope;
     const Scope*& entered = entered_[{current_.scope, &resource}];
     if (entered != nullptr) return entered;
     Scope scope = *current_.scope;
     for (const auto& [name, json] : resource.dynamic_anchors) scope.emplace(name, Place{json, &resource});
+    budget_.borrow((1 + scope.size()) * kMapEntrySize);
     count_parts(scope.size());
     entered = scope.size() == current_.scope->size() ? current_.scope : &scopes_.emplace_back(std::move(scope));
     return entered;
   }
   Node& new_node() {
     count_parts(1);
+    budget_.borrow(2 * (kMapEntrySize + sizeof(Task)));
+    keep(sizeof(Node) + kAllocationOverhead / 2);
     return graph_.nodes.emplace_back();
   }
   const Node* node_at(Place place) {
+    if (!error_.empty()) return nullptr;
     const Scope* scope = enter(*place.resource);
     Node*& node = nodes_[{place.json, scope}];
     if (node == nullptr) {
@@ -87,7 +103,7 @@ class Compiler {
   Rule& add(Keyword keyword) { return current_.node->rules.emplace_back(Rule{keyword}); }
 
   const Regex* regex_of(const std::string& text) {
-    return &graph_.regexes.try_emplace(text, text, pattern_memory_left_).first->second;
+    return &graph_.regexes.try_emplace(text, text, pattern_memory_left_, budget_).first->second;
   }
   size_t count_of(const JsonValue& json) {
     if (!expect(kind_of(json) == kInteger && Number(json.text()) >= Number(), json, "an integer from 0 on")) return 0;
@@ -127,6 +143,7 @@ class Compiler {
     if (!expect(json.is_object() || json.is_boolean(), json, "a schema, which is an object or a boolean")) return;
     if (json.is_boolean() && !json.is_true()) add(Keyword::type);
     if (current_.scope != &scopes_.front()) count_parts(json.members().size());
+    budget_.spend(16 + 4 * json.members().size());  // each keyword is searched for
     node.default_value = member("default");
     if (const JsonValue* title = member("title"); title != nullptr && title->is_string()) node.title = title->text();
     if (const JsonValue* format = member("format")) node.format = format->text();
@@ -277,6 +294,7 @@ class Compiler {
       }
     }
     for (const JsonValue::Member* each : sorted_members_of("patternProperties")) {
+      if (budget_.exceeded()) return;
       Rule& rule = add(Keyword::pattern_properties);
       rule.regex = regex_of(each->name);
       rule.schemas.push_back(node_of(each->value));
@@ -288,11 +306,16 @@ class Compiler {
 
   void read_dependencies(std::string_view name) {
     for (const JsonValue::Member* each : sorted_members_of(name)) {
+      if (!error_.empty()) return;
       Node& has_it = new_node();
       has_it.rules.push_back({.keyword = Keyword::type, .count = kObject});
       has_it.rules.push_back({.keyword = Keyword::required, .names = {each->name}});
       Node* has_others = each->value.is_array() ? &new_node() : nullptr;
-      if (has_others != nullptr) has_others->rules.push_back(required_rule(each->value));
+      charge_rules(has_it);
+      if (has_others != nullptr) {
+        has_others->rules.push_back(required_rule(each->value));
+        charge_rules(*has_others);
+      }
       add(Keyword::condition).schemas = {&has_it, has_others != nullptr ? has_others : node_of(each->value),
                                          &new_node()};
     }
@@ -371,6 +394,7 @@ class Compiler {
   }
 
   Graph& graph_;
+  SchemaBudget& budget_;
   Resources resources_;
   std::deque<Scope> scopes_{Scope()};
   std::map<std::pair<const Scope*, const Resource*>, const Scope*> entered_;
@@ -384,10 +408,11 @@ class Compiler {
 
 }  // namespace
 
-Result<std::unique_ptr<const Graph>, std::string> compile(std::shared_ptr<const Document> document) {
+Result<std::unique_ptr<const Graph>, std::string> compile(std::shared_ptr<const Document> document,
+                                                          SchemaBudget& budget) {
   auto graph = std::make_unique<Graph>();
   graph->document = std::move(document);
-  OTTLA_TRY_DONE(Compiler(*graph).run());
+  OTTLA_TRY_DONE(Compiler(*graph, budget).run());
   return std::unique_ptr<const Graph>(std::move(graph));
 }
 

@@ -180,8 +180,9 @@ class JsonDecoder final : public Decoder {
 
 std::unique_ptr<Decoder> make_decoder(const Type& type) { return std::make_unique<JsonDecoder>(type); }
 
-Result<JsonValue, std::string> parse_payload(BytesView payload) {
-  auto value = parse_json(payload.text(), {.depth_max = limits::kValueDepthMax});
+Result<JsonValue, std::string> parse_payload(BytesView payload, SchemaBudget* budget) {
+  const JsonOptions options{.depth_max = limits::kValueDepthMax};
+  auto value = budget != nullptr ? budget->read_json(payload.text(), options) : parse_json(payload.text(), options);
   if (!value.ok()) return Failure("the value is not valid JSON: " + value.error());
   return value;
 }

@@ -90,26 +90,34 @@ struct Graph {
   std::map<std::string_view, Regex> regexes;
 };
 
-Result<std::unique_ptr<const Graph>, std::string> compile(std::shared_ptr<const Document> document);
+Result<std::unique_ptr<const Graph>, std::string> compile(std::shared_ptr<const Document> document,
+                                                          SchemaBudget& budget);
 
 // Bounds the time of a task. A step takes some tens of nanoseconds.
 class Steps {
  public:
-  explicit Steps(size_t count) : left_(count) {}
-  static Steps for_payload(size_t size) {
-    return Steps(limits::kJsonSchemaStepsPerPayload + size * limits::kJsonSchemaStepsPerByte);
+  // The steps are taken from the budget, too, and end with it.
+  explicit Steps(size_t count, SchemaBudget* budget = nullptr) : left_(count), budget_(budget) {}
+  static Steps for_payload(size_t size, SchemaBudget* budget = nullptr) {
+    return Steps(limits::kJsonSchemaStepsPerPayload + size * limits::kJsonSchemaStepsPerByte, budget);
   }
 
   // False if the steps are used up.
   bool take(size_t count = 1) {
     left_ -= std::min(count, left_);
+    if (left_ > 0 && budget_ != nullptr && !budget_->spend_at_once(count)) left_ = 0;
     return left_ > 0;
   }
   bool take_for_bytes(size_t size) { return take(1 + size / 8); }
+  // For memory that is in use until the task ends.
+  void borrow(size_t size) {
+    if (budget_ != nullptr && !budget_->borrow(size)) left_ = 0;
+  }
   [[nodiscard]] bool are_used_up() const { return left_ == 0; }
 
  private:
   size_t left_;
+  SchemaBudget* budget_;
 };
 
 // A node, and all nodes that apply to the same value: always, or at least for some values.

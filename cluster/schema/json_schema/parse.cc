@@ -30,16 +30,16 @@ class JsonCodec final : public Codec {
     return json.dump();
   }
   [[nodiscard]] std::string meaning() const override { return meaning_; }
-  [[nodiscard]] std::vector<std::string> incompatibilities(const Schema& writer) const override {
+  [[nodiscard]] std::vector<std::string> incompatibilities(const Schema& writer, SchemaBudget& budget) const override {
     OTTLA_ASSERT(writer.type() == SchemaType::json);
-    return compare(root(), static_cast<const JsonCodec&>(writer).root());
+    return compare(root(), static_cast<const JsonCodec&>(writer).root(), budget);
   }
   [[nodiscard]] std::string_view record_name(BytesView) const override {
     return root().title.empty() ? root().target->title : root().title;
   }
-  [[nodiscard]] Result<void, std::string> validate(BytesView payload) const override {
+  [[nodiscard]] Result<void, std::string> validate(BytesView payload, SchemaBudget& budget) const override {
     if (!why_not_validating_.empty()) return Failure(why_not_validating_);
-    return check(payload);
+    return check(payload, &budget);
   }
   [[nodiscard]] std::string why_not_validating() const override { return why_not_validating_; }
 
@@ -67,9 +67,9 @@ class JsonCodec final : public Codec {
 
  private:
   [[nodiscard]] const Node& root() const { return graph_->nodes.front(); }
-  [[nodiscard]] Result<void, std::string> check(BytesView payload) const {
-    OTTLA_TRY(const JsonValue value, parse_payload(payload));
-    Steps steps = Steps::for_payload(payload.size());
+  [[nodiscard]] Result<void, std::string> check(BytesView payload, SchemaBudget* budget = nullptr) const {
+    OTTLA_TRY(const JsonValue value, parse_payload(payload, budget));
+    Steps steps = Steps::for_payload(payload.size(), budget);
     Validator validator(steps);
     validator.skip_patterns_that_cannot_run();
     if (validator.judge(root(), value) != Validator::Verdict::valid) return Failure(validator.problem());
@@ -85,20 +85,23 @@ class JsonCodec final : public Codec {
 
 }  // namespace
 
-Result<CodecPtr, std::string> parse(std::string_view text, std::span<const ResolvedReference> references) {
-  auto json = parse_json(text);
+Result<CodecPtr, std::string> parse(std::string_view text, std::span<const ResolvedReference> references,
+                                    SchemaBudget& budget) {
+  auto json = budget.read_json(text);
   if (!json.ok()) return Failure("the schema is not valid JSON: " + json.error());
   auto document = std::make_shared<Document>();
   document->json = std::move(*json);
+  budget.keep(heap_size(document->json));
   std::map<std::string_view, std::string> meanings;
   for (const ResolvedReference& reference : references) {
     document->references.emplace_back(reference.name, static_cast<const JsonCodec&>(*reference.schema).document());
+    budget.keep(2 * sizeof(document->references[0]) + heap_size(reference.name));
     meanings.emplace(reference.name, reference.schema->meaning());
   }
   // A digest keeps the meaning short, however often references repeat each other.
   std::string meaning = value_key(document->json);
   for (const auto& [name, its_meaning] : meanings) meaning += value_key(JsonValue::of_string(name)) + its_meaning;
-  OTTLA_TRY(auto graph, compile(std::move(document)));
+  OTTLA_TRY(auto graph, compile(std::move(document), budget));
   const Digest digest = sha2(Sha2::sha256, BytesView::of(meaning));
   return CodecPtr(std::make_shared<JsonCodec>(std::move(graph), std::string(digest.view().text())));
 }

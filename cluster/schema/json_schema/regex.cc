@@ -183,9 +183,20 @@ std::string_view after_anchored_count(std::string_view text) {
   return text;
 }
 
+// RE2 keeps the syntax tree of a pattern, and its own limit does not count that.
+size_t syntax_tree_size(std::string_view text) {
+  constexpr size_t kNodeSize = 128;
+  constexpr size_t kUnicodeClassSize = 8192;
+  size_t size = text.size() * kNodeSize;
+  for (size_t at = 1; at < text.size(); ++at) {
+    if (text[at - 1] == '\\' && (text[at] == 'p' || text[at] == 'P')) size += kUnicodeClassSize;
+  }
+  return size;
+}
+
 }  // namespace
 
-Regex::Regex(std::string_view text, size_t& memory_left) : text_(text) {
+Regex::Regex(std::string_view text, size_t& memory_left, SchemaBudget& budget) : text_(text) {
   constexpr size_t kMemoryPerByte = 1024;  // a class such as \pL is large, and slow to build
   const Repetitions repetitions = repetitions_in(text);
   const size_t size = text.size() + repetitions.sum;
@@ -195,23 +206,28 @@ Regex::Regex(std::string_view text, size_t& memory_left) : text_(text) {
     const size_t cost = std::max(memory, size * kMemoryPerByte);
     if (size > limits::kJsonSchemaPatternSizeMax || cost > memory_left) break;
     memory_left -= cost;
+    const size_t tree_size = syntax_tree_size(text);
+    if (!budget.has_room(tree_size + 3 * memory) || !budget.spend(tree_size / 2 + size * size / 8)) break;
     RE2::Options options;
     options.set_log_errors(false);
     options.set_never_capture(true);
     options.set_max_mem(static_cast<int64_t>(memory));
     auto program = std::make_unique<RE2>(RegexTranslator(text).translate(), options);
     if (program->ok()) {
+      budget.spend(16 * static_cast<size_t>(program->ProgramSize()));
+      budget.reserve(tree_size + memory);
       const size_t copies = repetitions_in(after_anchored_count(text)).product;
       width_ = std::min(static_cast<size_t>(program->ProgramSize()), text.size() * copies);
       program_ = std::move(program);
       prefix_ = literal_prefix(text);
       return;
     }
-    if (program->error_code() == RE2::ErrorPatternTooLarge) continue;
+    if (program->error_code() == RE2::ErrorPatternTooLarge && budget.spend(memory / 2)) continue;
     why = abridged(program->error()) + "; expects no look-around, no back reference and no count above 1000";
     break;
   }
   why_not_running_ = "the pattern " + in_quotes(text) + " cannot be run: " + why;
+  budget.keep(kMapEntrySize + sizeof(Regex) + heap_size(text_) + heap_size(why_not_running_));
 }
 
 Regex::~Regex() = default;

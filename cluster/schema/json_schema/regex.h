@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "core/registry/schema_budget.h"
+
 namespace re2 {
 class RE2;
 }
@@ -15,7 +17,7 @@ namespace ottla::json_schema {
 class Regex {
  public:
   // The patterns of one schema share `memory_left`.
-  Regex(std::string_view text, size_t& memory_left);
+  Regex(std::string_view text, size_t& memory_left, SchemaBudget& budget);
   ~Regex();
 
   [[nodiscard]] const std::string& text() const { return text_; }

@@ -117,6 +117,7 @@ Result<size_t, std::string> Resources::add_file(const Document& document, const 
   for (const auto& [its_name, referenced] : document.references) {
     const std::string address = its_name.substr(0, its_name.find('#'));
     const std::string its_url = join_url(root.url, address);
+    if (!budget_.borrow(2 * kMapEntrySize + address.size() + its_url.size())) return Failure(budget_.excess());
     OTTLA_TRY(const size_t added, add_file(*referenced, its_name, its_url, root.draft));
     file.by_name.emplace(address, files_[added].root);
     file.by_url.emplace(its_url, files_[added].root);
@@ -130,7 +131,7 @@ Result<size_t, std::string> Resources::add_file(const Document& document, const 
 
 void Resources::index(const JsonValue& json, Resource* resource) {
   for (const JsonValue& element : json.elements()) index(element, resource);
-  if (!json.is_object() || has_long_url_) return;
+  if (!json.is_object() || has_long_url_ || !budget_.spend(1 + 2 * json.members().size())) return;
   ++value_count_;
   // The older drafts ignore all that stands beside a $ref. People name their documents all the same.
   const bool has_id = resource->draft >= Draft::v2019 || json.find("$ref") == nullptr || &json == resource->json;
@@ -143,6 +144,7 @@ void Resources::index(const JsonValue& json, Resource* resource) {
       by_root_[&json] = resource;
     }
     resource->url = join_url(resource->url, address);
+    budget_.borrow(sizeof(Resource) + 2 * (kMapEntrySize + heap_size(resource->url)));
     has_long_url_ |= resource->url.size() > limits::kJsonSchemaUrlSizeMax;
     files_[resource->file].by_url.emplace(resource->url, resource);
   }
@@ -184,6 +186,7 @@ const Resource* Resources::find_resource(const Resource& from, std::string_view 
   const std::string url = join_url(from.url, address);
   const std::string name(address);
   for (const size_t number : files_[from.file].reached) {
+    budget_.spend(2 + url.size() / 64);
     const File& file = files_[number];
     if (const auto found = file.by_url.find(url); found != file.by_url.end()) return found->second;
     if (const auto found = file.by_name.find(name); found != file.by_name.end()) return found->second;
@@ -198,6 +201,7 @@ const JsonValue* Resources::child(const JsonValue& json, const std::string& name
   }
   auto& members = members_[&json];
   if (members.empty()) {
+    budget_.borrow((1 + json.members().size()) * kMapEntrySize);
     for (const JsonValue::Member& member : json.members()) members[member.name] = &member.value;
   }
   const auto found = members.find(name);

@@ -25,6 +25,8 @@ struct Place {
 
 class Resources {
  public:
+  explicit Resources(SchemaBudget& budget) : budget_(budget) {}
+
   // The document outlives this. The result is its root.
   Result<Place, std::string> load(const Document& document);
 
@@ -49,6 +51,7 @@ class Resources {
   const Resource* find_resource(const Resource& from, std::string_view address);
   const JsonValue* child(const JsonValue& json, const std::string& name);
 
+  SchemaBudget& budget_;
   std::deque<File> files_;
   std::deque<Resource> resources_;
   std::map<const JsonValue*, const Resource*> by_root_;

@@ -28,14 +28,18 @@ bool Sameness::holds(const Node& a, const Node& b) {
   if (!steps_.take()) return false;
   if (const auto found = known_.find(first); found != known_.end()) return found->second;
   if (!have_same_rules(*first.first, *first.second)) return false;
+  const auto remember = [&](const Pair& pair, bool is_same) {
+    if (known_.insert_or_assign(pair, is_same).second) steps_.borrow(kMapEntrySize);
+  };
   std::vector<Visit> visits{{first, SIZE_MAX}};
   std::set<Pair> seen{first};
   for (size_t at = 0; at < visits.size(); ++at) {
+    for (; visit_count_max_ < visits.size(); ++visit_count_max_) steps_.borrow(kMapEntrySize + 2 * sizeof(Visit));
     const auto [x, y] = visits[at].pair;
     const auto found = known_.find({x, y});
     if (found != known_.end() && found->second) continue;
     if (found != known_.end() || !steps_.take(4) || !have_same_rules(*x, *y)) {
-      for (size_t on = at; on != SIZE_MAX; on = visits[on].parent) known_[visits[on].pair] = false;
+      for (size_t on = at; on != SIZE_MAX; on = visits[on].parent) remember(visits[on].pair, false);
       return false;
     }
     for (size_t rule = 0; rule < x->rules.size(); ++rule) {
@@ -46,7 +50,7 @@ bool Sameness::holds(const Node& a, const Node& b) {
       }
     }
   }
-  for (const Visit& visit : visits) known_[visit.pair] = true;
+  for (const Visit& visit : visits) remember(visit.pair, true);
   return true;
 }
 

@@ -20,6 +20,7 @@ class Sameness {
 
   Steps& steps_;
   std::map<Pair, bool> known_;
+  size_t visit_count_max_ = 0;  // of any call; their memory has been charged
 };
 
 }  // namespace ottla::json_schema

@@ -33,6 +33,6 @@ struct Types {
 Result<std::unique_ptr<const Types>, std::string> make_types(const Graph& graph);
 std::unique_ptr<Decoder> make_decoder(const Type& type);
 
-Result<JsonValue, std::string> parse_payload(BytesView payload);
+Result<JsonValue, std::string> parse_payload(BytesView payload, SchemaBudget* budget = nullptr);
 
 }  // namespace ottla::json_schema

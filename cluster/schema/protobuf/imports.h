@@ -23,15 +23,15 @@ class Linker {
   explicit Linker(Imports imports) : imports_(std::move(imports)) {}
 
   // It is called once. The file's options are binary. Those of the result are link_input()'s.
-  const pb::FileDescriptor& link(FileProto file);
+  const pb::FileDescriptor& link(FileProto file, SchemaBudget& budget);
 
   [[nodiscard]] const pb::DescriptorPool& pool() const { return pool_; }
   // After link(): those that the file needs, directly or not.
   [[nodiscard]] const Imports& imports() const { return imports_; }
 
  private:
-  const pb::FileDescriptor& build(const FileProto& file);
-  void load(const std::string& path);
+  const pb::FileDescriptor& build(const FileProto& file, SchemaBudget& budget);
+  void load(const std::string& path, SchemaBudget& budget);
 
   pb::DescriptorPool pool_;
   Imports imports_;

@@ -37,13 +37,11 @@ MessageLayout::Shape shape_of(const pb::Descriptor& message) {
 }
 
 // Some serializers do not count the entries of maps. An index that names an entry is from one of them.
-const pb::Descriptor* nested_at(const pb::Descriptor& parent, int index) {
+const pb::Descriptor* nested_at(const MessageLayout& layout, int index) {
+  const pb::Descriptor& parent = *layout.descriptor;
   if (index >= parent.nested_type_count()) return nullptr;
   if (!parent.nested_type(index)->options().map_entry()) return parent.nested_type(index);
-  for (int at = 0; at < parent.nested_type_count(); ++at) {
-    if (!parent.nested_type(at)->options().map_entry() && index-- == 0) return parent.nested_type(at);
-  }
-  return nullptr;
+  return index < std::ssize(layout.nested) ? layout.nested[static_cast<size_t>(index)] : nullptr;
 }
 
 }  // namespace
@@ -58,10 +56,10 @@ const DataType& timestamp_type() {
   return *type;
 }
 
-FileLayout::FileLayout(const pb::FileDescriptor& file) : file_(file) {
+FileLayout::FileLayout(const pb::FileDescriptor& file, SchemaBudget& budget) : file_(file) {
   for (int at = 0; at < file.message_type_count(); ++at) layout_of(*file.message_type(at));
   // Filling one adds those that it uses. Recursion would follow a chain of any length.
-  for (size_t at = 0; at < messages_.size(); ++at) fill(messages_[at]);  // NOLINT(modernize-loop-convert)
+  for (size_t at = 0; at < messages_.size(); ++at) fill(messages_[at], budget);  // NOLINT(modernize-loop-convert)
 }
 
 MessageLayout& FileLayout::layout_of(const pb::Descriptor& message) {
@@ -84,10 +82,17 @@ const DataType* FileLayout::value_type(const pb::FieldDescriptor& field) {
   return layout.shape == MessageLayout::Shape::timestamp ? &timestamp_type() : &layout.record;
 }
 
-void FileLayout::fill(MessageLayout& layout) {
+void FileLayout::fill(MessageLayout& layout, SchemaBudget& budget) {
+  const auto size_of = [](const DataType& type) {
+    size_t size = sizeof type + kAllocationOverhead + heap_size(type.name) + heap_size(type.children);
+    for (const DataType::Child& child : type.children) size += heap_size(child.name);
+    return size;
+  };
   const pb::Descriptor& message = *layout.descriptor;
-  for (int at = 0; message.file() == &file_ && at < message.nested_type_count(); ++at)
+  for (int at = 0; message.file() == &file_ && at < message.nested_type_count(); ++at) {
     layout_of(*message.nested_type(at));
+    if (!message.nested_type(at)->options().map_entry()) layout.nested.push_back(message.nested_type(at));
+  }
   std::vector<const pb::FieldDescriptor*> fields;
   for (int at = 0; at < message.field_count(); ++at) fields.push_back(message.field(at));
   if (message.extension_range_count() > 0) file_.pool()->FindAllExtensions(&message, &fields);
@@ -106,6 +111,7 @@ void FileLayout::fill(MessageLayout& layout) {
     field.is_map = each->is_map();
     field.is_nullable = !each->is_repeated() && !each->is_required() && (each->has_presence() || each->is_extension());
 
+    const size_t type_count = types_.size();
     const DataType* type = nullptr;
     if (field.is_map) {
       const pb::Descriptor& entry = *each->message_type();
@@ -121,6 +127,7 @@ void FileLayout::fill(MessageLayout& layout) {
                                                       : type->name);
       type = keep({DataType::Kind::choice, "", {{"null", keep({})}, {name, type}}});
     }
+    for (size_t at = type_count; at < types_.size(); ++at) require_budget(budget.keep(size_of(types_[at])));
     layout.record.children.push_back(
         {each->is_extension() ? "[" + std::string(each->full_name()) + "]" : std::string(each->name()), type});
   }
@@ -131,6 +138,9 @@ void FileLayout::fill(MessageLayout& layout) {
   for (const FieldLayout& field : layout.fields) {
     if (!field.descriptor->is_extension()) layout.by_name.emplace(field.descriptor->json_name(), &field);
   }
+  const size_t entry_count = 3 + layout.by_number.size() + layout.by_name.size();
+  require_budget(
+      budget.keep(sizeof layout + size_of(layout.record) + heap_size(layout.fields) + entry_count * kMapEntrySize));
 }
 
 const MessageLayout& FileLayout::named(std::string_view name) const {
@@ -154,7 +164,7 @@ const MessageLayout& FileLayout::indexed(BytesView& payload) const {
   int32_t count = take();
   const int32_t first = count == 0 ? 0 : take();
   const pb::Descriptor* message = first < file_.message_type_count() ? file_.message_type(first) : nullptr;
-  for (; count > 1 && message != nullptr; --count) message = nested_at(*message, take());
+  for (; count > 1 && message != nullptr; --count) message = nested_at(*layouts_.at(message), take());
   if (message == nullptr) refuse({"the payload's message indexes name no message of the schema"});
   return *layouts_.at(message);
 }

@@ -14,6 +14,7 @@
 
 #include "cluster/schema/data_type.h"
 #include "cluster/schema/protobuf/wire.h"
+#include "core/base/keyed_hash.h"
 
 namespace ottla::protobuf {
 
@@ -48,8 +49,9 @@ struct MessageLayout {
   DataType record;
   std::vector<FieldLayout> fields;  // as the record's children
   size_t required_count = 0;
-  std::unordered_map<uint32_t, const FieldLayout*> by_number;
-  std::unordered_map<std::string_view, const FieldLayout*> by_name;  // and by JSON name
+  std::vector<const pb::Descriptor*> nested;  // without the entries of maps; only for the file's own messages
+  std::unordered_map<uint32_t, const FieldLayout*, KeyedHash> by_number;
+  std::unordered_map<std::string_view, const FieldLayout*, KeyedHash> by_name;  // and by JSON name
 
   [[nodiscard]] const FieldLayout* find(uint32_t number) const {
     if (number <= fields.size() && fields[number - 1].number == static_cast<int>(number)) return &fields[number - 1];
@@ -65,7 +67,7 @@ constexpr bool is_timestamp_second(Integer seconds) { return seconds >= -62'135'
 
 class FileLayout {
  public:
-  explicit FileLayout(const pb::FileDescriptor& file);
+  FileLayout(const pb::FileDescriptor& file, SchemaBudget& budget);
   FileLayout(const FileLayout&) = delete;
   FileLayout& operator=(const FileLayout&) = delete;
 
@@ -76,7 +78,7 @@ class FileLayout {
 
  private:
   MessageLayout& layout_of(const pb::Descriptor& message);
-  void fill(MessageLayout& layout);
+  void fill(MessageLayout& layout, SchemaBudget& budget);
   const DataType* value_type(const pb::FieldDescriptor& field);
   const DataType* keep(DataType type) { return &types_.emplace_back(std::move(type)); }
 

@@ -9,6 +9,7 @@
 #include "cluster/schema/protobuf/versions.h"
 #include "core/base/result.h"
 #include "core/model/limits.h"
+#include "core/registry/schema_budget.h"
 
 namespace ottla::protobuf {
 
@@ -24,6 +25,11 @@ struct Refusal {
   std::string message;
   for (const std::string_view part : parts) message += part;
   throw Refusal{std::move(message)};
+}
+
+// Takes the result of a charge to a SchemaBudget.
+inline void require_budget(bool is_within) {
+  if (!is_within) refuse({"the budget is used up"});
 }
 
 template <class Work>

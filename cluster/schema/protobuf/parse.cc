@@ -12,11 +12,12 @@ namespace ottla::protobuf {
 namespace {
 
 // Links a file from read_text(). `linked` gets it with full names and binary options.
-const pb::FileDescriptor& link_written(const FileProto& written, Linker& linker, FileProto& linked) {
+const pb::FileDescriptor& link_written(const FileProto& written, Linker& linker, FileProto& linked,
+                                       SchemaBudget& budget) {
   FileProto standard = written;
   interpret_options(written, nullptr, standard);
   check_binary_options(standard);
-  const pb::FileDescriptor& file = linker.link(standard);
+  const pb::FileDescriptor& file = linker.link(standard, budget);
   file.CopyTo(&linked);
   restore_options(standard, linked);
   interpret_options(written, &linker.pool(), linked);
@@ -25,14 +26,15 @@ const pb::FileDescriptor& link_written(const FileProto& written, Linker& linker,
 
 class ProtobufSchema final : public Codec {
  public:
-  ProtobufSchema(const FileProto& written, Imports imports) : linker_(std::move(imports)) {
+  ProtobufSchema(const FileProto& written, Imports imports, SchemaBudget& budget) : linker_(std::move(imports)) {
     FileProto linked;
-    file_ = &link_written(written, linker_, linked);
+    file_ = &link_written(written, linker_, linked, budget);
     canonical_text_ = print_written(written);
     if (canonical_text_.empty()) refuse({"the schema is empty; expects a .proto file"});
     linked_ = std::make_shared<LinkedFile>(
         LinkedFile{linked.SerializeAsString(), print_linked(linked, linker_.pool(), true)});
-    layout_.emplace(*file_);
+    budget.keep(heap_size(canonical_text_) + heap_size(linked_->descriptor) + heap_size(linked_->normalized_text));
+    layout_.emplace(*file_, budget);
   }
 
   // A direct reference wins over another version of the same file that a reference imports.
@@ -63,7 +65,7 @@ class ProtobufSchema final : public Codec {
     return base64_encode(BytesView::of(linked_->descriptor));
   }
 
-  [[nodiscard]] std::vector<std::string> incompatibilities(const Schema& writer) const override {
+  [[nodiscard]] std::vector<std::string> incompatibilities(const Schema& writer, SchemaBudget&) const override {
     return find_incompatibilities(*file_, *of(writer).file_);
   }
 
@@ -72,10 +74,10 @@ class ProtobufSchema final : public Codec {
     return catch_refusal([&] { name = layout_->indexed(payload).record.name; }).ok() ? name : "";
   }
 
-  [[nodiscard]] Result<void, std::string> validate(BytesView payload) const override {
+  [[nodiscard]] Result<void, std::string> validate(BytesView payload, SchemaBudget& budget) const override {
     return catch_refusal([&] {
       const MessageLayout& message = layout_->indexed(payload);
-      validate_message(message, payload);
+      validate_message(message, payload, budget);
     });
   }
 
@@ -113,33 +115,40 @@ class ProtobufSchema final : public Codec {
   std::optional<FileLayout> layout_;
 };
 
-std::string descriptor_text(const FileProto& descriptor, const Imports& imports) {
+std::string descriptor_text(const FileProto& descriptor, const Imports& imports, SchemaBudget& budget) {
   check_binary_options(descriptor);
   Linker linker(imports);
   FileProto linked;
-  linker.link(descriptor).CopyTo(&linked);
+  linker.link(descriptor, budget).CopyTo(&linked);
   restore_options(descriptor, linked);
   return print_linked(linked, linker.pool(), false);
 }
 
 // A schema is always made from its canonical text, so that it is the same when it is read from the registry.
-CodecPtr parse_or_refuse(std::string_view text, const Imports& imports) {
+CodecPtr parse_or_refuse(std::string_view text, const Imports& imports, SchemaBudget& budget) {
+  const size_t kept_before = budget.kept_size();
   std::string printed;
-  if (std::optional<FileProto> descriptor = read_descriptor(text)) {
-    text = printed = descriptor_text(*descriptor, imports);
+  if (std::optional<FileProto> descriptor = read_descriptor(text, budget)) {
+    text = printed = descriptor_text(*descriptor, imports, budget);
+    budget.reset_memory(kept_before);
   }
-  CodecPtr schema = std::make_shared<ProtobufSchema>(read_text(text), imports);
+  CodecPtr schema = std::make_shared<ProtobufSchema>(read_text(text, budget), imports, budget);
   const std::string canonical = schema->canonical_text();
-  return canonical == text ? schema : std::make_shared<ProtobufSchema>(read_text(canonical), imports);
+  if (canonical == text) return schema;
+  schema.reset();
+  budget.reset_memory(kept_before);
+  return std::make_shared<ProtobufSchema>(read_text(canonical, budget), imports, budget);
 }
 
 }  // namespace
 
-Result<CodecPtr, std::string> parse(std::string_view text, std::span<const ResolvedReference> references) {
+Result<CodecPtr, std::string> parse(std::string_view text, std::span<const ResolvedReference> references,
+                                    SchemaBudget& budget) {
   [[maybe_unused]] const LogSilencer silencer;
   CodecPtr schema;
   try {
-    OTTLA_TRY_DONE(catch_refusal([&] { schema = parse_or_refuse(text, ProtobufSchema::imports_of(references)); }));
+    OTTLA_TRY_DONE(
+        catch_refusal([&] { schema = parse_or_refuse(text, ProtobufSchema::imports_of(references), budget); }));
   } catch (const FailedCheck& failed) {
     return Failure(std::string("libprotobuf cannot take this schema: ") + failed.what());
   }

@@ -29,8 +29,12 @@ class TokenCheck {
       : text_(text), stream_(text.data(), static_cast<int>(text.size()), 1), tokens_(&stream_, &errors_) {}
 
   // Returns the text for the parser.
-  std::string run() {
+  std::string run(SchemaBudget& budget) {
+    // The parser notes each token's place with a path, and linking copies the parser's result.
+    constexpr size_t kTokenSize = 256;
     while (tokens_.Next()) {
+      const size_t copies = open_.size() > range_depth_ ? std::max<size_t>(range_count_, 1) : 1;
+      require_budget(budget.borrow(copies * (kTokenSize + 16 * open_.size() + 8 * token().size())));
       if (token() == "edition" && tokens_.previous().type == pb::io::Tokenizer::TYPE_START) refuse({kNoEditions});
       if (token() == "syntax" && tokens_.previous().type == pb::io::Tokenizer::TYPE_START) has_syntax_ = true;
       check_name();
@@ -258,10 +262,10 @@ void SyntaxErrors::OTTLA_PROTOBUF_ON_ERROR(int line, int column, ErrorText messa
       {"line ", std::to_string(line + 1 - added_line_count_), ", column ", std::to_string(column + 1), ": ", message});
 }
 
-FileProto read_text(std::string_view text) {
+FileProto read_text(std::string_view text, SchemaBudget& budget) {
   if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
   TokenCheck check(text);
-  std::string checked = check.run();
+  std::string checked = check.run(budget);
   if (!check.has_syntax()) checked.insert(0, "syntax = 'proto2';\n");  // the parser would log a warning
   pb::io::ArrayInputStream stream(checked.data(), static_cast<int>(checked.size()));
   SyntaxErrors errors(check.has_syntax() ? 0 : 1);
@@ -277,9 +281,10 @@ FileProto read_text(std::string_view text) {
   return file;
 }
 
-std::optional<FileProto> read_descriptor(std::string_view text) {
+std::optional<FileProto> read_descriptor(std::string_view text, SchemaBudget& budget) {
   const std::optional<Bytes> bytes = base64_decode(text.substr(0, text.find_last_not_of(" \r\n") + 1));
   if (!bytes.has_value() || bytes->empty()) return std::nullopt;
+  require_budget(budget.has_room(bytes->size() / 2 * sizeof(pb::DescriptorProto)));  // an empty one takes two bytes
   FileProto file;
   if (!file.ParsePartialFromArray(bytes->data(), static_cast<int>(bytes->size()))) {
     refuse({"the schema is neither a .proto file nor a FileDescriptorProto in base64, or it is nested too deeply"});

@@ -8,9 +8,9 @@
 namespace ottla::protobuf {
 
 // Names are as they are written, and options are not interpreted.
-FileProto read_text(std::string_view text);
+FileProto read_text(std::string_view text, SchemaBudget& budget);
 // Nothing: the text is not base64.
-std::optional<FileProto> read_descriptor(std::string_view text);
+std::optional<FileProto> read_descriptor(std::string_view text, SchemaBudget& budget);
 
 // Refuses at the first error of a tokenizer or a parser. A parser that goes on can take cubic time.
 class SyntaxErrors final : public pb::io::ErrorCollector {

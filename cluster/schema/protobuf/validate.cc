@@ -36,13 +36,17 @@ void validate_number(const FieldLayout& field, uint64_t bits) {
   }
 }
 
-void validate_fields(const MessageLayout& message, BytesView bytes, size_t depth) {
+void validate_fields(const MessageLayout& message, BytesView bytes, size_t depth, SchemaBudget& budget) {
   check_value_depth(depth, message.record.name);
   RequiredFields required(message.required_count);
   for (WireReader reader(bytes, message.record.name); !reader.at_end();) {
     const WireField found = reader.field();
     const FieldLayout* field = message.find(found.number);
+    // The end of a group is found by reading it, and so again at each level.
+    const bool is_unread = found.type == WireType::bytes && field != nullptr && field->message != nullptr;
+    require_budget(budget.spend(1 + (is_unread ? 0 : found.bytes.size() / 8)));
     if (field == nullptr) {
+      budget.spend(static_cast<size_t>(message.descriptor->extension_range_count()) / 16);
       if (message.descriptor->IsExtensionNumber(static_cast<int>(found.number))) continue;
       refuse({message.record.name, " has no field with the number ", std::to_string(found.number)});
     }
@@ -51,7 +55,7 @@ void validate_fields(const MessageLayout& message, BytesView bytes, size_t depth
     }
     if (field->required_index >= 0) required.add(field->required_index);
     if (field->message != nullptr) {
-      validate_fields(*field->message, found.bytes, depth + (field->is_repeated && !field->is_map ? 2 : 1));
+      validate_fields(*field->message, found.bytes, depth + (field->is_repeated && !field->is_map ? 2 : 1), budget);
     } else if (!is_number(field->type)) {
       if (field->type == FieldType::TYPE_STRING && !is_utf8(found.bytes.text()))
         refuse({field->name(), " is not UTF-8"});
@@ -59,6 +63,7 @@ void validate_fields(const MessageLayout& message, BytesView bytes, size_t depth
       validate_number(*field, found.bits);
     } else {
       for (WireReader packed(found.bytes, field->name()); !packed.at_end();) {
+        require_budget(budget.spend(field->type == FieldType::TYPE_ENUM ? 1 : 0));
         validate_number(*field, packed.number(wire_type(field->type)));
       }
     }
@@ -71,6 +76,8 @@ void validate_fields(const MessageLayout& message, BytesView bytes, size_t depth
 
 }  // namespace
 
-void validate_message(const MessageLayout& message, BytesView bytes) { validate_fields(message, bytes, 1); }
+void validate_message(const MessageLayout& message, BytesView bytes, SchemaBudget& budget) {
+  validate_fields(message, bytes, 1, budget);
+}
 
 }  // namespace ottla::protobuf

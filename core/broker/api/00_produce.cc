@@ -141,6 +141,7 @@ class ProduceOperation {
   struct PendingLookup {
     SchemaLookup::Query query;
     SchemaLookup::Answer answer;
+    JobQueue::Handle job;
     bool is_answered = false;  // and the partitions that await it have not been told yet
     std::optional<ParkedId> waiting;
   };
@@ -416,17 +417,24 @@ void ProduceOperation::on_not_validated(PartitionStatus& part, const TopicImage&
     const size_t limit = std::min(services_->topic_log_config(topic).batch_size_max, limits::kBatchSizeMax);
     return fail_for_size(part, why.code, limit, settings::kMaxMessageBytes.name, "message.max.bytes");
   }
+  if (why.schemas.limit.has_value()) {
+    report_limit(*services_->sink, *why.schemas.limit, context_->account_name());
+    return fail(part, why.code, context_->arena().copy(why.schemas.violations.front().message).view());
+  }
   const std::vector<SchemaKey>& needed = why.schemas.needed;
   if (needed.empty()) return why.schemas.violations.empty() ? fail(part, why) : fail(part, why.schemas.violations);
 
   // Every producer retries this error. Kafka also returns it when a transaction's coordinator is not available.
   constexpr ErrorCode kRetry = ErrorCode::not_enough_replicas;
+  if (part.has_schemas && lookup_->answer.is_refused)
+    return fail(part, kRetry, "The requests that wait name more schemas than ottla.memory.budget.bytes allows.");
   if (part.has_schemas)
     return fail(part, kRetry, "The batch cannot be validated while the schema registry has no leader.");
   if (lookup_ == nullptr) lookup_ = std::make_shared<PendingLookup>();
   SchemaLookup::Query& query = lookup_->query;
   if (query.keys.size() >= limits::kSchemaLookupMax)
     return fail(part, kRetry, "The request names too many new schemas.");
+  query.user = context_->account_name();
   query.keys.insert(needed.begin(), needed.end());
   query.subjects.insert({topic.name + "-key", topic.name + "-value"});
   query.parses |= services_->topic_log_config(topic).schemas.needs_parsed_schemas();
@@ -438,7 +446,8 @@ void ProduceOperation::look_up_schemas() {
     if (part.stage == Stage::needs_schemas) set_stage(part, Stage::awaiting_schemas);
   }
   services_->schema_lookup->look_up(
-      lookup_->query, lookup_, [&services = *services_, out = std::weak_ptr(lookup_)](SchemaLookup::Answer answer) {
+      lookup_->query, std::shared_ptr<JobQueue::Handle>(lookup_, &lookup_->job),
+      [&services = *services_, out = std::weak_ptr(lookup_)](SchemaLookup::Answer answer) {
         const std::shared_ptr<PendingLookup> pending = out.lock();
         if (pending == nullptr) return;  // the request was answered meanwhile
         pending->answer = std::move(answer);
@@ -789,7 +798,8 @@ void ProduceOperation::wait(ProduceOperation&& operation) {
   if (batches.empty()) {
     id = services.parking->park(std::move(parked), deadline, logs);
   } else {
-    delayed->job = services.jobs->start_for(context.account_name(), std::make_unique<BatchValidationJob>(std::move(batches)));
+    delayed->job =
+        services.jobs->start_for(context.account_name(), std::make_unique<BatchValidationJob>(std::move(batches)));
     id = services.parking->await_job(delayed->job.id(), std::move(parked), deadline);
   }
   delayed->set_parked_id(id);

@@ -62,7 +62,8 @@ BatchValidationError BatchValidator::find_error(const BatchView& batch, const Ap
   return {.code = error_code(kind), .message = batch_error_message(kind), .records = std::move(record_errors)};
 }
 
-Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchToValidate& input, Where where) {
+Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchToValidate& input, Where where,
+                                                                    const std::atomic<bool>* is_cancelled) {
   const bool event_loop = where == Where::event_loop;
   last_work_ = 0;
   const auto batch = BatchView::only(input.batch);
@@ -84,7 +85,8 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
   std::optional<SchemaCheck> schemas;
   if (topic.schemas.is_on()) {
     if (event_loop && topic.schemas.decodes) return Failure(needs_job());
-    rules.observer = &schemas.emplace(topic.schemas, input.topic, *input.schemas);
+    rules.observer =
+        &schemas.emplace(topic.schemas, input.topic, *input.schemas, input.are_schemas_current, is_cancelled);
   }
   const auto facts = check_append(*batch, rules, scratch_);
   if (!facts.ok()) {
@@ -96,8 +98,9 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
   if (is_compressed) last_work_ += 10 + facts->records_size / 256;
   if (schemas.has_value() && !schemas->has_accepted_all()) {
     last_work_ *= 4;
-    auto found = schemas->inspect(*batch, scratch_, input.are_schemas_current);
+    auto found = schemas->inspect(*batch, scratch_);
     if (!found.ok()) return Failure(to_error(found.error()));
+    if (found->needs_job) return Failure(needs_job());
     if (!found->violations.empty()) {
       return Failure(BatchValidationError{
           .code = ErrorCode::invalid_record, .message = {}, .records = {}, .schemas = std::move(*found)});
@@ -159,7 +162,7 @@ Result<Bytes, BatchValidationError> BatchValidator::convert(const BatchView& bat
 Job::Step BatchValidationJob::step() {
   constexpr int64_t kWorkMax = 20'000;
   const BatchToValidate& input = batches_[results_.size()];
-  const auto& result = results_.emplace_back(validator_.validate(input, BatchValidator::Where::background_job));
+  const auto& result = results_.emplace_back(validator_.validate(input, BatchValidator::Where::background_job, &is_cancelled()));
   if (result.ok() && result->batch.data() != input.batch.data()) converted_size_ += result->batch.size();
   work_ += validator_.last_work();
   const bool is_full = converted_size_ >= limits::kJobResultSizeMax || work_ >= kWorkMax;

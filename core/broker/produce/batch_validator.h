@@ -57,7 +57,8 @@ class BatchValidator {
   enum class Where : uint8_t { event_loop, background_job };
 
   // The batch as it may be appended. The caller adds the guard of its transaction.
-  Result<LeaderAppend, BatchValidationError> validate(const BatchToValidate& input, Where where);
+  Result<LeaderAppend, BatchValidationError> validate(const BatchToValidate& input, Where where,
+                                                      const std::atomic<bool>* is_cancelled = nullptr);
   // Of the last call, in units of TurnBudget.
   [[nodiscard]] int64_t last_work() const { return static_cast<int64_t>(last_work_); }
 

@@ -49,6 +49,15 @@ bool SchemaCheck::has_subject(const Part& part, const KnownSchema& schema, std::
   return found != schema.subjects.end() && compare(*found) == 0;
 }
 
+registry::ParsedPtr SchemaCheck::find_parsed(const KnownSchema& schema) {
+  registry::ParsedPtr parsed = schema.parsed.lock();
+  if (parsed != nullptr || !is_current_ || schema.source == nullptr) return parsed;
+  needs_job_ = !is_in_job_;
+  if (needs_job_) return nullptr;
+  if (!workspace_.has_value()) workspace_.emplace(*known_.parser, budget_);
+  return workspace_->get(*schema.source);
+}
+
 std::optional<std::string> SchemaCheck::check(Part& part, const std::optional<FramedPayload>& framed) {
   const auto invalid = [&](const std::string& why) { return "The " + std::string(part.name) + " " + why; };
   if (!framed.has_value()) {
@@ -66,8 +75,14 @@ std::optional<std::string> SchemaCheck::check(Part& part, const std::optional<Fr
     schema = found->second.get();
   }
   const bool needs_name = part.strategy != SubjectStrategy::topic;
-  if ((needs_name || decodes_) && schema->parsed == nullptr)
-    return invalid_schema("which cannot be parsed: " + schema->parse_error);
+  registry::ParsedPtr other;
+  if ((needs_name || decodes_) && part.key != key) {
+    other = find_parsed(*schema);
+    if (other == nullptr) return invalid_schema("which is not parsed");
+    if (other->schema == nullptr)
+      return invalid_schema("which cannot be parsed: " + other->error.substr(0, limits::kRecordErrorSizeMax));
+  }
+  const registry::ParsedPtr& parsed = part.key == key ? part.parsed : other;
   BytesView payload = framed->payload;
   if (!framed->indexes.empty() && (needs_name || decodes_)) {
     joined_.clear();
@@ -75,21 +90,25 @@ std::optional<std::string> SchemaCheck::check(Part& part, const std::optional<Fr
     joined_.append(payload);
     payload = joined_.view();
   }
-  const std::string_view record_name = needs_name ? schema->parsed->record_name(payload) : "";
+  const std::string_view record_name = needs_name ? parsed->schema->record_name(payload) : "";
   if (part.key != key || part.record_name != record_name) {
     if (needs_name && record_name.empty())
       return invalid_schema("which gives no record name for the topic's subject name strategy");
     if (!has_subject(part, *schema, record_name)) {
       std::string why = "which is not registered under the subject ";
-      for (const std::string_view piece : subject_pieces(part, record_name)) why += piece;
+      for (const std::string_view piece : subject_pieces(part, record_name))
+        why += piece.substr(0, limits::kRecordErrorSizeMax);
       return invalid_schema(why);
     }
     part.key = key;
     part.schema = schema;
+    part.parsed = parsed;
     part.record_name = record_name;
   }
   if (!decodes_) return std::nullopt;
-  const auto valid = schema->parsed->validate(payload);
+  budget_.spend(4);
+  const auto valid = parsed->schema->validate(payload, budget_);
+  if (budget_.exceeded()) return invalid("is not checked");
   if (!valid.ok()) return invalid("does not decode with " + describe_schema(*framed) + ": " + valid.error());
   return std::nullopt;
 }
@@ -119,14 +138,13 @@ void SchemaCheck::observe(const record_parser::RecordFields& record, const uint8
   return is_valid(key_, record.key, record.key_size) && is_valid(value_, record.value, record.value_size);
 }
 
-Result<SchemaCheck::Findings, BatchError> SchemaCheck::inspect(const BatchView& batch, DecompressionScratch& scratch,
-                                                               bool is_current) {
+Result<SchemaCheck::Findings, BatchError> SchemaCheck::inspect(const BatchView& batch, DecompressionScratch& scratch) {
   Findings found;
   std::vector<SchemaKey> keys;  // sorted
   bool depends_on_registry = false;
   RecordIterator records(batch, scratch);
   RecordView record;
-  for (int32_t index = 0;; ++index) {
+  for (int32_t index = 0; !budget_.exceeded(); ++index) {
     OTTLA_TRY(const bool more, records.next(record));
     if (!more) break;
     std::optional<std::string> violation;
@@ -148,7 +166,13 @@ Result<SchemaCheck::Findings, BatchError> SchemaCheck::inspect(const BatchView& 
     }
     if (violation.has_value()) found.violations.push_back({index, violation->substr(0, limits::kRecordErrorSizeMax)});
   }
-  if (depends_on_registry && !is_current) found.needed = std::move(keys);
+  if (budget_.exceeded()) {
+    return Findings{.violations = {{0, "Validating the batch takes " + budget_.excess() +
+                                           ". Send smaller batches and records, or use a simpler schema."}},
+                    .limit = budget_.exceeded()};
+  }
+  found.needs_job = needs_job_;
+  if (depends_on_registry && !is_current_) found.needed = std::move(keys);
   return found;
 }
 

@@ -2,11 +2,14 @@
 #pragma once
 
 #include <functional>
+#include <list>
 #include <memory>
 #include <set>
 #include <string>
 
+#include "core/broker/job_queue.h"
 #include "core/broker/produce/schema_check.h"
+#include "core/broker/registry/user_shares.h"
 
 namespace ottla {
 
@@ -18,11 +21,13 @@ class SchemaLookup {
     std::set<SchemaKey> keys{};
     std::set<std::string> subjects{};  // those that the records should have. Each may be an alias of another
     bool parses = false;
+    std::string user{};
   };
   struct Answer {
     std::shared_ptr<const KnownSchemas> schemas;  // those of the query's keys that exist
     bool is_current = false;                      // the view had all that was acknowledged before the query
     bool are_parsed = false;
+    bool is_refused = false;  // for lack of memory; it is not current then
   };
   using Done = std::function<void(Answer)>;
 
@@ -30,14 +35,25 @@ class SchemaLookup {
 
   // What earlier queries have found. Any change of the registry empties it.
   const std::shared_ptr<const KnownSchemas>& cached();
-  // `done` may be called at once. Once `owner` is gone, it need not be called.
-  void look_up(Query query, std::weak_ptr<const void> owner, Done done);
+  // `done` may be called at once. `owner` gets the lookup's job. Once it is gone, `done` need not be called.
+  void look_up(Query query, std::weak_ptr<JobQueue::Handle> owner, Done done);
+  // Of the cache and the answers that are in use.
+  [[nodiscard]] size_t memory_size() const;
 
  private:
-  void read_view(const Query& query, bool is_current, std::weak_ptr<const void> owner, Done done);
+  struct Held {
+    std::weak_ptr<const KnownSchemas> schemas;
+    UserShares::Place place;
+  };
+
+  // Charges the schemas to the user for as long as they exist. False: there is no room.
+  bool hold(const std::shared_ptr<const KnownSchemas>& schemas, const std::string& user);
+  void read_view(const Query& query, bool is_current, JobQueue::Handle& job, Done done);
   void remember(const KnownSchemas& found, uint64_t generation);
 
   Services& services_;
+  std::optional<UserShares> shares_;  // from the first lookup on
+  std::list<Held> held_;
   std::shared_ptr<const KnownSchemas> cached_ = std::make_shared<KnownSchemas>();
   uint64_t generation_ = 0;  // of the view from which the cache was filled
 };

@@ -23,4 +23,14 @@ bool RegistryPermissions::authorize(AclOperation operation, ResourceType type, s
   return decision.allowed;
 }
 
+HttpResponse refuse_registry_request(const Services& services, std::string_view user, bool is_too_large) {
+  constexpr int32_t kUnavailable = 503;
+  constexpr int32_t kTooLarge = 42209;
+  report_limit(*services.sink, Limit::http_memory, user);
+  if (!is_too_large)
+    return registry::error_response(kUnavailable, "Too many requests are waiting at this node. Try again");
+  return registry::error_response(kTooLarge,
+                                  "The request needs more memory than ottla.memory.budget.bytes leaves to it");
+}
+
 }  // namespace ottla

@@ -1,4 +1,4 @@
-// Authorizes the clients of the schema registry, with the ACLs of Kafka's clients.
+// Authorizes the clients of the schema registry, with the ACLs of Kafka's clients. Refuses those that hold too much.
 #pragma once
 
 #include <string>
@@ -26,5 +26,8 @@ class RegistryPermissions final : public registry::Permissions {
   const std::string& host_;
   const bool is_quiet_;
 };
+
+// Reports that a request gets no place to wait (user_shares.h), and returns its response.
+HttpResponse refuse_registry_request(const Services& services, std::string_view user, bool is_too_large);
 
 }  // namespace ottla

@@ -11,8 +11,13 @@ namespace ottla {
 
 class RegistryCoordinator::Shard final : public CoordinatorShard {
  public:
-  Shard(Timeline& timeline, CoordinatorWriter& records, const SchemaParser& parser)
-      : state(timeline, parser), writer(records) {}
+  Shard(Timeline& timeline, CoordinatorWriter& records, RegistryCoordinator& owner)
+      : state(timeline, owner.environment_), writer(records), current(owner.state_) {
+    current = &state;
+  }
+  ~Shard() override {
+    if (current == &state) current = nullptr;
+  }
 
   bool replay(const ReplayedRecord& record) override { return state.replay(record.key, record.value); }
   // There is no soft state.
@@ -24,6 +29,7 @@ class RegistryCoordinator::Shard final : public CoordinatorShard {
 
   registry::State state;
   CoordinatorWriter& writer;
+  const registry::State*& current;
 };
 
 struct RegistryCoordinator::Request {
@@ -33,7 +39,9 @@ struct RegistryCoordinator::Request {
   uint64_t correlation_id = 0;
   Instant deadline;
   RegistryRequest message;
-  size_t size = 0;
+  std::string user{};  // of a write
+  UserShares::Place place{};
+  JobQueue::Handle job{};
   Stage stage = Stage::waiting;
   std::optional<uint64_t> leadership_check{};
   std::optional<registry::Call> call{};
@@ -63,13 +71,14 @@ class RegistryCoordinator::WriteReply final : public Reply {
   const bool has_written_;
 };
 
-RegistryCoordinator::RegistryCoordinator(Services& services, const SchemaParser& parser, RegistryRouter& router,
+RegistryCoordinator::RegistryCoordinator(Services& services, registry::Environment& environment, RegistryRouter& router,
                                          SchemaJobs& jobs, int64_t turn_work_max)
     : services_(services),
-      parser_(parser),
+      environment_(environment),
       router_(router),
       jobs_(jobs),
       budget_(turn_work_max),
+      shares_(environment.requests_size_max),
       shards_({.self = services.self,
                .topic = kSchemasTopic,
                .factory = this,
@@ -82,24 +91,37 @@ RegistryCoordinator::RegistryCoordinator(Services& services, const SchemaParser&
 RegistryCoordinator::~RegistryCoordinator() = default;
 
 std::unique_ptr<CoordinatorShard> RegistryCoordinator::make(Timeline& timeline, CoordinatorWriter& writer) {
-  return std::make_unique<Shard>(timeline, writer, parser_);
+  return std::make_unique<Shard>(timeline, writer, *this);
 }
 
 void RegistryCoordinator::receive(BrokerId from, uint64_t correlation_id, Duration timeout, RegistryRequest request) {
-  const auto* write = std::get_if<RegistryWrite>(&request.what);
-  const size_t size = write == nullptr ? 0 : write->target.size() + write->body.size();
-  const bool is_full =
-      requests_.size() >= limits::kRegistryRequestsMax || requests_size_ + size > limits::kRegistryRequestsSizeMax;
+  if (timeout == Duration::from_s(0)) return abandon(from, correlation_id);
+  if (is_stopped_) return router_.respond(from, correlation_id, {.error = ErrorCode::coordinator_not_available});
+  const RequestPtr added(new Request{from, correlation_id, services_.now + timeout, std::move(request)});
   // A node has one fetch at a time, so fetches need no bound, and writes cannot crowd them out.
-  if (is_stopped_ || (write != nullptr && is_full))
-    return router_.respond(from, correlation_id, {.error = ErrorCode::coordinator_not_available});
-  requests_size_ += size;
-  requests_.push_back(
-      std::make_shared<Request>(Request{from, correlation_id, services_.now + timeout, std::move(request), size}));
+  if (const auto* write = std::get_if<RegistryWrite>(&added->message.what)) {
+    added->user = write->principal.account_name(write->client_host);
+    if (!hold(*added, sizeof(Request) + write->target.size() + write->body.size())) return;
+  }
+  requests_.push_back(added);
+}
+
+bool RegistryCoordinator::hold(Request& request, size_t size) {
+  if (request.place.take(shares_, request.user, size)) return true;
+  const HttpResponse refusal = refuse_registry_request(services_, request.user, shares_.is_too_large(size));
+  respond(request, {.what = RegistryWriteResult{refusal.status, refusal.content_type, refusal.body}});
+  return false;
+}
+
+void RegistryCoordinator::abandon(BrokerId from, uint64_t correlation_id) {
+  for (const RequestPtr& request : requests_) {
+    if (request->from == from && request->correlation_id == correlation_id) request->stage = Request::Stage::done;
+  }
 }
 
 void RegistryCoordinator::respond(Request& request, RegistryResponse response) {
   if (std::exchange(request.stage, Request::Stage::done) == Request::Stage::done) return;
+  request.job = {};
   router_.respond(request.from, request.correlation_id, std::move(response));
 }
 
@@ -135,10 +157,7 @@ bool RegistryCoordinator::turn() {
     }
     if (request->stage != Request::Stage::done) next_deadline_ = std::min(next_deadline_, request->deadline);
   }
-  std::erase_if(requests_, [&](const RequestPtr& request) {
-    if (request->stage == Request::Stage::done) requests_size_ -= request->size;
-    return request->stage == Request::Stage::done;
-  });
+  std::erase_if(requests_, [&](const RequestPtr& request) { return request->stage == Request::Stage::done; });
   return shards_.turn() || moved;
 }
 
@@ -211,11 +230,15 @@ void RegistryCoordinator::write(const RequestPtr& request, Shard& shard, const R
   registry::Call::Step step =
       request->call->advance(shard.state, RegistryPermissions(services_, wanted.principal, wanted.client_host));
   budget_.spend(step.cost + static_cast<int64_t>(step.records.size_in_batch() / kReplayedPerUnit));
+  if (step.limit) report_limit(*services_.sink, *step.limit, request->user);
+  if (!step.work) request->call.reset();
+  if (!hold(*request, step.work ? request->call->memory_size() : sizeof(Request) + step.response.body.size())) return;
   if (step.work) {
     request->stage = Request::Stage::working;
-    return jobs_.add(request, std::move(step.work), [working = request.get()] {
+    request->job = jobs_.start(request->user, std::move(step.work), [working = request.get()] {
       if (working->stage == Request::Stage::working) working->stage = Request::Stage::waiting;
     });
+    return;
   }
   // The log would refuse the batch later, when the sender cannot be told any more that nothing was written.
   const bool has_records = !step.records.empty();

@@ -12,13 +12,15 @@
 #include "core/broker/coordinators/coordinator_shards.h"
 #include "core/broker/registry/registry_router.h"
 #include "core/broker/registry/schema_jobs.h"
+#include "core/broker/registry/user_shares.h"
+#include "core/registry/state.h"
 
 namespace ottla {
 
 class RegistryCoordinator final : private CoordinatorShardFactory {
  public:
   // All references outlive the coordinator.
-  RegistryCoordinator(Services& services, const SchemaParser& parser, RegistryRouter& router, SchemaJobs& jobs,
+  RegistryCoordinator(Services& services, registry::Environment& environment, RegistryRouter& router, SchemaJobs& jobs,
                       int64_t turn_work_max);
   ~RegistryCoordinator() override;
 
@@ -29,6 +31,8 @@ class RegistryCoordinator final : private CoordinatorShardFactory {
   bool turn();
   [[nodiscard]] int64_t turn_work() const { return budget_.spent() + shards_.turn_work(); }
   [[nodiscard]] std::string error() const { return shards_.error(); }
+  [[nodiscard]] size_t memory_size() const { return state_ == nullptr ? 0 : state_->counts().memory_size; }
+  [[nodiscard]] size_t requests_size() const { return shares_.memory_size(); }
 
   void receive(BrokerId from, uint64_t correlation_id, Duration timeout, RegistryRequest request);
   // The peer's requests are dropped. It may have restarted, and would use their correlation ids again.
@@ -47,16 +51,21 @@ class RegistryCoordinator final : private CoordinatorShardFactory {
   bool advance(const RequestPtr& request);
   bool fetch(Request& request, Replica& replica);
   void write(const RequestPtr& request, Shard& shard, const Replica& replica);
+  // False: there is no room, and the write has got its response.
+  bool hold(Request& request, size_t size);
+  // Drops a request, and cancels its job. Records that it has written stay.
+  void abandon(BrokerId from, uint64_t correlation_id);
   void respond(Request& request, RegistryResponse response);
 
   Services& services_;
-  const SchemaParser& parser_;
+  registry::Environment& environment_;
   RegistryRouter& router_;
   SchemaJobs& jobs_;
   TurnBudget budget_;
+  UserShares shares_;
+  const registry::State* state_ = nullptr;  // of the shard, while there is one
   CoordinatorShards shards_;
   std::vector<RequestPtr> requests_;  // in the order of arrival
-  size_t requests_size_ = 0;
   Instant next_deadline_ = Instant::never();
   bool is_stopped_ = false;
 };

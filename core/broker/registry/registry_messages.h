@@ -1,4 +1,5 @@
 // What a node asks of the leader of __schemas. Each request has one response, or none if its timeout has passed.
+// A request with a timeout of zero withdraws the earlier one with its correlation id.
 #pragma once
 
 #include <string>

@@ -37,24 +37,44 @@ struct RegistryRequests::Request {
   bool is_working = false;
   uint64_t forwarded_as = 0;  // while the leader has it
   bool may_have_written = false;
+  std::string user{};
+  UserShares::Place place{};
+  JobQueue::Handle job{};
 };
 
 RegistryRequests::RegistryRequests(Services& services, RegistryRouter& router, RegistryView& view, SchemaJobs& jobs,
-                                   int64_t turn_work_max)
-    : services_(services), router_(router), view_(view), jobs_(jobs), budget_(turn_work_max) {}
+                                   size_t size_max, int64_t turn_work_max)
+    : services_(services), router_(router), view_(view), jobs_(jobs), budget_(turn_work_max), shares_(size_max) {}
 
 RegistryRequests::~RegistryRequests() = default;
 
 void RegistryRequests::add(HttpCallId id, HttpRequest request, ListenerId listener, const ClientAddress& address) {
   if (is_stopped_) return send(id, registry_unavailable("The node is stopping"));
   const size_t size = request.target.size() + request.body.size();
-  if (requests_.size() >= limits::kRegistryRequestsMax || requests_size_ + size > limits::kRegistryRequestsSizeMax)
-    return send(id, registry_unavailable("Too many requests are waiting at this node"));
   const uint64_t number = ++last_number_;
-  requests_size_ += size;
-  requests_.emplace(number, std::make_shared<Request>(Request{number, id, services_.now + kRegistryRequestTimeout, size,
-                                                              listener, address, std::move(request)}));
+  std::unique_ptr<Request> added(
+      new Request{number, id, services_.now + kRegistryRequestTimeout, size, listener, address, std::move(request)});
+  // Until the user is known, the credentials stand for it.
+  const std::string client = address.text + ' ' + std::string(added->http.header("authorization").value_or(""));
+  const size_t held_size = registry::request_size(added->http) + client.size();
+  if (!added->place.take(shares_, client, held_size))
+    return send(id, refuse_registry_request(services_, address.text, shares_.is_too_large(held_size)));
+  requests_.emplace(number, std::move(added));
   runnable_.push_back(number);
+}
+
+void RegistryRequests::abandon(HttpCallId id) {
+  const auto found = std::ranges::find(requests_, id, [](const auto& entry) { return entry.second->id; });
+  if (found == requests_.end()) return;
+  router_.withdraw(found->second->forwarded_as);
+  remove(*found->second);
+}
+
+bool RegistryRequests::hold(Request& request) {
+  const size_t size = request.call->memory_size();
+  if (request.place.take(shares_, request.user, size)) return true;
+  respond(request, refuse_registry_request(services_, request.user, shares_.is_too_large(size)));
+  return false;
 }
 
 RegistryRequests::Request* RegistryRequests::find(uint64_t number) const {
@@ -134,7 +154,8 @@ void RegistryRequests::accept(Request& request, Principal principal) {
   budget_.spend(static_cast<int64_t>(std::min(request.size, limits::kRegistryInlineBodySizeMax) / kParsedPerUnit));
   request.principal = std::move(principal);
   request.call.emplace(std::move(request.http), services_.cluster_id);
-  runnable_.push_front(request.number);
+  request.user = request.principal.account_name(request.address.text);
+  if (hold(request)) runnable_.push_front(request.number);
 }
 
 // --- Reads
@@ -157,12 +178,15 @@ void RegistryRequests::advance(Request& request) {
   registry::Call::Step step = request.call->advance(
       view_.state(), RegistryPermissions(services_, request.principal, request.address.text, is_unconfirmed));
   budget_.spend(step.cost);
+  if (step.limit) report_limit(*services_.sink, *step.limit, request.user);
   if (step.work) {
+    if (!hold(request)) return;
     request.is_working = true;
-    return jobs_.add(requests_.at(request.number), std::move(step.work), [this, working = &request] {
+    request.job = jobs_.start(request.user, std::move(step.work), [this, working = &request] {
       working->is_working = false;
-      runnable_.push_back(working->number);
+      if (hold(*working)) runnable_.push_back(working->number);
     });
+    return;
   }
   if (!step.records.empty()) {
     router_.create_topic();
@@ -239,8 +263,11 @@ void RegistryRequests::give_up(Request& request, std::string_view why) {
 
 void RegistryRequests::respond(Request& request, HttpResponse response) {
   send(request.id, std::move(response));
+  remove(request);
+}
+
+void RegistryRequests::remove(const Request& request) {
   router_.cancel(request.forwarded_as);
-  requests_size_ -= request.size;
   const uint64_t number = request.number;
   requests_.erase(number);
 }

@@ -15,6 +15,7 @@
 #include "core/broker/auth/http_authenticator.h"
 #include "core/broker/registry/registry_view.h"
 #include "core/broker/registry/schema_jobs.h"
+#include "core/broker/registry/user_shares.h"
 
 namespace ottla {
 
@@ -26,11 +27,13 @@ class RegistryRequests {
   };
 
   // All references outlive this object.
-  RegistryRequests(Services& services, RegistryRouter& router, RegistryView& view, SchemaJobs& jobs,
+  RegistryRequests(Services& services, RegistryRouter& router, RegistryView& view, SchemaJobs& jobs, size_t size_max,
                    int64_t turn_work_max);
   ~RegistryRequests();
 
   void add(HttpCallId id, HttpRequest request, ListenerId listener, const ClientAddress& address);
+  // Ends a request whose client has gone.
+  void abandon(HttpCallId id);
   void on_leader_changed() { next_retry_ = services_.now; }
   void tick() { budget_.renew(); }
   [[nodiscard]] Instant next_deadline() const;
@@ -42,6 +45,7 @@ class RegistryRequests {
   void stop();
 
   [[nodiscard]] size_t waiting_count() const { return requests_.size(); }
+  [[nodiscard]] size_t memory_size() const { return shares_.memory_size(); }
   [[nodiscard]] const Counts& counts() const { return counts_; }
 
  private:
@@ -51,6 +55,8 @@ class RegistryRequests {
   void authenticate(Request& request);
   void end_authentication(Request& request, HttpAuthenticator::Outcome outcome);
   void accept(Request& request, Principal principal);
+  // False: there is no room for what the call holds, and the request has ended.
+  bool hold(Request& request);
   void advance(Request& request);
   void wait_for_view(Request& request);
   void forward(Request& request);
@@ -58,6 +64,7 @@ class RegistryRequests {
   void retry_later(Request& request);
   void give_up(Request& request, std::string_view why);
   void respond(Request& request, HttpResponse response);
+  void remove(const Request& request);
   void send(HttpCallId id, HttpResponse response);
 
   Services& services_;
@@ -65,10 +72,10 @@ class RegistryRequests {
   RegistryView& view_;
   SchemaJobs& jobs_;
   TurnBudget budget_;
+  UserShares shares_;
   uint64_t last_number_ = 0;
-  std::map<uint64_t, std::shared_ptr<Request>> requests_;  // by number, which is the order of arrival
-  size_t requests_size_ = 0;
-  std::list<uint64_t> runnable_;  // these two lists may name requests that have ended
+  std::map<uint64_t, std::unique_ptr<Request>> requests_;  // by number, which is the order of arrival
+  std::list<uint64_t> runnable_;                           // these two lists may name requests that have ended
   std::list<uint64_t> retrying_;
   Instant next_retry_;
   std::vector<std::pair<HttpCallId, HttpResponse>> responses_;

@@ -60,6 +60,11 @@ uint64_t RegistryRouter::send(decltype(RegistryRequest::what) what, Duration tim
   return id;
 }
 
+void RegistryRouter::withdraw(uint64_t id) {
+  if (const auto pending = pending_.extract(id))
+    post(pending.mapped().sent_to, {.correlation_id = id, .timeout = Duration::from_s(0), .what = RegistryRequest{}});
+}
+
 void RegistryRouter::respond(BrokerId to, uint64_t correlation_id, RegistryResponse response) {
   post(to, {.correlation_id = correlation_id, .what = std::move(response)});
 }

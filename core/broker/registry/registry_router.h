@@ -30,6 +30,8 @@ class RegistryRouter {
   // after `timeout`. If the link or the leadership ends before that, the response is request_timed_out.
   uint64_t send(decltype(RegistryRequest::what) what, Duration timeout, Callback callback);
   void cancel(uint64_t id) { pending_.erase(id); }
+  // The same, and the leader stops working on it.
+  void withdraw(uint64_t id);
   void respond(BrokerId to, uint64_t correlation_id, RegistryResponse response);
 
   void on_response(BrokerId from, uint64_t correlation_id, RegistryResponse response);

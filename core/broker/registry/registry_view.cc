@@ -10,7 +10,8 @@
 namespace ottla {
 
 struct RegistryView::Contents {
-  Contents(const SchemaParser& parser, LeaderEpoch leader_epoch) : state(timeline, parser), epoch(leader_epoch) {
+  Contents(registry::Environment& environment, LeaderEpoch leader_epoch)
+      : state(timeline, environment), epoch(leader_epoch) {
     timeline.commit(Offset(INT64_MAX));  // a view gets only committed records
   }
 
@@ -37,18 +38,25 @@ struct RegistryView::Contents {
   DecompressionScratch scratch;
 };
 
-RegistryView::RegistryView(Services& services, const SchemaParser& parser, RegistryRouter& router,
+RegistryView::RegistryView(Services& services, registry::Environment& environment, RegistryRouter& router,
                            int64_t turn_work_max)
-    : services_(services), parser_(parser), router_(router), budget_(turn_work_max) {}
+    : services_(services), environment_(environment), router_(router), budget_(turn_work_max) {}
 
 RegistryView::~RegistryView() = default;
 
 registry::State& RegistryView::state() {
-  if (contents_ == nullptr) contents_ = std::make_unique<Contents>(parser_, kNoLeaderEpoch);
+  if (contents_ == nullptr) contents_ = std::make_unique<Contents>(environment_, kNoLeaderEpoch);
   return contents_->state;
 }
 
 const registry::State* RegistryView::loaded_state() const { return load_count_ == 0 ? nullptr : &contents_->state; }
+
+size_t RegistryView::memory_size() const {
+  const auto size_of = [](const auto& contents) {
+    return contents == nullptr ? 0 : contents->state.counts().memory_size;
+  };
+  return size_of(contents_) + size_of(loading_);
+}
 
 Offset RegistryView::position() const { return contents_ == nullptr ? Offset(0) : contents_->position; }
 
@@ -89,7 +97,7 @@ bool RegistryView::turn(bool is_ready) {
   bool moved = false;
   if (attempt_.has_value() && attempt_->records.has_value()) replay_records();
   if (attempt_.has_value() && !attempt_->records.has_value() && attempt_->deadline <= services_.now) fail_attempt();
-  while (!waiters_.empty() && deadline_of(waiters_.front()) <= services_.now) {
+  while (!waiters_.empty() && deadline_of(waiters_.front()) <= services_.now && (is_stopped_ || budget_.has_left())) {
     const Waiter waiter = std::move(waiters_.front());
     waiters_.pop_front();
     waiter.callback(waiter.attempt <= completed_attempt_);
@@ -129,7 +137,7 @@ void RegistryView::begin_attempt() {
   if (attempt_->request_id == 0) fail_attempt();
 }
 
-void RegistryView::begin_load(LeaderEpoch epoch) { loading_ = std::make_unique<Contents>(parser_, epoch); }
+void RegistryView::begin_load(LeaderEpoch epoch) { loading_ = std::make_unique<Contents>(environment_, epoch); }
 
 // If the topic has appeared meanwhile, on_leader_changed() has ended the attempt.
 void RegistryView::on_topic_confirmed(bool is_confirmed) { is_confirmed ? complete_attempt() : fail_attempt(); }

@@ -18,11 +18,11 @@ namespace ottla {
 class RegistryView {
  public:
   // All references outlive the view.
-  RegistryView(Services& services, const SchemaParser& parser, RegistryRouter& router, int64_t turn_work_max);
+  RegistryView(Services& services, registry::Environment& environment, RegistryRouter& router, int64_t turn_work_max);
   ~RegistryView();
 
   // The state may lack recent changes, and is empty until the view has caught up once. Valid until the next turn().
-  // Only its cache of parsed schemas may be changed.
+  // The caller must not change it.
   registry::State& state();
   // Null until the view has had all records once.
   [[nodiscard]] const registry::State* loaded_state() const;
@@ -32,6 +32,8 @@ class RegistryView {
   // Calls back once, in turn(). True: the state has everything that was acknowledged before this call. False: there was
   // no leader for a second, or the wait took too long, or the broker stops. The caller bounds the number of its calls.
   void catch_up(std::function<void(bool)> callback);
+  // For the work of a callback. When the budget of the turn is used up, further callbacks wait for the next one.
+  void spend(int64_t cost) { budget_.spend(cost); }
   // Catches up in the background if the view has not tried for a second. It is for users that do not wait, and would
   // otherwise never learn of a deletion.
   void refresh_if_old();
@@ -47,6 +49,7 @@ class RegistryView {
   [[nodiscard]] int64_t turn_work() const { return budget_.spent(); }
   void stop() { is_stopped_ = true; }
 
+  [[nodiscard]] size_t memory_size() const;
   [[nodiscard]] Offset position() const;
   [[nodiscard]] uint64_t load_count() const { return load_count_; }
 
@@ -77,7 +80,7 @@ class RegistryView {
   void fail_attempt();
 
   Services& services_;
-  const SchemaParser& parser_;
+  registry::Environment& environment_;
   RegistryRouter& router_;
   TurnBudget budget_;
   std::unique_ptr<Contents> contents_;

@@ -2,46 +2,41 @@
 
 #include <utility>
 
-#include "core/model/limits.h"
-
 namespace ottla {
 namespace {
 
-class SchemaWork final : public Job {
- public:
-  explicit SchemaWork(std::function<void()> work) : work_(std::move(work)) {}
+struct SchemaWork final : Job {
+  static constexpr std::string_view kName = "schema work";
+
+  SchemaWork(registry::Work first, std::function<void()> then) : work(std::move(first)), done(std::move(then)) {}
   Step step() override {
-    std::exchange(work_, nullptr)();
+    parsed = std::exchange(work, nullptr)(&is_cancelled());
     return Step::done;
   }
-  [[nodiscard]] std::string_view name() const override { return "schema work"; }
+  [[nodiscard]] std::string_view name() const override { return kName; }
 
- private:
-  std::function<void()> work_;
+  registry::Work work;
+  std::function<void()> done;
+  registry::ParsedList parsed;
 };
 
 }  // namespace
 
-void SchemaJobs::add(std::weak_ptr<const void> owner, std::function<void()> work, std::function<void()> done) {
-  waiting_.remove_if([](const Task& task) { return task.owner.expired(); });
-  waiting_.push_back({std::move(owner), std::move(work), std::move(done)});
-  begin_next();
+JobQueue::Handle SchemaJobs::start(std::string user, registry::Work work, std::function<void()> done) {
+  return jobs_.start_for(std::move(user), std::make_unique<SchemaWork>(std::move(work), std::move(done)));
 }
 
-void SchemaJobs::begin_next() {
-  for (; !waiting_.empty() && running_.size() < limits::kSchemaJobsMax; waiting_.pop_front()) {
-    Task& task = waiting_.front();
-    if (task.owner.expired()) continue;
-    const JobId id = jobs_.start(std::make_unique<SchemaWork>(std::exchange(task.work, nullptr)));
-    running_.emplace(id, std::move(task));
+bool SchemaJobs::completed(Job& job) {
+  if (job.name() != SchemaWork::kName) return false;
+  auto& ended = finished<SchemaWork>(job);
+  std::vector<registry::ParsedPtr> dropped = cache_.add(std::exchange(ended.parsed, {}));
+  size_t dropped_size = 0;
+  for (const registry::ParsedPtr& parsed : dropped) dropped_size += parsed->size;
+  if (dropped_size > limits::kMiB) {  // freeing it would hold up the loop
+    jobs_.start(std::make_unique<SchemaWork>(
+        [freed = std::move(dropped)](const std::atomic<bool>*) { return registry::ParsedList(); }, [] {}));
   }
-}
-
-bool SchemaJobs::completed(JobId id) {
-  const auto ended = running_.extract(id);
-  if (ended.empty()) return false;
-  if (const auto owner = ended.mapped().owner.lock()) ended.mapped().done();
-  begin_next();
+  ended.done();
   return true;
 }
 

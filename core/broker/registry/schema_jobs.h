@@ -1,36 +1,26 @@
-// Parses and compares schemas off the event loop. Clients decide how much of that there is. So only a few jobs run at a
-// time, which leaves the other threads to the disks.
+// Parses and compares schemas off the event loop, and gives what was parsed to the cache.
 #pragma once
 
 #include <functional>
-#include <list>
-#include <map>
-#include <memory>
+#include <string>
 
-#include "core/io/job.h"
+#include "core/broker/job_queue.h"
+#include "core/registry/parsed_schemas.h"
 
 namespace ottla {
 
 class SchemaJobs {
  public:
-  explicit SchemaJobs(Jobs& jobs) : jobs_(jobs) {}
+  SchemaJobs(JobQueue& jobs, registry::ParsedSchemas& cache) : jobs_(jobs), cache_(cache) {}
 
-  // Runs `work` on any thread, and then `done` on the loop. Once `owner` is gone, neither begins any more.
-  void add(std::weak_ptr<const void> owner, std::function<void()> work, std::function<void()> done);
+  // Runs `work` in the user's turn, and then `done` on the loop, unless the handle is gone.
+  [[nodiscard]] JobQueue::Handle start(std::string user, registry::Work work, std::function<void()> done);
   // False: the job is somebody else's.
-  bool completed(JobId id);
+  bool completed(Job& job);
 
  private:
-  struct Task {
-    std::weak_ptr<const void> owner;
-    std::function<void()> work;
-    std::function<void()> done;
-  };
-  void begin_next();
-
-  Jobs& jobs_;
-  std::list<Task> waiting_;
-  std::map<JobId, Task> running_;
+  JobQueue& jobs_;
+  registry::ParsedSchemas& cache_;
 };
 
 }  // namespace ottla

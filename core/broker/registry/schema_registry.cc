@@ -6,11 +6,12 @@ namespace ottla {
 
 SchemaRegistry::SchemaRegistry(Services& services, const SchemaParser& parser, int64_t turn_work_max)
     : self_(services.self),
+      environment_(parser, services.memory),
       router_(services),
-      jobs_(*services.jobs),
-      coordinator_(services, parser, router_, jobs_, turn_work_max),
-      view_(services, parser, router_, turn_work_max),
-      requests_(services, router_, view_, jobs_, turn_work_max) {}
+      jobs_(*services.jobs, environment_.cache),
+      coordinator_(services, environment_, router_, jobs_, turn_work_max),
+      view_(services, environment_, router_, turn_work_max),
+      requests_(services, router_, view_, jobs_, environment_.requests_size_max, turn_work_max) {}
 
 void SchemaRegistry::apply(const MetadataDelta& delta) {
   coordinator_.apply(delta);

@@ -26,6 +26,12 @@ class SchemaRegistry {
   RegistryView& view() { return view_; }
   [[nodiscard]] const RegistryView& view() const { return view_; }
   SchemaJobs& jobs() { return jobs_; }
+  // Of MemoryShare::schemas: the states and the parsed schemas. SchemaLookup has the rest.
+  [[nodiscard]] size_t memory_size() const {
+    return coordinator_.memory_size() + view_.memory_size() + environment_.cache.size();
+  }
+  // Of MemoryShare::http.
+  [[nodiscard]] size_t requests_size() const { return requests_.memory_size() + coordinator_.requests_size(); }
   [[nodiscard]] bool leads() const { return leadership_.has_value() && leadership_->first == self_; }
 
   void apply(const MetadataDelta& delta);
@@ -47,6 +53,7 @@ class SchemaRegistry {
  private:
   const BrokerId self_;
   std::optional<std::pair<BrokerId, LeaderEpoch>> leadership_;  // nothing: there is no topic
+  registry::Environment environment_;
   RegistryRouter router_;
   SchemaJobs jobs_;
   RegistryCoordinator coordinator_;

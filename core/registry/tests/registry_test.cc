@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include "core/base/tests/alloc_count_testing.h"
 #include "core/registry/analysis.h"
 #include "core/registry/guid.h"
 #include "core/registry/tests/registry_testing.h"
@@ -352,7 +353,7 @@ TEST_F(Registry, decides_again_after_a_job) {
   for (int job = 0; job < 3; ++job) {  // for the body, the schema and the check
     const Call::Step step = call.advance(registry_->state, registry_->permissions);
     ASSERT_TRUE(step.work);
-    step.work();
+    step.work(nullptr);
   }
   play("POST /subjects/s/versions a => {'version':2}");
   EXPECT_EQ(registry_->finish(call).status, 409);
@@ -362,28 +363,123 @@ TEST_F(Registry, decides_again_after_a_job) {
 TEST_F(Registry, leaves_even_a_short_schema_of_a_real_format_to_a_job) {
   struct RealParser final : SchemaParser {
     [[nodiscard]] Result<SchemaPtr, std::string> parse(SchemaType type, std::string_view text,
-                                                       std::span<const ResolvedReference> references) const override {
-      return toy_parser().parse(type, text, references);
+                                                       std::span<const ResolvedReference> references,
+                                                       SchemaBudget& budget) const override {
+      return toy_parser().parse(type, text, references, budget);
     }
   };
   RealParser parser;
   Timeline timeline;
-  State state(timeline, parser);
+  Environment environment(parser);
+  State state(timeline, environment);
   Call call = TestRegistry::call("POST", "/subjects/s/versions", R"({"schema":"a"})");
   const Call::Step step = call.advance(state, registry_->permissions);
   ASSERT_TRUE(step.work);
-  step.work();
+  step.work(nullptr);
   EXPECT_EQ(call.advance(state, registry_->permissions).response.status, 200);
 }
 
 TEST_F(Registry, forgets_what_is_rolled_back) {
   play("POST /subjects/base/versions a => ok\nPOST /subjects/s/versions " + referring("s", "base") + " => ok");
-  auto before = prepare_parsing(registry_->state, registry_->state.versions("s"));
+  const auto link = [&] {
+    Analysis analysis;
+    analysis.begin(registry_->state);
+    return analysis.parse(*registry_->state.find("s", 1));
+  };
+  SchemaBudget unlimited;
+  Workspace workspace(toy_parser(), unlimited);
+  const ParsePtr before = link();
   registry_->timeline.roll_back(Offset(0));
   EXPECT_EQ(registry_->state.counts().size, 0u);
   play("POST /subjects/base/versions b => {'id':1}\nPOST /subjects/s/versions " + referring("s", "base") + " => ok");
-  EXPECT_EQ(before()[0].value()->meaning(), "a,s,");
-  EXPECT_EQ(prepare_parsing(registry_->state, registry_->state.versions("s"))()[0].value()->meaning(), "b,s,");
+  EXPECT_EQ(workspace.get(*before)->schema->meaning(), "a,s,");
+  EXPECT_EQ(workspace.get(*link())->schema->meaning(), "b,s,");
+}
+
+std::string many_fields(int count) {
+  std::string text = "f?";
+  for (int at = 0; at < count; ++at) text += ",f" + std::to_string(at) + "?";
+  return text;
+}
+
+TEST_F(Registry, keeps_parsed_versions_within_the_memory_budget) {
+  play("PUT /config {'compatibility':'NONE'} => ok\nPOST /subjects/base/versions " + many_fields(1000) + " => ok");
+  for (int at = 1; at <= 60; ++at)
+    play("POST /subjects/s/versions " + referring("a,b" + std::to_string(at), "base") + " => ok");
+  const MemoryBudget memory(8 * limits::kMiB);
+  registry_ = registry_->restarted(memory);
+  const AllocCount count;
+  play("POST /subjects/s " + referring("b7,a", "base") + " => {'version':7}\nPOST /subjects/s c => !40403");
+  for (int at = 1; at <= 60; ++at)
+    play("POST /compatibility/subjects/s/versions/1 " + referring("c", "base") + " => ok");
+  EXPECT_LT(static_cast<size_t>(count.peak_size()), memory.of(MemoryShare::schemas)) << "the attack succeeded";
+  EXPECT_LE(static_cast<size_t>(count.size()), registry_->environment.cache.size());
+
+  // What does not fit a job is still served, and is not taken for invalid or for different.
+  registry_ = registry_->restarted(MemoryBudget(limits::kMiB));
+  play("GET /subjects/s/versions/60 => ok\nPOST /subjects/s c => !42209");
+}
+
+TEST_F(Registry, refuses_to_store_more_than_its_share) {
+  for (const std::string kind : {"small", "long", "references", "properties", "config"}) {
+    registry_ = std::make_unique<TestRegistry>(MemoryBudget(8 * limits::kMiB));
+    play("POST /subjects/base/versions a => ok");
+    std::string more;
+    for (int at = 0; at < 100; ++at) more += "'p" + std::to_string(at) + "':'v',";
+    int status = 200;
+    for (int at = 0; at < 2000 && status == 200; ++at) {
+      const std::string name = std::string(kind == "long" ? 900 : 1, 's') + std::to_string(at);
+      std::string body = kind == "references" ? referring(name, "base") : "{'schema':'" + name + "'}";
+      if (kind == "properties") body.insert(1, "'metadata':{'properties':{" + more + "'q':'v'}},");
+      std::ranges::replace(body, '\'', '"');
+      status = kind == "config" ? registry_->send("PUT", "/config/" + name, "{}").status
+                                : registry_->send("POST", "/subjects/" + name + "/versions", body).status;
+    }
+    EXPECT_EQ(status, 422) << "the attack succeeded: " << kind;
+
+    Timeline timeline;
+    timeline.commit(Offset(INT64_MAX));
+    State state(timeline, registry_->environment);
+    const AllocCount count;
+    for (const auto& [key, value] : registry_->log) state.replay(BytesView::of(key), BytesView::of(*value));
+    const auto held = static_cast<size_t>(count.size());
+    EXPECT_GE(state.counts().memory_size, held) << kind;
+    EXPECT_LE(state.counts().memory_size, 2 * held) << kind;
+  }
+}
+
+TEST_F(Registry, gets_the_memory_of_deleted_schemas_back) {
+  play(R"(
+    POST /subjects/s/versions a => ok
+    POST /subjects/t/versions a => ok
+    PUT /config/s {'compatibilityGroup':'g'} => ok
+    DELETE /subjects/s/versions/1 => ok
+    DELETE /subjects/t => ok
+    DELETE /subjects/s?permanent=true => ok
+    DELETE /subjects/t?permanent=true => ok)");
+  registry_->timeline.commit(Offset(std::ssize(registry_->log)));
+  EXPECT_EQ(registry_->state.counts().memory_size, 0U);
+  EXPECT_EQ(registry_->environment.contents_size->load(), 0U);
+}
+
+TEST_F(Registry, gives_the_checks_of_a_request_one_budget) {
+  play("PUT /config {'compatibility':'BACKWARD_TRANSITIVE'} => ok");
+  for (int at = 0; at < 10; ++at) play("POST /subjects/s/versions slow,a" + std::to_string(at) + "? => ok");
+  play("POST /subjects/s/versions slow => !42209\nPOST /compatibility/subjects/s/versions/1 slow => ok");
+}
+
+TEST_F(Registry, bounds_the_versions_that_a_turn_visits) {
+  for (int at = 0; at < 100; ++at) play("POST /subjects/base/versions a" + std::to_string(at) + "? => ok");
+  std::string references;
+  for (int at = 0; at < 500; ++at) references += ",{'name':'n','subject':'base','version':-1}";
+  play("POST /subjects/s/versions {'references':[" + references.substr(1) + "],'schema':'b'} => !42209");
+}
+
+TEST_F(Registry, writes_a_long_list_of_schemas_in_a_job) {
+  play("POST /subjects/s/versions " + std::string(limits::kRegistryInlineListSizeMax, 'a') + " => ok");
+  registry_->job_count = 0;
+  play("GET /schemas => [{'id':1}]");
+  EXPECT_EQ(registry_->job_count, 1);
 }
 
 TEST_F(Registry, limits_the_versions_of_a_subject) {

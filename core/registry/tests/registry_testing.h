@@ -26,8 +26,11 @@ struct TestPermissions final : Permissions {
 struct TestRegistry {
   using Record = std::pair<std::string, std::optional<std::string>>;
 
+  explicit TestRegistry(MemoryBudget memory = {}) : environment(toy_parser(), memory) {}
+
+  Environment environment;
   Timeline timeline;
-  State state{timeline, toy_parser()};
+  State state{timeline, environment};
   TestPermissions permissions;
   std::vector<Record> log;
   int job_count = 0;
@@ -47,7 +50,7 @@ struct TestRegistry {
     Call::Step step = unfinished.advance(state, permissions);
     for (int steps = 0; step.work; ++steps, ++job_count) {
       OTTLA_ASSERT(steps < 10);
-      step.work();
+      environment.cache.add(step.work(nullptr));
       step = unfinished.advance(state, permissions);
     }
     OTTLA_ASSERT(step.records.empty() || unfinished.needs() == Call::Needs::leader);
@@ -66,10 +69,10 @@ struct TestRegistry {
   }
 
   // The same after compaction and a restart.
-  [[nodiscard]] std::unique_ptr<TestRegistry> restarted() const {
+  [[nodiscard]] std::unique_ptr<TestRegistry> restarted(MemoryBudget memory = {}) const {
     std::map<std::string, size_t> last;
     for (size_t at = 0; at < log.size(); ++at) last[log[at].first] = at;
-    auto fresh = std::make_unique<TestRegistry>();
+    auto fresh = std::make_unique<TestRegistry>(memory);
     for (size_t at = 0; at < log.size(); ++at) {
       if (last[log[at].first] == at && log[at].second) fresh->replay(log[at]);
     }

@@ -14,7 +14,10 @@ bool has_unknown_outcome(const std::optional<HttpResponse>& response) {
 }
 
 bool can_read(const std::string& reader, const std::string& writer) {
-  const auto parse = [](const std::string& text) { return *toy_parser().parse(SchemaType::avro, text, {}); };
+  SchemaBudget unlimited;
+  const auto parse = [&](const std::string& text) {
+    return *toy_parser().parse(SchemaType::avro, text, {}, unlimited);
+  };
   return parse(reader)->incompatibilities(*parse(writer)).empty();
 }
 
