@@ -8,6 +8,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <tuple>
 
 #include "core/registry/state.h"

@@ -5,8 +5,8 @@
 namespace ottla::registry {
 
 ParsedPtr ParsedSchemas::find(const SchemaContentPtr& content) const {
-  const auto found = by_content_.find(content);
-  return found == by_content_.end() ? nullptr : found->second;
+  const ParsedPtr* found = by_content_.find(content.get());
+  return found != nullptr && (*found)->content.lock() == content ? *found : nullptr;
 }
 
 std::vector<ParsedPtr> ParsedSchemas::add(const ParsedList& used) {
@@ -16,18 +16,18 @@ std::vector<ParsedPtr> ParsedSchemas::add(const ParsedList& used) {
     if (is_new) {
       size_ += parsed->size;
     } else {
-      entries_.erase(place->second);
+      entries_.erase(*place);
     }
-    place->second = entries_.insert(entries_.end(), parsed);
-    by_content_[parsed->content] = parsed;
+    *place = entries_.insert(entries_.end(), parsed);
+    if (!parsed->content.expired()) by_content_[parsed->key] = parsed;
   }
   std::vector<ParsedPtr> dropped;
   for (; size_ > size_max_; entries_.pop_front()) {
     const ParsedPtr& oldest = dropped.emplace_back(entries_.front());
     size_ -= oldest->size;
     places_.erase(oldest.get());
-    const auto found = by_content_.find(oldest->content);
-    if (found != by_content_.end() && found->second == oldest) by_content_.erase(found);
+    const ParsedPtr* found = by_content_.find(oldest->key);
+    if (found != nullptr && *found == oldest) by_content_.erase(oldest->key);
   }
   return dropped;
 }
@@ -36,7 +36,7 @@ ParsedPtr Workspace::get(const Parse& parse) {
   if (!budget_.spend(1)) return nullptr;
   ParsedPtr& held = entries_[&parse].parsed;
   if (held != nullptr) return held;
-  Parsed made{.content = parse.content, .error = parse.error.value_or("")};
+  Parsed made{.content = parse.content, .key = parse.content.get(), .error = parse.error.value_or("")};
   std::vector<ResolvedReference> resolved;
   for (const ParsePtr& reference : parse.references) {
     const ParsedPtr& inner = made.references.emplace_back(get(*reference));
@@ -112,7 +112,7 @@ void Workspace::drop_spare() {
 
 ParsedList Workspace::list() const {
   ParsedList all;
-  for (const Parse* parse : order_) all.push_back(entries_.find(parse)->second.parsed);
+  for (const Parse* parse : order_) all.push_back(entries_.find(parse)->parsed);
   return all;
 }
 

@@ -4,8 +4,8 @@
 
 #include <functional>
 #include <list>
-#include <map>
 
+#include "core/base/hash_map.h"
 #include "core/registry/entities.h"
 
 namespace ottla::registry {
@@ -16,6 +16,7 @@ using ParsedList = std::vector<ParsedPtr>;  // each is after its references
 
 struct Parsed {
   std::weak_ptr<const SchemaContent> content;
+  const SchemaContent* key = nullptr;  // for the cache. Once the content is freed, another may have its address
   ParsedList references{};
   SchemaPtr schema{};  // null with an error
   std::string error{};
@@ -56,9 +57,8 @@ class ParsedSchemas {
   const size_t size_max_;
   size_t size_ = 0;
   Entries entries_;  // the oldest first
-  // Only for lookups.
-  std::map<const Parsed*, Entries::iterator> places_;
-  std::map<std::weak_ptr<const SchemaContent>, ParsedPtr, std::owner_less<>> by_content_;
+  HashMap<const Parsed*, Entries::iterator> places_;
+  HashMap<const SchemaContent*, ParsedPtr> by_content_;
 };
 
 // The parsed schemas of one job. They are charged to its budget, also those from the cache.
@@ -85,8 +85,8 @@ class Workspace {
 
   const SchemaParser& parser_;
   SchemaBudget& budget_;
-  std::map<const Parse*, Entry> entries_;  // only for lookups
-  std::vector<const Parse*> order_;        // of those that are parsed
+  HashMap<const Parse*, Entry> entries_;
+  std::vector<const Parse*> order_;  // of those that are parsed
   uint64_t task_ = 0;
   size_t size_ = 0;
   size_t results_size_ = 0;
