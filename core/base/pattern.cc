@@ -128,7 +128,8 @@ constexpr int kNoCharacter = -1;
 
 class Pattern::ThreadList {
  public:
-  explicit ThreadList(const Pattern& pattern) : program_(pattern.program_), seen_(program_.size(), 0) {}
+  ThreadList(const Pattern& pattern, int64_t& steps_left)
+      : program_(pattern.program_), steps_left_(steps_left), seen_(program_.size(), 0) {}
 
   void begin() {
     ++round_;
@@ -142,6 +143,7 @@ class Pattern::ThreadList {
     while (!stack_.empty()) {
       const uint32_t at = stack_.back();
       stack_.pop_back();
+      --steps_left_;
       if (std::exchange(seen_[at], round_) == round_) continue;
       const Instruction& instruction = program_[at];
       switch (instruction.op) {
@@ -175,6 +177,7 @@ class Pattern::ThreadList {
   }
 
   const std::vector<Instruction>& program_;
+  int64_t& steps_left_;
   std::vector<uint32_t> seen_;  // for each instruction, the last round that reached it
   uint32_t round_ = 0;
   std::vector<uint32_t> waiting_;
@@ -183,8 +186,14 @@ class Pattern::ThreadList {
 };
 
 bool Pattern::matches(std::string_view name) const {
+  int64_t steps_left = INT64_MAX;
+  return matches(name, steps_left);
+}
+
+bool Pattern::matches(std::string_view name, int64_t& steps_left) const {
+  steps_left -= 32 + std::ssize(program_) / 16;  // for making the lists
   const auto character = [&](size_t i) { return i < name.size() ? static_cast<uint8_t>(name[i]) : kNoCharacter; };
-  ThreadList lists[2] = {ThreadList(*this), ThreadList(*this)};
+  ThreadList lists[2] = {ThreadList(*this, steps_left), ThreadList(*this, steps_left)};
   ThreadList* now = &lists[0];
   ThreadList* next = &lists[1];
   now->begin();
@@ -196,7 +205,7 @@ bool Pattern::matches(std::string_view name) const {
       if (sets_[program_[at].to].has(taken)) next->add(at + 1, taken, character(i + 1));
     }
     std::swap(now, next);
-    if (now->waiting().empty() && !now->matched()) return false;
+    if (steps_left < 0 || (now->waiting().empty() && !now->matched())) return false;
   }
   return now->matched();
 }

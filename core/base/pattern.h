@@ -44,6 +44,9 @@ class Pattern {
   static Result<Pattern, PatternError> compile(std::string_view text, const Bounds& bounds);
 
   [[nodiscard]] bool matches(std::string_view name) const;
+  // Subtracts its work from `steps_left`, and gives up when that is negative. The result means nothing then.
+  [[nodiscard]] bool matches(std::string_view name, int64_t& steps_left) const;
+  static constexpr int64_t kStepsPerWork = 200;  // for a TurnBudget
   [[nodiscard]] size_t program_size() const { return program_.size(); }
 
   // The set of characters that match one place of an expression.

@@ -217,28 +217,32 @@ void Broker::Parts::open(OpenDirectories opened) {
       std::make_unique<FetchSessions>(static_cast<size_t>(node.get(settings::kMaxIncrementalFetchSessionCacheSlots)),
                                       *parking, *options.entropy, *sink, memory.of(MemoryShare::sessions) / 2);
 
-  groups = std::make_unique<GroupCoordinators>(GroupCoordinators::Options{.self = self,
-                                                                          .node = options.settings,
-                                                                          .replicas = replicas.get(),
-                                                                          .parking = parking.get(),
-                                                                          .entropy = options.entropy,
-                                                                          .sink = options.sink,
-                                                                          .turn_work_max = options.turn_work_max,
-                                                                          .time_advances = options.time_advances},
-                                               now, wall);
+  groups = std::make_unique<GroupCoordinators>(
+      GroupCoordinators::Options{.self = self,
+                                 .node = options.settings,
+                                 .replicas = replicas.get(),
+                                 .parking = parking.get(),
+                                 .entropy = options.entropy,
+                                 .sink = options.sink,
+                                 .turn_work_max = options.turn_work_max,
+                                 .time_advances = options.time_advances,
+                                 .memory_size_max = memory.of(MemoryShare::coordinators),
+                                 .request_budget = &budget},
+      now, wall);
   MarkerChannel* marker_channel = markers.get();
   if (transaction_router != nullptr) marker_channel = transaction_router.get();
-  transactions = std::make_unique<TransactionCoordinators>(
-      TransactionCoordinators::Options{.self = self,
-                                       .node = options.settings,
-                                       .services = this,
-                                       .replicas = replicas.get(),
-                                       .parking = parking.get(),
-                                       .markers = marker_channel,
-                                       .sink = options.sink,
-                                       .turn_work_max = options.turn_work_max,
-                                       .time_advances = options.time_advances},
-      now, wall);
+  transactions =
+      std::make_unique<TransactionCoordinators>(TransactionCoordinators::Options{.self = self,
+                                                                                 .node = options.settings,
+                                                                                 .services = this,
+                                                                                 .replicas = replicas.get(),
+                                                                                 .parking = parking.get(),
+                                                                                 .markers = marker_channel,
+                                                                                 .sink = options.sink,
+                                                                                 .turn_work_max = options.turn_work_max,
+                                                                                 .time_advances = options.time_advances,
+                                                                                 .memory = &groups->memory()},
+                                                now, wall);
   if (options.schema_parser != nullptr)
     schema_registry = std::make_unique<SchemaRegistry>(*this, *options.schema_parser, options.turn_work_max);
   group_lag = std::make_unique<GroupLagMonitor>(*this, node.find(settings::kMetricsListener).has_value(),

@@ -8,6 +8,7 @@
 
 #include "core/base/entropy.h"
 #include "core/base/log_sink.h"
+#include "core/base/turn_budget.h"
 #include "core/group/group_settings.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/image.h"
@@ -33,12 +34,17 @@ struct GroupContext {
   Entropy* entropy = nullptr;
   LogSink* sink = nullptr;
   const TimeAdvances* time_advances = nullptr;  // only in a test cluster
+  TurnBudget* request_budget = nullptr;
   // The topics that were created after the metadata offset `created_after`, the oldest first. Each comes with the end
   // offset of the image that created it.
   std::deque<std::pair<Offset, std::string>> created_topics = {};
   Offset created_after{0};
   uint64_t rebalance_count = 0;  // generations of classic groups, and epochs of the others
 
+  // For work that depends on a group's size, and not on the request's. Later requests then wait for the next turn.
+  void spend(size_t work) const {
+    if (request_budget != nullptr) request_budget->spend(static_cast<int64_t>(work));
+  }
   // Replaces `image` by the one after the delta.
   void apply(const MetadataDelta& delta);
   // Changes when one of these topics is created, deleted or expanded.

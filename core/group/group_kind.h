@@ -45,6 +45,10 @@ template <wire::WireMessage Response>
 void respond_with_error(const GroupError& failure, CoordinatorWriter& writer, GroupReplyPtr reply) {
   Response response;
   response.error_code = static_cast<int16_t>(failure.error);
+  if (failure.error == ErrorCode::group_max_size_reached)  // a writer's error has no message
+    response.error_message = wire::String(
+        "The coordinators have used up their share of ottla.memory.budget.bytes, or the group has too many "
+        "subscriptions.");
   if (!failure.message.empty()) response.error_message = wire::String(std::string_view(failure.message));
   respond_with(response, writer, std::move(reply));
 }

@@ -1,4 +1,5 @@
 #include "core/group/member_sessions.h"
+#include "core/model/limits_groups.h"
 
 #include <algorithm>
 #include <vector>
@@ -41,6 +42,7 @@ void MemberSessions::expire(Instant now, const std::function<bool(const MemberKe
   std::vector<MemberKey> expired;
   for (const auto& [key, session] : sessions_) {
     if (session.deadline() <= now) expired.push_back(key);
+    if (expired.size() == limits::kSessionTimeoutsPerTurnMax) break;
   }
   for (const MemberKey& key : expired) {
     if (!sessions_.contains(key)) continue;

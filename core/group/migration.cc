@@ -31,11 +31,13 @@ bool GroupCoordinator::upgrade(const ClassicGroup& group) {
       group.members.size() > context_.settings.consumer_size_max) {
     return false;
   }
+  context_.spend(group.charge.size() / 256);
   // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): on_upgrade() destroys the group
   const std::string id = group.id();
   CoordinatorRecords records;
   if (hard_state_.classic.find(id) != nullptr) add_classic_tombstone(records, id);
   for (const auto& [member_id, member] : group.members) {
+    if (records.is_oversized()) break;
     if (member.protocols.empty()) return false;
     const std::string_view chosen = group.protocol ? member.metadata(*group.protocol) : std::string_view();
     const auto subscription =

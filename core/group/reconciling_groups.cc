@@ -95,6 +95,8 @@ bool ReconcilingGroups<Protocol>::load_member(MemberUpdate& update) const {
   if (const Group* group = state_.groups.find(update.group)) update.group_epoch = group->epoch;
   const MemberKeyView key(update.group, update.stored_id());
   update.old_member = state_.members.find(key);
+  if (update.old_member == nullptr)
+    update.records.admission.growth = has(update.group) ? StateGrowth::addition : StateGrowth::creation;
   if (update.old_member == nullptr) return count_members(state_.members, update.group) < size_max();
   update.member = *update.old_member;
   update.old_assignment = assignment_of(key);
@@ -177,6 +179,7 @@ void ReconcilingGroups<Protocol>::set_targets(MemberUpdate& update, std::vector<
   const std::vector<Assignee> members = assignees(update);
   for (size_t i = 0; i < members.size(); ++i) {
     const MemberKeyView key(update.group, members[i].id);
+    context_.spend(1 + (owned_size(members[i].member) + owned_size(targets[i])) / 256);
     if (members[i].target != targets[i] || state_.targets.find(key) == nullptr)
       add_target(update.records, key, targets[i]);
   }
@@ -192,6 +195,7 @@ ErrorCode ReconcilingGroups<Protocol>::finish_update(MemberUpdate& update) {
   reconcile(update);
   if (update.old_member == nullptr || update.replaced || update.current != update.old_assignment)
     add_current_assignment(update.records, key, update.current);
+  context_.spend((update.records.size_in_batch() + owned_size(update.member) + owned_size(update.current)) / 256);
   const Group* before = state_.groups.find(update.group);
   const bool bumps_epoch = before == nullptr || before->epoch != update.group_epoch;
   if (const ErrorCode error = writer_.write(update.records); error != ErrorCode::none) return error;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/model/limit_report.h"
 #include "core/record/control_records.h"
 #include "core/record/record_iterator.h"
 
@@ -96,7 +97,7 @@ void CoordinatorRuntime::begin_load() {
   committed_end_ = log_->committed_end();
   read_ready_ = true;
   unknown_count_ = 0;
-  timeline_ = std::make_unique<Timeline>();
+  timeline_ = std::make_unique<Timeline>(memory());
   shard_ = options_.factory->make(*timeline_, *this);
 }
 
@@ -127,6 +128,7 @@ void CoordinatorRuntime::load_step() {
   options_.sink->debug("loaded a coordinator",
                        {{"log", options_.name}, {"end", position_.value()}, {"unknown", unknown_count_}});
   shard_->on_loaded(now_, wall_);
+  if (timeline_ != nullptr && timeline_->newest_size() > 0) memory().on_loaded();
 }
 
 bool CoordinatorRuntime::replay_batches(BytesView batches) {
@@ -200,29 +202,58 @@ ErrorCode CoordinatorRuntime::write(const CoordinatorRecords& records, const Pro
   OTTLA_ASSERT(state_ == State::active);
   if (records.empty()) return ErrorCode::none;
   const size_t size = records.size_in_batch();
-  if (size + batch_format::kHeaderSize > options_.batch_size_max) return ErrorCode::message_too_large;
+  if (records.is_oversized() || size + batch_format::kHeaderSize > options_.batch_size_max)
+    return ErrorCode::message_too_large;
   if (batch_open_ &&
       (batch_transaction_ != transaction || builder_.uncompressed_size() + size > options_.batch_size_max)) {
     append_batch();
   }
-  if (!batch_open_ && !failed_append_) begin_batch(transaction);
+  if (!batch_open_ && !failed_append_) check_for_foreign_writes();
   if (failed_append_) return failed_append_->reason;
+  if (const ErrorCode error = replay_if_admitted(records, transaction); error != ErrorCode::none) return error;
+  if (!batch_open_) begin_batch(transaction);
   for (size_t index = 0; index < records.size(); ++index) {
     const CoordinatorRecords::View record = records[index];
     builder_.append({.timestamp = wall_, .key = record.key, .value = record.value});
-    replay({.offset = written_end_,
-            .timestamp = wall_,
-            .key = record.key,
-            .value = record.value,
-            .transaction = transaction});
     ++written_end_;
   }
   return ErrorCode::none;
 }
 
+// Only their replay tells what records cost in memory.
+ErrorCode CoordinatorRuntime::replay_if_admitted(const CoordinatorRecords& records,
+                                                 const ProducerIdAndEpoch& transaction) {
+  const size_t size_before = timeline_->newest_size();
+  const bool is_log_behind = !memory().has_room_for_uncommitted() && timeline_->uncommitted_count() > 0;
+  bool has_values = false;
+  for (size_t index = 0; index < records.size(); ++index) {
+    const CoordinatorRecords::View record = records[index];
+    has_values |= record.value.has_value();
+    replay({.offset = written_end_ + static_cast<int64_t>(index),
+            .timestamp = wall_,
+            .key = record.key,
+            .value = record.value,
+            .transaction = transaction});
+  }
+  // After a foreign write nothing can be undone here, and the append leads to a new load.
+  if (!has_values || written_end_ < timeline_->committed_end()) return ErrorCode::none;
+  ErrorCode error = timeline_->newest_size() > size_before ? admit(records.admission, 0) : ErrorCode::none;
+  if (error == ErrorCode::none && is_log_behind) error = refuse_for_memory({.client = records.admission.client});
+  if (error != ErrorCode::none) timeline_->roll_back(written_end_);
+  return error;
+}
+
+ErrorCode CoordinatorRuntime::admit(const StateAdmission& admission, size_t size) {
+  return memory().has_room(admission.growth, size) ? ErrorCode::none : refuse_for_memory(admission);
+}
+
+ErrorCode CoordinatorRuntime::refuse_for_memory(const StateAdmission& admission) const {
+  const std::string user = admission.client == nullptr ? "" : admission.client->user();
+  report_limit(*options_.sink, Limit::coordinator_memory, user.empty() ? options_.name : user);
+  return admission.growth == StateGrowth::progress ? ErrorCode::coordinator_not_available : admission.refusal;
+}
+
 void CoordinatorRuntime::begin_batch(const ProducerIdAndEpoch& transaction) {
-  check_for_foreign_writes();
-  if (failed_append_) return;
   batch_base_ = written_end_;
   batch_transaction_ = transaction;
   batch_.clear();

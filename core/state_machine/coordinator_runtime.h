@@ -45,6 +45,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
     Duration commit_timeout = Duration::from_s(5);
     size_t load_step = size_t{256} << 10;  // bytes to read at a time
     TurnBudget* budget = nullptr;  // shared with other runtimes, and renewed by their owner; null: one of its own
+    CoordinatorMemory* memory = nullptr;  // shared too, and outlives them; null: there is no limit
     // Called before the runtime gains or loses its leadership, or fails. The owner calls set_time() then.
     std::function<void()> on_activity = {};
   };
@@ -105,6 +106,8 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   void respond(ReplyPtr reply) override;
   [[nodiscard]] LeaderEpoch epoch() const override { return epoch_; }
   TurnBudget& budget() override { return options_.budget != nullptr ? *options_.budget : own_budget_; }
+  CoordinatorMemory& memory() override { return options_.memory != nullptr ? *options_.memory : own_memory_; }
+  ErrorCode admit(const StateAdmission& admission, size_t size) override;
 
   // --- Loading
   void begin_load();
@@ -115,6 +118,8 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   void replay(const ReplayedRecord& record);
 
   void unload(ErrorCode reason);
+  ErrorCode replay_if_admitted(const CoordinatorRecords& records, const ProducerIdAndEpoch& transaction);
+  ErrorCode refuse_for_memory(const StateAdmission& admission) const;
   void begin_batch(const ProducerIdAndEpoch& transaction);
   void append_batch();
   void check_for_foreign_writes();
@@ -124,6 +129,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
 
   const Options options_;
   TurnBudget own_budget_;
+  CoordinatorMemory own_memory_;
   ReplicatedLog* log_;  // null: abandoned
   Instant now_;
   Timestamp wall_;

@@ -16,6 +16,7 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "core/base/bytes.h"
@@ -23,6 +24,8 @@
 #include "core/base/turn_budget.h"
 #include "core/model/errors.h"
 #include "core/model/ids.h"
+#include "core/model/limits.h"
+#include "core/state_machine/coordinator_memory.h"
 #include "core/state_machine/timeline.h"
 
 namespace ottla {
@@ -34,8 +37,17 @@ class Reply {
   virtual ~Reply() = default;
   virtual void send() = 0;
   virtual void refuse(ErrorCode error) = 0;
+  // The client, for log lines. Empty if it is not known.
+  [[nodiscard]] virtual std::string user() const { return {}; }
 };
 using ReplyPtr = std::unique_ptr<Reply>;
+
+// Decides whether an operation may make the state grow (coordinator_memory.h).
+struct StateAdmission {
+  StateGrowth growth = StateGrowth::progress;
+  const Reply* client = nullptr;
+  ErrorCode refusal = ErrorCode::group_max_size_reached;  // progress gets coordinator_not_available, and is retried
+};
 
 // The records of one operation, which are written together or not at all. Adding a record copies its key and value.
 class CoordinatorRecords {
@@ -64,7 +76,13 @@ class CoordinatorRecords {
   [[nodiscard]] View operator[](size_t index) const;
   // An upper bound for the space that the records take in a batch.
   [[nodiscard]] size_t size_in_batch() const;
+  // No batch can hold them, so there is no point in adding more.
+  [[nodiscard]] bool is_oversized() const { return bytes_.size() > limits::kMaxMessageBytesDefault; }
+  // Records that need not be written together should be written now.
+  [[nodiscard]] bool is_large() const { return bytes_.size() > limits::kMaxMessageBytesDefault / 2; }
   void clear();
+
+  StateAdmission admission;
 
  private:
   struct RecordBounds {
@@ -88,6 +106,7 @@ class CoordinatorWriter {
   virtual ~CoordinatorWriter() = default;
   // Writes all the records, or none of them. Without an error they have been replayed. They may still be lost; then
   // on_rolled_back() is called. message_too_large: they are more than one batch can hold, and nothing has happened.
+  // Records that make the state grow may be refused as by admit().
   virtual ErrorCode write(const CoordinatorRecords& records, const ProducerIdAndEpoch& transaction = {}) = 0;
   // Sends the reply when everything written so far is committed. Refuses it when that is lost or takes too long.
   virtual void respond(ReplyPtr reply) = 0;
@@ -95,6 +114,9 @@ class CoordinatorWriter {
   [[nodiscard]] virtual LeaderEpoch epoch() const = 0;
   // For work that nobody waits for, such as expiration. What does not fit continues in the next tick.
   virtual TurnBudget& budget() = 0;
+  virtual CoordinatorMemory& memory() = 0;
+  // Checks that there is room for `size` more bytes. Otherwise reports the limit, and returns the error for the client.
+  virtual ErrorCode admit(const StateAdmission& admission, size_t size) = 0;
 };
 
 // The error for the client when CoordinatorWriter::write refused its operation. message_too_large would speak of a

@@ -23,12 +23,16 @@
 
 #include "core/base/assert.h"
 #include "core/model/ids.h"
+#include "core/state_machine/coordinator_memory.h"
+#include "core/state_machine/owned_size.h"
 
 namespace ottla {
 
 class Timeline {
  public:
   Timeline() = default;
+  // The memory outlives the timeline, and is charged for all its maps.
+  explicit Timeline(CoordinatorMemory& memory) : newest_(&memory.all), previous_(&memory.uncommitted) {}
   Timeline(const Timeline&) = delete;
   Timeline& operator=(const Timeline&) = delete;
 
@@ -44,6 +48,8 @@ class Timeline {
 
   [[nodiscard]] Offset committed_end() const { return committed_end_; }
   [[nodiscard]] size_t uncommitted_count() const { return changes_.size(); }
+  // The memory of all keys and their newest values.
+  [[nodiscard]] size_t newest_size() const { return newest_.size(); }
 
  private:
   template <class K, class V, class Less>
@@ -73,13 +79,16 @@ class Timeline {
   Offset current_offset_{0};
   Offset committed_end_{0};
   std::deque<Change> changes_;  // those that are not committed, in their order
+  MemoryAccount newest_;
+  MemoryAccount previous_;
 };
 
 template <class K, class V, class Less = std::less<>>
 class TimelineMap final : private Timeline::Store {
  public:
-  // The timeline outlives its maps.
-  explicit TimelineMap(Timeline& timeline) : timeline_(timeline) {}
+  // The timeline outlives its maps. Each key is also charged for `soft_key_count` copies in maps of the soft state.
+  explicit TimelineMap(Timeline& timeline, size_t soft_key_count = 0)
+      : timeline_(timeline), soft_key_count_(soft_key_count) {}
   TimelineMap(const TimelineMap&) = delete;
   TimelineMap& operator=(const TimelineMap&) = delete;
 
@@ -99,7 +108,10 @@ class TimelineMap final : private Timeline::Store {
   template <class Key>
   void set(const Key& key, V value) {
     auto found = entries_.find(key);
-    if (found == entries_.end()) found = entries_.emplace(K(key), Entry()).first;
+    if (found == entries_.end()) {
+      found = entries_.emplace(K(key), Entry()).first;
+      timeline_.newest_.charge(size_of_key(found->first));
+    }
     put(*found, std::move(value));
   }
   template <class Key>
@@ -157,14 +169,27 @@ class TimelineMap final : private Timeline::Store {
     }
   }
 
-  void put(Node& node, std::optional<V> value) {
-    Entry& entry = node.second;
+  [[nodiscard]] size_t size_of_key(const K& key) const {
+    return sizeof(Entry) + (1 + soft_key_count_) * (kTreeNodeOverhead + sizeof(K) + owned_size(key));
+  }
+  static size_t size_of_previous(const std::optional<V>& value) {
+    return sizeof(Timeline::Change) + sizeof(UndoLog) + sizeof(value) + 2 * kAllocationOverhead + owned_size(value);
+  }
+  void swap_newest(Entry& entry, std::optional<V>& value) {
     size_ += value.has_value() ? 1 : 0;
     size_ -= entry.value.has_value() ? 1 : 0;
+    timeline_.newest_.release(owned_size(entry.value));
     std::swap(entry.value, value);
+    timeline_.newest_.charge(owned_size(entry.value));
+  }
+
+  void put(Node& node, std::optional<V> value) {
+    Entry& entry = node.second;
+    swap_newest(entry, value);
     if (timeline_.record_change(this, &node)) {
       if (entry.undo_log == nullptr) entry.undo_log = std::make_unique<UndoLog>();
       entry.undo_log->values.push_back(std::move(value));
+      timeline_.previous_.charge(size_of_previous(entry.undo_log->values.back()));
       return;
     }
     OTTLA_ASSERT(entry.undo_log == nullptr);
@@ -174,26 +199,33 @@ class TimelineMap final : private Timeline::Store {
   void commit_oldest(void* entry) override {
     Node& node = *static_cast<Node*>(entry);
     UndoLog& undo_log = *node.second.undo_log;
+    timeline_.previous_.release(size_of_previous(undo_log.values[undo_log.first]));
     undo_log.values[undo_log.first].reset();
-    if (++undo_log.first == undo_log.values.size()) node.second.undo_log.reset();
+    if (++undo_log.first == undo_log.values.size()) {
+      node.second.undo_log.reset();
+    } else if (2 * undo_log.first >= undo_log.values.size()) {  // a busy key always has an uncommitted change
+      const auto unneeded = static_cast<ptrdiff_t>(std::exchange(undo_log.first, 0));
+      undo_log.values.erase(undo_log.values.begin(), undo_log.values.begin() + unneeded);
+    }
     erase_if_empty(node);
   }
   void undo_newest(void* entry) override {
     Node& node = *static_cast<Node*>(entry);
     UndoLog& undo_log = *node.second.undo_log;
-    size_ += undo_log.values.back().has_value() ? 1 : 0;
-    size_ -= node.second.value.has_value() ? 1 : 0;
-    node.second.value = std::move(undo_log.values.back());
+    timeline_.previous_.release(size_of_previous(undo_log.values.back()));
+    swap_newest(node.second, undo_log.values.back());
     undo_log.values.pop_back();
     if (undo_log.first == undo_log.values.size()) node.second.undo_log.reset();
     erase_if_empty(node);
   }
   void erase_if_empty(const Node& node) {
     if (node.second.value.has_value() || node.second.undo_log != nullptr) return;
+    timeline_.newest_.release(size_of_key(node.first));
     entries_.erase(entries_.find(node.first));
   }
 
   Timeline& timeline_;
+  size_t soft_key_count_;
   Entries entries_;
   size_t size_ = 0;
 };

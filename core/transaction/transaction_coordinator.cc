@@ -45,10 +45,11 @@ bool TransactionCoordinator::bumps_epoch_at_end() const {
 }
 
 // Refuses to let an open transaction grow so large that its prepare record would not fit into a batch.
-ErrorCode TransactionCoordinator::write(std::string_view id, Transaction next) {
+ErrorCode TransactionCoordinator::write(std::string_view id, Transaction next, const StateAdmission& admission) {
   next.updated_at = wall_;
   const bool tagged = context_.image->feature(kTransactionVersion) >= kTaggedRecordsMinLevel;
   CoordinatorRecords records;
+  records.admission = admission;
   add_transaction(records, id, next, tagged ? 1 : 0);
   const bool opens = next.status == TransactionStatus::ongoing;
   if (opens && records.size_in_batch() > limits::kTransactionRecordSizeMax) {
@@ -100,8 +101,9 @@ void TransactionCoordinator::update_soft_state(std::string_view id) {
     const Duration left = txn->timeout - age(txn->started_at);
     return schedule_at(id, now_ + std::clamp(left, Duration(), std::max(Duration(), txn->timeout)));
   }
-  soft_state_.pending_markers[std::string(id)] = {
-      {txn->partitions.begin(), txn->partitions.end()}, 0, kMarkerBackoffMin};
+  PendingMarkers& pending = soft_state_.pending_markers[std::string(id)];
+  pending = {{txn->partitions.begin(), txn->partitions.end()}, 0, kMarkerBackoffMin, {}};
+  pending.charge = {writer_.memory(), id.size() + owned_size(pending.unwritten)};
   schedule_at(id, now_ + kMarkerBackoffMax);
 }
 
@@ -236,7 +238,7 @@ void TransactionCoordinator::init_producer_id(std::string_view id, Duration time
   next.status = TransactionStatus::empty;
   next.partitions.clear();
   next.started_at = Timestamp::none();
-  const ErrorCode error = write(id, next);
+  const ErrorCode error = write(id, next, {StateGrowth::creation, reply.get(), ErrorCode::policy_violation});
   if (error != ErrorCode::none) return respond(std::move(reply), error);
   respond(std::move(reply), TransactionResult{error, {next.producer, next.epoch}});
 }
@@ -280,7 +282,8 @@ void TransactionCoordinator::add_partitions(std::string_view id, const ProducerI
   }
   next.status = TransactionStatus::ongoing;
   next.client_version = client_version;
-  respond(std::move(reply), write(id, std::move(next)));
+  const ErrorCode error = write(id, std::move(next), {.client = reply.get()});
+  respond(std::move(reply), error);
 }
 
 // Uses the committed state, because a leader appends records when the verification succeeds. The transaction may end
@@ -513,7 +516,7 @@ bool TransactionCoordinator::expire_some_ids() {
   std::optional<std::string> next;
   hard_state_.transactions.for_each_from(
       soft_state_.expire_from, [&](const std::string& id, const TransactionPtr& transaction) {
-        if (count == kTombstonesPerBatch) {
+        if (count == kTombstonesPerBatch || records.is_large()) {
           next = id;
           return false;
         }

@@ -69,13 +69,16 @@ class TransactionCoordinator final : public CoordinatorShard {
   // --- DescribeTransactions and ListTransactions
   void describe(std::string_view id, wire::Arena& arena,
                 wire::DescribeTransactionsResponse::TransactionState& described) const;
-  // Calls visit(const std::string& id, const Transaction&) in the order of ids. Both stay valid until the next turn.
+  // Calls visit(const std::string& id, const Transaction&) in the order of ids, from `from` on, until it returns false.
+  // Both stay valid until the next turn.
+  template <class Visit>
+  void list_from(std::string_view from, Visit&& visit) const {
+    hard_state_.transactions.for_each_committed_from(
+        from, [&](const std::string& id, const TransactionPtr& transaction) { return visit(id, *transaction); });
+  }
   template <class Visit>
   void list(Visit&& visit) const {
-    hard_state_.transactions.for_each_committed([&](const std::string& id, const TransactionPtr& transaction) {
-      visit(id, *transaction);
-      return true;
-    });
+    list_from({}, [&](const std::string& id, const Transaction& transaction) { return visit(id, transaction), true; });
   }
 
   // Calls visit(const Transaction&) for those that are ongoing or ending, without looking at the others.
@@ -110,6 +113,7 @@ class TransactionCoordinator final : public CoordinatorShard {
     std::set<TopicPartition> unwritten;  // partitions that have not confirmed their marker
     uint64_t request_id = 0;             // of the marker request in flight; 0: none
     Duration backoff;                    // before the next request, if this one leaves markers unwritten
+    CoordinatorMemory::Charge charge;
   };
   // Rebuilt from the hard state after a load or a rollback.
   struct SoftState {
@@ -129,7 +133,7 @@ class TransactionCoordinator final : public CoordinatorShard {
   [[nodiscard]] bool bumps_epoch_at_end() const;
 
   // Writes the record, and then updates the soft state.
-  ErrorCode write(std::string_view id, Transaction next);
+  ErrorCode write(std::string_view id, Transaction next, const StateAdmission& admission = {});
   void update_soft_state(std::string_view id);
   void schedule_at(std::string_view id, Instant at);
   void rebuild_soft_state();

@@ -46,6 +46,8 @@ std::optional<TransactionStatus> transaction_status(std::string_view name);
 // Version 2 of transactions (KIP-890): a level of the feature transaction.version, and a client's transaction version.
 inline constexpr int16_t kTransactionsV2 = 2;
 
+inline size_t owned_size(const TopicPartition& partition) { return owned_size(partition.topic); }
+
 struct Transaction {
   ProducerId producer = kNoProducer;
   ProducerEpoch epoch = kNoProducerEpoch;
@@ -73,12 +75,13 @@ struct Transaction {
   [[nodiscard]] bool matches_producer(const ProducerIdAndEpoch& claimed) const {
     return producer == claimed.producer && epoch == claimed.epoch && epoch.value() < INT16_MAX;
   }
+  [[nodiscard]] auto owned_parts() const { return std::tie(partitions); }
 };
 // Two equal pointers mean the same record.
 using TransactionPtr = std::shared_ptr<const Transaction>;
 
 struct TransactionState {
-  explicit TransactionState(Timeline& timeline) : transactions(timeline) {}
+  explicit TransactionState(Timeline& timeline) : transactions(timeline, 2) {}
 
   bool replay(const ReplayedRecord& record, wire::Arena& arena);
   // The whole state as text; equal states give equal texts.

@@ -1,19 +1,23 @@
 // OffsetFetch, versions 0 to 10: the offsets that groups have committed. Up to version 7 it asks for one group, from
 // version 8 on for several; from version 10 on topics are named by id. Only offsets that can no longer be lost are
-// returned. A group that is named twice is answered once.
+// returned. A group, topic or partition that is named twice is answered once.
 //
 // A coordinator behind a network partition may have been replaced, and would return stale offsets. So the followers of
 // its partition first confirm that it still leads.
 #include "core/wire/messages/09_offset_fetch.h"
 
 #include <algorithm>
-#include <set>
+#include <functional>
 #include <string_view>
 #include <vector>
 
+#include "core/base/hash_map.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/confirmation_wait.h"
+#include "core/group/state/wire_values.h"
+#include "core/model/limit_report.h"
+#include "core/model/limits_groups.h"
 
 namespace ottla::api::offset_fetch {
 namespace {
@@ -24,6 +28,36 @@ using Response = wire::OffsetFetchResponse;
 constexpr wire::Version kBatchedGroupsMinVersion = 8;
 constexpr wire::Version kTopLevelErrorMinVersion = 2;
 constexpr wire::Version kTopicIdsMinVersion = 10;
+
+// Keeps the order of the partitions, unless some are repeated.
+std::span<int32_t> distinct_partitions(std::span<int32_t> indexes) {
+  if (std::ranges::adjacent_find(indexes, std::greater_equal()) == indexes.end()) return indexes;
+  const std::vector<int32_t> sorted = as_set(std::vector(indexes.begin(), indexes.end()));
+  if (sorted.size() < indexes.size()) std::ranges::copy(sorted, indexes.begin());
+  return indexes.first(sorted.size());
+}
+
+// The first entry of a topic gets the partitions of all its entries.
+Request::Group without_repetitions(Request::Group group, wire::Arena& arena) {
+  const wire::Array<Request::Topic> named = group.topics.or_empty();
+  if (named.empty()) return group;
+  const auto topics = arena.array<Request::Topic>(named.size());
+  std::vector<std::vector<int32_t>> partitions;
+  HashMap<std::string_view, size_t> places;
+  for (const Request::Topic& topic : named) {
+    const BytesView id(topic.topic_id.bytes.data(), topic.topic_id.bytes.size());
+    const auto [place, is_new] =
+        places.try_emplace(topic.topic_id.is_zero() ? topic.name.view() : id.text(), places.size());
+    if (is_new) partitions.emplace_back();
+    topics[*place] = topic;
+    partitions[*place].insert(partitions[*place].end(), topic.partition_indexes.begin(), topic.partition_indexes.end());
+  }
+  for (size_t t = 0; t < partitions.size(); ++t)
+    fill_array(topics[t].partition_indexes, distinct_partitions(partitions[t]), arena,
+               [](int32_t& out, int32_t index) { out = index; });
+  group.topics = wire::Array<Request::Topic>(topics.first(partitions.size()));
+  return group;
+}
 
 // Early versions have no error for the whole group, so each partition carries it.
 void refuse_partitions(const Request::Group& group, ErrorCode error, wire::Arena& arena, Response::Group& result) {
@@ -91,9 +125,10 @@ void respond(Services& services, RequestContextPtr context, const Request& reque
   const std::span<const Request::Group> groups = groups_of(*context, request, single);
   const auto results = arena.array<Response::Group>(groups.size());
   size_t count = 0;
-  std::set<std::string_view> named;
-  for (const Request::Group& group : groups) {
-    if (!named.insert(group.group_id.view()).second) continue;
+  HashMap<std::string_view, bool> named;
+  for (const Request::Group& requested : groups) {
+    if (!named.try_emplace(requested.group_id.view()).second) continue;
+    const Request::Group group = without_repetitions(requested, arena);
     Response::Group& result = results[count++];
     const GroupCoordinators::Access access = auth.find_group(AclOperation::describe, group.group_id.view());
     const ErrorCode error =
@@ -126,6 +161,7 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
     const GroupCoordinators::Access access = auth.find_group(AclOperation::describe, group.group_id.view());
     if (access.loading && !last_attempt)
       return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
+    if (std::ranges::find(probes, access.log, &LeadershipProbe::log) != probes.end()) continue;
     Replica* replica = access.error == ErrorCode::none ? services.replicas->find(access.log) : nullptr;
     const uint64_t probe_number = replica == nullptr ? 0 : replica->request_leadership_check();
     if (probe_number == 0) continue;
@@ -141,6 +177,12 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::OffsetFetchRequest& request) {
+  size_t name_count = request.groups.size() + request.topics.or_empty().size();
+  for (const Request::Group& group : request.groups) name_count += group.topics.or_empty().size();
+  if (name_count > limits::kOffsetFetchNamesMax) {
+    report_limit(*services.sink, Limit::request_elements, context->account_name());
+    return context->close_connection("an OffsetFetch with too many groups and topics");
+  }
   try_handle(services, std::move(context), request, false);
 }
 

@@ -3,9 +3,12 @@
 #include "core/wire/messages/16_list_groups.h"
 
 #include <algorithm>
+#include <map>
 
+#include "core/broker/api/arena_list.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/request_steps.h"
 
 namespace ottla::api::list_groups {
 namespace {
@@ -23,33 +26,54 @@ bool passes(const wire::Array<wire::String>& filter, std::string_view value) {
          });
 }
 
+// Takes one coordinator in each step.
+struct Listing {
+  [[nodiscard]] bool done() const { return next == logs.size() || !context->open(); }
+  int64_t step() {
+    const std::vector<GroupCoordinators::Access> all = services.groups->all();
+    const auto access = std::ranges::find(all, logs[next++], &GroupCoordinators::Access::log);
+    const ErrorCode error = access == all.end() ? ErrorCode::coordinator_not_available : access->error;
+    if (error != ErrorCode::none) {
+      response.error_code = static_cast<int16_t>(error);
+      return 1;
+    }
+    wire::Arena& arena = context->arena();
+    const RequestAuthorizer auth(services, *context);
+    const bool is_cluster_authorized = auth.is_cluster_describe_authorized();
+    const std::vector<ListedGroup> listed = access->coordinator->list();
+    for (const ListedGroup& group : listed) {
+      const auto [verdict, is_new] = verdicts.try_emplace({group.state, group.type});
+      if (is_new)
+        verdict->second = passes(request.states_filter, group.state) && passes(request.types_filter, group.type);
+      if (!verdict->second) continue;
+      if (!is_cluster_authorized && !auth.is_describe_authorized(ResourceType::group, group.id)) continue;
+      groups.push_back({arena.copy(group.id), arena.copy(group.protocol_type), group.state, group.type}, arena);
+    }
+    return std::ssize(listed);
+  }
+  void finish(bool) {
+    response.groups = groups.all();
+    context->respond(response);
+  }
+
+  Services& services;
+  RequestContextPtr context;
+  const Request& request;
+  std::vector<LogNumber> logs{};  // of the coordinators
+  size_t next = 0;
+  std::map<std::pair<std::string_view, std::string_view>, bool> verdicts{};  // of the filters, by state and type
+  ArenaList<Response::Group> groups{};
+  Response response{};
+};
+
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
   const std::vector<GroupCoordinators::Access> coordinators = services.groups->all();
   const bool loading =
       std::any_of(coordinators.begin(), coordinators.end(), [](const auto& shard) { return shard.loading; });
   if (loading && !last_attempt) return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
-  wire::Arena& arena = context->arena();
-  Response response;
-  std::vector<Response::Group> groups;
-  const RequestAuthorizer auth(services, *context);
-  const bool is_cluster_authorized = auth.is_cluster_describe_authorized();
-  for (const GroupCoordinators::Access& access : coordinators) {
-    if (access.error != ErrorCode::none) {
-      response.error_code = static_cast<int16_t>(access.error);
-      continue;
-    }
-    for (const ListedGroup& group : access.coordinator->list()) {
-      if (!passes(request.states_filter, group.state) || !passes(request.types_filter, group.type)) continue;
-      if (!is_cluster_authorized && !auth.is_describe_authorized(ResourceType::group, group.id)) continue;
-      Response::Group& result = groups.emplace_back();
-      result.group_id = arena.copy(group.id);
-      result.protocol_type = arena.copy(group.protocol_type);
-      result.group_state = group.state;
-      result.group_type = group.type;
-    }
-  }
-  response.groups = groups;
-  context->respond(response);
+  Listing listing{services, std::move(context), request};
+  for (const auto& access : coordinators) listing.logs.push_back(access.log);
+  DelayedSteps<Listing>::run(services, std::move(listing));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "core/wire/messages/24_add_partitions_to_txn.h"
 
 #include <algorithm>
+#include <set>
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/transaction_requests.h"
@@ -64,19 +65,19 @@ class SharedResponse {
   SharedResponse(const SharedResponse&) = delete;
   SharedResponse& operator=(const SharedResponse&) = delete;
 
-  // `error_of` takes a TopicPartition of the transaction, in the order of the request.
-  template <class ErrorOf>
-  void set_errors(size_t transaction, ErrorOf&& error_of) {
+  // `errors_in` takes the name of a topic, and returns a function from a PartitionIndex to its error.
+  template <class ErrorsIn>
+  void set_errors(size_t transaction, ErrorsIn&& errors_in) {
     for (const Topic& topic : topics_[transaction]) {
-      for (Response::PartitionResult& partition : topic.partitions) {
-        const TopicPartition which{std::string(topic.name), PartitionIndex(partition.partition_index)};
-        partition.partition_error_code = wire_error(error_of(which));
-      }
+      const auto error_of = errors_in(topic.name);
+      for (Response::PartitionResult& partition : topic.partitions)
+        partition.partition_error_code = wire_error(error_of(PartitionIndex(partition.partition_index)));
     }
   }
   void set_all_errors(size_t transaction, ErrorCode error) {
-    set_errors(transaction, [&](const TopicPartition&) { return error; });
+    set_errors(transaction, [=](std::string_view) { return [=](PartitionIndex) { return error; }; });
   }
+  [[nodiscard]] std::string user() const { return context_->account_name(); }
 
  private:
   struct Topic {
@@ -107,6 +108,7 @@ class AddPartitionsReply final : public TransactionReply {
     });
   }
   void refuse(ErrorCode error) override { shared_->set_all_errors(transaction_, error); }
+  [[nodiscard]] std::string user() const override { return shared_->user(); }
 
  private:
   Services& services_;
@@ -121,37 +123,43 @@ Permission permission_for(bool from_broker) {
   return from_broker ? Permission::on_cluster(AclOperation::cluster_action) : AclOperation::write;
 }
 
-// Producers may not write to internal topics; only coordinators do.
-ErrorCode check(const RequestAuthorizer& auth, const TopicPartition& partition, bool from_broker) {
-  if (!from_broker && is_internal_topic(partition.topic)) return ErrorCode::topic_authorization_failed;
-  const auto [allowed, topic] = auth.find_topic(permission_for(from_broker), partition.topic);
-  if (!allowed) return ErrorCode::topic_authorization_failed;
-  const bool exists = topic != nullptr && topic->find(partition.partition) != nullptr;
-  return exists ? ErrorCode::none : ErrorCode::unknown_topic_or_partition;
+// Producers may not write to internal topics; only coordinators do. Returns the function that checks a partition,
+// and says operation_not_attempted for a valid one.
+auto check_topic(const RequestAuthorizer& auth, std::string_view name, bool from_broker) {
+  const TopicLookup topic =
+      !from_broker && is_internal_topic(name) ? TopicLookup() : auth.find_topic(permission_for(from_broker), name);
+  return [topic](PartitionIndex index) {
+    if (!topic.allowed) return ErrorCode::topic_authorization_failed;
+    const bool exists = topic.image != nullptr && topic.image->find(index) != nullptr;
+    return exists ? ErrorCode::operation_not_attempted : ErrorCode::unknown_topic_or_partition;
+  };
 }
 
 void act(Services& services, const RequestAuthorizer& auth, const Request::Transaction& transaction, bool from_broker,
          const std::shared_ptr<SharedResponse>& shared, size_t slot) {
   const auto access = auth.find_transaction(permission_for(from_broker), transaction.transactional_id.view());
   if (access.error != ErrorCode::none) return shared->set_all_errors(slot, access.error);
-  std::vector<TopicPartition> partitions;
-  bool all_valid = true;
+  std::set<std::pair<std::string_view, PartitionIndex>> named;
   for (const auto& topic : transaction.topics) {
+    const auto check = check_topic(auth.quiet(), topic.name.view(), from_broker);
     for (const int32_t index : topic.partitions) {
-      partitions.push_back({std::string(topic.name.view()), PartitionIndex(index)});
-      all_valid &= check(auth, partitions.back(), from_broker) == ErrorCode::none;
+      if (check(PartitionIndex(index)) != ErrorCode::operation_not_attempted)
+        return shared->set_errors(slot, [&](std::string_view name) { return check_topic(auth, name, from_broker); });
+      named.emplace(topic.name.view(), index);
     }
   }
-  if (!all_valid) {
-    return shared->set_errors(slot, [&](const TopicPartition& partition) {
-      const ErrorCode error = check(auth, partition, from_broker);
-      return error == ErrorCode::none ? ErrorCode::operation_not_attempted : error;
-    });
-  }
+  std::vector<TopicPartition> partitions;
+  for (const auto& [topic, index] : named) partitions.push_back({std::string(topic), index});
   const ProducerIdAndEpoch producer{ProducerId(transaction.producer_id), ProducerEpoch(transaction.producer_epoch)};
   if (transaction.verify_only) {
-    const auto on_verified = [shared, slot](const TransactionCheckResult& result) {
-      shared->set_errors(slot, [at = result.errors.begin()](const TopicPartition&) mutable { return *at++; });
+    const auto on_verified = [shared, slot,
+                              sorted = std::vector(named.begin(), named.end())](const TransactionCheckResult& result) {
+      shared->set_errors(slot, [&](std::string_view name) {
+        return [&, name](PartitionIndex index) {
+          return result
+              .errors[static_cast<size_t>(std::ranges::lower_bound(sorted, std::pair(name, index)) - sorted.begin())];
+        };
+      });
     };
     return check_transaction_locally(services,
                                      {.id = std::string(transaction.transactional_id.view()),
@@ -181,7 +189,14 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   if (loading && !last_attempt)
     return wait_for_transactions<Request>(services, std::move(context), request, &try_handle);
   const auto shared = std::make_shared<SharedResponse>(std::move(context), transactions);
-  for (size_t i = 0; i < transactions.size(); ++i) act(services, auth, transactions[i], from_broker, shared, i);
+  std::set<std::string_view> changed;  // each change writes all partitions of the transaction again
+  for (size_t i = 0; i < transactions.size(); ++i) {
+    if (transactions[i].verify_only || changed.insert(transactions[i].transactional_id.view()).second) {
+      act(services, auth, transactions[i], from_broker, shared, i);
+    } else {
+      shared->set_all_errors(i, ErrorCode::invalid_request);
+    }
+  }
 }
 
 }  // namespace

@@ -11,6 +11,8 @@
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/coordinators/markers.h"
 #include "core/broker/services.h"
+#include "core/model/limit_report.h"
+#include "core/model/limits_groups.h"
 #include "core/wire/messages/27_write_txn_markers.h"
 
 namespace ottla::api::write_txn_markers {
@@ -49,6 +51,7 @@ void handle(Services& services, RequestContextPtr context, const wire::WriteTxnM
   shared->context = std::move(context);
   const auto markers = arena.array<Response::Marker>(request.markers.size());
   shared->response.markers = markers;
+  size_t count = 0;
   for (size_t i = 0; i < markers.size(); ++i) {
     const Request::Marker& marker = request.markers[i];
     const auto topics = arena.array<Response::Topic>(marker.topics.size());
@@ -69,6 +72,10 @@ void handle(Services& services, RequestContextPtr context, const wire::WriteTxnM
           partitions[k].error_code = static_cast<int16_t>(ErrorCode::invalid_producer_epoch);
           continue;
         }
+        if (++count > limits::kMarkersPerRequestMax) {
+          partitions[k].error_code = static_cast<int16_t>(ErrorCode::policy_violation);
+          continue;
+        }
         const TopicPartition partition{std::string(marker.topics[j].name.view()), PartitionIndex(indexes[k])};
         ++shared->left;
         services.markers->write(marker_of(marker), partition, [shared, result = &partitions[k]](ErrorCode error) {
@@ -78,6 +85,9 @@ void handle(Services& services, RequestContextPtr context, const wire::WriteTxnM
       }
     }
   }
+  if (count > limits::kMarkersPerRequestMax)
+    report_limit(*services.sink, Limit::request_elements, shared->context->account_name());
+  services.budget.spend(5 * static_cast<int64_t>(std::min(count, limits::kMarkersPerRequestMax)));
   shared->complete_one();
 }
 

@@ -1,8 +1,10 @@
 // DeleteGroups, versions 0 to 3: deletes groups without members, with all offsets that they have committed. The
-// response comes when the last of them is deleted for good.
+// response comes when the last of them is deleted for good. A group that is named twice is answered once.
 #include "core/wire/messages/42_delete_groups.h"
+#include "core/broker/api/cluster_view.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/request_steps.h"
 
 namespace ottla::api::delete_groups {
 namespace {
@@ -13,9 +15,9 @@ using Response = wire::DeleteGroupsResponse;
 // The response, shared by the replies for all groups. It is sent when the last reply is destroyed.
 class SharedResponse {
  public:
-  explicit SharedResponse(RequestContextPtr context, const Request& request)
-      : context_(std::move(context)), groups_(context_->arena().array<Response::Group>(request.groups_names.size())) {
-    for (size_t i = 0; i < groups_.size(); ++i) groups_[i].group_id = request.groups_names[i];
+  SharedResponse(RequestContextPtr context, std::span<const wire::String> names)
+      : context_(std::move(context)), groups_(context_->arena().array<Response::Group>(names.size())) {
+    for (size_t i = 0; i < groups_.size(); ++i) groups_[i].group_id = names[i];
   }
   ~SharedResponse() {
     Response response;
@@ -43,20 +45,34 @@ class DeleteGroupReply final : public Reply {
   size_t group_;
 };
 
+// Deletes one group in each step.
+struct Deletion {
+  [[nodiscard]] bool done() const { return next == names.size(); }
+  int64_t step() {
+    const size_t at = next++;
+    const GroupCoordinators::Access access = auth.find_group(AclOperation::remove, names[at].view());
+    ReplyPtr reply = std::make_unique<DeleteGroupReply>(shared, at);
+    const ErrorCode error =
+        access.error == ErrorCode::none ? access.coordinator->delete_group(names[at].view(), reply) : access.error;
+    if (error != ErrorCode::none) shared->failed(at, error);
+    return error == ErrorCode::none ? 5 : 1;
+  }
+  void finish(bool) { shared.reset(); }
+
+  RequestAuthorizer auth;
+  std::span<const wire::String> names;
+  std::shared_ptr<SharedResponse> shared;
+  size_t next = 0;
+};
+
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
   const RequestAuthorizer auth(services, *context);
   if (!last_attempt && is_any_loading(auth, AclOperation::remove, request.groups_names))
     return wait_for_groups<Request>(services, std::move(context), request, &try_handle);
-  const auto shared = std::make_shared<SharedResponse>(std::move(context), request);
-  for (size_t i = 0; i < request.groups_names.size(); ++i) {
-    const GroupCoordinators::Access access = auth.find_group(AclOperation::remove, request.groups_names[i].view());
-    ErrorCode error = access.error;
-    if (error == ErrorCode::none) {
-      ReplyPtr reply = std::make_unique<DeleteGroupReply>(shared, i);
-      error = access.coordinator->delete_group(request.groups_names[i].view(), reply);
-    }
-    if (error != ErrorCode::none) shared->failed(i, error);
-  }
+  std::span<wire::String> names = context->arena().array<wire::String>(request.groups_names.size());
+  std::ranges::copy(request.groups_names, names.begin());
+  names = distinct(names, context->arena());
+  DelayedSteps<Deletion>::run(services, {auth, names, std::make_shared<SharedResponse>(std::move(context), names)});
 }
 
 }  // namespace

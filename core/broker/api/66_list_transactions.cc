@@ -3,11 +3,16 @@
 #include "core/wire/messages/66_list_transactions.h"
 
 #include <algorithm>
+#include <bitset>
 
 #include "core/base/pattern.h"
+#include "core/broker/api/arena_list.h"
+#include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/transaction_requests.h"
+#include "core/broker/request_steps.h"
 #include "core/model/limits.h"
+#include "core/model/limits_groups.h"
 
 namespace ottla::api::list_transactions {
 namespace {
@@ -15,18 +20,87 @@ namespace {
 using Request = wire::ListTransactionsRequest;
 using Response = wire::ListTransactionsResponse;
 
-template <class List, class Value>
-bool passes(const List& filter, const Value& value) {
-  return filter.empty() || std::find(filter.begin(), filter.end(), value) != filter.end();
-}
+struct Listing {
+  void read_filters() {
+    wire::Arena& arena = context->arena();
+    ArenaList<wire::String> unknown;
+    if (request.state_filters.empty()) states.set();
+    for (const wire::String& name : request.state_filters) {
+      if (const auto status = transaction_status(name.view())) {
+        states[static_cast<size_t>(*status)] = true;
+      } else {
+        unknown.push_back(name, arena);
+      }
+    }
+    response.unknown_state_filters = distinct(unknown.all(), arena);
+    producers = arena.array<int64_t>(request.producer_id_filters.size());
+    std::ranges::copy(request.producer_id_filters, producers.begin());
+    std::ranges::sort(producers);
+  }
+  // The filter for durations passes transactions that have been open for longer.
+  [[nodiscard]] bool passes(const Transaction& transaction) const {
+    if (!states[static_cast<size_t>(transaction.status)]) return false;
+    if (!producers.empty() && !std::ranges::binary_search(producers, transaction.producer.value())) return false;
+    if (request.duration_filter < 0) return true;
+    return transaction.open() && services.wall - transaction.started_at > Duration::from_ms(request.duration_filter);
+  }
 
-// The filter for durations passes transactions that have been open for longer.
-bool passes(const Request& request, const Transaction& transaction, Timestamp now) {
-  if (!passes(request.state_filters, wire::String(name_of(transaction.status)))) return false;
-  if (!passes(request.producer_id_filters, transaction.producer.value())) return false;
-  if (request.duration_filter < 0) return true;
-  return transaction.open() && now - transaction.started_at > Duration::from_ms(request.duration_filter);
-}
+  [[nodiscard]] bool done() const { return next == logs.size() || is_too_expensive || !context->open(); }
+  int64_t step() {
+    constexpr int64_t kStepWork = 500;
+    const std::vector<TransactionCoordinators::Access> all = services.transactions->all();
+    const auto access = std::ranges::find(all, logs[next], &TransactionCoordinators::Access::log);
+    const ErrorCode error = access == all.end() ? ErrorCode::coordinator_not_available : access->error;
+    const std::string first = std::exchange(from, {});
+    int64_t work = 1;
+    if (error == ErrorCode::none) {
+      access->coordinator->list_from(first, [&](const std::string& id, const Transaction& transaction) {
+        if (work >= kStepWork) return from = id, false;
+        work += 1 + std::ssize(id) / 1024 + add(id, transaction) / Pattern::kStepsPerWork;
+        return true;
+      });
+    } else {
+      response.error_code = static_cast<int16_t>(error);
+    }
+    if (from.empty()) ++next;
+    return work;
+  }
+  // Returns the steps of the pattern.
+  int64_t add(const std::string& id, const Transaction& transaction) {
+    const RequestAuthorizer auth(services, *context);
+    if (!passes(transaction) || !auth.is_describe_authorized(ResourceType::transactional_id, id)) return 0;
+    int64_t steps_left = limits::kPatternStepsMax;
+    if (!wanted || wanted->matches(id, steps_left))
+      found.push_back({context->arena().copy(id), transaction.producer.value(), name_of(transaction.status)},
+                      context->arena());
+    const int64_t steps = limits::kPatternStepsMax - steps_left;
+    step_count += steps;
+    is_too_expensive |= steps_left < 0 || step_count > limits::kListingPatternStepsMax;
+    return steps;
+  }
+  void finish(bool) {
+    if (is_too_expensive) {
+      response.error_code = static_cast<int16_t>(ErrorCode::invalid_regular_expression);
+    } else {
+      response.transaction_states = found.all();
+    }
+    context->respond(response);
+  }
+
+  Services& services;
+  RequestContextPtr context;
+  const Request& request;
+  std::optional<Pattern> wanted;  // none: all ids
+  std::bitset<static_cast<size_t>(TransactionStatus::prepare_epoch_fence) + 1> states{};
+  std::span<int64_t> producers{};
+  std::vector<LogNumber> logs{};  // of the coordinators
+  size_t next = 0;
+  std::string from{};  // the id at which the next step continues
+  int64_t step_count = 0;
+  bool is_too_expensive = false;
+  ArenaList<Response::TransactionState> found{};
+  Response response{};
+};
 
 constexpr Pattern::Bounds kBounds{.text_size_max = limits::kPatternSizeMax,
                                   .program_size_max = limits::kPatternProgramMax,
@@ -38,7 +112,6 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
       std::any_of(coordinators.begin(), coordinators.end(), [](const auto& shard) { return shard.loading; });
   if (loading && !last_attempt)
     return wait_for_transactions<Request>(services, std::move(context), request, &try_handle);
-  wire::Arena& arena = context->arena();
   Response response;
   std::optional<Pattern> wanted;  // none: all ids
   if (const std::string_view text = request.transactional_id_pattern.or_empty().view(); !text.empty()) {
@@ -49,25 +122,10 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
     }
     wanted = std::move(compiled).value();
   }
-  std::vector<wire::String> unknown;
-  std::copy_if(request.state_filters.begin(), request.state_filters.end(), std::back_inserter(unknown),
-               [](const wire::String& name) { return !transaction_status(name.view()); });
-  response.unknown_state_filters = unknown;
-  std::vector<Response::TransactionState> result;
-  const RequestAuthorizer auth(services, *context);
-  for (const TransactionCoordinators::Access& access : coordinators) {
-    if (access.error != ErrorCode::none) {
-      response.error_code = static_cast<int16_t>(access.error);
-      continue;
-    }
-    access.coordinator->list([&](const std::string& id, const Transaction& transaction) {
-      if (!auth.is_describe_authorized(ResourceType::transactional_id, id)) return;
-      if (!passes(request, transaction, services.wall) || (wanted && !wanted->matches(id))) return;
-      result.push_back({arena.copy(id), transaction.producer.value(), name_of(transaction.status)});
-    });
-  }
-  response.transaction_states = result;
-  context->respond(response);
+  Listing listing{services, std::move(context), request, std::move(wanted)};
+  listing.read_filters();
+  for (const auto& access : coordinators) listing.logs.push_back(access.log);
+  DelayedSteps<Listing>::run(services, std::move(listing));
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <set>
 #include <vector>
 
+#include "core/broker/api/arena_list.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/peers/log_bounds_router.h"
@@ -43,7 +44,7 @@ class Description : public std::enable_shared_from_this<Description> {
   void add_group(const Request::Group& group) {
     const RequestAuthorizer auth(services_, *context_);
     const GroupCoordinators::Access access = auth.find_group(AclOperation::describe, group.group_id.view());
-    Response::Group& result = groups_.emplace_back();
+    Response::Group& result = groups_.push_back({}, context_->arena());
     result.group_id = group.group_id;
     result.error_code = static_cast<int16_t>(access.error);
     if (access.error != ErrorCode::none) return;
@@ -124,13 +125,13 @@ class Description : public std::enable_shared_from_this<Description> {
   void on_step_done() {
     if (--steps_left_ > 0) return;
     Response response;
-    response.groups = groups_;
+    response.groups = groups_.all();
     context_->respond(response);
   }
 
   Services& services_;
   RequestContextPtr context_;
-  std::vector<Response::Group> groups_;
+  ArenaList<Response::Group> groups_;
   std::map<BrokerId, std::vector<Lagging>> by_leader_;
   size_t steps_left_ = 1;  // respond_with_lags(), and each of its requests
 };

@@ -50,13 +50,14 @@ class RequestReply final : public GroupReply {
     std::vector<int16_t> errors;
     encodable_ = wire::encode(message, response, context_->version(), body, nullptr, &errors).ok();
     has_errors_ = !errors.empty();
-    body_ = body.freeze();
+    body_ = BytesView::of(arena().copy(body.view().text()).view());
   }
   void send() override {
-    if (encodable_) return context_->respond_with_body(body_, has_errors_);
+    if (encodable_) return context_->respond_with_body(Bytes::copy_of(body_), has_errors_);
     context_->close_connection("a response that the request's version cannot express");
   }
   void refuse(ErrorCode error) override { refuse_request_(*context_, request_, error); }
+  [[nodiscard]] std::string user() const override { return context_->account_name(); }
 
  private:
   const Services& services_;
@@ -65,7 +66,7 @@ class RequestReply final : public GroupReply {
   GroupErrorResponder<M> refuse_request_;
   bool encodable_ = true;
   bool has_errors_ = false;
-  Bytes body_;
+  BytesView body_;  // in the arena, so that the connection is charged while the response waits
 };
 
 // Parks the request until some load has ended, and then begins it again.

@@ -101,6 +101,7 @@ CoordinatorShards::Shard* CoordinatorShards::shard(const TopicImage& topic, Part
                                       .compression = options_.compression,
                                       .commit_timeout = options_.commit_timeout,
                                       .budget = &budget_,
+                                      .memory = options_.memory,
                                       .on_activity = [this, index] { activate(index, shards_.at(index)); }};
   Shard& made = shards_[index];
   made.number = replica->number();

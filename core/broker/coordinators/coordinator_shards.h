@@ -37,6 +37,7 @@ class CoordinatorShards {
     CompressionType compression = CompressionType::none;
     Duration commit_timeout = Duration::from_s(5);
     int64_t turn_work_max = kTurnWorkDefault;  // for loads, timers and expiration, in all coordinators together
+    CoordinatorMemory* memory = nullptr;       // null: there is no limit
   };
   // The coordinator of a key, or the error for its request.
   struct Access {

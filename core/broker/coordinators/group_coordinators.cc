@@ -13,7 +13,8 @@ GroupCoordinators::GroupCoordinators(const Options& options, Instant now, Timest
                 .topics_changed = Offset(0),
                 .entropy = options.entropy,
                 .sink = options.sink,
-                .time_advances = options.time_advances}),
+                .time_advances = options.time_advances,
+                .request_budget = options.request_budget}),
       shards_({.self = options.self,
                .topic = kOffsetsTopic,
                .factory = this,
@@ -22,8 +23,11 @@ GroupCoordinators::GroupCoordinators(const Options& options, Instant now, Timest
                .sink = options.sink,
                .compression = static_cast<CompressionType>(options.node->get(settings::kOffsetsTopicCompressionCodec)),
                .commit_timeout = Duration::from_ms(options.node->get(settings::kOffsetsCommitTimeoutMs)),
-               .turn_work_max = options.turn_work_max},
-              now, wall) {}
+               .turn_work_max = options.turn_work_max,
+               .memory = &memory_},
+              now, wall) {
+  memory_.size_max = options.memory_size_max;
+}
 
 std::unique_ptr<CoordinatorShard> GroupCoordinators::make(Timeline& timeline, CoordinatorWriter& writer) {
   return std::make_unique<GroupCoordinator>(context_, timeline, writer);

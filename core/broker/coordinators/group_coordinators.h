@@ -25,6 +25,8 @@ class GroupCoordinators final : private CoordinatorShardFactory {
     LogSink* sink = nullptr;
     int64_t turn_work_max = kTurnWorkDefault;
     const TimeAdvances* time_advances = nullptr;
+    size_t memory_size_max = SIZE_MAX;
+    TurnBudget* request_budget = nullptr;
   };
   // The coordinator of a group, or the error for its request.
   struct Access {
@@ -54,6 +56,9 @@ class GroupCoordinators final : private CoordinatorShardFactory {
   // One for each partition that this broker leads; those that cannot serve now have an error.
   std::vector<Access> all();
   void wake_after_load(ParkedId waiting) { shards_.wake_after_load(waiting); }
+  // The coordinators of transactions share it.
+  [[nodiscard]] CoordinatorMemory& memory() { return memory_; }
+  [[nodiscard]] size_t memory_size() const { return memory_.all.size(); }
   [[nodiscard]] uint64_t rebalance_count() const { return context_.rebalance_count; }
   [[nodiscard]] std::string error() const { return shards_.error(); }
 
@@ -67,6 +72,7 @@ class GroupCoordinators final : private CoordinatorShardFactory {
   std::unique_ptr<CoordinatorShard> make(Timeline& timeline, CoordinatorWriter& writer) override;
 
   const Options options_;
+  CoordinatorMemory memory_;
   GroupContext context_;
   CoordinatorShards shards_;
 };

@@ -31,7 +31,8 @@ TransactionCoordinators::TransactionCoordinators(const Options& options, Instant
                .replicas = options.replicas,
                .parking = options.parking,
                .sink = options.sink,
-               .turn_work_max = options.turn_work_max},
+               .turn_work_max = options.turn_work_max,
+               .memory = options.memory},
               now, wall) {}
 
 std::unique_ptr<CoordinatorShard> TransactionCoordinators::make(Timeline& timeline, CoordinatorWriter& writer) {

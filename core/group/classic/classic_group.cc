@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/model/limits_groups.h"
 #include "core/wire/internal_records.h"
 #include "core/wire/records/consumer_protocol.h"
 
@@ -163,16 +164,16 @@ bool ClassicGroup::elect_joined_leader() {
 // Each member votes for its most preferred protocol among those that every member supports. In a tie the first name
 // wins.
 std::string ClassicGroup::choose_protocol() const {
+  std::set<std::string_view> shared;
+  for (const ClassicMember::Protocol& offered : members.begin()->second.protocols) {
+    if (std::ranges::all_of(members, [&](const auto& other) { return other.second.supports_protocol(offered.name); }))
+      shared.insert(offered.name);
+  }
   std::map<std::string, size_t, std::less<>> votes;
   for (const auto& [id, member] : members) {
-    for (const ClassicMember::Protocol& protocol_offered : member.protocols) {
-      const bool all = std::all_of(members.begin(), members.end(), [&](const auto& other) {
-        return other.second.supports_protocol(protocol_offered.name);
-      });
-      if (!all) continue;
-      ++votes[protocol_offered.name];
-      break;
-    }
+    const auto first =
+        std::ranges::find_if(member.protocols, [&](const auto& offered) { return shared.contains(offered.name); });
+    if (first != member.protocols.end()) ++votes[first->name];
   }
   OTTLA_ASSERT(!votes.empty());  // supports_protocols() lets in only members that share a protocol with the others
   return std::max_element(votes.begin(), votes.end(), [](const auto& a, const auto& b) { return a.second < b.second; })
@@ -198,12 +199,20 @@ void ClassicGroup::begin_generation(Timestamp wall) {
 void ClassicGroup::update_subscribed_topics() {
   topics.reset();
   if (!uses_consumer_protocol()) return;
-  topics.emplace();
+  std::vector<size_t> hashes;
   for (const auto& [id, member] : members) {
-    auto of_member = subscribed_topics(member.metadata(protocol.value_or("")));
-    if (!of_member) return topics.reset();
-    topics->insert(of_member->begin(), of_member->end());
+    // Later versions only add fields at the end.
+    const BytesView bytes = BytesView::of(member.metadata(protocol.value_or("")));
+    wire::Arena arena;
+    wire::ConsumerProtocolSubscription read;
+    const size_t count_max = limits::kGroupTopicsMax - hashes.size();
+    if (bytes.size() < 2 ||
+        !wire::decode_prefix(wire::message_of<decltype(read)>(), bytes.from(2), 0, arena, &read, count_max).ok())
+      return;
+    for (const wire::String& topic : read.topics) hashes.push_back(KeyedHash()(topic.view()));
   }
+  hashes = as_set(std::move(hashes));
+  topics.emplace(hashes.begin(), hashes.end());
 }
 
 ClassicGroupRecord ClassicGroup::record() const {
@@ -231,21 +240,6 @@ Instant ClassicGroup::next_deadline() const {
   for (const auto& [id, member] : members) next = std::min(next, member.expires);
   for (const auto& [id, until] : pending) next = std::min(next, until);
   return next;
-}
-
-std::optional<std::vector<std::string>> subscribed_topics(std::string_view subscription) {
-  // Later versions only add fields at the end.
-  const BytesView bytes = BytesView::of(subscription);
-  if (bytes.size() < 2) return std::nullopt;
-  wire::Arena arena;
-  wire::ConsumerProtocolSubscription read;
-  if (!wire::decode_prefix(wire::message_of<wire::ConsumerProtocolSubscription>(), bytes.from(2), 0, arena, &read)
-           .ok()) {
-    return std::nullopt;
-  }
-  std::vector<std::string> names;
-  for (const wire::String& topic : read.topics) names.emplace_back(topic.view());
-  return names;
 }
 
 }  // namespace ottla

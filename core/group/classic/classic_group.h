@@ -8,6 +8,7 @@
 //   stable                 every member has its assignment, or may fetch it
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -15,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/keyed_hash.h"
 #include "core/group/group_reply.h"
 #include "core/group/state/group_state.h"
 #include "core/wire/messages/11_join_group.h"
@@ -43,6 +45,9 @@ struct ClassicMember {
 
   [[nodiscard]] std::string_view metadata(std::string_view protocol) const;  // empty: it does not support the protocol
   [[nodiscard]] bool supports_protocol(std::string_view protocol) const;
+  [[nodiscard]] auto owned_parts() const {
+    return std::tie(id, instance, client_id, client_host, protocols, assignment);
+  }
 };
 
 class ClassicGroup {
@@ -70,11 +75,19 @@ class ClassicGroup {
   std::map<std::string, std::string, std::less<>> static_members;  // member id by instance id
   std::map<std::string, Instant, std::less<>>
       pending;  // member ids given to clients that have yet to join, with deadlines
-  std::set<std::string, std::less<>> pending_sync_members;   // members that have not sent SyncGroup in this generation
-  std::optional<std::set<std::string, std::less<>>> topics;  // that members subscribe to; nothing: not known
+  std::set<std::string, std::less<>> pending_sync_members;  // members that have not sent SyncGroup in this generation
+  // The sorted hashes of the topics that members subscribe to. Nothing: they are not known.
+  std::optional<std::vector<size_t>> topics;
   Instant join_deadline = Instant::never();
   Instant sync_deadline = Instant::never();
   Instant next_timeout_check = Instant::never();  // when ClassicGroups checks its timeouts next
+  CoordinatorMemory::Charge charge;
+
+  // ClassicGroups has two more copies of the id.
+  [[nodiscard]] auto owned_parts() const {
+    return std::tie(id_, id_, id_, protocol_type, protocol, leader, members, static_members, pending,
+                    pending_sync_members, topics);
+  }
 
   [[nodiscard]] ClassicMember* find(std::string_view member);
   [[nodiscard]] bool is_leader(std::string_view member) const { return leader == member; }
@@ -84,7 +97,7 @@ class ClassicGroup {
   // --- Subscriptions. They are known only for the protocol type "consumer".
   [[nodiscard]] bool uses_consumer_protocol() const { return protocol_type == "consumer"; }
   [[nodiscard]] bool is_subscribed_to(std::string_view topic) const {
-    return topics ? topics->contains(topic) : uses_consumer_protocol();
+    return topics ? std::ranges::binary_search(*topics, KeyedHash()(topic)) : uses_consumer_protocol();
   }
   // Whether the subscribed topics are known, so that offsets in other topics may expire. They are not while a group of
   // consumers rebalances, and never are for other protocol types.
@@ -118,9 +131,5 @@ class ClassicGroup {
 
   std::string id_;
 };
-
-// Reads the topics of a "consumer" member's subscription. Every version of the format begins with them. Returns nothing
-// if the bytes are malformed.
-std::optional<std::vector<std::string>> subscribed_topics(std::string_view subscription);
 
 }  // namespace ottla

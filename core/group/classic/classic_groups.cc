@@ -4,6 +4,8 @@
 
 #include "core/group/classic/embedded_protocol.h"
 #include "core/group/state/group_records.h"
+#include "core/model/limit_report.h"
+#include "core/model/limits_groups.h"
 
 namespace ottla {
 
@@ -57,9 +59,10 @@ ErrorCode ClassicGroups::create_empty(const std::set<std::string>& ids) {
   for (auto next = ids.begin(); next != ids.end();) {
     auto id = next;
     CoordinatorRecords records;
+    records.admission.growth = StateGrowth::deletion;
     for (; next != ids.end() && records.size() < kGroupsPerBatch; ++next) add_classic_group(records, *next, empty);
     if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) return error;
-    for (; id != next; ++id) soft_state_.groups.try_emplace(*id, *id, empty, now_);
+    for (; id != next; ++id) schedule(soft_state_.groups.try_emplace(*id, *id, empty, now_).first->second);
   }
   return ErrorCode::none;
 }
@@ -126,7 +129,7 @@ void ClassicGroups::fail_pending_requests(ErrorCode reason) {
 void ClassicGroups::tick(Instant now, Timestamp wall) {
   now_ = now;
   wall_ = wall;
-  while (!soft_state_.timer_queue.empty() && soft_state_.timer_queue.begin()->first <= now_) {
+  for (size_t count = 0; count < limits::kSessionTimeoutsPerTurnMax && next_deadline() <= now_; ++count) {
     const std::string id = soft_state_.timer_queue.begin()->second;
     ClassicGroup& group = *find_mutable(id);
     soft_state_.timer_queue.erase(soft_state_.timer_queue.begin());
@@ -139,6 +142,8 @@ void ClassicGroups::tick(Instant now, Timestamp wall) {
 
 // A deadline that moved to a later time stays in the list. The group is then checked too early, and scheduled again.
 void ClassicGroups::schedule(ClassicGroup& group) {
+  group.charge = {writer_.memory(), sizeof(group) + 2 * (kTreeNodeOverhead + sizeof(std::string)) + owned_size(group)};
+  context_.spend((group.members.size() + group.pending.size()) / 16);
   const Instant at = group.next_deadline();
   if (at >= group.next_timeout_check) return;
   if (group.next_timeout_check != Instant::never())
@@ -178,6 +183,8 @@ void ClassicGroups::join(const wire::JoinGroupRequest& request, const GroupClien
     send_join_error(writer_, std::move(reply), {}, ErrorCode::group_max_size_reached);
   } else if (!group.supports_protocols(request.protocol_type.view(), request.protocols)) {
     send_join_error(writer_, std::move(reply), member, ErrorCode::inconsistent_group_protocol);
+  } else if (const ErrorCode error = admit_member(group, request, *reply); error != ErrorCode::none) {
+    send_join_error(writer_, std::move(reply), member, error);
   } else if (member.empty()) {
     join_new(group, request, client, std::move(reply));
   } else {
@@ -185,6 +192,30 @@ void ClassicGroups::join(const wire::JoinGroupRequest& request, const GroupClien
   }
   schedule(group);
   drop_if_unused(id);
+}
+
+// A member is soft state until its generation is complete, so the writer does not see it in time.
+ErrorCode ClassicGroups::admit_member(ClassicGroup& group, const wire::JoinGroupRequest& request, const Reply& client) {
+  const auto holder = request.group_instance_id ? group.static_members.find(request.group_instance_id->view())
+                                                : group.static_members.end();
+  const ClassicMember* known =
+      group.find(holder == group.static_members.end() ? request.member_id.view() : holder->second);
+  const auto size_of = [](const auto& protocols) {
+    size_t size = 0;
+    for (const auto& [name, metadata] : protocols)
+      size += sizeof(ClassicMember::Protocol) + name.size() + metadata.size();
+    return size;
+  };
+  const size_t before = known == nullptr ? 0 : size_of(known->protocols);
+  const size_t after = size_of(request.protocols);
+  if (after <= before) return ErrorCode::none;
+  if (group.charge.size() + after - before > limits::kClassicGroupSizeMax) {
+    report_limit(*context_.sink, Limit::coordinator_memory, client.user());
+    return ErrorCode::group_max_size_reached;
+  }
+  const bool exists = hard_state_.classic.find(group.id()) != nullptr || hard_state_.has_offsets(group.id());
+  const StateGrowth of_new_member = exists ? StateGrowth::addition : StateGrowth::creation;
+  return writer_.admit({known == nullptr ? of_new_member : StateGrowth::progress, &client}, after - before);
 }
 
 // In PreparingRebalance only members whose JoinGroup waits count. So a limit that was lowered rejects the last to join.
@@ -400,6 +431,7 @@ void ClassicGroups::complete_join(ClassicGroup& group) {
     return;
   }
   group.begin_generation(wall_);
+  context_.spend(group.charge.size() / 256);
   ++context_.rebalance_count;
   if (group.state == ClassicGroupState::empty) {
     CoordinatorRecords records;
@@ -473,15 +505,21 @@ void ClassicGroups::sync(const wire::SyncGroupRequest& request, GroupReplyPtr re
 }
 
 void ClassicGroups::store_assignment(ClassicGroup& group, const wire::SyncGroupRequest& request) {
+  size_t size = 0;
+  for (const auto& assigned : request.assignments) size += assigned.assignment.size();
   for (const auto& assigned : request.assignments) {
+    if (size > limits::kMaxMessageBytesDefault) break;
     ClassicMember* member = group.find(assigned.member_id.view());
-    if (member != nullptr) member->assignment = assigned.assignment.view().text();
+    if (member != nullptr) std::string(assigned.assignment.view().text()).swap(member->assignment);
   }
   group.state = ClassicGroupState::stable;
   group.since = wall_;
   CoordinatorRecords records;
   add_classic_group(records, group.id(), group.record());
-  if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) {
+  records.admission.client = group.find(request.member_id.view())->awaiting_sync.get();
+  const ErrorCode error =
+      size > limits::kMaxMessageBytesDefault ? ErrorCode::message_too_large : writer_.write(records);
+  if (error != ErrorCode::none) {
     context_.sink->warn("could not write an assignment", {{"group", group.id()}, {"why", error_name(error)}});
     fail_pending_syncs(group, client_error_of_write(error));
     return prepare_rebalance(group, "the assignment could not be written");
@@ -503,7 +541,7 @@ void ClassicGroups::send_sync_response(const ClassicGroup& group, const ClassicM
 
 void ClassicGroups::fail_pending_syncs(ClassicGroup& group, ErrorCode error) {
   for (auto& [id, member] : group.members) {
-    member.assignment.clear();
+    std::string().swap(member.assignment);
     if (member.awaiting_sync == nullptr) continue;
     renew_session(group, member);
     send_sync_error(writer_, std::move(member.awaiting_sync), error);

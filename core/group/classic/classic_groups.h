@@ -82,10 +82,11 @@ class ClassicGroups final : public GroupKind {
   void drop(const std::string& id);
   // Drops a group that has no members and no record: a request merely mentioned it.
   void drop_if_unused(const std::string& id);
-  // Must be called when one of the group's deadlines may have become earlier.
+  // Must be called when one of the group's deadlines may have become earlier, or its size has changed.
   void schedule(ClassicGroup& group);
 
   // JoinGroup
+  ErrorCode admit_member(ClassicGroup& group, const wire::JoinGroupRequest& request, const Reply& client);
   void join_new(ClassicGroup& group, const wire::JoinGroupRequest& request, const GroupClient& client,
                 GroupReplyPtr reply);
   void rejoin(ClassicGroup& group, const wire::JoinGroupRequest& request, const GroupClient& client,

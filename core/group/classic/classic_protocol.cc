@@ -4,6 +4,7 @@
 
 #include "core/base/uuid.h"
 #include "core/model/limits.h"
+#include "core/model/limits_groups.h"
 
 namespace ottla {
 namespace {
@@ -26,6 +27,7 @@ ErrorCode check_join(const wire::JoinGroupRequest& request, const GroupClient& c
   if (session < settings.session_timeout_min || session > settings.session_timeout_max) {
     return ErrorCode::invalid_session_timeout;
   }
+  if (request.protocols.size() > limits::kJoinProtocolsMax) return ErrorCode::invalid_request;
   return fits_in_record(request, client) ? ErrorCode::none : ErrorCode::invalid_request;
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/model/limits_groups.h"
 #include "core/wire/codec.h"
 #include "core/wire/internal_records.h"
 #include "core/wire/records/consumer_protocol.h"
@@ -17,7 +18,9 @@ std::optional<int16_t> read(std::string_view text, wire::Arena& arena, M& into) 
   const auto received = static_cast<int16_t>(bytes.data()[0] << 8 | bytes.data()[1]);
   if (received < 0) return std::nullopt;
   const int16_t version = std::min(received, M::kRecord.versions.last);
-  if (!wire::decode_prefix(wire::message_of<M>(), bytes.from(2), version, arena, &into).ok()) return std::nullopt;
+  if (!wire::decode_prefix(wire::message_of<M>(), bytes.from(2), version, arena, &into, limits::kEmbeddedElementsMax)
+           .ok())
+    return std::nullopt;
   return version;
 }
 
@@ -40,7 +43,7 @@ std::optional<Subscription> read_subscription(std::string_view bytes, const Meta
   wire::Arena arena;
   wire::ConsumerProtocolSubscription received;
   const auto version = read(bytes, arena, received);
-  if (!version) return std::nullopt;
+  if (!version || received.topics.size() > limits::kMemberTopicsMax) return std::nullopt;
   Subscription subscription;
   for (const wire::String& topic : received.topics) subscription.topics.emplace_back(topic.view());
   std::sort(subscription.topics.begin(), subscription.topics.end());

@@ -176,22 +176,31 @@ void ConsumerGroups::classic_heartbeat(const wire::HeartbeatRequest& request, Gr
 void ConsumerGroups::classic_leave(const wire::LeaveGroupRequest& request, GroupReplyPtr reply) {
   const std::string_view group = request.group_id.view();
   const bool had_only_classic_members = has_only_classic_members_except(group, {});
-  const auto response = build_leave_group_response(
-      request, *reply, [&](const auto& leaving) { return remove_leaving_member(group, leaving); });
+  // The request may name far more members than the group has.
+  std::set<std::string, std::less<>> members;
+  std::map<std::string, std::string, std::less<>> by_instance;
+  for_each_member(state_.members, group, [&](const std::string& id, const ConsumerMember& member) {
+    members.insert(members.end(), id);
+    if (member.instance) by_instance.emplace(*member.instance, id);
+  });
+  context_.spend(members.size() / 4);
+  const auto response =
+      build_leave_group_response(request, *reply, [&](const wire::LeaveGroupRequest::Member& leaving) {
+        std::string_view id = leaving.member_id.view();
+        if (leaving.group_instance_id) {
+          const auto holder = by_instance.find(leaving.group_instance_id->view());
+          if (holder == by_instance.end() || !members.contains(holder->second)) return ErrorCode::unknown_member_id;
+          if (!id.empty() && id != holder->second) return ErrorCode::fenced_instance_id;
+          id = holder->second;
+        }
+        const auto member = members.find(id);
+        if (member == members.end()) return ErrorCode::unknown_member_id;
+        if (!this->ReconcilingGroups::remove_member({group, id})) return ErrorCode::coordinator_not_available;
+        members.erase(member);
+        return ErrorCode::none;
+      });
   if (!had_only_classic_members) (void)downgrade_(group, {});
   respond_with(response, writer_, std::move(reply));
-}
-
-ErrorCode ConsumerGroups::remove_leaving_member(std::string_view group,
-                                                const wire::LeaveGroupRequest::Member& leaving) {
-  std::string id(leaving.member_id.view());
-  if (id.empty() && leaving.group_instance_id) {
-    if (const std::string* holder = static_member(group, *leaving.group_instance_id)) id = *holder;
-  }
-  const MemberKeyView key(group, id);
-  if (const GroupError failure = check_instance(key, leaving.group_instance_id)) return failure.error;
-  if (state_.members.find(key) == nullptr) return ErrorCode::unknown_member_id;
-  return ReconcilingGroups::remove_member(key) ? ErrorCode::none : ErrorCode::coordinator_not_available;
 }
 
 bool ConsumerGroups::has_only_classic_members_except(std::string_view group, std::string_view leaving) const {

@@ -5,7 +5,9 @@
 
 #include "core/group/state/membership_records.h"
 #include "core/group/state/wire_values.h"
+#include "core/model/limit_report.h"
 #include "core/model/limits.h"
+#include "core/model/limits_groups.h"
 
 namespace ottla {
 namespace {
@@ -37,6 +39,16 @@ void ConsumerGroups::heartbeat(const Request& request, const GroupClient& client
 }
 
 ErrorCode ConsumerGroups::update_assignment(Update& update) {
+  StateAdmission& admission = update.records.admission;
+  admission.client = update.client;
+  const ConsumerMember* old = update.old_member;
+  if (old == nullptr || old->topics != update.member.topics || old->pattern != update.member.pattern) {
+    admission.growth = std::min(admission.growth, StateGrowth::addition);
+    if (has_too_many_subscriptions(update)) {
+      report_limit(*context_.sink, Limit::coordinator_memory, update.client->user());
+      return ErrorCode::group_max_size_reached;
+    }
+  }
   add_member_records(update);
   maybe_bump_group_epoch(update);
   if (needs_target(update)) set_targets(update, assign(update));
@@ -49,6 +61,9 @@ GroupError ConsumerGroups::validate_request(const Request& request, wire::Versio
   if (GroupError failure = validate_heartbeat(request)) return failure;
   if (request.member_id.empty() && version >= kClientMemberIdMinVersion)
     return GroupError::invalid("MemberId can't be empty.");
+  if (request.subscribed_topic_names.or_empty().size() > limits::kMemberTopicsMax)
+    return GroupError::invalid("A member can subscribe to at most " + std::to_string(limits::kMemberTopicsMax) +
+                               " topics.");
   if (request.subscribed_topic_regex && !request.subscribed_topic_regex->empty()) {
     const auto pattern = Pattern::compile(request.subscribed_topic_regex->view(), kPatternBounds);
     if (!pattern.ok()) {
@@ -101,6 +116,7 @@ void ConsumerGroups::maybe_bump_group_epoch(Update& update) {
   int64_t hash = group == nullptr ? 0 : group->metadata_hash;
   if (changed || topics_changed) hash = context_.metadata_hash(subscribed(update));
   changes.topics_changed = context_.topics_changed;
+  if (update.has_unresolved_patterns) changes.topics_changed.reset();
   if (group != nullptr && !changed && hash == group->metadata_hash) return;
   bump_group_epoch(update, {.metadata_hash = hash});
 }
@@ -129,6 +145,7 @@ bool ConsumerGroups::resolve_patterns(Update& update, bool topics_changed,
   if (update.member.pattern) used.insert(*update.member.pattern);
   std::erase_if(matches, [&](const auto& entry) { return !used.contains(entry.first); });
   bool changed = false;
+  int64_t steps_left = limits::kPatternStepsMax;
   for (const std::string& pattern : used) {
     const PatternKeyView key(update.group, pattern);
     const ConsumerPattern* known = patterns_.find(key);
@@ -136,7 +153,11 @@ bool ConsumerGroups::resolve_patterns(Update& update, bool topics_changed,
       update.patterns[pattern] = known->topics;
       continue;
     }
-    update_matches(pattern, matches[pattern]);
+    if (!update_matches(pattern, matches[pattern], steps_left)) {
+      update.has_unresolved_patterns = true;
+      if (known != nullptr) update.patterns[pattern] = known->topics;
+      continue;
+    }
     ConsumerPattern found{.topics = matches[pattern].topics, .image_end = context_.image->end(), .at = wall_};
     std::erase_if(found.topics, [&](const std::string& topic) {
       return !update.client->is_topic_authorized(GroupReply::TopicUse::pattern, topic);
@@ -147,32 +168,67 @@ bool ConsumerGroups::resolve_patterns(Update& update, bool topics_changed,
     }
     update.patterns[pattern] = std::move(found.topics);
   }
+  context_.spend(static_cast<size_t>((limits::kPatternStepsMax - steps_left) / Pattern::kStepsPerWork));
   drop_unused_patterns(update.records, update.group, used);
   return changed;
 }
 
-// Only the topics that were created since the last time are matched, if they are all still listed.
-void ConsumerGroups::update_matches(std::string_view text, Matches& matches) const {
-  const std::optional<Offset> since = std::exchange(matches.topics_changed, context_.topics_changed);
+// Only the topics that were created since the last time are matched, if they are all still listed. False: the
+// steps or the memory are used up, and a later call continues.
+bool ConsumerGroups::update_matches(std::string_view text, Matches& matches, int64_t& steps_left) const {
+  constexpr int64_t kStepsPerItem = 16;  // a name that is listed, or a part of the expression that is compiled
   std::vector<std::string>& topics = matches.topics;
+  std::vector<std::string>& candidates = matches.candidates;
+  if (candidates.empty() && matches.topics_changed == context_.topics_changed) return true;
+  if (steps_left <= 0 || (candidates.empty() && writer_.admit({}, 0) != ErrorCode::none)) return false;
   // Another coordinator may have accepted an expression that we cannot read: it matches no topic.
   const auto pattern = Pattern::compile(text, kPatternBounds);
-  if (!pattern.ok()) return;
-  if (!since.has_value() || *since < context_.created_after) {
+  if (!pattern.ok()) return true;
+  steps_left -= kStepsPerItem * static_cast<int64_t>(text.size() + pattern->program_size());
+  const std::optional<Offset> since = std::exchange(matches.topics_changed, context_.topics_changed);
+  if (!since.has_value() || *since < context_.created_after || candidates.size() > context_.image->topic_count()) {
     topics.clear();
-    context_.image->for_each_topic([&](const TopicImage& topic) {
-      if (pattern->matches(topic.name)) topics.push_back(topic.name);
-      return true;
-    });
-    return;
+    candidates.clear();
+    context_.image->for_each_topic([&](const TopicImage& topic) { return candidates.push_back(topic.name), true; });
+    steps_left -= kStepsPerItem * std::ssize(candidates);
+  } else {
+    const auto& created = context_.created_topics;
+    for (auto at = created.rbegin(); at != created.rend() && at->first > *since; ++at) candidates.push_back(at->second);
   }
-  const auto& created = context_.created_topics;
-  for (auto at = created.rbegin(); at != created.rend() && at->first > *since; ++at) {
-    if (pattern->matches(at->second)) topics.push_back(at->second);
+  for (; !candidates.empty() && steps_left > 0; candidates.pop_back()) {
+    int64_t unlimited = INT64_MAX;  // the name of a topic is short
+    if (pattern->matches(candidates.back(), unlimited)) topics.push_back(std::move(candidates.back()));
+    steps_left -= INT64_MAX - unlimited;
   }
-  std::erase_if(topics, [&](const std::string& name) { return context_.image->find_topic(name) == nullptr; });
-  std::sort(topics.begin(), topics.end());
-  topics.erase(std::unique(topics.begin(), topics.end()), topics.end());
+  if (candidates.empty()) {
+    candidates = std::vector<std::string>();
+    std::erase_if(topics, [&](const std::string& name) { return context_.image->find_topic(name) == nullptr; });
+    topics = as_set(std::move(topics));
+  }
+  matches.charge = {writer_.memory(), sizeof(matches) + text.size() + owned_size(topics) + owned_size(candidates)};
+  return candidates.empty();
+}
+
+// Most members of a group name the same topics.
+std::vector<std::span<const std::string>> ConsumerGroups::different_subscriptions(const Update& update) const {
+  using Names = std::span<const std::string>;
+  std::set<Names, bool (*)(Names, Names)> different(
+      [](Names a, Names b) { return std::ranges::lexicographical_compare(a, b); });
+  different.insert(update.member.topics);
+  for_each_member(state_.members, update.group, [&](const std::string& id, const ConsumerMember& member) {
+    if (!update.has_id(id) && member.topics != update.member.topics) different.insert(member.topics);
+    context_.spend(member.topics.size() / 32);
+  });
+  return {different.begin(), different.end()};
+}
+
+bool ConsumerGroups::has_too_many_subscriptions(const Update& update) const {
+  size_t count = 0;
+  for (const auto& names : different_subscriptions(update)) count += names.size();
+  if (count > limits::kGroupTopicsMax) return true;
+  if (!update.member.pattern) return false;
+  const std::set<std::string> used = patterns_in_use(update.group, update.stored_id());
+  return used.size() >= limits::kGroupPatternsMax && !used.contains(*update.member.pattern);
 }
 
 std::set<std::string> ConsumerGroups::patterns_in_use(std::string_view group, std::string_view except) const {
@@ -195,8 +251,11 @@ void ConsumerGroups::drop_unused_patterns(CoordinatorRecords& records, std::stri
 std::set<std::string_view> ConsumerGroups::subscribed(const Update& update) const {
   std::set<std::string_view> topics;
   for (const auto& [pattern, found] : update.patterns) topics.insert(found.begin(), found.end());
-  for (const Assignee& assignee : assignees(update))
-    topics.insert(assignee.member.topics.begin(), assignee.member.topics.end());
+  for (const auto& names : different_subscriptions(update)) {
+    for (const std::string& name : names) {
+      if (context_.image->find_topic(name) != nullptr) topics.insert(name);
+    }
+  }
   return topics;
 }
 

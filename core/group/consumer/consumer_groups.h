@@ -65,8 +65,10 @@ class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
  private:
   // The names of the topics that an expression matches, sorted. They do not depend on a member's permissions.
   struct Matches {
-    std::optional<Offset> topics_changed;  // GroupContext::topics_changed when they were found
+    std::optional<Offset> topics_changed;  // GroupContext::topics_changed when they were listed
     std::vector<std::string> topics;
+    std::vector<std::string> candidates;  // names that have yet to be matched
+    CoordinatorMemory::Charge charge;
   };
   // The soft state of a group that has members.
   struct SoftState {
@@ -76,6 +78,7 @@ class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
   struct Update : MemberUpdate {
     const GroupReply* client = nullptr;                                     // for authorization
     std::map<std::string, std::vector<std::string>, std::less<>> patterns;  // of the whole group, with their topics
+    bool has_unresolved_patterns = false;                                   // a later heartbeat continues
   };
 
   // ConsumerGroupHeartbeat
@@ -87,7 +90,9 @@ class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
 
   // Subscriptions
   bool resolve_patterns(Update& update, bool topics_changed, std::map<std::string, Matches>& matches) const;
-  void update_matches(std::string_view pattern, Matches& matches) const;
+  bool update_matches(std::string_view pattern, Matches& matches, int64_t& steps_left) const;
+  [[nodiscard]] std::vector<std::span<const std::string>> different_subscriptions(const Update& update) const;
+  [[nodiscard]] bool has_too_many_subscriptions(const Update& update) const;
   [[nodiscard]] std::set<std::string> patterns_in_use(std::string_view group, std::string_view except) const;
   void drop_unused_patterns(CoordinatorRecords& records, std::string_view group,
                             const std::set<std::string>& used) const;
@@ -105,7 +110,6 @@ class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
                                                int32_t generation) const;
   [[nodiscard]] ErrorCode check_sync(const wire::SyncGroupRequest& request) const;
   [[nodiscard]] bool supports_protocols(std::string_view group, const wire::JoinGroupRequest& request) const;
-  ErrorCode remove_leaving_member(std::string_view group, const wire::LeaveGroupRequest::Member& leaving);
 
   // ReconcilingGroups
   bool remove_member(const MemberKeyView& key) override {
@@ -122,6 +126,7 @@ class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
     return [](const TopicImage& topic, PartitionIndex partition) { return AssignedPartition{topic.id, partition}; };
   }
   void add_own_member_tombstones(CoordinatorRecords& records, const MemberKeyView& key) const override {
+    if (const ConsumerMember* member = state_.members.find(key); member != nullptr && !member->pattern) return;
     drop_unused_patterns(records, key.group, patterns_in_use(key.group, key.member));
   }
   void add_own_group_tombstones(CoordinatorRecords& records, std::string_view group) const override {

@@ -1,6 +1,7 @@
 #include "core/group/offsets/committed_offsets.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -64,6 +65,17 @@ void CommittedOffsets::commit(const Request& request, ErrorCode validation_error
       add_offset(records, {request.group_id.view(), image->name, index}, offset);
     }
   }
+  // Only offsets of an ordinary size get the room that is kept for progress.
+  constexpr size_t kOrdinaryRecordSizeMax = 1024;
+  const bool is_member = request.generation_id_or_member_epoch >= 0;
+  records.admission = {StateGrowth::addition, reply.get(), ErrorCode::invalid_commit_offset_size};
+  if (!is_member && !has(request.group_id.view())) {
+    records.admission.growth = StateGrowth::creation;
+  } else if ((is_member || transaction.producer != kNoProducer) &&
+             records.size_in_batch() <= records.size() * kOrdinaryRecordSizeMax) {
+    records.admission.growth = StateGrowth::progress;
+  }
+  context_.spend(records.size());
   const ErrorCode written =
       client_error_of_write(writer_.write(records, transaction), ErrorCode::invalid_commit_offset_size);
   const auto response = make_offset_commit_response<Response>(
@@ -87,6 +99,10 @@ void CommittedOffsets::fetch(const wire::OffsetFetchRequest::Group& request, boo
                              wire::OffsetFetchResponse::Group& out) const {
   const std::string_view group = request.group_id.view();
   if (!request.topics) return fetch_all(group, require_stable, arena, out);
+  // A lookup compares the group's id many times. So a request gets no more of them than the group has offsets.
+  size_t count = 0;
+  for (const auto& topic : *request.topics) count += topic.partition_indexes.size();
+  const KnownPartitions known = known_partitions(group, count);
   const auto topics = arena.array<wire::OffsetFetchResponse::Topic>(request.topics->size());
   for (size_t t = 0; t < topics.size(); ++t) {
     const auto& topic = (*request.topics)[t];
@@ -98,7 +114,11 @@ void CommittedOffsets::fetch(const wire::OffsetFetchRequest::Group& request, boo
         fill_no_offset(index, partitions[p], ErrorCode::unknown_topic_id);
       } else {
         const std::string_view name = image == nullptr ? topic.name.view() : image->name;
-        fetch_partition({group, name, PartitionIndex(index)}, require_stable, partitions[p]);
+        if (known && !std::ranges::binary_search(*known, std::pair(name, index))) {
+          fill_no_offset(index, partitions[p]);
+        } else {
+          fetch_partition({group, name, PartitionIndex(index)}, require_stable, partitions[p]);
+        }
       }
     }
     topics[t].name = topic.name;
@@ -106,6 +126,22 @@ void CommittedOffsets::fetch(const wire::OffsetFetchRequest::Group& request, boo
     topics[t].partitions = partitions;
   }
   out.topics = topics;
+}
+
+CommittedOffsets::KnownPartitions CommittedOffsets::known_partitions(std::string_view group, size_t count_max) const {
+  KnownPartitions known(std::in_place);
+  const auto add = [&](const OffsetKey& key, const auto&) {
+    if (key.group != group) return false;
+    known->emplace_back(key.topic, key.partition.value());
+    return known->size() < count_max;
+  };
+  const OffsetKeyView first(group, {}, PartitionIndex(INT32_MIN));
+  hard_state_.offsets.for_each_committed_from(first, add);
+  hard_state_.unstable.for_each_committed_from(first, add);
+  hard_state_.unstable.for_each_from(first, add);
+  if (known->size() >= count_max) return std::nullopt;
+  std::ranges::sort(*known);
+  return known;
 }
 
 void CommittedOffsets::fetch_partition(const OffsetKeyView& key, bool require_stable,
@@ -169,11 +205,14 @@ void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCod
   if (validation_error != ErrorCode::none) return respond_with(response, writer_, std::move(reply));
   wire::Arena& arena = reply->arena();
   CoordinatorRecords records;
+  // What the request repeats is looked up once.
+  std::map<TopicId, bool> subscribed;
+  std::set<AssignedPartition> named;
   const auto topics = arena.array<Response::Topic>(request.topics.size());
   for (size_t t = 0; t < topics.size(); ++t) {
     const auto& topic = request.topics[t];
     const TopicImage* image = context_.image->find_topic(topic.name.view());
-    const bool is_subscribed = use.is_subscribed_to(topic.name.view());
+    if (image != nullptr && !subscribed.contains(image->id)) subscribed[image->id] = use.is_subscribed_to(image->name);
     const bool is_authorized = reply->is_topic_authorized(GroupReply::TopicUse::offsets, topic.name.view());
     const auto partitions = arena.array<Response::Partition>(topic.partitions.size());
     for (size_t p = 0; p < partitions.size(); ++p) {
@@ -183,10 +222,11 @@ void CommittedOffsets::remove(const wire::OffsetDeleteRequest& request, ErrorCod
         error = ErrorCode::topic_authorization_failed;
       } else if (image == nullptr || image->find(index) == nullptr) {
         error = ErrorCode::unknown_topic_or_partition;
-      } else if (is_subscribed) {
+      } else if (subscribed[image->id]) {
         error = ErrorCode::group_subscribed_to_topic;
       } else if (const OffsetKeyView key(request.group_id.view(), topic.name.view(), index);
-                 hard_state_.offsets.find(key) != nullptr || hard_state_.unstable.find(key) != nullptr) {
+                 named.insert({image->id, index}).second &&
+                 (hard_state_.offsets.find(key) != nullptr || hard_state_.unstable.find(key) != nullptr)) {
         add_offset_tombstone(records, key);
       }
       partitions[p].partition_index = index.value();
@@ -236,10 +276,11 @@ bool CommittedOffsets::expire(OffsetKey& from, const OffsetUsage& use, Timestamp
 
 bool CommittedOffsets::remove_all(const std::vector<OffsetKey>& keys_to_delete) {
   constexpr size_t kTombstonesPerBatch = 500;  // tombstones that are written together
+  context_.spend(2 * keys_to_delete.size());
   CoordinatorRecords records;
   for (size_t i = 0; i < keys_to_delete.size(); ++i) {
     add_offset_tombstone(records, keys_to_delete[i]);
-    if (records.size() < kTombstonesPerBatch && i + 1 < keys_to_delete.size()) continue;
+    if (records.size() < kTombstonesPerBatch && !records.is_large() && i + 1 < keys_to_delete.size()) continue;
     if (writer_.write(records) != ErrorCode::none) return false;
     records.clear();
   }

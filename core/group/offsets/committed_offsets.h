@@ -58,6 +58,9 @@ class CommittedOffsets {
   template <class Request, class Response>
   void commit(const Request& request, ErrorCode validation_error, const ProducerIdAndEpoch& transaction,
               std::optional<Timestamp> expires_at, Timestamp wall, GroupReplyPtr reply);
+  // The partitions in which the group may have an offset, sorted. Nothing: there are `count_max` or more.
+  using KnownPartitions = std::optional<std::vector<std::pair<std::string_view, int32_t>>>;
+  [[nodiscard]] KnownPartitions known_partitions(std::string_view group, size_t count_max) const;
   void fetch_partition(const OffsetKeyView& key, bool require_stable, wire::OffsetFetchResponse::Partition& out) const;
   void fetch_all(std::string_view group, bool require_stable, wire::Arena& arena,
                  wire::OffsetFetchResponse::Group& out) const;

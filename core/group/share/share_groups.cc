@@ -95,8 +95,9 @@ void ShareGroups::heartbeat(const Heartbeat& request, const GroupClient& client,
   if (!failure) failure = validate_share_heartbeat(request, *reply);
   if (!failure) failure = check_member(request);
   if (const auto names = request.subscribed_topic_names.or_empty(); !failure && !leaves)
-    failure = check_room(key.group, std::set<std::string_view>(names.begin(), names.end()));
-  if (!failure) failure.error = client_error_of_write(leaves ? remove_member(key) : update_member(request, client));
+    failure = check_room(key.group, std::set<std::string_view>(names.begin(), names.end()), *reply);
+  if (!failure)
+    failure.error = client_error_of_write(leaves ? remove_member(key) : update_member(request, client, *reply));
   if (!failure && !leaves) {
     renew_session(key);
     failure.error = client_error_of_write(follow_topics(key.group));
@@ -116,7 +117,8 @@ GroupError ShareGroups::check_group_id(std::string_view group, const GroupError&
 }
 
 // Only requests are refused. A topic that is created or expanded later may exceed the limit, or its groups would stop.
-GroupError ShareGroups::check_room(std::string_view group, const std::set<std::string_view>& topics) const {
+GroupError ShareGroups::check_room(std::string_view group, const std::set<std::string_view>& topics,
+                                   const Reply& client) const {
   const auto full = [](size_t limit, const char* what) {
     return GroupError{ErrorCode::group_max_size_reached, "A coordinator keeps at most " + std::to_string(limit) + what +
                                                              ". Delete the share groups that nobody needs."};
@@ -129,6 +131,13 @@ GroupError ShareGroups::check_room(std::string_view group, const std::set<std::s
     if (topic != nullptr &&
         hard_state_.partitions.find(SharePartitionKeyView(group, topic->id, PartitionIndex(0))) == nullptr)
       new_count += topic->partitions.size();
+  }
+  if (new_count > 0 || !has(group)) {
+    const size_t size =
+        new_count * (kTreeNodeOverhead + sizeof(SharePartitionKey) + group.size() + sizeof(StoredShareState));
+    const ErrorCode error = writer_.admit({has(group) ? StateGrowth::addition : StateGrowth::creation, &client}, size);
+    if (error != ErrorCode::none) return {error};
+    context_.spend(new_count);
   }
   if (new_count == 0 || hard_state_.partitions.size() + new_count <= limits::kStoredSharePartitionsMax) return {};
   return full(limits::kStoredSharePartitionsMax, " partitions of share groups");
@@ -152,7 +161,7 @@ GroupError ShareGroups::check_member(const Heartbeat& request) const {
   return {};
 }
 
-ErrorCode ShareGroups::update_member(const Heartbeat& request, const GroupClient& client) {
+ErrorCode ShareGroups::update_member(const Heartbeat& request, const GroupClient& client, const Reply& reply) {
   const MemberKeyView key(request.group_id.view(), request.member_id.view());
   const ShareMember* known = hard_state_.members.find(key);
   ShareMember member = known == nullptr ? ShareMember() : *known;
@@ -162,6 +171,7 @@ ErrorCode ShareGroups::update_member(const Heartbeat& request, const GroupClient
   if (request.subscribed_topic_names) member.topics = as_set(read_strings(*request.subscribed_topic_names));
   if (known != nullptr && *known == member && has(key.group)) return ErrorCode::none;
   CoordinatorRecords records;
+  records.admission = {StateGrowth::addition, &reply};
   add_share_member(records, key, member);
   std::set<std::string_view> topics = subscribed_topics(key.group, key.member);
   topics.insert(member.topics.begin(), member.topics.end());
@@ -207,7 +217,11 @@ ErrorCode ShareGroups::write_with_next_epoch(CoordinatorRecords& records, std::s
 std::set<std::string_view> ShareGroups::subscribed_topics(std::string_view group, std::string_view except) const {
   std::set<std::string_view> topics;
   for_each_member(hard_state_.members, group, [&](const std::string& id, const ShareMember& member) {
-    if (id != except) topics.insert(member.topics.begin(), member.topics.end());
+    if (id == except) return;
+    context_.spend(member.topics.size() / 8);
+    for (const std::string& name : member.topics) {
+      if (context_.image->find_topic(name) != nullptr) topics.insert(name);
+    }
   });
   return topics;
 }
@@ -249,7 +263,7 @@ void ShareGroups::alter_offsets(const wire::AlterShareGroupOffsetsRequest& reque
   if (!failure) failure = validate_share_reset(request);
   std::set<std::string_view> topics;
   for (const auto& topic : request.topics) topics.insert(topic.topic_name.view());
-  if (!failure) failure = check_room(group, topics);
+  if (!failure) failure = check_room(group, topics, *reply);
   if (!failure && !has(group)) {
     CoordinatorRecords records;
     add_share_group(records, group, {});

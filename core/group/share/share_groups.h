@@ -60,14 +60,15 @@ class ShareGroups final : public GroupKind {
 
   [[nodiscard]] GroupError check_group_id(std::string_view group, const GroupError& conflict) const;
   [[nodiscard]] GroupError check_empty(std::string_view group) const;
-  [[nodiscard]] GroupError check_room(std::string_view group, const std::set<std::string_view>& topics) const;
+  [[nodiscard]] GroupError check_room(std::string_view group, const std::set<std::string_view>& topics,
+                                      const Reply& client) const;
   [[nodiscard]] GroupError check_member(const Heartbeat& request) const;
   [[nodiscard]] std::string_view state_of(std::string_view group) const { return is_empty(group) ? "Empty" : "Stable"; }
   [[nodiscard]] std::vector<int32_t> partitions_of(const MemberKeyView& key, const TopicImage& topic) const;
   template <class Topic>
   std::span<Topic> assignment_of(const MemberKeyView& key, wire::Arena& arena) const;
 
-  ErrorCode update_member(const Heartbeat& request, const GroupClient& client);
+  ErrorCode update_member(const Heartbeat& request, const GroupClient& client, const Reply& reply);
   ErrorCode remove_member(const MemberKeyView& key);
   ErrorCode follow_topics(std::string_view group);
   ErrorCode write_with_next_epoch(CoordinatorRecords& records, std::string_view group,

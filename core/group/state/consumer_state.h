@@ -29,10 +29,12 @@ struct ConsumerPattern {
   std::vector<std::string> topics;  // ascending
   Offset image_end;                 // of the metadata that it was resolved against
   Timestamp at;
+  [[nodiscard]] auto owned_parts() const { return std::tie(topics); }
 };
 struct PatternKey {
   std::string group;
   std::string pattern;
+  [[nodiscard]] auto owned_parts() const { return std::tie(group, pattern); }
 };
 struct PatternKeyView {
   std::string_view group;
@@ -56,10 +58,12 @@ struct ClassicMemberMetadata {
     std::string name;
     std::string metadata;
     friend bool operator==(const Protocol&, const Protocol&) = default;
+    [[nodiscard]] auto owned_parts() const { return std::tie(name, metadata); }
   };
   Duration session_timeout;
   std::vector<Protocol> protocols;  // in order of preference
   friend bool operator==(const ClassicMemberMetadata&, const ClassicMemberMetadata&) = default;
+  [[nodiscard]] auto owned_parts() const { return std::tie(protocols); }
 };
 
 struct ConsumerMember {
@@ -73,6 +77,9 @@ struct ConsumerMember {
   std::optional<std::string> assignor;
   std::optional<ClassicMemberMetadata> classic;
   friend bool operator==(const ConsumerMember&, const ConsumerMember&) = default;
+  [[nodiscard]] auto owned_parts() const {
+    return std::tie(instance, rack, client_id, client_host, topics, pattern, assignor, classic);
+  }
 };
 
 using ConsumerState = MembershipState<ConsumerGroup, ConsumerMember, AssignedPartition>;

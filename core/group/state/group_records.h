@@ -16,11 +16,13 @@ void append_record_part(const M& part, wire::Version version, BytesBuffer& out) 
 }
 template <wire::WireMessage K, wire::WireMessage V>
 void add_record(CoordinatorRecords& records, const K& key, const V& value, wire::Version version) {
+  if (records.is_oversized()) return;  // each key repeats the group's id
   records.add([&](BytesBuffer& out) { append_record_part(key, 0, out); },
               [&](BytesBuffer& out) { append_record_part(value, version, out); });
 }
 template <wire::WireMessage K>
 void add_tombstone(CoordinatorRecords& records, const K& key) {
+  if (records.is_oversized()) return;
   records.add_tombstone([&](BytesBuffer& out) { append_record_part(key, 0, out); });
 }
 

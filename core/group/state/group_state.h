@@ -40,6 +40,7 @@ struct OffsetKey {
   std::string group;
   std::string topic;
   PartitionIndex partition;
+  [[nodiscard]] auto owned_parts() const { return std::tie(group, topic); }
 };
 // Sorts before all keys of the group, and after those of the groups before it.
 inline OffsetKey first_key_of(std::string group) { return {std::move(group), {}, PartitionIndex(INT32_MIN)}; }
@@ -72,12 +73,14 @@ struct CommittedOffset {
   Timestamp committed_at;
   std::optional<Timestamp> expires_at;  // from the retention time of OffsetCommit before v5
   Offset written_at;                    // the offset of its record
+  [[nodiscard]] auto owned_parts() const { return std::tie(metadata); }
 };
 
 // The key of an offset that takes effect once the producer's transaction is committed.
 struct PendingKey {
   ProducerId producer;
   OffsetKey key;
+  [[nodiscard]] auto owned_parts() const { return std::tie(key); }
 };
 struct PendingKeyLess {
   using is_transparent = void;
@@ -98,6 +101,9 @@ struct ClassicMemberRecord {
   Duration session_timeout;
   std::string subscription;  // the bytes that this member sent
   std::string assignment;    // the bytes that the leader sent for it
+  [[nodiscard]] auto owned_parts() const {
+    return std::tie(id, instance, client_id, client_host, subscription, assignment);
+  }
 };
 
 struct ClassicGroupRecord {
@@ -107,6 +113,7 @@ struct ClassicGroupRecord {
   std::optional<std::string> leader;
   Timestamp since = Timestamp::none();  // when the group entered its state
   std::vector<ClassicMemberRecord> members;
+  [[nodiscard]] auto owned_parts() const { return std::tie(protocol_type, protocol, leader, members); }
 };
 using ClassicGroupRecordPtr = std::shared_ptr<const ClassicGroupRecord>;
 

@@ -19,6 +19,7 @@ namespace ottla {
 struct MemberKey {
   std::string group;
   std::string member;
+  [[nodiscard]] auto owned_parts() const { return std::tie(group, member); }
 };
 struct MemberKeyView {
   std::string_view group;
@@ -118,6 +119,7 @@ struct CurrentAssignment {
     return found != assignment_epochs.end() && found->first == unit ? found->second : epoch;
   }
   friend bool operator==(const CurrentAssignment&, const CurrentAssignment&) = default;
+  [[nodiscard]] auto owned_parts() const { return std::tie(assigned, revoking, assignment_epochs); }
 };
 
 // The five record types that both kinds of group have.
@@ -128,7 +130,11 @@ struct MembershipState {
   using Unit = UnitType;
 
   explicit MembershipState(Timeline& timeline)
-      : groups(timeline), target_metadata(timeline), members(timeline), targets(timeline), assignments(timeline) {}
+      : groups(timeline, 2),
+        target_metadata(timeline),
+        members(timeline, 1),
+        targets(timeline),
+        assignments(timeline) {}
 
   TimelineMap<std::string, Group> groups;
   TimelineMap<std::string, TargetAssignmentMetadata> target_metadata;

@@ -48,13 +48,17 @@ bool ShareState::replay(const wire::RecordEnvelope& key, const ReplayedRecord& r
 // The records that would restore the state.
 std::string ShareState::dump() const {
   CoordinatorRecords records;
-  groups.for_each([&](const auto& id, const auto& group) { return add_share_group(records, id, group), true; });
-  members.for_each([&](const auto& key, const auto& member) { return add_share_member(records, key, member), true; });
-  partitions.for_each(
-      [&](const auto& key, const auto& state) { return add_share_partition(records, key, state), true; });
   std::string text;
-  for (size_t i = 0; i < records.size(); ++i)
-    text += "share " + hex_encode(records[i].key) + " " + hex_encode(*records[i].value) + "\n";
+  const auto print = [&] {
+    text += "share " + hex_encode(records[0].key) + " " + hex_encode(*records[0].value) + "\n";
+    records.clear();
+    return true;
+  };
+  groups.for_each([&](const auto& id, const auto& group) { return add_share_group(records, id, group), print(); });
+  members.for_each(
+      [&](const auto& key, const auto& member) { return add_share_member(records, key, member), print(); });
+  partitions.for_each(
+      [&](const auto& key, const auto& state) { return add_share_partition(records, key, state), print(); });
   return text;
 }
 

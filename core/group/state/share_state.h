@@ -27,7 +27,11 @@ struct ShareMember {
   std::string client_host;
   std::vector<std::string> topics;  // ascending
   friend bool operator==(const ShareMember&, const ShareMember&) = default;
+  [[nodiscard]] auto owned_parts() const { return std::tie(rack, client_id, client_host, topics); }
 };
+
+inline size_t owned_size(const SharePartitionKey& key) { return owned_size(key.group); }
+inline size_t owned_size(const StoredShareState& state) { return owned_size(state.snapshot); }
 
 struct SharePartitionKeyView {
   std::string_view group;
@@ -48,7 +52,7 @@ struct SharePartitionKeyLess {
 };
 
 struct ShareState {
-  explicit ShareState(Timeline& timeline) : groups(timeline), members(timeline), partitions(timeline) {}
+  explicit ShareState(Timeline& timeline) : groups(timeline, 1), members(timeline, 1), partitions(timeline) {}
 
   // False: the record is of another type, or cannot be read.
   bool replay(const wire::RecordEnvelope& key, const ReplayedRecord& record, wire::Arena& arena);

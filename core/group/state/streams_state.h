@@ -23,6 +23,7 @@ struct AssignedTask {
 
   [[nodiscard]] AssignedTask as(TaskRole other) const { return {other, subtopology, partition}; }
   friend auto operator<=>(const AssignedTask&, const AssignedTask&) = default;
+  [[nodiscard]] auto owned_parts() const { return std::tie(subtopology); }
 };
 using Tasks = std::vector<AssignedTask>;  // ascending, each once
 
@@ -51,6 +52,7 @@ struct StreamsMember {
     std::string host;
     uint16_t port = 0;
     friend auto operator<=>(const Endpoint&, const Endpoint&) = default;
+    [[nodiscard]] auto owned_parts() const { return std::tie(host); }
   };
 
   std::optional<std::string> instance;
@@ -63,6 +65,9 @@ struct StreamsMember {
   std::optional<Endpoint> endpoint;
   KeyValues tags;
   friend bool operator==(const StreamsMember&, const StreamsMember&) = default;
+  [[nodiscard]] auto owned_parts() const {
+    return std::tie(instance, rack, client_id, client_host, process, endpoint, tags);
+  }
 };
 
 using TopologyPtr = std::shared_ptr<const Topology>;  // always a valid one

@@ -106,6 +106,7 @@ void StreamsGroups::heartbeat(const Request& request, const GroupClient& client,
   if (!failure) failure = check_membership(request);
   if (!failure) failure = validate_owned_tasks(request, *topology);
   MemberUpdate update;
+  update.records.admission.client = reply.get();
   if (!failure && request.member_epoch >= 0) {
     if (request.active_tasks) update.owned = read_tasks(*request.active_tasks, *request.standby_tasks);
     failure = begin_update(request, client, update);
@@ -192,6 +193,8 @@ GroupError StreamsGroups::apply_request(const Request& request, MemberUpdate& up
   if (request.user_endpoint)
     member.endpoint = {std::string(request.user_endpoint->host.view()), request.user_endpoint->port};
   if (request.client_tags) member.tags = read_key_values(*request.client_tags);
+  if (update.old_member != nullptr && update.old_member->tags != member.tags)
+    update.records.admission.growth = StateGrowth::addition;
   return {};
 }
 
@@ -211,6 +214,7 @@ StreamsGroups::SoftState& StreamsGroups::refresh_soft_state(std::string_view gro
   const int64_t hash = context_.metadata_hash(topology->topics());
   if (std::exchange(soft.metadata_hash, hash) == hash && !is_new) return soft;
   soft.configured = configure_on(*context_.image, *topology);
+  soft.charge = {writer_.memory(), sizeof(soft) + owned_size(soft.configured)};
   ++soft.endpoint_changes;
   return soft;
 }
@@ -232,6 +236,7 @@ GroupError StreamsGroups::update_assignment(MemberUpdate& update, SoftState& sof
 
   if (update.member.endpoint != (old == nullptr ? std::nullopt : old->endpoint)) ++soft.endpoint_changes;
   const ErrorCode error = finish_update(update);
+  if (error == ErrorCode::none) soft.topology = topology_of(update.group);  // frees the copy from the request
   if (update.member.endpoint && update.current.assigned != update.old_assignment.assigned) ++soft.endpoint_changes;
   if (error != ErrorCode::message_too_large) return {error};
   return GroupError::invalid("The topology and the assignment are too large for a batch of __consumer_offsets.");

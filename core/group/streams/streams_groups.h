@@ -61,6 +61,7 @@ class StreamsGroups final : public ReconcilingGroups<StreamsProtocol> {
     // differs after a load.
     uint32_t endpoint_changes = 0;
     std::optional<std::string> shutdown_requester;
+    CoordinatorMemory::Charge charge;
   };
 
   [[nodiscard]] GroupError validate_request(const Request& request) const;

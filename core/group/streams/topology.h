@@ -12,6 +12,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -26,6 +27,7 @@ struct StreamsTopic {
   int16_t replication_factor = 0;  // 0 or -1: the cluster's default
   KeyValues configs = {};
   friend bool operator==(const StreamsTopic&, const StreamsTopic&) = default;
+  [[nodiscard]] auto owned_parts() const { return std::tie(name, configs); }
 };
 
 struct Subtopology {
@@ -34,6 +36,7 @@ struct Subtopology {
     std::vector<int16_t> sources;
     std::vector<int16_t> repartition_sources;
     friend bool operator==(const Copartition&, const Copartition&) = default;
+    [[nodiscard]] auto owned_parts() const { return std::tie(sources, repartition_sources); }
   };
 
   std::string id;
@@ -46,6 +49,9 @@ struct Subtopology {
   // The names of its sources and repartition sources.
   [[nodiscard]] std::vector<std::string_view> inputs() const;
   friend bool operator==(const Subtopology&, const Subtopology&) = default;
+  [[nodiscard]] auto owned_parts() const {
+    return std::tie(id, sources, repartition_sources, repartition_sinks, changelogs, copartitions);
+  }
 };
 
 struct Topology {
@@ -57,6 +63,7 @@ struct Topology {
   // By input topic. In a valid topology each has one reader.
   [[nodiscard]] std::map<std::string_view, const Subtopology*> readers() const;
   friend bool operator==(const Topology&, const Topology&) = default;
+  [[nodiscard]] auto owned_parts() const { return std::tie(subtopologies); }
 };
 
 // Why no cluster could run the topology, as a sentence. Nothing: it is valid.
@@ -82,6 +89,7 @@ struct ConfiguredTopology {
   std::vector<int32_t> task_counts = {};                              // for each subtopology
   std::map<std::string, int32_t, std::less<>> partition_counts = {};  // of all inputs and changelogs
   std::vector<StreamsTopic> missing = {};                             // the topics to create, with their counts
+  [[nodiscard]] auto owned_parts() const { return std::tie(task_counts, partition_counts, missing); }
 };
 
 // `topology` is valid. `partition_count` returns 0 for a topic that does not exist.

@@ -134,5 +134,15 @@ TEST(ConsumerPattern, offsets_in_a_matching_topic_do_not_expire) {
   EXPECT_EQ(fixture.fetch_offset("g", kTopicB, 0), std::nullopt);
 }
 
+TEST(ConsumerPattern, an_expensive_expression_is_resolved_over_several_heartbeats) {
+  GroupFixture fixture;
+  fixture.set_image(cluster_of(100, 1));
+  Consumer a(fixture, "a", {}, {}, "(.*){1000}");
+  EXPECT_EQ(a.join(), ErrorCode::none);
+  EXPECT_TRUE(a.owned().empty());
+  for (int i = 0; i < 5; ++i) a.heartbeat();
+  EXPECT_EQ(a.owned().size(), 100U);
+}
+
 }  // namespace
 }  // namespace ottla::group_testing

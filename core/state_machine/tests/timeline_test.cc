@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/base/prng.h"
+#include "core/base/tests/alloc_count_testing.h"
 
 namespace ottla {
 namespace {
@@ -119,6 +120,19 @@ TEST(Timeline, for_each_from_begins_at_the_given_key) {
     return true;
   });
   EXPECT_EQ(seen, "bd");
+}
+
+TEST(Timeline, a_key_that_always_has_an_uncommitted_change_does_not_grow) {
+  Timeline timeline;
+  TimelineMap<int, int> map(timeline);
+  const AllocCount count;
+  for (int i = 0; i < 10'000; ++i) {
+    timeline.advance(Offset(i));
+    map.set(0, i);
+    timeline.commit(Offset(i));
+  }
+  EXPECT_LT(count.size(), 10'000);
+  EXPECT_EQ(*map.find_committed(0), 9998);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // Adds partitions to transactions and ends them.
 #include <gmock/gmock.h>
 
+#include "core/base/tests/alloc_count_testing.h"
 #include "core/transaction/tests/transaction_testing.h"
 
 namespace ottla::transaction_testing {
@@ -291,6 +292,39 @@ TEST(Transactions, take_no_more_partitions_than_fit_into_the_record_of_their_end
   EXPECT_EQ(fixture.add("t", producer, many)->error(), ErrorCode::message_too_large);
   EXPECT_EQ(fixture.add("t", producer, {kB1})->error(), ErrorCode::none);
   EXPECT_EQ(fixture.end("t", producer, true)->error(), ErrorCode::none);
+}
+
+TEST(TransactionMemory, at_the_limit_new_ids_are_refused_and_transactions_go_on) {
+  TransactionFixture fixture;
+  CoordinatorMemory& memory = fixture.runtime->writer().memory();
+  memory.size_max = 100'000;
+  const auto id = [](int i) { return std::string(100, 't') + std::to_string(i); };
+  for (int i = 0; i < 120; ++i) {
+    const TestRequestPtr made = fixture.init(id(i));
+    if (made->error() == ErrorCode::none) fixture.add(id(i), made->producer(), {kA0});
+  }
+  EXPECT_EQ(fixture.init(id(999))->error(), ErrorCode::policy_violation);
+  const ProducerIdAndEpoch first{fixture.find(id(0))->producer, ProducerEpoch(0)};
+  EXPECT_EQ(fixture.end(id(0), first, true)->error(), ErrorCode::none);
+  const ProducerIdAndEpoch second = fixture.begin(id(0), {kA0, kA3, kB1});
+  memory.size_max = 1;
+  EXPECT_EQ(fixture.end(id(0), second, true)->error(), ErrorCode::none);
+  EXPECT_EQ(fixture.status(id(0)), "CompleteCommit");
+
+  const auto charged = static_cast<double>(memory.all.size());
+  const AllocCount count;
+  fixture.runtime->stop(ErrorCode::not_coordinator);
+  EXPECT_NEAR(charged / static_cast<double>(-count.size()), 1, 0.25);
+}
+
+TEST(TransactionMemory, long_ids_expire) {
+  TransactionFixture fixture;
+  fixture.context.settings.id_retention = fixture.context.settings.id_check_interval = Duration::from_s(1);
+  fixture.fail_over();
+  for (int i = 0; i < 40; ++i) fixture.send_init(std::string(30'000, 't') + std::to_string(i));
+  ASSERT_EQ(fixture.coordinator().hard_state().transactions.size(), 40U);
+  fixture.advance_time(Duration::from_s(3));
+  EXPECT_EQ(fixture.runtime->writer().memory().all.size(), 0U);
 }
 
 }  // namespace

@@ -1,0 +1,156 @@
+// What groups are charged, what happens at the limit, and what requests expand to.
+#include <gtest/gtest.h>
+
+#include "core/base/tests/alloc_count_testing.h"
+#include "core/group/tests/members_testing.h"
+#include "core/group/tests/request_testing.h"
+#include "core/model/limits_groups.h"
+
+namespace ottla::group_testing {
+namespace {
+
+class GroupMemoryTest : public testing::Test {
+ protected:
+  ErrorCode commit(const Member& member, int32_t partition, const std::string& metadata = "") {
+    const ExchangePtr exchange = fixture.commit_offset(member, kTopicA, partition, 1, 9, metadata);
+    fixture.commit();
+    return error_from_wire(exchange->read<wire::OffsetCommitResponse>().topics[0].partitions[0].error_code);
+  }
+  ExchangePtr commit_many(std::string_view group, int32_t first, size_t count, int32_t step) {
+    std::vector<wire::OffsetCommitRequest::Partition> partitions(count);
+    for (auto& partition : partitions) partition.partition_index = std::exchange(first, first + step);
+    wire::OffsetCommitRequest::Topic topic;
+    topic.name = std::string_view(kTopicA);
+    topic.partitions = partitions;
+    wire::OffsetCommitRequest request;
+    request.group_id = group;
+    request.topics = std::span(&topic, 1);
+    DecodedRequest sent(request, 9);
+    fixture.groups().commit_offsets(*sent.request, sent.reply());
+    fixture.commit();
+    return sent.exchange;
+  }
+  static Member outsider(std::string group) { return {std::move(group), ""}; }
+
+  GroupFixture fixture;
+  CoordinatorMemory& memory = fixture.runtime->writer().memory();
+};
+
+TEST(GroupMemory, the_charge_is_about_what_unloading_frees) {
+  using Fill = void (*)(GroupFixture&, const std::string&);
+  const std::map<std::string, Fill> kinds = {
+      {"offsets", [](GroupFixture& f, const std::string& id) { f.commit_offset({id, ""}, kTopicA, 0, 1, 9, id); }},
+      {"pending offsets",
+       [](GroupFixture& f, const std::string& id) { f.commit_in_transaction(1, {id, ""}, kTopicA, 0, 1); }},
+      {"pending members", [](GroupFixture& f, const std::string& id) { f.join({.group = id}); }},
+      {"classic",
+       [](GroupFixture& f, const std::string& id) {
+         f.stable_group(2, {.group = id, .protocols = {{"range", subscription_to({id})}}, .session_ms = 1'000'000});
+       }},
+      {"consumers", [](GroupFixture& f, const std::string& id) {
+         f.consumer_heartbeat(
+             {.group = id, .member = id, .topics = {{kTopicA, id}}, .owned = Partitions(), .pattern = ".*|" + id});
+       }}};
+  for (const auto& [kind, fill] : kinds) {
+    for (const size_t size : {1, 1000}) {
+      GroupFixture fixture;
+      for (int i = 0; i < 80; ++i) fill(fixture, std::string(size, 'x') + std::to_string(i));
+      fixture.commit();
+      const MemoryAccount& account = fixture.runtime->writer().memory().all;
+      const auto charged = static_cast<double>(account.size());
+      const AllocCount count;
+      fixture.runtime->stop(ErrorCode::not_coordinator);
+      const double ratio = charged / static_cast<double>(-count.size());
+      RecordProperty(kind + std::to_string(size), std::to_string(ratio));
+      EXPECT_NEAR(ratio, 1, 0.25) << kind << " with names of " << size;
+      EXPECT_EQ(account.size(), 0U);
+    }
+  }
+}
+
+TEST_F(GroupMemoryTest, at_the_limit_nothing_is_added_and_existing_groups_go_on) {
+  memory.size_max = 100'000;
+  const std::vector<Member> classic = fixture.stable_group(2, {.group = "classic"});
+  Consumer a(fixture, "a", {kTopicA});
+  Consumer b(fixture, "b", {kTopicA});
+  a.join();
+  b.join();
+  const std::string metadata(2000, 'm');
+  int count = 0;
+  while (count < 100 && commit(outsider(std::to_string(count)), 0, metadata) == ErrorCode::none) ++count;
+  ASSERT_LT(count, 100) << "nothing was refused";
+  EXPECT_EQ(fixture.sink.count_of("reached a limit"), 1U);
+  for (int i = 0; i < count; ++i) commit(outsider(std::to_string(i)), 1, metadata);
+  for (int i = 0; i < count; ++i) commit(outsider(std::to_string(i)), 2);
+  EXPECT_EQ(commit(outsider("0"), 3), ErrorCode::invalid_commit_offset_size);
+  EXPECT_EQ(fixture.fetch_offset("0", kTopicA, 3), std::nullopt);
+  EXPECT_EQ(error_of(fixture.join({.group = "new"})), ErrorCode::group_max_size_reached);
+  EXPECT_EQ(Consumer(fixture, "c", {kTopicA}).join(), ErrorCode::group_max_size_reached);
+
+  EXPECT_EQ(commit(outsider("0"), 0, metadata), ErrorCode::none);
+  EXPECT_EQ(commit(classic[0], 0), ErrorCode::none);
+  for (Consumer* member : {&a, &a, &b}) EXPECT_EQ(member->heartbeat(), ErrorCode::none);
+  EXPECT_EQ(b.owned().size(), 2U);
+  fixture.leave("classic", {{classic[1].id, std::nullopt}});
+  const JoinParams again{.group = "classic", .member = classic[0].id, .protocols = {{"range", metadata}}};
+  const Member leader = member_of(again, fixture.join(again));
+  const ExchangePtr synced = fixture.sync(leader, {{leader.id, metadata}});
+  fixture.commit();
+  EXPECT_EQ(error_of(synced), ErrorCode::none);
+  EXPECT_LE(memory.all.size(), memory.size_max);
+
+  for (int i = 0; i < count; ++i) EXPECT_EQ(fixture.delete_group(std::to_string(i)), ErrorCode::none);
+  EXPECT_EQ(commit(outsider("new"), 0), ErrorCode::none);
+  fixture.expect_replay_matches_at_every_batch();
+}
+
+TEST_F(GroupMemoryTest, more_than_the_limit_is_loaded_and_served) {
+  const Member member = fixture.stable_group(1)[0];
+  for (int i = 0; i < 20; ++i) commit(outsider(std::to_string(i)), 0, std::string(2000, 'm'));
+  memory.size_max = 10'000;
+  fixture.fail_over();
+  EXPECT_EQ(fixture.fetch_offset("19", kTopicA, 0), 1);
+  EXPECT_EQ(commit(member, 0), ErrorCode::none);
+  EXPECT_EQ(commit(outsider("new"), 0), ErrorCode::invalid_commit_offset_size);
+}
+
+TEST_F(GroupMemoryTest, writes_that_are_not_committed_are_bounded) {
+  memory.size_max = 100'000;
+  for (int i = 0; i < 200; ++i) fixture.commit_offset(outsider("g"), kTopicA, 0, i, 9, std::string(2000, 'm'));
+  EXPECT_NEAR(static_cast<double>(memory.all.size()), 100'000, 3000);
+  fixture.commit();
+  EXPECT_EQ(memory.uncommitted.size(), 0U);
+}
+
+TEST_F(GroupMemoryTest, a_long_group_id_is_not_copied_for_every_partition) {
+  const AllocCount count;
+  const ExchangePtr refused = commit_many(std::string(limits::kGroupStringSizeMax, 'g'), 0, 5000, 0);
+  EXPECT_LT(count.peak_size(), 5 << 20);
+  EXPECT_EQ(error_from_wire(refused->read<wire::OffsetCommitResponse>().topics[0].partitions[0].error_code),
+            ErrorCode::invalid_commit_offset_size);
+}
+
+TEST_F(GroupMemoryTest, a_group_with_a_long_id_can_be_deleted) {
+  fixture.set_image(metadata_testing::cluster_of(1, 100));
+  const std::string id(limits::kGroupStringSizeMax, 'g');
+  for (const int32_t first : {0, 50}) commit_many(id, first, 50, 1);
+  EXPECT_EQ(fixture.delete_group(id), ErrorCode::none);
+  EXPECT_EQ(memory.all.size(), 0U);
+}
+
+TEST_F(GroupMemoryTest, protocols_and_subscriptions_are_bounded) {
+  JoinParams params;
+  params.protocols.resize(limits::kJoinProtocolsMax + 1);
+  EXPECT_EQ(error_of(fixture.join(params)), ErrorCode::invalid_request);
+  params.protocols = {{"range", std::string(limits::kClassicGroupSizeMax, 'm')}};
+  EXPECT_EQ(error_of(fixture.join(params)), ErrorCode::group_max_size_reached);
+  EXPECT_EQ(Consumer(fixture, "a", std::vector<std::string>(limits::kMemberTopicsMax + 1)).join(),
+            ErrorCode::invalid_request);
+  for (size_t i = 0; i <= limits::kGroupPatternsMax; ++i) {
+    EXPECT_EQ(Consumer(fixture, std::to_string(i), {}, {}, std::to_string(i)).join(),
+              i < limits::kGroupPatternsMax ? ErrorCode::none : ErrorCode::group_max_size_reached);
+  }
+}
+
+}  // namespace
+}  // namespace ottla::group_testing
