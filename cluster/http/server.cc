@@ -112,6 +112,7 @@ void HttpServer::close(Connection& connection) {
 
 // Its call stays until the route has answered, because the route holds the memory until then.
 void HttpServer::forget(Connection& connection) {
+  if (connection.call && connection.route->cancel) connection.route->cancel(*connection.call);
   count_authenticated(connection);
   bodies_size_ -= connection.body_size;
   unsent_size_ -= connection.unsent_size;
@@ -305,6 +306,7 @@ bool HttpServer::dispatch(Connection& connection) {
   const HttpCallId id(next_call_++);
   calls_.emplace(id.value(), Call{connection.id, request.body.size()});
   bodies_size_ += request.body.size();
+  connection.call = id;
   enter(connection, Stage::call);
   connection.route->handle(id, std::move(request), connection.address);
   return true;
@@ -325,13 +327,13 @@ void HttpServer::refuse_and_linger(Connection& connection, int32_t status, const
 // --- Responses
 
 void HttpServer::respond(HttpCallId call, HttpResponse response) {
+  if (Connection* connection = find(calls_.at(call.value()).connection)) connection->call.reset();
   responses_.emplace_back(call, std::move(response));
   request_turn_();
 }
 
 void HttpServer::take_effects(Effects& effects) {
-  for (auto& [id, response] : responses_) finish_call(id, std::move(response));
-  responses_.clear();
+  for (auto& [id, response] : std::exchange(responses_, {})) finish_call(id, std::move(response));
   for (const ConnectionId id : std::exchange(resumable_, {})) resume(id);
   effects.clear();
   std::swap(effects, effects_);

@@ -9,6 +9,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -99,6 +100,7 @@ class HttpServer final : public ProtocolHandler {
     bool is_reading = true;
     // Of the request in progress:
     const HttpRoute* route = nullptr;
+    std::optional<HttpCallId> call;  // until its route has responded
     bool is_head = false;
     bool is_get = false;
     bool is_version_1_0 = false;

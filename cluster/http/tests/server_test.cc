@@ -70,18 +70,20 @@ class Served {
 
   HttpServer server;
   std::vector<HttpCallId> calls;
+  std::vector<HttpCallId> cancelled;
   std::vector<HttpRequest> requests;
   std::set<uint64_t> closed;
   std::set<uint64_t> stopped;
 
  private:
   HttpRoute route(std::string path, const std::string& shape) {
-    return {std::move(path),
-            [this](HttpCallId id, HttpRequest request, const ClientAddress&) {
+    return {.path = std::move(path),
+            .handle = [this](HttpCallId id, HttpRequest request, const ClientAddress&) {
               calls.push_back(id);
               requests.push_back(std::move(request));
             },
-            [shape](int32_t status, std::string_view why) { return HttpResponse{status, shape, std::string(why)}; }};
+            .error = [shape](int32_t status, std::string_view why) { return HttpResponse{status, shape, std::string(why)}; },
+            .cancel = [this](HttpCallId id) { cancelled.push_back(id); }};
   }
   void turn() {
     Effects effects;
@@ -361,6 +363,17 @@ TEST(HttpServer, counts_a_large_last_response_and_closes_when_it_is_sent) {
   EXPECT_THAT(served.closed, ElementsAre(id));
   EXPECT_EQ(served.requests.size(), 1U);
   EXPECT_EQ(served.server.counts().buffered_size, 0U);
+}
+
+TEST(HttpServer, cancels_a_call_without_a_response_when_its_connection_closes) {
+  Served served;
+  for (int each = 0; each < 3; ++each) served.send(served.open(), kGet);
+  served.server.respond(served.calls[0], {});
+  served.server.client_closed(ConnectionId(1));
+  served.server.client_closed(ConnectionId(2));
+  EXPECT_THAT(served.cancelled, ElementsAre(served.calls[1])) << "the call goes on";
+  served.wait(HttpServer::kResponseTimeout);
+  EXPECT_THAT(served.cancelled, ElementsAre(served.calls[1], served.calls[2]));
 }
 
 }  // namespace
