@@ -30,10 +30,20 @@ external:
   allowPlaintext: false
 
 # A node handles requests on one core. Its memory limit includes the page cache that it uses.
+# Half of the limit is the default of ottla.memory.budget.bytes.
 resources:
   requests:
     cpu: 500m
     memory: 512Mi
+  limits:
+    memory: 2Gi
+
+# Who may connect to the pods. The lists have peers as in a NetworkPolicy's `from`.
+networkPolicy:
+  enabled: true
+  # For Kafka's port and the schema registry. Empty: everybody if the cluster is secure, and otherwise its namespace.
+  clients: []
+  metrics: []  # the same for the metrics
 
 # Set runAsUser, runAsGroup and fsGroup to null where the platform assigns them.
 podSecurityContext:

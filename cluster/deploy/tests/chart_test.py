@@ -10,6 +10,7 @@ import subprocess
 import time
 
 import pytest
+import yaml
 from containers import DEPLOY, KEYED, RECORDS, VALUES, run
 from fleet import get
 from node_program import OTTLA, eventually
@@ -330,3 +331,28 @@ def test_a_value_that_cannot_work_fails_at_helm_template(assignments, reason):
 @pytest.mark.parametrize("name", ["a.b", "1st", "a" * 45])
 def test_a_name_that_pods_cannot_have_fails_at_helm_template(name):
     assert "the release's name" in run("helm", "template", name, CHART, check=False).stderr
+
+
+def rendered(kind, *assignments):
+    objects = yaml.safe_load_all(run("helm", "template", "ottla", CHART, *values(assignments)))
+    return next((each["spec"] for each in objects if each and each["kind"] == kind), None)
+
+
+def test_a_pod_has_a_memory_limit():
+    [container] = rendered("StatefulSet")["template"]["spec"]["containers"]
+    assert container["resources"]["limits"] == {"memory": "2Gi"}
+
+
+def test_the_network_policy_opens_only_the_ports_of_clients():
+    def admitted(*assignments):
+        policy, pods = rendered("NetworkPolicy", *assignments), rendered("StatefulSet")["selector"]
+        own, *others = policy["ingress"]
+        assert (policy["podSelector"], own) == (pods, {"from": [{"podSelector": pods}]})
+        return {port["port"]: rule.get("from", "all") for rule in others for port in rule["ports"]}
+
+    assert admitted("external.addresses={a:1,b:1,c:1}") == dict.fromkeys([9092, 8081, 9404, 9094], "all")
+    assert admitted("secure.enabled=false") == dict.fromkeys([9092, 8081, 9404], [{"podSelector": {}}])
+    shop = [{"podSelector": {"matchLabels": {"app": "shop"}}}]
+    assert admitted("networkPolicy.clients[0].podSelector.matchLabels.app=shop") == {9092: shop, 8081: shop, 9404: "all"}
+    assert admitted("networkPolicy.metrics[0].podSelector.matchLabels.app=shop")[9404] == shop
+    assert rendered("NetworkPolicy", "networkPolicy.enabled=false") is None
