@@ -154,7 +154,21 @@ kj::Promise<void> PeerStream::writeMessage(kj::ArrayPtr<const int>,
                                            kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
   has_urgent_ |= !is_rpc_ack(segments);
   written_.reserve(kWriteBufferMin);
-  write_segments(segments);
+  capnp::SegmentArrayMessageReader reader(segments);
+  const auto message = reader.getRoot<capnp::rpc::Message>();
+  const bool has_exception = message.isAbort() || (message.isReturn() && message.getReturn().isException());
+  if (!has_exception) {
+    write_segments(segments);
+    return kj::READY_NOW;
+  }
+  // The text of an exception may have addresses and source paths, and no node reads it. Replacing it zeroes its bytes.
+  capnp::MallocMessageBuilder copy;
+  copy.setRoot(message);
+  auto root = copy.getRoot<capnp::rpc::Message>();
+  auto exception = root.isAbort() ? root.initAbort() : root.getReturn().initException();
+  exception.setType((message.isAbort() ? message.getAbort() : message.getReturn().getException()).getType());
+  exception.setReason("refused");
+  write_segments(copy.getSegmentsForOutput());
   return kj::READY_NOW;
 }
 

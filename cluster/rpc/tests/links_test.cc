@@ -8,6 +8,7 @@
 #include <numeric>
 
 #include "cluster/net/tests/test_client_testing.h"
+#include "cluster/rpc/peer_connection.h"
 #include "cluster/rpc/tests/links_testing.h"
 #include "core/model/limits.h"
 #include "core/os/posix_clock.h"
@@ -76,6 +77,34 @@ TEST_F(LinksTest, take_no_promise_from_an_unauthenticated_client) {
                     std::string(words.asChars().begin(), words.asChars().end()));
   EXPECT_TRUE(
       loop_.run_until([&] { return has_ended(foreign_node); }, Duration::from_s(3)));  // the timeout is five seconds
+}
+
+TEST_F(LinksTest, refuse_a_call_without_the_text_of_the_exception) {
+  const auto one = node(1);
+  TestClient stranger(one->port());
+  stranger.send(std::string(kConnectionPreface.begin(), kConnectionPreface.end()));
+  capnp::MallocMessageBuilder message;
+  const auto send = [&] {
+    const auto words = capnp::messageToFlatArray(message);
+    stranger.send(std::string(words.asChars().begin(), words.asChars().end()));
+  };
+  message.initRoot<capnp::rpc::Message>().initBootstrap();
+  send();
+  auto call = message.initRoot<capnp::rpc::Message>().initCall();
+  call.setQuestionId(1);
+  call.initTarget().initPromisedAnswer();
+  call.setInterfaceId(capnp::typeId<peer::PeerService>());
+  call.setMethodId(999);
+  send();
+  std::string received;
+  expect([&] {
+    char buffer[4096];
+    const int64_t size = ::recv(stranger.socket().number(), buffer, sizeof(buffer), MSG_DONTWAIT);
+    if (size > 0) received.append(buffer, static_cast<size_t>(size));
+    return size == 0 || received.find("refused") != received.npos;
+  });
+  EXPECT_THAT(received, testing::HasSubstr("refused"));
+  EXPECT_THAT(received, testing::Not(testing::HasSubstr("peer.capnp"))) << "the exception was disclosed";
 }
 
 // Large batches are sent from where they lie, and are slices of the message at the other end.
