@@ -8,6 +8,7 @@
 
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/help.h"
+#include "cluster/cli/output.h"
 
 namespace {
 
@@ -119,10 +120,11 @@ int run(int argc, char** argv) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  ottla::cli::escape_output();
   try {
     return run(argc, argv);
   } catch (const std::exception& error) {
-    std::fprintf(stderr, "ottla: %s\n", error.what());
+    std::fprintf(stderr, "ottla: %s\n", ottla::printable(error.what()).c_str());
   } catch (...) {
     std::fputs("ottla: stopped by an unknown exception\n", stderr);
   }

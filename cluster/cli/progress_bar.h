@@ -32,21 +32,29 @@ class ProgressBar {
     constexpr size_t kWidth = 32;
     const size_t filled = is_open_ ? static_cast<size_t>(done * kWidth / whole_) : kWidth;
     const std::string bar = std::string(filled, '#') + std::string(kWidth - filled, '.');
-    std::fprintf(out_, "%s%-8s [%s] %3d %%  %6.2f M records/s  %6.1f MB/s%s", is_terminal_ ? "\r" : "", what_,
-                 bar.c_str(), is_open_ ? static_cast<int>(done * 100 / whole_) : 100,
-                 static_cast<double>(record_count) / us, static_cast<double>(size) / us, is_open_ ? "" : "\n");
+    return_to_margin();
+    std::fprintf(out_, "%-8s [%s] %3d %%  %6.2f M records/s  %6.1f MB/s%s", what_, bar.c_str(),
+                 is_open_ ? static_cast<int>(done * 100 / whole_) : 100, static_cast<double>(record_count) / us,
+                 static_cast<double>(size) / us, is_open_ ? "" : "\n");
     (void)std::fflush(out_);
   }
   // Prints a line of its own above the bar.
   void print_line(const std::string& line) const {
-    std::fprintf(out_, "%s%-78s\n", is_terminal_ ? "\r" : "", line.c_str());
+    return_to_margin();
+    std::fprintf(out_, "%-78s\n", line.c_str());
   }
 
  private:
+  // The stream would escape this character (output.h).
+  void return_to_margin() const {
+    if (is_terminal_ && std::fflush(out_) == 0) (void)!::write(descriptor_, "\r", 1);
+  }
+
   FILE* out_;
   const char* what_;
   uint64_t whole_;
-  const bool is_terminal_ = ::isatty(::fileno(out_)) != 0;
+  const int descriptor_ = out_ == stderr ? STDERR_FILENO : STDOUT_FILENO;
+  const bool is_terminal_ = ::isatty(descriptor_) != 0;
   const Instant started_ = monotonic_now();
   Instant shown_;
   bool is_open_ = false;  // its line has no end yet

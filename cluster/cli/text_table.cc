@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include "cluster/admin/diagnosis.h"
+#include "cluster/cli/output.h"
 
 namespace ottla::cli {
 namespace {
@@ -16,6 +17,11 @@ constexpr size_t kIdsMax = 5;
 }  // namespace
 
 bool is_number(std::string_view cell) { return cell.find_first_not_of("0123456789-?") == std::string_view::npos; }
+
+void TextTable::add(std::vector<std::string> cells) {
+  for (std::string& cell : cells) cell = printable(cell);
+  rows_.push_back(std::move(cells));
+}
 
 std::string TextTable::text() const {
   const size_t count = rows_.front().size();
@@ -85,6 +91,8 @@ std::string cut(std::string_view line, size_t width) {
 }
 
 std::string wrapped(std::string_view first, std::string_view text) {
+  const std::string escaped = printable(text);
+  text = escaped;
   std::string all(first);
   size_t column = first.size();
   while (!text.empty()) {

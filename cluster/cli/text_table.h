@@ -26,7 +26,7 @@ using admin::lower_case;
 class TextTable {
  public:
   explicit TextTable(std::vector<std::string> header) { add(std::move(header)); }
-  void add(std::vector<std::string> cells) { rows_.push_back(std::move(cells)); }
+  void add(std::vector<std::string> cells);  // it makes them printable()
   [[nodiscard]] std::string text() const;
 
  private:

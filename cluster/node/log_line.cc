@@ -5,6 +5,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/json_writer.h"
+#include "core/base/printable.h"
 
 namespace ottla {
 namespace {
@@ -56,7 +57,7 @@ std::string json_line(LogLevel level, std::string_view message, std::span<const 
 }  // namespace
 
 std::string log_line(LogFormat format, LogLevel level, std::string_view message, std::span<const LogField> fields) {
-  return format == LogFormat::json ? json_line(level, message, fields) : logfmt_line(level, message, fields);
+  return printable(format == LogFormat::json ? json_line(level, message, fields) : logfmt_line(level, message, fields));
 }
 
 LogLevel log_level(std::string_view name) {

@@ -18,6 +18,7 @@
 #include "cluster/cli/admin/registry_requests.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/help.h"
+#include "cluster/cli/output.h"
 #include "core/model/settings.h"
 
 namespace ottla::cli {
@@ -227,6 +228,7 @@ void print_words(const CLI::App& program, std::vector<std::string> words) {
   const std::string& last = words.back();
   for (const Candidate& candidate : find_candidates(read_line(program, words), last)) {
     if (candidate.word != kFiles && !candidate.word.starts_with(last)) continue;
+    if (printable(candidate.word) != candidate.word) continue;
     std::printf("%s%s%s\n", candidate.word.c_str(), candidate.description.empty() ? "" : "\t",
                 candidate.description.c_str());
   }

@@ -20,6 +20,7 @@
 
 #include "cluster/admin/offset_spec.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/output.h"
 #include "cluster/cli/record_client.h"
 #include "cluster/cli/text_table.h"
 #include "cluster/cli/topic_schemas.h"
@@ -67,6 +68,7 @@ class RecordPrinter {
   RecordPrinter(const ConsumeOptions& options, const ClientSettings& settings,
                 const std::shared_ptr<SharedClient>& client)
       : options_(options) {
+    keep_piped_output_exact();
     if (options.raw) return;
     values_.emplace(settings, client, options.topic, false);
     if (options.keys || options.json) keys_.emplace(settings, client, options.topic, true);
@@ -102,7 +104,7 @@ class RecordPrinter {
     if (line.errors.empty()) return;
     ++bad_count_;
     (void)std::fflush(stdout);
-    for (const std::string& error : line.errors) (void)std::fprintf(stderr, "ottla: %s\n", error.c_str());
+    for (const std::string& error : line.errors) (void)std::fprintf(stderr, "ottla: %s\n", printable(error).c_str());
   }
 
   void print(const RecordColumns& records, size_t first, size_t count) {
@@ -282,7 +284,9 @@ void print_last(const std::shared_ptr<SharedClient>& client, const ClientSetting
 void consume_as_group(const std::shared_ptr<SharedClient>& client, const ClientSettings& settings,
                       const ConsumeOptions& options, RecordPrinter& printer) {
   (void)count_partitions(*client, options.topic);  // throws if there is no such topic
-  const auto warn = [](LogLevel, const std::string& line) { (void)std::fprintf(stderr, "ottla: %s\n", line.c_str()); };
+  const auto warn = [](LogLevel, const std::string& line) {
+    (void)std::fprintf(stderr, "ottla: %s\n", printable(line).c_str());
+  };
   GroupReader reader(client, settings,
                      {.group = options.group,
                       .topics = {options.topic},

@@ -14,6 +14,7 @@
 #include "cluster/admin/groups.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/output.h"
 #include "cluster/cli/text_table.h"
 
 namespace ottla::cli {
@@ -109,7 +110,7 @@ void print_text(const GroupDescription& info, bool all) {
   int64_t lag = 0;
   for (const auto& [name, partition] : info.partitions) lag += std::max<int64_t>(0, partition.lag());
   const char* kind = info.is_share() ? "Share group" : info.is_streams() ? "Streams group" : "Group";
-  std::printf("%s %s is %s, with %s. Its total lag is %lld.\n", kind, info.name.c_str(),
+  std::printf("%s %s is %s, with %s. Its total lag is %lld.\n", kind, printable(info.name).c_str(),
               info.state == "notready" ? "not ready" : info.state.c_str(),
               count_text(info.members.size(), "member").c_str(), static_cast<long long>(lag));
   const auto totals = admin::share_totals(info);

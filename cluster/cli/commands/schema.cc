@@ -17,6 +17,7 @@
 #include "cluster/cli/admin/registry_requests.h"
 #include "cluster/cli/admin/schema_import.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/output.h"
 #include "cluster/cli/schema_text.h"
 #include "cluster/cli/text_table.h"
 #include "core/model/settings.h"
@@ -165,12 +166,13 @@ void show_schema(RegistryClient& registry, const SchemaOptions& options) {
                           options.version ? *options.version : require_versions(registry, options.subject).back());
   if (options.json) return void(std::puts(found.dump().c_str()));
   const SchemaDefinition definition = definition_in(found);
+  keep_piped_output_exact();
   for (const std::string& line : schema_lines(definition)) std::puts(line.c_str());
   // The output stays a schema that can be put into a file.
   (void)std::fflush(stdout);
   for (const SchemaDefinition::Reference& reference : definition.references) {
-    (void)std::fprintf(stderr, "It refers to %s=%s@%d.\n", reference.name.c_str(), reference.subject.c_str(),
-                       reference.version);
+    (void)std::fprintf(stderr, "It refers to %s=%s@%d.\n", printable(reference.name).c_str(),
+                       printable(reference.subject).c_str(), reference.version);
   }
 }
 
@@ -307,7 +309,8 @@ void import_registry(RegistryClient& registry, const SchemaOptions& options) {
     throw CommandError(set.error().text);
   }
   const ImportReport report = import_schemas(*value_or_throw(RegistryClient::open(settings, nullptr)), registry);
-  for (const std::string& warning : report.warnings) (void)std::fprintf(stderr, "ottla: %s\n", warning.c_str());
+  for (const std::string& warning : report.warnings)
+    (void)std::fprintf(stderr, "ottla: %s\n", printable(warning).c_str());
   if (report.refused_count > 0) {
     throw CommandError("the import is incomplete: all was copied but the " + std::to_string(report.refused_count) +
                        " named above");

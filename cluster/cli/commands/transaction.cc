@@ -15,6 +15,7 @@
 #include "cluster/admin/transactions.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/output.h"
 #include "cluster/cli/text_table.h"
 #include "core/os/posix_clock.h"
 
@@ -72,7 +73,7 @@ void describe_transaction(const TransactionOptions& options) {
   ClusterClient client(options);
   const TransactionDescription info = client.call(admin::fetch_transaction, options.id);
   if (options.json) return print_json(info);
-  std::printf("%s is %s. Its producer is %lld, in epoch %d.\n", info.id.c_str(), info.state.c_str(),
+  std::printf("%s is %s. Its producer is %lld, in epoch %d.\n", printable(info.id).c_str(), info.state.c_str(),
               static_cast<long long>(info.producer), info.epoch);
   if (!info.is_open()) return;
   std::printf("It has been open for %s, and is aborted after %lld s.\n\n", age_text(info.began_ms).c_str(),

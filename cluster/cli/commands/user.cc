@@ -9,6 +9,7 @@
 #include "cluster/admin/access.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/output.h"
 #include "cluster/cli/text_table.h"
 #include "cluster/net/socket.h"
 #include "cluster/node/security/client_config_file.h"
@@ -115,6 +116,7 @@ void add_user_to_standard_output(const UserOptions& options, ClientConfigFile co
   // A refusal leaves no output. And if the output fails, the password of this program still works.
   const auto [first, last] = mechanisms_in_order(options);
   set_password(options, first, config.password);
+  keep_piped_output_exact();
   if (std::fputs(text_of(config).c_str(), stdout) < 0 || std::fflush(stdout) != 0)
     throw CommandError("cannot write the output");
   set_password(options, last, config.password);

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/output.h"
 #include "cluster/client/message_json.h"
 #include "core/base/hex.h"
 #include "core/base/json_writer.h"
@@ -76,6 +77,7 @@ Bytes input_bytes(const WireOptions& options) {
 
 void print_bytes(const WireOptions& options, BytesView bytes) {
   if (options.binary) {
+    keep_piped_output_exact();
     std::fwrite(bytes.data(), 1, bytes.size(), stdout);
   } else {
     std::puts(hex_encode(bytes).c_str());

@@ -27,6 +27,7 @@
 #include "cluster/admin/queues.h"
 #include "cluster/admin/topics.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/output.h"
 #include "cluster/cli/record_client.h"
 #include "cluster/cli/topic_schemas.h"
 #include "cluster/client/job_reader.h"
@@ -51,7 +52,7 @@ struct WorkOptions {
   bool raw = false;
 };
 
-void print_warning(const std::string& text) { (void)std::fprintf(stderr, "ottla: %s\n", text.c_str()); }
+void print_warning(const std::string& text) { (void)std::fprintf(stderr, "ottla: %s\n", printable(text).c_str()); }
 
 bool is_executable_file(const std::string& path) {
   struct stat status{};

@@ -7,6 +7,7 @@
 #include <cctype>
 #include <cstdio>
 
+#include "cluster/cli/output.h"
 #include "cluster/cli/text_table.h"
 
 namespace ottla::cli {
@@ -127,7 +128,7 @@ void DumpTable::flush() {
   const size_t width = terminal_width();
   const auto print = [&](std::string line) {
     if (width > 0 && line.size() > width) line = cut(line, width);
-    std::puts(line.c_str());
+    std::puts(printable(line).c_str());
   };
   for (const Row& row : rows_) {
     if (!std::exchange(row.type->has_header, true)) {

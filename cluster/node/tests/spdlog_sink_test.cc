@@ -31,6 +31,11 @@ TEST(LogLine, contains_no_line_break) {
   }
 }
 
+TEST(LogLine, escapes_the_control_characters_that_json_allows) {
+  EXPECT_EQ(line(LogFormat::logfmt, {{"user", "\x7f\xc2\x9b"}}, "x"), "level=warn msg=x user=\"\\u007f\\u009b\"")
+      << "a terminal would obey";
+}
+
 TEST(LogLine, json_is_valid) {
   const auto json = nlohmann::json::parse(line(LogFormat::json, {{"path", "a\"b"}, {"offset", int64_t{1} << 62}}));
   EXPECT_EQ(json["level"], "warn");

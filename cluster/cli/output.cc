@@ -1,0 +1,57 @@
+#include "cluster/cli/output.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+
+#include "core/base/assert.h"
+
+namespace ottla::cli {
+namespace {
+
+// It has no destructor, because the streams are flushed after those have run.
+struct EscapedStream {
+  int descriptor;
+  FILE* original = nullptr;
+  char begun[3] = {};  // a character that the end of the stream's buffer has cut
+  size_t begun_size = 0;
+};
+EscapedStream escaped_output{STDOUT_FILENO};
+EscapedStream escaped_error{STDERR_FILENO};
+
+ssize_t write_escaped(void* cookie, const char* bytes, size_t size) {
+  EscapedStream& stream = *static_cast<EscapedStream*>(cookie);
+  std::string text = std::string(stream.begun, stream.begun_size).append(bytes, size);
+  Utf8Step last{0, true};
+  for (std::string_view rest = text; !rest.empty(); rest.remove_prefix(last.size)) last = utf8_step(rest);
+  stream.begun_size = last.valid ? 0 : text.copy(stream.begun, sizeof stream.begun, text.size() - last.size);
+  text = printable(std::string_view(text).substr(0, text.size() - stream.begun_size), "\n\t");
+  for (std::string_view rest = text; !rest.empty();) {
+    const ssize_t written = ::write(stream.descriptor, rest.data(), rest.size());
+    if (written < 0 && errno != EINTR) return 0;
+    if (written > 0) rest.remove_prefix(static_cast<size_t>(written));
+  }
+  return static_cast<ssize_t>(size);
+}
+
+void replace_stream(FILE*& file, EscapedStream& stream, int buffering) {
+  stream.original = file;
+  file = ::fopencookie(&stream, "w", {nullptr, write_escaped, nullptr, nullptr});
+  OTTLA_ASSERT(file != nullptr);
+  (void)std::setvbuf(file, nullptr, buffering, 0);
+}
+
+}  // namespace
+
+void escape_output() {
+  replace_stream(stdout, escaped_output, ::isatty(STDOUT_FILENO) != 0 ? _IOLBF : _IOFBF);
+  replace_stream(stderr, escaped_error, _IONBF);
+}
+
+void keep_piped_output_exact() {
+  if (stdout != escaped_output.original && ::isatty(STDOUT_FILENO) == 0 && std::fflush(stdout) == 0)
+    stdout = escaped_output.original;
+}
+
+}  // namespace ottla::cli
