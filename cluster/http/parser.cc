@@ -105,6 +105,13 @@ void HttpParser::reset() {
   is_in_name_ = keeps_alive_ = false;
 }
 
+size_t HttpParser::memory_size() const {
+  if (state_ == State::empty) return 0;
+  size_t size = message_.target.capacity() + message_.body.capacity() + message_.headers.capacity() * sizeof(HttpField);
+  for (const HttpField& header : message_.headers) size += header.name.capacity() + header.value.capacity();
+  return size;
+}
+
 int32_t HttpParser::status() const { return llhttp_->status_code; }
 bool HttpParser::is_version_1_0() const { return llhttp_->http_minor == 0; }
 

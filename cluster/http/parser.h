@@ -36,6 +36,8 @@ class HttpParser {
   // As much as has come. A response has only headers and a body here. Trailers are dropped.
   [[nodiscard]] HttpRequest& message() { return message_; }
   [[nodiscard]] const HttpRequest& message() const { return message_; }
+  // What the message holds on the heap.
+  [[nodiscard]] size_t memory_size() const;
   // These three are known once the head is complete.
   [[nodiscard]] int32_t status() const;
   [[nodiscard]] bool is_version_1_0() const;

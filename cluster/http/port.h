@@ -12,11 +12,11 @@
 namespace ottla {
 
 struct HttpPort {
-  // The port has at most `options.connections_max` sockets of clients.
+  // The port has at most `options.connections_max` sockets of clients, and they take at most half of its memory.
   HttpPort(Loop& loop, JobThreads& threads, LogSink& sink, HttpServer::Options options, FileDescriptor socket,
            ListenerSecurity security = {})
-      : sockets_max(options.connections_max),
-        server(with_room_to_evict(std::move(options)), [this] { host.request_turn(); }),
+      : sockets_max(std::min(options.connections_max, options.memory_size_max / 2 / connection_size(security))),
+        server(with_room_to_evict(std::move(options), security), [this] { host.request_turn(); }),
         host(loop, server, threads, nullptr, sink) {
     host.limit_clients(sockets_max);
     host.listen(ListenerId(0), "HTTP", std::move(socket), {}, std::move(security));
@@ -27,9 +27,12 @@ struct HttpPort {
   Host host;
 
  private:
+  static size_t connection_size(const ListenerSecurity& security) { return (security.tls ? 40 : 2) * limits::kKiB; }
   // The host must be able to accept a client before the server can choose whom to close for it.
-  static HttpServer::Options with_room_to_evict(HttpServer::Options options) {
-    options.connections_max -= std::max<size_t>(options.connections_max / 8, 2);
+  [[nodiscard]] HttpServer::Options with_room_to_evict(HttpServer::Options options,
+                                                       const ListenerSecurity& security) const {
+    options.connection_size = connection_size(security);
+    options.connections_max = sockets_max - std::max<size_t>(sockets_max / 8, 2);
     return options;
   }
 };

@@ -6,11 +6,14 @@
 
 #include "cluster/http/request_checks.h"
 #include "core/base/assert.h"
+#include "core/model/limits_http.h"
 
 namespace ottla {
 namespace {
 
 constexpr size_t kHttpReadSize = 16 * limits::kKiB;
+constexpr size_t kHttpSmallReadSize = limits::kKiB;
+constexpr const char* kNoHttpMemory = "the request does not fit into this port's part of ottla.memory.budget.bytes now";
 constexpr Duration kSweepPauseMin = Duration::from_ms(100);  // a sweep visits every connection
 constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
 
@@ -48,7 +51,8 @@ HttpServer::Counts HttpServer::counts() const {
   Counts counts = counts_;
   counts.connections = connections_.size();
   counts.calls = calls_.size();
-  counts.buffered_size = bodies_size_ + unsent_size_;
+  counts.buffered_size = memory_.size() + abandoned_size_;
+  counts.memory_size = counts.buffered_size + connections_.size() * options_.connection_size;
   return counts;
 }
 
@@ -78,14 +82,19 @@ void HttpServer::add(ConnectionId id, const ClientAddress& address) {
   Connection& connection = connections_[id.value()];
   connection.id = id;
   connection.address = address;
+  connection.memory.set_parent(&memory_);
   ++unauthenticated_[address.text];
   enter(connection, Stage::idle);
   if (connections_.size() > options_.connections_max) evict_one();
 }
 
 // Closes the oldest unauthenticated connection of the address that has the most. So a flood from one address displaces
-// only itself. But idle connections give way until new ones have a quarter of the room, or nobody could come in.
+// only itself. But the others give way until new ones have a quarter of the room, or nobody could come in: first the
+// idle ones, and last those that wait for their routes.
 void HttpServer::evict_one() {
+  const auto rank = [](const Connection& each) {
+    return std::tuple(each.stage == Stage::call, each.memory.size() > 0, each.since, each.id);
+  };
   const auto most = std::ranges::max_element(unauthenticated_, {}, [](const auto& each) { return each.second; });
   size_t unauthenticated_count = 0;
   Connection* oldest = nullptr;
@@ -95,14 +104,13 @@ void HttpServer::evict_one() {
       ++unauthenticated_count;
       const bool is_older = oldest == nullptr || each.id < oldest->id;
       if (is_older && unauthenticated_.at(each.address.text) == most->second) oldest = &each;
-    } else if (each.stage == Stage::idle && each.unsent_size == 0 && each.waiting.empty()) {
-      if (longest_idle == nullptr || std::tie(each.since, each.id) < std::tie(longest_idle->since, longest_idle->id))
-        longest_idle = &each;
+    } else if (longest_idle == nullptr || rank(each) < rank(*longest_idle)) {
+      longest_idle = &each;
     }
   }
   OTTLA_ASSERT(oldest != nullptr);  // the new connection is not authenticated
   ++counts_.evicted;
-  close(longest_idle != nullptr && unauthenticated_count <= options_.connections_max / 4 ? *longest_idle : *oldest);
+  discard(longest_idle != nullptr && unauthenticated_count <= options_.connections_max / 4 ? *longest_idle : *oldest);
 }
 
 void HttpServer::close(Connection& connection) {
@@ -110,12 +118,16 @@ void HttpServer::close(Connection& connection) {
   forget(connection);
 }
 
+void HttpServer::discard(Connection& connection) {
+  effects_.discard.push_back(connection.id);
+  close(connection);
+}
+
 // Its call stays until the route has answered, because the route holds the memory until then.
 void HttpServer::forget(Connection& connection) {
   if (connection.call && connection.route->cancel) connection.route->cancel(*connection.call);
   count_authenticated(connection);
-  bodies_size_ -= connection.body_size;
-  unsent_size_ -= connection.unsent_size;
+  abandoned_size_ += connection.call_size;
   connections_.erase(connection.id.value());
 }
 
@@ -139,6 +151,7 @@ void HttpServer::enter(Connection& connection, Stage stage) {
       case Stage::head: return kHeadTimeout;
       case Stage::body: return kBodyTimeout;
       case Stage::call: return kResponseTimeout;
+      case Stage::failed_login: return options_.failed_login_delay;
       case Stage::lingering: break;
     }
     return kLingerTimeout;
@@ -171,7 +184,8 @@ void HttpServer::sweep() {
     if (connection->stage == Stage::head || connection->stage == Stage::body) {
       refuse_and_linger(*connection, 408, "the request took too long to arrive");
     } else {
-      close(*connection);
+      if (connection->stage == Stage::failed_login) write(*connection, connection->delayed);
+      discard(*connection);
     }
   }
 }
@@ -180,21 +194,26 @@ void HttpServer::sweep() {
 
 std::span<uint8_t> HttpServer::receive_buffer(ConnectionId id) {
   const Connection* connection = find(id);
-  return connection != nullptr && connection->waiting.empty() ? std::span(buffer_) : std::span<uint8_t>();
+  if (connection == nullptr || !connection->waiting.empty()) return {};
+  if (turn_read_size_ < limits::kHttpTurnReadSizeMax) return buffer_;
+  return std::span(buffer_).first(connection->read_turn == turn_ ? 0 : kHttpSmallReadSize);
 }
 
 void HttpServer::client_received(ConnectionId id, size_t size) {
   Connection* connection = find(id);
   if (connection == nullptr) return;
+  connection->read_turn = turn_;
+  turn_read_size_ += size;
   std::string_view input = BytesView(buffer_.data(), size).text();
   if (!parse(*connection, input)) return;
   connection->waiting = input;
   update_reading(*connection);
+  limit_memory();
 }
 
 bool HttpServer::takes_input(const Connection& connection) {
-  return connection.stage != Stage::call &&
-         (connection.stage != Stage::idle || connection.unsent_size <= limits::kHttpUnsentSizeMax);
+  return connection.stage != Stage::call && connection.stage != Stage::failed_login &&
+         (connection.stage != Stage::idle || connection.outputs_size <= limits::kHttpUnsentSizeMax);
 }
 
 // Leaves in `input` what has to wait. Returns false if the connection is gone.
@@ -207,11 +226,14 @@ bool HttpServer::parse(Connection& connection, std::string_view& input) {
       break;
     }
     const State state = connection.parser.parse(input);
-    count_body(connection);
     if (state == State::failed) {
       refuse_and_linger(connection, connection.parser.error_status(), connection.parser.error());
     } else if (state == State::complete) {
       if (!dispatch(connection)) return false;
+      if (input.empty() || !takes_input(connection)) break;
+      resumable_.push_back(connection.id);  // the server has refused it, and one turn must not refuse hundreds
+      request_turn_();
+      break;
     } else if (state == State::in_head && connection.stage == Stage::idle) {
       enter(connection, Stage::head);
     } else if (state == State::in_body && connection.stage != Stage::body) {
@@ -219,7 +241,6 @@ bool HttpServer::parse(Connection& connection, std::string_view& input) {
       const bool waits = to_lower_ascii(connection.parser.message().header("expect").value_or("")) == "100-continue";
       if (waits && !connection.parser.is_version_1_0()) send(connection, Bytes::of_static(BytesView::of(kContinue)));
     }
-    limit_bodies();
   }
   return true;
 }
@@ -237,30 +258,39 @@ void HttpServer::resume(ConnectionId id) {
 
 // A connection is read during its call, so that its end is noticed.
 void HttpServer::update_reading(Connection& connection) {
+  count_memory(connection);
   const bool is_reading = connection.waiting.empty();
   if (std::exchange(connection.is_reading, is_reading) == is_reading) return;
   effects_.reading.emplace_back(connection.id, is_reading ? ReadingChange::resume : ReadingChange::stop);
 }
 
-void HttpServer::count_body(Connection& connection) {
-  bodies_size_ -= connection.body_size;
-  connection.body_size = connection.parser.message().body.size();
-  bodies_size_ += connection.body_size;
+void HttpServer::count_memory(Connection& connection) {
+  connection.memory.set(connection.parser.memory_size() + connection.call_size + connection.outputs_size +
+                        (connection.waiting.empty() ? 0 : connection.waiting.capacity()));
 }
 
-// Refuses the largest incomplete requests, first those of unauthenticated connections. Small ones still pass then.
-void HttpServer::limit_bodies() {
-  while (bodies_size_ > limits::kHttpBufferedSizeMax) {
-    const auto rank = [](const Connection& each) {
-      return std::pair(!each.is_authenticated && each.body_size > kHttpReadSize, each.body_size);
-    };
-    Connection* largest = nullptr;
-    for (auto& [id, each] : connections_) {
-      if (largest == nullptr || rank(each) > rank(*largest)) largest = &each;
-    }
-    if (largest == nullptr || largest->body_size == 0) return;
-    refuse_and_linger(*largest, 503, "the node holds too many large requests; try again");
+// Ends the largest holders, first the unauthenticated ones that are still sending. Small requests still pass then. One
+// oversized response does not count, or a node with a small budget could never send its metrics.
+void HttpServer::limit_memory() {
+  const auto is_sending = [](const Connection& each) { return each.stage == Stage::head || each.stage == Stage::body; };
+  const auto uncounted = [this](const Connection* each) {
+    return each != nullptr && each->id == oversized_ ? each->outputs_size : 0;
+  };
+  const auto rank = [&](const auto& entry) {
+    const Connection& each = entry.second;
+    const size_t size = each.memory.size() - uncounted(&each);
+    return std::pair(!each.is_authenticated && is_sending(each) && size > kHttpReadSize, size);
+  };
+  while (counts().memory_size - abandoned_size_ - uncounted(find(oversized_)) > options_.memory_size_max) {
+    Connection& largest = std::ranges::max_element(connections_, {}, rank)->second;
+    report_memory_limit(largest);
+    is_sending(largest) ? refuse_and_linger(largest, 503, kNoHttpMemory) : discard(largest);
   }
+}
+
+void HttpServer::report_memory_limit(const Connection& connection) const {
+  if (options_.on_memory_limit)
+    options_.on_memory_limit(connection.user.empty() ? connection.address.text : connection.user);
 }
 
 const HttpRoute* HttpServer::route_of(std::string_view target) const {
@@ -274,15 +304,15 @@ const HttpRoute* HttpServer::route_of(std::string_view target) const {
 
 // Returns false if the connection is gone.
 bool HttpServer::dispatch(Connection& connection) {
+  const size_t size = connection.parser.memory_size();
   HttpRequest request = std::move(connection.parser.message());
+  connection.has_credentials = request.header("authorization").has_value();
   connection.is_head = request.method == "HEAD";
   if (connection.is_head) request.method = "GET";
-  connection.is_get = request.method == "GET";
   connection.is_version_1_0 = connection.parser.is_version_1_0();
   connection.keeps_alive = connection.parser.keeps_alive();
   connection.route = route_of(request.target);
   connection.parser.reset();
-  count_body(connection);
 
   const std::string any_host[] = {"*"};
   const bool takes_any_host = connection.route != nullptr && connection.route->takes_any_host;
@@ -295,7 +325,7 @@ bool HttpServer::dispatch(Connection& connection) {
   }
   // Clients that leave without their responses could make any number of calls.
   const bool is_full = calls_.size() >= 2 * options_.connections_max ||
-                       (!request.body.empty() && bodies_size_ > limits::kHttpBufferedSizeMax);
+                       (size > kHttpReadSize / 4 && abandoned_size_ > options_.memory_size_max / 2);
   if (!refusal && is_full) refusal = HttpRefusal{503, "the node has too many requests in progress; try again"};
   if (refusal) {
     ++counts_.refused;
@@ -304,8 +334,8 @@ bool HttpServer::dispatch(Connection& connection) {
   }
   ++counts_.requests;
   const HttpCallId id(next_call_++);
-  calls_.emplace(id.value(), Call{connection.id, request.body.size()});
-  bodies_size_ += request.body.size();
+  calls_.emplace(id.value(), Call{connection.id, size});
+  connection.call_size = size;
   connection.call = id;
   enter(connection, Stage::call);
   connection.route->handle(id, std::move(request), connection.address);
@@ -320,21 +350,32 @@ void HttpServer::refuse_and_linger(Connection& connection, int32_t status, const
   connection.keeps_alive = false;
   write(connection, (route != nullptr ? *route : options_.routes.back()).error(status, why));
   connection.parser.reset();
-  count_body(connection);
+  count_memory(connection);
   enter(connection, Stage::lingering);
 }
 
 // --- Responses
 
 void HttpServer::respond(HttpCallId call, HttpResponse response) {
-  if (Connection* connection = find(calls_.at(call.value()).connection)) connection->call.reset();
+  if (Connection* connection = find(call)) connection->call.reset();
   responses_.emplace_back(call, std::move(response));
   request_turn_();
+}
+
+void HttpServer::name_user(HttpCallId call, const std::string& name) {
+  if (Connection* connection = find(call)) connection->user = name;
+}
+
+void HttpServer::fail_login(HttpCallId call) {
+  if (Connection* connection = find(call)) connection->has_failed_login = true;
 }
 
 void HttpServer::take_effects(Effects& effects) {
   for (auto& [id, response] : std::exchange(responses_, {})) finish_call(id, std::move(response));
   for (const ConnectionId id : std::exchange(resumable_, {})) resume(id);
+  limit_memory();
+  ++turn_;
+  turn_read_size_ = 0;
   effects.clear();
   std::swap(effects, effects_);
 }
@@ -342,15 +383,20 @@ void HttpServer::take_effects(Effects& effects) {
 void HttpServer::finish_call(HttpCallId id, HttpResponse response) {
   const auto call = calls_.extract(id.value());
   OTTLA_ASSERT(!call.empty(), id.value());
-  bodies_size_ -= call.mapped().body_size;
   Connection* connection = find(call.mapped().connection);
-  if (connection == nullptr) return;
-  if (connection->route->shows_authentication(response.status)) count_authenticated(*connection);
-  if (connection->is_get && response.body.size() > limits::kHttpUnsentSizeMax &&
-      unsent_size_ > limits::kHttpBufferedSizeMax) {
-    ++counts_.refused;
-    response = connection->route->error(503, "the node holds too many large responses; try again");
+  if (connection == nullptr) {
+    abandoned_size_ -= call.mapped().size;
+    return;
   }
+  connection->call_size = 0;
+  if (connection->has_failed_login || (response.status == 401 && connection->has_credentials)) {
+    connection->keeps_alive = false;
+    connection->delayed = std::move(response);
+    count_memory(*connection);
+    return enter(*connection, Stage::failed_login);
+  }
+  if (connection->route->shows_authentication(response.status)) count_authenticated(*connection);
+  if (response.body.size() > options_.memory_size_max / 2) oversized_ = connection->id;
   if (finish_request(*connection, response) && !connection->waiting.empty()) resumable_.push_back(connection->id);
 }
 
@@ -362,7 +408,7 @@ bool HttpServer::finish_request(Connection& connection, const HttpResponse& resp
     connection.keeps_alive = false;
   write(connection, response);
   // The host gives a closed connection little time, and nobody counts its bytes. So client_sent() closes one with many.
-  if (!connection.keeps_alive && connection.unsent_size <= limits::kHttpUnsentSizeMax) {
+  if (!connection.keeps_alive && connection.outputs_size <= limits::kHttpUnsentSizeMax) {
     close(connection);
     return false;
   }
@@ -393,7 +439,8 @@ void HttpServer::write(Connection& connection, const HttpResponse& response) {
 
 void HttpServer::send(Connection& connection, Bytes bytes) {
   connection.unsent_size += bytes.size();
-  unsent_size_ += bytes.size();
+  connection.outputs_size += connection.output_sizes.emplace_back(bytes.size());
+  count_memory(connection);
   effects_.outputs.push_back({connection.id, std::move(bytes), {}});
 }
 
@@ -402,7 +449,12 @@ void HttpServer::client_sent(ConnectionId id, size_t size) {
   if (connection == nullptr) return;
   const bool was_blocked = !takes_input(*connection);
   connection->unsent_size -= size;
-  unsent_size_ -= size;
+  std::vector<size_t>& sizes = connection->output_sizes;
+  auto sent_end = sizes.begin();
+  while (sent_end != sizes.end() && connection->outputs_size - *sent_end >= connection->unsent_size)
+    connection->outputs_size -= *sent_end++;
+  sizes.erase(sizes.begin(), sent_end);
+  count_memory(*connection);
   if (connection->stage == Stage::idle) enter(*connection, Stage::idle);
   if (!was_blocked || !takes_input(*connection)) return;
   if (!connection->keeps_alive) {

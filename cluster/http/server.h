@@ -5,6 +5,8 @@
 //
 // A connection counts as authenticated once a route has served it with a status below 500, other than 401 and 429.
 // When connections or memory run short, the others go first. The bounds are in limits.h.
+//
+// A 401 to a request with an Authorization header is a failed login: it is delayed, and ends its connection.
 #pragma once
 
 #include <functional>
@@ -16,6 +18,7 @@
 
 #include "cluster/http/parser.h"
 #include "cluster/net/protocol_handler.h"
+#include "core/base/memory_account.h"
 
 namespace ottla {
 
@@ -54,17 +57,27 @@ class HttpServer final : public ProtocolHandler {
     std::vector<HttpRoute> routes;
     std::vector<std::string> host_names{};  // see request_checks.h
     size_t connections_max = limits::kHttpConnectionsMax;
+    // For connections, requests and responses. Only a single response may exceed it.
+    size_t memory_size_max = limits::kHttpBufferedSizeMax;
+    size_t connection_size = 0;  // what the host holds for each
+    // A client has lost its request or its connection to that limit.
+    std::function<void(std::string_view client)> on_memory_limit = nullptr;
+    Duration failed_login_delay{};
   };
   // `request_turn` makes the host give the server a turn soon.
   HttpServer(Options options, std::function<void()> request_turn);
 
   // May be called between turns.
   void respond(HttpCallId call, HttpResponse response);
+  // These two come before respond(). The name is for on_memory_limit.
+  void name_user(HttpCallId call, const std::string& name);
+  void fail_login(HttpCallId call);
 
   struct Counts {
     size_t connections = 0;
     size_t calls = 0;          // that their routes have not answered
-    size_t buffered_size = 0;  // bodies of requests, and responses that are not sent
+    size_t buffered_size = 0;  // requests, and responses that are not sent
+    size_t memory_size = 0;    // the same, and the connections
     uint64_t requests = 0;     // passed to routes
     uint64_t refused = 0;      // answered by the server itself
     uint64_t evicted = 0;      // connections that made room for others
@@ -84,7 +97,7 @@ class HttpServer final : public ProtocolHandler {
   void turn_ended(Instant) override {}
 
  private:
-  enum class Stage : uint8_t { idle, head, body, call, lingering };
+  enum class Stage : uint8_t { idle, head, body, call, failed_login, lingering };
   struct Connection {
     ConnectionId id;
     ClientAddress address;
@@ -92,29 +105,38 @@ class HttpServer final : public ProtocolHandler {
     Stage stage = Stage::idle;
     Instant since;  // when the stage began
     Instant deadline;
-    std::string waiting;     // bytes that came after the request in progress
-    size_t body_size = 0;    // of an incomplete request
-    size_t unsent_size = 0;  // of its outputs
+    std::string waiting;               // bytes that came after the request in progress
+    size_t unsent_size = 0;            // of its outputs
+    std::vector<size_t> output_sizes;  // the host holds an output until its last byte is sent
+    size_t outputs_size = 0;           // their sum
+    MemoryAccount memory;
+    std::string user;
+    uint64_t read_turn = 0;
     size_t request_count = 0;
     bool is_authenticated = false;
     bool is_reading = true;
     // Of the request in progress:
     const HttpRoute* route = nullptr;
     std::optional<HttpCallId> call;  // until its route has responded
+    size_t call_size = 0;
+    HttpResponse delayed;  // of a failed login
+    bool has_credentials = false;
+    bool has_failed_login = false;
     bool is_head = false;
-    bool is_get = false;
     bool is_version_1_0 = false;
     bool keeps_alive = false;
   };
   struct Call {
     ConnectionId connection;
-    size_t body_size;
+    size_t size;
   };
 
   Connection* find(ConnectionId id);
+  Connection* find(HttpCallId id) { return find(calls_.at(id.value()).connection); }
   void add(ConnectionId id, const ClientAddress& address);
   void evict_one();
   void close(Connection& connection);
+  void discard(Connection& connection);
   void forget(Connection& connection);
   void count_authenticated(Connection& connection);
   void enter(Connection& connection, Stage stage);
@@ -125,8 +147,9 @@ class HttpServer final : public ProtocolHandler {
   bool parse(Connection& connection, std::string_view& input);
   void resume(ConnectionId id);
   void update_reading(Connection& connection);
-  void count_body(Connection& connection);
-  void limit_bodies();
+  static void count_memory(Connection& connection);
+  void limit_memory();
+  void report_memory_limit(const Connection& connection) const;
   [[nodiscard]] const HttpRoute* route_of(std::string_view target) const;
   bool dispatch(Connection& connection);
   void refuse_and_linger(Connection& connection, int32_t status, const std::string& why);
@@ -137,6 +160,7 @@ class HttpServer final : public ProtocolHandler {
 
   Options options_;
   const std::function<void()> request_turn_;
+  MemoryAccount memory_;  // of all connections
   std::unordered_map<uint64_t, Connection> connections_;
   std::map<std::string, size_t> unauthenticated_;  // connections by their address
   std::unordered_map<uint64_t, Call> calls_;
@@ -145,8 +169,10 @@ class HttpServer final : public ProtocolHandler {
   std::vector<uint8_t> buffer_;          // made when the first client comes
   Effects effects_;
   Counts counts_;
-  size_t bodies_size_ = 0;  // of incomplete requests and of calls
-  size_t unsent_size_ = 0;
+  size_t abandoned_size_ = 0;  // of the calls whose connections have closed
+  ConnectionId oversized_{0};  // the last one to get a response of more than half the memory
+  uint64_t turn_ = 1;
+  size_t turn_read_size_ = 0;
   uint64_t next_call_ = 1;
   Instant now_;
   Instant next_sweep_ = Instant::never();

@@ -5,6 +5,8 @@
 
 #include <set>
 
+#include "core/model/limits_http.h"
+
 namespace ottla {
 namespace {
 
@@ -20,10 +22,13 @@ const std::string kPostHead = "POST /a HTTP/1.1\r\nHost: localhost\r\nContent-Ty
 // A server with the test as its host and its routes.
 class Served {
  public:
-  explicit Served(size_t connections_max = 100)
+  explicit Served(size_t connections_max = 100, size_t memory_size_max = limits::kHttpBufferedSizeMax)
       : server({.routes = {route("/metrics", "text"), route("/a", "json")},
                 .host_names = {"Kafka.Example"},
-                .connections_max = connections_max},
+                .connections_max = connections_max,
+                .memory_size_max = memory_size_max,
+                .on_memory_limit = [this](std::string_view client) { reported.emplace_back(client); },
+                .failed_login_delay = Duration::from_s(1)},
                [] {}) {}
 
   uint64_t open(const std::string& address = "10.0.0.1") {
@@ -72,17 +77,21 @@ class Served {
   std::vector<HttpCallId> calls;
   std::vector<HttpCallId> cancelled;
   std::vector<HttpRequest> requests;
+  std::vector<std::string> reported;
   std::set<uint64_t> closed;
+  std::set<uint64_t> discarded;
   std::set<uint64_t> stopped;
 
  private:
   HttpRoute route(std::string path, const std::string& shape) {
     return {.path = std::move(path),
-            .handle = [this](HttpCallId id, HttpRequest request, const ClientAddress&) {
-              calls.push_back(id);
-              requests.push_back(std::move(request));
-            },
-            .error = [shape](int32_t status, std::string_view why) { return HttpResponse{status, shape, std::string(why)}; },
+            .handle =
+                [this](HttpCallId id, HttpRequest request, const ClientAddress&) {
+                  calls.push_back(id);
+                  requests.push_back(std::move(request));
+                },
+            .error = [shape](int32_t status,
+                             std::string_view why) { return HttpResponse{status, shape, std::string(why)}; },
             .cancel = [this](HttpCallId id) { cancelled.push_back(id); }};
   }
   void turn() {
@@ -94,6 +103,7 @@ class Served {
       if (change == ReadingChange::stop) stopped.insert(id.value());
       if (change == ReadingChange::resume) stopped.erase(id.value());
     }
+    for (const ConnectionId id : effects.discard) discarded.insert(id.value());
     for (const ConnectionId id : effects.close) EXPECT_TRUE(closed.insert(id.value()).second);
   }
 
@@ -288,8 +298,10 @@ TEST(HttpServer, keeps_nothing_of_a_client_that_left_during_its_call) {
   Served served;
   const uint64_t id = served.open();
   served.send(id, kPostHead + "Content-Length: 2\r\n\r\n{}");
+  const size_t size = served.server.counts().buffered_size;
+  EXPECT_GT(size, kPostHead.size());
   served.server.client_closed(ConnectionId(id));
-  EXPECT_EQ(served.server.counts().buffered_size, 2U);
+  EXPECT_EQ(served.server.counts().buffered_size, size);
   served.respond();
   EXPECT_EQ(served.read(id), "");
   EXPECT_EQ(served.server.counts().calls + served.server.counts().buffered_size, 0U);
@@ -336,18 +348,25 @@ TEST(HttpServer, bounds_the_memory_of_all_bodies_at_the_cost_of_unauthenticated_
 }
 
 TEST(HttpServer, bounds_the_memory_of_responses_that_nobody_reads) {
-  Served served;
+  Served served(100, 1'000'000);
   const auto get = [&](size_t size) {
     const uint64_t id = served.open();
     served.send(id, kGet);
     served.respond({.body = std::string(size, 'x')});
     return id;
   };
-  const uint64_t silent = get(limits::kHttpBufferedSizeMax);
-  EXPECT_THAT(served.read(get(limits::kMiB)), StartsWith("HTTP/1.1 503"));
-  EXPECT_THAT(served.read(get(100)), StartsWith("HTTP/1.1 200"));
+  const uint64_t largest = get(450'000);
+  served.server.client_sent(ConnectionId(largest), 449'000);  // the host still holds all of it
+  const uint64_t silent = get(400'000);
+  EXPECT_THAT(served.read(get(300'000)), StartsWith("HTTP/1.1 200"));
+  EXPECT_THAT(served.discarded, ElementsAre(largest)) << "the memory has no limit";
+  EXPECT_THAT(served.reported, ElementsAre("10.0.0.1"));
+  const uint64_t oversized = get(2'000'000);
+  EXPECT_THAT(served.closed, ElementsAre(largest));
+  EXPECT_GT(served.read(get(2'000'000)).size(), 2'000'000U);
+  EXPECT_THAT(served.closed, ElementsAre(largest, oversized));
   served.wait(HttpServer::kResponseTimeout);
-  EXPECT_THAT(served.closed, ElementsAre(silent));
+  EXPECT_THAT(served.discarded, ElementsAre(largest, silent, oversized));
   EXPECT_EQ(served.server.counts().buffered_size, 0U);
 }
 
@@ -374,6 +393,61 @@ TEST(HttpServer, cancels_a_call_without_a_response_when_its_connection_closes) {
   EXPECT_THAT(served.cancelled, ElementsAre(served.calls[1])) << "the call goes on";
   served.wait(HttpServer::kResponseTimeout);
   EXPECT_THAT(served.cancelled, ElementsAre(served.calls[1], served.calls[2]));
+}
+
+TEST(HttpServer, counts_heads_and_the_requests_of_calls) {
+  Served served(100, 200'000);
+  for (int each = 0; each < 20; ++each) served.send(served.open(), kPostHead + "X: " + std::string(30'000, 'x'));
+  EXPECT_GE(served.reported.size(), 14U);
+
+  Served calls(100, 20'000);
+  calls.send(calls.open(), kPostHead + "Content-Length: 12000\r\n\r\n" + std::string(12'000, ' '));
+  calls.server.name_user(calls.calls[0], "ann");
+  calls.send(calls.open(), kPostHead + "Content-Length: 9000\r\n\r\n" + std::string(9'000, ' '));
+  EXPECT_THAT(calls.cancelled, ElementsAre(calls.calls[0]));
+  EXPECT_THAT(calls.reported, ElementsAre("ann"));
+}
+
+TEST(HttpServer, delays_a_failed_login_and_closes_its_connection) {
+  Served served;
+  EXPECT_THAT(served.ask(kGet, 401), StartsWith("HTTP/1.1 401"));
+  const std::string guess = "GET /a HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic YTpi\r\n\r\n";
+  EXPECT_EQ(served.ask(guess + guess, 401), "") << "a guess was answered at once";
+  served.wait(Duration::from_ms(999));
+  EXPECT_EQ(served.read(2), "");
+  served.wait(Duration::from_ms(1));
+  EXPECT_THAT(served.read(2), testing::AllOf(StartsWith("HTTP/1.1 401"), HasSubstr("Connection: close")));
+  EXPECT_THAT(served.closed, ElementsAre(2));
+  EXPECT_EQ(served.requests.size(), 2U);
+}
+
+TEST(HttpServer, admits_a_client_while_another_keeps_all_connections_busy) {
+  Served served(8);
+  for (uint64_t id = 1; id <= 8; ++id) served.ask(kGet), served.send(id, kPostHead);
+  EXPECT_THAT(served.ask(kGet), EndsWith("ok"));
+}
+
+TEST(HttpServer, reads_little_in_one_turn_but_something_of_each_connection) {
+  Served served;
+  for (int each = 0; each < 50; ++each) served.send(served.open(), kPostHead + "Content-Length: 999999\r\n\r\n");
+  size_t total = 0;
+  for (uint64_t id = 1; id <= 50; ++id) {
+    EXPECT_FALSE(served.server.receive_buffer(ConnectionId(id)).empty());
+    while (const size_t size = served.server.receive_buffer(ConnectionId(id)).size()) {
+      served.server.client_received(ConnectionId(id), size);
+      ASSERT_LT(total += size, 2 * limits::kHttpTurnReadSizeMax) << "a turn has no limit";
+    }
+  }
+}
+
+TEST(HttpServer, refuses_pipelined_requests_over_many_turns) {
+  Served served;
+  std::string many;
+  for (int each = 0; each < 10; ++each) many += "GET /none HTTP/1.1\r\nHost: localhost\r\n\r\n";
+  served.send(served.open(), many);
+  EXPECT_EQ(served.server.counts().refused, 2U);
+  for (int turn = 0; turn < 8; ++turn) served.read(1);
+  EXPECT_EQ(served.server.counts().refused, 10U);
 }
 
 }  // namespace
