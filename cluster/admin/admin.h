@@ -78,6 +78,8 @@ struct Admin {
   // Other brokers are asked before a topic counts as unknown, because a broker learns of a new topic a moment later.
   bool confirms_unknown_topics = false;
   bool retries = true;
+  // For the rows of one group. They repeat names, so they can be far larger than the response that they come from.
+  size_t rows_size_max = SIZE_MAX;
 
   // Copies that end after `limit` at the latest, and that do not retry.
   [[nodiscard]] Admin within(Duration limit) const;

@@ -38,20 +38,36 @@ void add_member(GroupDescription& info, const Member& member) {
   if constexpr (requires { member.instance_id; }) info.members.back().instance = member.instance_id.or_empty().view();
 }
 
-void assign(MemberDescription& member, std::string_view topic, const wire::Array<int32_t>& partitions) {
+// Comes before so many rows are made.
+void charge_rows(size_t& size_left, size_t count, size_t names_size) {
+  constexpr size_t kRowSize = 128;
+  const size_t size = count * (kRowSize + names_size);
+  if (size > size_left) {
+    throw Error(ErrorCode::policy_violation,
+                "the group has too many partitions or too long names for ottla.memory.budget.bytes; `ottla group` has "
+                "no such limit");
+  }
+  size_left -= size;
+}
+
+void assign(MemberDescription& member, std::string_view topic, const wire::Array<int32_t>& partitions,
+            size_t& size_left) {
+  charge_rows(size_left, partitions.size(), topic.size() + member.id.size() + member.client.size());
   for (const int32_t index : partitions) member.partitions.insert({std::string(topic), PartitionIndex(index)});
 }
 
 template <class Group, class Member>
-void read_assignment(const Group&, const Member& member, MemberDescription& info) {
-  for (const auto& topic : member.assignment.topic_partitions) assign(info, topic.topic_name.view(), topic.partitions);
+void read_assignment(const Group&, const Member& member, MemberDescription& info, size_t& size_left) {
+  for (const auto& topic : member.assignment.topic_partitions)
+    assign(info, topic.topic_name.view(), topic.partitions, size_left);
 }
 
 using StreamsDescription = wire::StreamsGroupDescribeResponse;
 
-std::vector<std::string> task_names(const wire::Array<StreamsDescription::TaskIds>& tasks) {
+std::vector<std::string> task_names(const wire::Array<StreamsDescription::TaskIds>& tasks, size_t& size_left) {
   std::vector<std::string> names;
   for (const StreamsDescription::TaskIds& some : tasks) {
+    charge_rows(size_left, some.partitions.size(), some.subtopology_id.view().size());
     for (const int32_t index : some.partitions)
       names.push_back(std::string(some.subtopology_id.view()) + "_" + std::to_string(index));
   }
@@ -59,15 +75,17 @@ std::vector<std::string> task_names(const wire::Array<StreamsDescription::TaskId
 }
 
 void read_assignment(const StreamsDescription::Group& group, const StreamsDescription::Member& member,
-                     MemberDescription& info) {
-  info.active_tasks = task_names(member.assignment.active_tasks);
-  info.standby_tasks = task_names(member.assignment.standby_tasks);
+                     MemberDescription& info, size_t& size_left) {
+  info.active_tasks = task_names(member.assignment.active_tasks, size_left);
+  info.standby_tasks = task_names(member.assignment.standby_tasks, size_left);
   if (!group.topology || !group.topology->subtopologies) return;
   for (const StreamsDescription::Subtopology& subtopology : *group.topology->subtopologies) {
     for (const StreamsDescription::TaskIds& tasks : member.assignment.active_tasks) {
       if (tasks.subtopology_id.view() != subtopology.subtopology_id.view()) continue;
-      for (const wire::String& topic : subtopology.source_topics) assign(info, topic.view(), tasks.partitions);
-      for (const auto& topic : subtopology.repartition_source_topics) assign(info, topic.name.view(), tasks.partitions);
+      for (const wire::String& topic : subtopology.source_topics)
+        assign(info, topic.view(), tasks.partitions, size_left);
+      for (const auto& topic : subtopology.repartition_source_topics)
+        assign(info, topic.name.view(), tasks.partitions, size_left);
     }
   }
 }
@@ -78,13 +96,14 @@ Future<FoundGroup> fetch_group_of_type(Admin admin, const std::string& name, con
   const auto build = [name](Request& request, wire::Arena& arena) {
     add_only(request.group_ids, arena) = std::string_view(name);
   };
-  const auto read = [name, type](const Response& response) -> FoundGroup {
+  const auto read = [name, type, admin](const Response& response) -> FoundGroup {
+    size_t size_left = admin.rows_size_max;
     const auto& group = only_result(response.groups, "group " + name);
     check_code(group.error_code, "group " + name, group.error_message);
     GroupDescription info{name, type, lower_case(group.group_state.view())};
     for (const auto& member : group.members) {
       add_member(info, member);
-      read_assignment(group, member, info.members.back());
+      read_assignment(group, member, info.members.back(), size_left);
     }
     return info;
   };
@@ -101,7 +120,8 @@ Future<FoundGroup> fetch_classic_group(Admin admin, const std::string& name) {
   return admin.send<Request, Response>(
       {.to = CoordinatorKey::of_group(name)},
       [name](Request& request, wire::Arena& arena) { add_only(request.groups, arena) = std::string_view(name); },
-      [name](const Response& response) -> FoundGroup {
+      [name, admin](const Response& response) -> FoundGroup {
+        size_t size_left = admin.rows_size_max;
         const Response::Group& group = only_result(response.groups, "group " + name);
         if (error_from_wire(group.error_code) == ErrorCode::group_id_not_found) return std::nullopt;
         check_code(group.error_code, "group " + name, group.error_message);
@@ -118,7 +138,7 @@ Future<FoundGroup> fetch_classic_group(Admin admin, const std::string& name) {
           wire::ConsumerProtocolAssignment assignment;
           if (!record.ok() || !wire::decode(record->body, record->version, arena, assignment).ok()) continue;
           for (const auto& topic : assignment.assigned_partitions) {
-            assign(info.members.back(), topic.topic.view(), topic.partitions);
+            assign(info.members.back(), topic.topic.view(), topic.partitions, size_left);
           }
         }
         return info;
@@ -313,6 +333,7 @@ Offset resolve_offset(const OffsetSpec& to, const TopicPartition& name,
 }
 
 Future<std::vector<PartitionReset>> plan_reset(Admin admin, const ResetGoal& goal, const GroupPartitions& partitions) {
+  charge_rows(admin.rows_size_max, partitions.size(), goal.group.size());
   OffsetQuery query = bounds_query(partitions);
   if (const auto* at = std::get_if<Timestamp>(&goal.to); at != nullptr && at->ms() >= 0)
     query.timestamps.push_back(*at);
@@ -401,7 +422,11 @@ Future<GroupDescription> fetch_existing_members(Admin admin, std::string group) 
 
 Future<GroupDescription> fetch_group(Admin admin, std::string group) {
   return fetch_existing_members(admin, std::move(group)).then([admin](GroupDescription found) {
-    return add_progress(admin, std::move(found));
+    return add_progress(admin, std::move(found)).then([admin](GroupDescription whole) {
+      size_t size_left = admin.rows_size_max;
+      charge_rows(size_left, whole.partitions.size() + whole.members.size(), whole.name.size());
+      return whole;
+    });
   });
 }
 

@@ -104,7 +104,8 @@ JsonValue SchemaDefinition::to_json() const {
 // --- Requests
 
 Result<std::shared_ptr<RegistryClient>, ClientError> RegistryClient::open(const ClientSettings& settings,
-                                                                          std::shared_ptr<SharedClient> cluster) {
+                                                                          std::shared_ptr<SharedClient> cluster,
+                                                                          RegistryClientLimits allowed) {
   auto options = settings.registry();
   if (!options.ok()) return Failure(ClientError{options.error().code, options.error().text});
   std::vector<HttpUrl> urls;
@@ -113,8 +114,8 @@ Result<std::shared_ptr<RegistryClient>, ClientError> RegistryClient::open(const 
     if (!parsed.ok()) return Failure(ClientError{ErrorCode::bad_setting, "schema.registry.url: " + parsed.error()});
     urls.push_back(std::move(*parsed));
   }
-  return std::shared_ptr<RegistryClient>(new RegistryClient(
-      std::make_unique<RegistryTransport>(std::move(*options), std::move(urls), std::move(cluster))));
+  return std::shared_ptr<RegistryClient>(new RegistryClient(std::make_unique<RegistryTransport>(
+      std::move(*options), std::move(urls), std::move(cluster), std::move(allowed))));
 }
 
 RegistryClient::RegistryClient(std::unique_ptr<RegistryTransport> transport) : transport_(std::move(transport)) {}
@@ -135,7 +136,7 @@ Result<HttpResponse, ClientError> RegistryClient::request(std::string_view metho
 Result<JsonValue, ClientError> RegistryClient::call(std::string_view method, const std::string& target,
                                                     std::string_view body, Instant deadline) {
   OTTLA_TRY(const HttpResponse response, request(method, target, body, deadline));
-  auto parsed = parse_json(response.body);
+  auto parsed = parse_json(response.body, {.value_count_max = transport_->allowed().json_values_max});
   if (response.status / 100 == 2) {
     if (!parsed.ok()) return unexpected_response(parsed.error());
     return std::move(*parsed);
@@ -156,12 +157,12 @@ Result<CodecPtr, ClientError> RegistryClient::resolve(std::string_view subject, 
                                                       size_t depth, Resolution& resolution, Instant deadline) {
   resolution.text_size += definition.text.size();
   if (depth > limits::kClientReferenceDepthMax || resolution.count++ > limits::kClientReferencesMax ||
-      resolution.text_size > limits::kClientSchemasSizeMax) {
-    return Failure(
-        ClientError{ErrorCode::invalid_argument, "the references of the schema form a cycle, or exceed " +
-                                                     std::to_string(limits::kClientReferenceDepthMax) + " levels, " +
-                                                     std::to_string(limits::kClientReferencesMax) + " schemas or " +
-                                                     std::to_string(limits::kClientSchemasSizeMax) + " bytes"});
+      resolution.text_size > transport_->allowed().schemas_size_max) {
+    return Failure(ClientError{ErrorCode::invalid_argument,
+                               "the references of the schema form a cycle, or exceed " +
+                                   std::to_string(limits::kClientReferenceDepthMax) + " levels, " +
+                                   std::to_string(limits::kClientReferencesMax) + " schemas or " +
+                                   std::to_string(transport_->allowed().schemas_size_max) + " bytes"});
   }
   std::vector<ResolvedReference> resolved;
   for (const SchemaDefinition::Reference& reference : definition.references) {
@@ -209,10 +210,11 @@ Result<ClientSchemaPtr, ClientError> RegistryClient::load(const CacheKey& key, s
     cached_.emplace_back(key, resolution.text_size);
     cached_size_ += resolution.text_size;
   }
-  while (cached_.size() > limits::kClientSchemasMax || cached_size_ > limits::kClientSchemasSizeMax) {
+  while (cached_.size() > limits::kClientSchemasMax || cached_size_ > transport_->allowed().schemas_size_max) {
     cache_.erase(cached_.front().first);
     cached_size_ -= cached_.front().second;
     cached_.pop_front();
+    ++evicted_count_;
   }
   return schema;
 }

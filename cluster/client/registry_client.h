@@ -8,7 +8,9 @@
 // a registry's), invalid_state (no registry is known), and closed.
 #pragma once
 
+#include <atomic>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -55,6 +57,14 @@ struct ClientSchema {
 
 using ClientSchemaPtr = std::shared_ptr<const ClientSchema>;
 
+struct RegistryClientLimits {
+  size_t response_size_max = limits::kHttpResponseSizeMax;
+  size_t json_values_max = limits::kJsonValuesMax;          // in a response
+  size_t schemas_size_max = limits::kClientSchemasSizeMax;  // of one with its references, and of the cache
+  // A thread calls it while it waits for the registry. If it returns true, that thread's call fails with `closed`.
+  std::function<bool()> is_cancelled = nullptr;
+};
+
 class RegistryClient {
  public:
   static constexpr int32_t kLatest = -1;
@@ -62,7 +72,8 @@ class RegistryClient {
   // Connects to nothing yet. If the settings have no URL, `cluster` is asked for one; it may be null. Only that URL
   // gets the credentials of the Kafka connection.
   static Result<std::shared_ptr<RegistryClient>, ClientError> open(const ClientSettings& settings,
-                                                                   std::shared_ptr<SharedClient> cluster);
+                                                                   std::shared_ptr<SharedClient> cluster,
+                                                                   RegistryClientLimits allowed = {});
   ~RegistryClient();
   RegistryClient(const RegistryClient&) = delete;
   RegistryClient& operator=(const RegistryClient&) = delete;
@@ -76,6 +87,9 @@ class RegistryClient {
   // Ends the calls that wait, and releases the connections and the cluster. Only the cache answers afterwards.
   void close();
   [[nodiscard]] bool is_closed() const;
+  [[nodiscard]] size_t cached_size() const { return cached_size_; }
+  // Whoever keeps schemas drops them when this changes, or the limit of the cache would bound nothing.
+  [[nodiscard]] uint64_t evicted_count() const { return evicted_count_; }
 
   // Any request. A response is no error, whatever its status.
   Result<HttpResponse, ClientError> request(std::string_view method, const std::string& target, std::string_view body,
@@ -121,7 +135,8 @@ class RegistryClient {
   std::mutex mutex_;  // guards the cache
   std::map<CacheKey, ClientSchemaPtr> cache_;
   std::deque<std::pair<CacheKey, size_t>> cached_;  // oldest first, with the size of the texts
-  size_t cached_size_ = 0;
+  std::atomic<size_t> cached_size_ = 0;
+  std::atomic<uint64_t> evicted_count_ = 0;
 };
 
 // "/subjects/orders-value"

@@ -37,8 +37,11 @@ std::string registry_authorization(const ClientRegistryOptions& options, const H
 }
 
 RegistryTransport::RegistryTransport(ClientRegistryOptions options, std::vector<HttpUrl> urls,
-                                     std::shared_ptr<SharedClient> cluster)
-    : options_(std::move(options)), urls_(std::move(urls)), cluster_(std::move(cluster)) {}
+                                     std::shared_ptr<SharedClient> cluster, RegistryClientLimits allowed)
+    : options_(std::move(options)),
+      urls_(std::move(urls)),
+      allowed_(std::move(allowed)),
+      cluster_(std::move(cluster)) {}
 
 bool RegistryTransport::is_retriable_status(int32_t status) {
   return status == 408 || status == 429 || status == 500 || (status >= 502 && status <= 504);
@@ -54,7 +57,7 @@ void RegistryTransport::close() {
 }
 
 Result<void, ClientError> RegistryTransport::check_may_send(Instant deadline) const {
-  if (is_closed_) return registry_was_closed();
+  if (must_give_up()) return registry_was_closed();
   if (monotonic_now() < deadline) return {};
   return Failure(ClientError{ErrorCode::timed_out, "the schema registry must be asked, and no time is left for that"});
 }
@@ -62,9 +65,9 @@ Result<void, ClientError> RegistryTransport::check_may_send(Instant deadline) co
 bool RegistryTransport::pause_before_retry(Duration& pause, Instant deadline) {
   if (monotonic_now() + pause >= deadline) return false;
   std::unique_lock lock(mutex_);
-  closing_.wait_for(lock, std::chrono::nanoseconds(pause.ns()), [&] { return is_closed(); });
+  closing_.wait_for(lock, std::chrono::nanoseconds(pause.ns()), [&] { return must_give_up(); });
   pause = std::min(pause * 2, kRegistryPauseMax);
-  return !is_closed_ && monotonic_now() < deadline;
+  return !must_give_up() && monotonic_now() < deadline;
 }
 
 RegistryTransport::BrokerAnswer RegistryTransport::ask_broker(SharedClient& cluster, bool wants_url,
@@ -91,14 +94,14 @@ Result<RegistryTransport::BrokerAnswer, ClientError> RegistryTransport::ask_clus
     const std::lock_guard lock(mutex_);
     cluster = cluster_;
   }
-  if (is_closed_) return registry_was_closed();
+  if (must_give_up()) return registry_was_closed();
   if (cluster == nullptr) return BrokerAnswer();
   OTTLA_TRY_DONE(check_may_send(deadline));
   // A connection that fails says more than a request that times out.
   while (true) {
     auto connected = cluster->connect(next_close_check(deadline));
     if (connected.ok()) break;
-    if (is_closed_) return registry_was_closed();
+    if (must_give_up()) return registry_was_closed();
     if (connected.error().code != ErrorCode::transport) return Failure(std::move(connected).error());
     if (monotonic_now() >= deadline) return Failure(ClientError{ErrorCode::timed_out, connected.error().text});
   }
@@ -110,7 +113,7 @@ Result<RegistryTransport::BrokerAnswer, ClientError> RegistryTransport::ask_clus
       return BrokerAnswer();
     }
     if (is_retriable(answer.error) && pause_before_retry(pause, deadline)) continue;
-    if (is_closed_) return registry_was_closed();
+    if (must_give_up()) return registry_was_closed();
     return Failure(ClientError{
         is_retriable(answer.error) ? ErrorCode::timed_out : answer.error,
         "cannot ask the cluster for its schema registry: " + std::string(error_info(answer.error).description)});
@@ -125,7 +128,7 @@ Result<bool, ClientError> RegistryTransport::may_have_schemas(Instant deadline) 
 
 Result<RegistryTransport::Server, ClientError> RegistryTransport::make_server(const HttpUrl& url,
                                                                               bool is_clusters) const {
-  HttpClient::Options http{.url = url};
+  HttpClient::Options http{.url = url, .response_size_max = allowed_.response_size_max};
   if (url.is_tls) {
     // Another registry is trusted like the brokers. But it gets no certificate, and its name is always checked.
     ClientNetwork::Encryption encryption;
@@ -161,7 +164,7 @@ Result<RegistryTransport::Servers, ClientError> RegistryTransport::find_servers(
     servers->push_back(std::move(server));
   }
   const std::lock_guard lock(mutex_);
-  if (is_closed_) return registry_was_closed();
+  if (must_give_up()) return registry_was_closed();
   if (!servers->empty()) servers_ = servers;
   return Servers(servers);
 }
@@ -202,7 +205,7 @@ Result<HttpResponse, ClientError> RegistryTransport::send(HttpRequest request, I
       // A server that is silent leaves time for the others.
       const Duration share = (deadline - monotonic_now()) / static_cast<int64_t>(servers->size() - tried);
       auto response = server.http->send(request, std::min(share, kRegistryAttemptMax), is_repeatable,
-                                        [this] { return is_closed(); });
+                                        [this] { return must_give_up(); });
       if (response.ok()) {
         const int32_t status = response->status;
         if (!is_retriable_status(status) || (!is_repeatable && status != 429 && status != 503)) {
@@ -228,7 +231,7 @@ Result<HttpResponse, ClientError> RegistryTransport::send(HttpRequest request, I
     const std::lock_guard lock(mutex_);
     if (urls_.empty()) servers_ = nullptr;
   } while (pause_before_retry(pause, deadline));
-  if (is_closed_) return registry_was_closed();
+  if (must_give_up()) return registry_was_closed();
   if (refusal) return std::move(*refusal);
   return Failure(ClientError{ErrorCode::timed_out, "cannot reach the schema registry: " + failure});
 }

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/client/shared_client.h"
+#include "cluster/client/registry_client.h"
 #include "cluster/http/client.h"
 #include "core/client/client_settings.h"
 
@@ -22,7 +22,10 @@ std::string registry_authorization(const ClientRegistryOptions& options, const H
 class RegistryTransport {
  public:
   // `urls` are those of the options, parsed. Without any, `cluster` is asked; it may be null.
-  RegistryTransport(ClientRegistryOptions options, std::vector<HttpUrl> urls, std::shared_ptr<SharedClient> cluster);
+  RegistryTransport(ClientRegistryOptions options, std::vector<HttpUrl> urls, std::shared_ptr<SharedClient> cluster,
+                    RegistryClientLimits allowed = {});
+
+  [[nodiscard]] const RegistryClientLimits& allowed() const { return allowed_; }
 
   // As in RegistryClient.
   Result<std::string, ClientError> url(Instant deadline);
@@ -47,6 +50,7 @@ class RegistryTransport {
     bool has_schemas = false;
   };
 
+  [[nodiscard]] bool must_give_up() const { return is_closed_ || (allowed_.is_cancelled && allowed_.is_cancelled()); }
   // Fails if nothing may be sent any more.
   [[nodiscard]] Result<void, ClientError> check_may_send(Instant deadline) const;
   // Returns false, at once, if no time would be left after the pause.
@@ -59,6 +63,7 @@ class RegistryTransport {
 
   const ClientRegistryOptions options_;
   const std::vector<HttpUrl> urls_;
+  const RegistryClientLimits allowed_;
   std::atomic<size_t> preferred_ = 0;  // the server that answered last
   std::atomic<bool> is_closed_ = false;
   std::condition_variable closing_;

@@ -25,11 +25,11 @@ Failure<ClientError> invalid_record(std::string why) {
 }  // namespace
 
 Result<void, ClientError> serialize(const ClientSchema& schema, std::string_view message, std::string_view json,
-                                    BytesBuffer& out) {
+                                    BytesBuffer& out, const JsonOptions& options) {
   if (schema.id < 0) {
     return Failure(ClientError{ErrorCode::invalid_argument, "the schema has no id; register it, or look it up"});
   }
-  const auto value = parse_json(json);
+  const auto value = parse_json(json, options);
   if (!value.ok()) return invalid_record("is not JSON: " + value.error());
   const size_t start = out.size();
   out.append(uint8_t{0});
@@ -109,7 +109,9 @@ Result<void, ClientError> Deserializer::load_writer(const WriterKey& key, Instan
     } else {
       return Failure(std::move(found).error());
     }
-    if (writers_.size() >= limits::kClientSchemasMax) writers_.clear();
+    const uint64_t evicted_count = registry_->evicted_count();
+    if (std::exchange(evicted_count_, evicted_count) != evicted_count || writers_.size() >= limits::kClientSchemasMax)
+      writers_.clear();
     known = writers_.insert_or_assign(key, std::move(writer)).first;
   }
   last_key_ = key;
@@ -177,7 +179,7 @@ Result<const std::shared_ptr<const std::string>*, ClientError> Deserializer::to_
   OTTLA_TRY(const BytesView payload, select_writer(bytes, header, deadline));
   if (last_->schema->definition.type == SchemaType::json) {
     std::string_view text = payload.text();
-    if (const auto parsed = parse_json(text); !parsed.ok()) return bad_record("it is not JSON: " + parsed.error());
+    if (const auto parsed = check_json(text); !parsed.ok()) return bad_record("it is not JSON: " + parsed.error());
     // The parser skips a byte order mark, and stops at a zero.
     if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
     if (text.find('\0') != text.npos) return bad_record("it is not JSON: it has a zero byte");

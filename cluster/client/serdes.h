@@ -16,7 +16,7 @@ namespace ottla {
 
 // Appends the schema's id and the value. A value that does not fit is an invalid_record; `out` is unchanged then.
 Result<void, ClientError> serialize(const ClientSchema& schema, std::string_view message, std::string_view json,
-                                    BytesBuffer& out);
+                                    BytesBuffer& out, const JsonOptions& options = {});
 
 // A type as JSON, in the form that ottla_schema_describe() explains.
 std::string describe_type(const DataType& type);
@@ -78,6 +78,7 @@ class Deserializer {
   const std::shared_ptr<RegistryClient> registry_;
   const Options options_;
   std::map<WriterKey, Writer> writers_;
+  uint64_t evicted_count_ = 0;  // the registry's, at the last lookup
   WriterKey last_key_;
   Writer* last_ = nullptr;
   std::string_view last_message_;

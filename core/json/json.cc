@@ -59,7 +59,7 @@ void merge_repeated_members(std::vector<JsonValue::Member>& members, std::vector
 // The library's SAX interface.
 class JsonBuilder {
  public:
-  explicit JsonBuilder(const JsonOptions& options) : options_(options) {}
+  JsonBuilder(const JsonOptions& options, bool keeps_values) : options_(options), keeps_values_(keeps_values) {}
 
   bool null() { return put({}); }
   bool boolean(bool value) { return put(JsonValue::of_boolean(value)); }
@@ -75,7 +75,7 @@ class JsonBuilder {
   static bool binary(const nlohmann::json::binary_t&) { return false; }
   bool start_object(size_t) { return open(JsonValue::object()); }
   bool key(const std::string& name) {
-    open_.back().add(name, {});
+    if (keeps_values_) open_.back().add(name, {});
     return true;
   }
   bool end_object() {
@@ -96,6 +96,7 @@ class JsonBuilder {
 
  private:
   bool put(JsonValue value) {
+    if (!keeps_values_) return true;
     if (++count_ > options_.value_count_max) {
       error = "has too many values; expects at most " + std::to_string(options_.value_count_max);
       return false;
@@ -122,6 +123,7 @@ class JsonBuilder {
   }
 
   const JsonOptions& options_;
+  const bool keeps_values_;
   std::vector<JsonValue> open_;
   std::vector<size_t> order_;
   size_t count_ = 0;
@@ -184,12 +186,14 @@ std::string JsonValue::dump() const {
   return out;
 }
 
-Result<JsonValue, std::string> parse_json(std::string_view text, const JsonOptions& options) {
+namespace {
+
+Result<JsonValue, std::string> read_json(std::string_view text, const JsonOptions& options, bool keeps_values) {
   // The library would take it for the end of the text.
   if (const size_t zero = text.find('\0'); zero != std::string_view::npos) {
     return Failure("has a zero byte at " + std::to_string(zero) + "; expects text");
   }
-  JsonBuilder builder(options);
+  JsonBuilder builder(options, keeps_values);
   auto input = nlohmann::detail::input_adapter(text.data(), text.data() + text.size());
   // json::sax_parse() would compile the readers of four binary formats, too.
   // NOLINTNEXTLINE(performance-move-const-arg): the parameter is an rvalue reference
@@ -197,6 +201,17 @@ Result<JsonValue, std::string> parse_json(std::string_view text, const JsonOptio
                                                                    options.allows_comments);
   if (!parser.sax_parse(&builder)) return Failure(std::move(builder.error));
   return std::move(builder.result);
+}
+
+}  // namespace
+
+Result<JsonValue, std::string> parse_json(std::string_view text, const JsonOptions& options) {
+  return read_json(text, options, true);
+}
+
+Result<void, std::string> check_json(std::string_view text) {
+  OTTLA_TRY_DONE(read_json(text, {}, false));
+  return {};
 }
 
 }  // namespace ottla

@@ -84,5 +84,7 @@ struct JsonOptions {
 // The error says what is wrong and where. Of members with the same name, the last one's value takes the first one's
 // place. A number must be within the range of a double.
 Result<JsonValue, std::string> parse_json(std::string_view text, const JsonOptions& options = {});
+// The same without a tree, so the number of values has no limit.
+Result<void, std::string> check_json(std::string_view text);
 
 }  // namespace ottla

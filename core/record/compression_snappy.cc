@@ -56,7 +56,7 @@ class SnappyDecompressor final : public Decompressor {
         return Failure(CompressionError::malformed);
       }
       if (size / kCopyLengthMax > block.size() / kCopySize) return Failure(CompressionError::malformed);
-      if (size > limits::kBatchUncompressedSizeMax) return Failure(CompressionError::too_large);
+      if (size > block_size_max_) return Failure(CompressionError::too_large);
 
       // Most blocks fit into the caller's buffer. The others are decoded here first, and copied out piece by piece.
       const bool direct = size <= out.size();
@@ -72,6 +72,10 @@ class SnappyDecompressor final : public Decompressor {
     std::copy_n(pending_.begin(), part, out.begin());
     pending_ = pending_.from(part);
     return part;
+  }
+
+  void limit_blocks(size_t size_max) override {
+    block_size_max_ = std::min(size_max, limits::kBatchUncompressedSizeMax);
   }
 
  private:
@@ -98,6 +102,7 @@ class SnappyDecompressor final : public Decompressor {
   BytesView rest_;
   BytesView pending_;  // decoded bytes in block_ that were not read yet
   BytesBuffer block_;
+  size_t block_size_max_ = limits::kBatchUncompressedSizeMax;
   bool framed_ = false;
   bool started_ = false;
 };
