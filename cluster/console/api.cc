@@ -1,6 +1,7 @@
 #include "cluster/console/api.h"
 
 #include <algorithm>
+#include <cstring>
 
 #include "cluster/admin/operations.h"
 
@@ -61,9 +62,10 @@ ApiOperation find_operation(std::string_view name) {
 }
 
 std::string run_operation(const ApiOperation& operation, Session& session, const JsonValue& arguments, bool changes,
-                          const std::atomic<bool>& is_closed) {
+                          const std::atomic<bool>& is_cancelled) {
   const admin::Arguments given(arguments, operation.arguments);
-  Call call(session, operation.changes ? kChangeTimeout : kReadTimeout, is_closed);
+  const RegistryCancellation cancellation(is_cancelled);
+  Call call(session, operation.changes ? kChangeTimeout : kReadTimeout, is_cancelled);
   if (operation.handler != nullptr) return operation.handler(call, given);
   const auto found = std::ranges::find(admin::all_operations(), operation.name, &admin::Operation::name);
   const auto start = [&](admin::Admin admin) { return found->start(admin, given); };
@@ -90,7 +92,10 @@ Rows::Rows(const admin::Arguments& given, size_t total)
       end(std::min(total, first + given.count("count", 50, 1, limits::kConsoleRowsMax))) {}
 
 bool passes_filter(std::string_view name, const std::string& filter) {
-  return filter.empty() || admin::lower_case(name).find(admin::lower_case(filter)) != std::string::npos;
+  if (filter.size() > name.size()) return false;
+  // Unlike find(), this takes linear time.
+  return ::memmem(admin::lower_case(name).data(), name.size(), admin::lower_case(filter).data(), filter.size()) !=
+         nullptr;
 }
 
 }  // namespace ottla::console

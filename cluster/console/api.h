@@ -25,7 +25,7 @@ struct ApiOperation {
 ApiOperation find_operation(std::string_view name);
 // Blocks. It throws an admin::Error.
 std::string run_operation(const ApiOperation& operation, Session& session, const JsonValue& arguments, bool changes,
-                          const std::atomic<bool>& is_closed);
+                          const std::atomic<bool>& is_cancelled);
 
 HttpResponse error_response(int32_t status, ErrorCode code, std::string_view text);
 HttpResponse error_response(const admin::Error& error);

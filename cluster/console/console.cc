@@ -41,6 +41,12 @@ std::string subject_of(const JsonValue& arguments) {
   return named.dump().substr(0, kSizeMax);
 }
 
+JsonValue parse_arguments(const std::string& body, size_t value_count_max) {
+  auto arguments = parse_json(body, {.value_count_max = value_count_max});
+  if (!arguments.ok()) throw admin::Error(ErrorCode::invalid_request, "the body is not JSON: " + arguments.error());
+  return std::move(*arguments);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Console>, NetError> Console::open(Loop& loop, JobThreads& threads, LogSink& sink,
@@ -60,14 +66,22 @@ Result<std::unique_ptr<Console>, NetError> Console::open(Loop& loop, JobThreads&
   HttpServer::Options server{
       .routes = {{.path = std::string(kApiPath),
                   .handle = std::bind_front(&Console::serve_api, made.get()),
-                  .error = refusal},
+                  .error = refusal,
+                  .cancel =
+                      [self = made.get()](HttpCallId id) {
+                        if (const auto found = self->requests_.find(id); found != self->requests_.end())
+                          found->second->is_cancelled = true;
+                      }},
                  {.path = "",
                   .handle = [self = made.get()](HttpCallId id, const HttpRequest& request,
                                                 const ClientAddress&) { self->serve_file(id, request); },
                   .error = plain_error,
                   .shows_authentication = [](int32_t) { return false; }}},
       .host_names = given.host_names,
-      .connections_max = given.connections_max};
+      .connections_max = given.connections_max,
+      .memory_size_max = given.port_memory_size,
+      .on_memory_limit = [self = made.get()](std::string_view client) { self->report_(Limit::http_memory, client); },
+      .failed_login_delay = given.failed_login_delay};
   made->port_ = std::make_unique<HttpPort>(loop, threads, sink, std::move(server), std::move(*socket),
                                            ListenerSecurity{.tls = given.tls});
   return made;
@@ -78,8 +92,7 @@ Console::Console(Loop& loop, LogSink& sink, Options options)
       sink_(sink),
       options_(std::move(options)),
       logins_(options_),
-      workers_(limits::kConsoleThreadsMax,
-               options_.mechanisms.empty() ? limits::kConsoleThreadsMax : limits::kConsoleSessionRequestsMax) {
+      workers_(options_.budget.threads_max, options_.budget.threads_max / (options_.mechanisms.empty() ? 1 : 2)) {
   loop_.add_handler(*this);
 }
 
@@ -91,7 +104,7 @@ Console::~Console() {
 void Console::close() {
   is_closed_ = true;
   if (port_ != nullptr) port_->host.stop_listening();
-  logins_.interrupt();
+  for (const auto& [id, request] : requests_) request->is_cancelled = true;
 }
 
 // The token is in the fragment, which a browser sends to no server and no proxy.
@@ -103,10 +116,12 @@ std::string Console::url(const std::string& page) const {
 Console::Counts Console::counts() const {
   Counts counts = counts_;
   counts.sessions = logins_.count();
+  counts.port_memory_size = port_->server.counts().memory_size;
   return counts;
 }
 
 void Console::respond(HttpCallId id, HttpResponse response) {
+  requests_.erase(id);
   response.headers.push_back({"Content-Security-Policy", content_policy(options_.link == Options::Link::framed)});
   response.headers.push_back({"Referrer-Policy", "no-referrer"});
   response.headers.push_back({"Cache-Control", "no-store"});
@@ -118,7 +133,7 @@ void Console::serve_file(HttpCallId id, const HttpRequest& request) {
   respond(id, file_response(request.target, options_.files));
 }
 
-void Console::serve_api(HttpCallId id, const HttpRequest& http, const ClientAddress& address) {
+void Console::serve_api(HttpCallId id, HttpRequest http, const ClientAddress& address) {
   ++counts_.requests;
   const auto target = HttpTarget::parse(http.target);
   const bool is_get = http.method == "GET";
@@ -127,7 +142,8 @@ void Console::serve_api(HttpCallId id, const HttpRequest& http, const ClientAddr
   const bool is_fault = target && target->path.size() == 4 && target->path[2] == "fault";
   if (!target || (target->path.size() != 3 && !is_fault) || !target->query.empty())
     return respond(id, refusal(404, "expects /api/v1/OPERATION, with the arguments in the body"));
-  Request request{.id = id, .address = address.text, .operation = target->path[2]};
+  const RequestPtr shared(new Request{.id = id, .address = address.text, .operation = target->path[2]});
+  Request& request = *shared;
   if (const auto header = http.header("authorization"); header && header->starts_with(kBearer))
     request.token = header->substr(kBearer.size());
   request.session = logins_.find(request.token, monotonic_now());
@@ -137,75 +153,92 @@ void Console::serve_api(HttpCallId id, const HttpRequest& http, const ClientAddr
   // Whoever has not logged in gets little of the loop's time.
   if (is_login && http.body.size() > limits::kHttpHeadSizeMax)
     return respond(id, refusal(413, "the login is too large"));
-  auto arguments =
-      parse_json(http.body.empty() || is_get ? "{}" : http.body, {.value_count_max = limits::kRegistryBodyValuesMax});
-  if (!arguments.ok()) return respond(id, refusal(400, "the body is not JSON: " + arguments.error()));
-  request.arguments = std::move(*arguments);
+  request.body = http.body.empty() || is_get ? "{}" : std::move(http.body);
+  request.owner = is_login ? "login" : options_.mechanisms.empty() ? address.text : "User:" + request.session->user();
+  if (!is_login) port_->server.name_user(id, request.owner);
   try {
-    is_fault ? dispatch_fault(std::move(request), target->path[3], is_get) : dispatch(std::move(request), is_get);
+    is_fault ? dispatch_fault(shared, target->path[3], is_get) : dispatch(shared, is_get);
   } catch (const admin::Error& error) {
     respond(id, error_response(error));
   }
 }
 
 // Throws an admin::Error only before it has responded or started anything.
-void Console::dispatch(Request request, bool is_get) {
-  const std::string name = request.operation;
+void Console::dispatch(const RequestPtr& request, bool is_get) {
+  const std::string& name = request->operation;
   const ApiOperation operation = find_operation(name);
-  const JsonValue* dry_run = request.arguments.find("dryRun");
-  const bool changes = operation.changes && !(operation.has_dry_run() && dry_run != nullptr && dry_run->is_true());
   if (is_get && (operation.changes || name == "login" || name == "logout"))
-    return respond(request.id, refusal(405, name + " needs POST"));
+    return respond(request->id, refusal(405, name + " needs POST"));
   if (name == "login") return log_in(request);
-  if (name == "session") return respond(request.id, describe_session(request));
+  if (name == "session") return respond(request->id, describe_session(*request));
   if (name == "logout") {
-    workers_.release(logins_.remove(request.token));
-    return respond(request.id, json_response("{}"));
+    request->session = nullptr;
+    workers_.release(logins_.remove(request->token));
+    return respond(request->id, json_response("{}"));
   }
-  start(std::move(request), changes, [this, operation, changes](const Request& given) {
+  start(request, operation, [this, operation](const Request& given, const JsonValue& arguments) {
     if (operation.name != "simulate")
-      return run_operation(operation, *given.session, given.arguments, changes, is_closed_);
+      return run_operation(operation, *given.session, arguments, given.changes, given.is_cancelled);
     if (options_.simulate == nullptr)
       throw admin::Error(ErrorCode::invalid_state,
                          "this console cannot simulate; ottla.Simulation().console() in Python can");
-    return options_.simulate(given.arguments, [this] { return is_closed_.load(); });
+    return options_.simulate(arguments, [&given] { return given.is_cancelled.load(); });
   });
 }
 
 // The request log shows what every user has sent. So an operation that changes nothing needs the permission, too.
-void Console::dispatch_fault(Request request, const std::string& name, bool is_get) {
+void Console::dispatch_fault(const RequestPtr& request, const std::string& name, bool is_get) {
   if (faults_ == nullptr) {
-    return respond(request.id, error_response(403, ErrorCode::policy_violation,
-                                              "faults are only for `ottla node --dev` and embedded clusters"));
+    return respond(request->id, error_response(403, ErrorCode::policy_violation,
+                                               "faults are only for `ottla node --dev` and embedded clusters"));
   }
   const bool changes = faults_->changes(name);
-  request.operation += "/" + name;
-  if (is_get && changes) return respond(request.id, refusal(405, request.operation + " needs POST"));
-  start(std::move(request), changes, [this, name](const Request& given) {
-    if (!options_.mechanisms.empty()) given.session->check_fault_permission(is_closed_);
+  request->operation += "/" + name;
+  if (is_get && changes) return respond(request->id, refusal(405, request->operation + " needs POST"));
+  start(request, {"fault", "", nullptr, changes}, [this, name](const Request& given, const JsonValue& arguments) {
+    if (!options_.mechanisms.empty()) given.session->check_fault_permission(given.is_cancelled);
     if (!given.session->may_inject_faults())
       throw admin::Error(ErrorCode::cluster_authorization_failed, "faults need the ACL alter for the cluster");
-    return faults_->run(name, given.arguments, kFaultTimeout);
+    return faults_->run(name, arguments, kFaultTimeout);
   });
 }
 
-void Console::start(Request request, bool changes, std::function<std::string(const Request&)> work) {
-  if (changes && options_.is_read_only)
-    return respond(request.id, error_response(403, ErrorCode::policy_violation, "this console is read-only"));
-  const auto shared = std::make_shared<Request>(std::move(request));
-  run(shared->session.get(), std::bind_front(std::move(work), std::cref(*shared)),
-      [this, shared, changes](HttpResponse response) {
-        finish(*shared, changes, std::move(response));
-        workers_.release(std::move(shared->session));
-      });
+void Console::start(const RequestPtr& request, const ApiOperation& operation,
+                    std::function<std::string(const Request&, const JsonValue&)> work) {
+  const auto count =
+      std::ranges::count_if(requests_, [&](const auto& each) { return each.second->owner == request->owner; });
+  if (static_cast<size_t>(count) >= limits::kConsoleUserRequestsMax) {
+    report_(Limit::job_work, request->owner);
+    throw admin::Error(ErrorCode::out_of_resources,
+                       "this user has " + std::to_string(count) + " requests in progress; try again");
+  }
+  const auto parse_and_work = [this, &given = *request, operation, work = std::move(work)] {
+    const JsonValue arguments = parse_arguments(std::exchange(given.body, {}), limits::kRegistryBodyValuesMax);
+    const JsonValue* dry_run = arguments.find("dryRun");
+    given.changes = operation.changes && !(operation.has_dry_run() && dry_run != nullptr && dry_run->is_true());
+    if (given.changes && options_.is_read_only) return std::string();  // finish() refuses it
+    if (given.changes) given.subject = subject_of(arguments);
+    std::string result = work(given, arguments);
+    if (!given.changes && result.size() > options_.budget.result_size_max)
+      throw LimitError("the results", options_.budget.result_size_max);
+    return result;
+  };
+  run(request, parse_and_work, [this, request](HttpResponse response) {
+    finish(*request, std::move(response));
+    workers_.release(std::move(request->session));
+  });
 }
 
-void Console::run(const void* owner, std::function<std::string()> work, std::function<void(HttpResponse)> done) {
-  workers_.post(owner, [this, work = std::move(work), done = std::move(done)]() mutable {
+void Console::run(const RequestPtr& request, std::function<std::string()> work,
+                  std::function<void(HttpResponse)> done) {
+  workers_.post(request->owner, [this, request, work = std::move(work), done = std::move(done)]() mutable {
     HttpResponse response;
     try {
-      if (is_closed_) throw admin::Error(ErrorCode::closed, "the console is closing");
+      if (request->is_cancelled) throw admin::Error(ErrorCode::closed, "the request was cancelled");
       response = json_response(work());
+    } catch (const LimitError& error) {
+      request->limit = error.limit;
+      response = error_response(error);
     } catch (const admin::Error& error) {
       response = error_response(error);
     } catch (const std::exception& error) {  // a page must not end the node
@@ -219,22 +252,21 @@ void Console::run(const void* owner, std::function<std::string()> work, std::fun
     }
     loop_.wake();
   });
+  requests_.emplace(request->id, request);
 }
 
-void Console::finish(const Request& request, bool changes, HttpResponse response) {
-  if (changes) {
+void Console::finish(const Request& request, HttpResponse response) {
+  if (request.changes && options_.is_read_only)
+    return respond(request.id, error_response(403, ErrorCode::policy_violation, "this console is read-only"));
+  if (request.limit) report_(*request.limit, request.owner);
+  if (request.changes) {
     counts_.changes += response.status == 200 ? 1 : 0;
     sink_.info("a change was requested in the console", {{"user", request.session->user()},
                                                          {"address", request.address},
                                                          {"operation", request.operation},
-                                                         {"about", subject_of(request.arguments)},
+                                                         {"about", request.subject},
                                                          {"status", response.status}});
   }
-  // The server does this for GET, because it cannot know that a POST has changed nothing.
-  if (!changes && response.body.size() > limits::kHttpUnsentSizeMax &&
-      port_->server.counts().buffered_size > limits::kHttpBufferedSizeMax)
-    response =
-        error_response(503, ErrorCode::out_of_resources, "the console holds too many large responses; try again");
   if (response.status == 401 && !options_.mechanisms.empty()) {
     workers_.release(logins_.remove(request.token));
     response = login_needed("the cluster no longer accepts the credentials of this session");
@@ -252,6 +284,7 @@ void Console::turn(Instant now) {
     has_results_ = false;
   }
   for (const auto& result : results) result();
+  for (auto& unused : logins_.limit_clients()) workers_.release(std::move(unused));
   if (now < next_sweep_) return;
   for (auto& unused : logins_.sweep(now)) workers_.release(std::move(unused));
   next_sweep_ = logins_.is_idle() ? Instant::never() : now + kSweepInterval;
@@ -277,34 +310,42 @@ HttpResponse Console::login_needed(std::string_view why) const {
   return response;
 }
 
-void Console::log_in(const Request& request) {
-  const admin::Arguments given(request.arguments, "link, user, password, token");
+void Console::log_in(const RequestPtr& request) {
+  constexpr size_t kLoginValuesMax = 16;
+  const JsonValue arguments = parse_arguments(request->body, kLoginValuesMax);
+  const admin::Arguments given(arguments, "link, user, password, token");
   const Credentials credentials{given.text("user", ""), given.text("password", ""), given.text("token", "")};
   const std::string link = given.text("link", "");
-  const auto fail = [this, id = request.id, address = request.address](const std::string& user, HttpResponse response) {
+  const auto fail = [this, id = request->id, address = request->address](const std::string& user,
+                                                                         HttpResponse response) {
     ++counts_.failed_logins;
     sink_.info("a login to the console has failed", {{"user", user}, {"address", address}});
+    port_->server.fail_login(id);
     respond(id, std::move(response));
   };
-  const auto admit = [this, id = request.id, address = request.address](SessionPtr session) {
+  const auto admit = [this, id = request->id, address = request->address](SessionPtr session) {
     logins_.forgive(address);
     std::string token;
     workers_.release(logins_.add(std::move(session), monotonic_now(), token));
     if (options_.link == Options::Link::one_time) options_.on_new_link(url());
     respond(id, json_response(R"({"session":")" + token + "\"}"));
   };
-  if (!logins_.count_attempt(request.address, monotonic_now()))
-    return respond(request.id, refusal(429, "too many logins from this address have failed; try again in a minute"));
+  if (!logins_.count_attempt(request->address, monotonic_now())) {
+    port_->server.fail_login(request->id);
+    return respond(request->id, refusal(429, "too many logins from this address have failed; try again in a minute"));
+  }
   if (!logins_.accepts_link(link)) return fail("", login_needed("the token of the link is wrong, or was used already"));
   if (options_.mechanisms.empty()) return admit(logins_.common_session());
 
-  const auto session = std::make_shared<Session>(client_settings_for(options_, credentials), credentials.name());
-  const auto work = [this, session, credentials, faults = faults_] {
-    session->authenticate(is_closed_, faults != nullptr && faults->is_admin(credentials.user, credentials.password));
-    if (faults != nullptr) session->check_fault_permission(is_closed_);
+  const auto session =
+      std::make_shared<Session>(client_settings_for(options_, credentials), credentials.name(), options_.budget);
+  const auto work = [request, session, credentials, faults = faults_] {
+    session->authenticate(request->is_cancelled,
+                          faults != nullptr && faults->is_admin(credentials.user, credentials.password));
+    if (faults != nullptr) session->check_fault_permission(request->is_cancelled);
     return std::string();
   };
-  run(&logins_, work, [this, session, fail, admit](HttpResponse response) {
+  run(request, work, [this, session, fail, admit](HttpResponse response) {
     if (response.status == 200) return admit(session);
     fail(session->user(),
          response.status == 401 ? login_needed("the user or the password is wrong") : std::move(response));

@@ -2,9 +2,11 @@
 //
 // The console is a Kafka client. Each user has a client of their own (session.h), so the brokers authorize every request.
 // The loop only reads requests and writes responses. Operations run on threads that exist while a page is open.
+// Users take turns there. An operation has a budget (budget.h), and is cancelled when its connection closes.
 #pragma once
 
 #include <atomic>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -31,11 +33,14 @@ class Console final : private EventHandler {
   [[nodiscard]] std::string url(const std::string& page = "/") const;
   // From now on the API has faults, and the pages have buttons for some. `faults` outlives the console.
   void offer(Faults& faults) { faults_ = &faults; }
+  // `report` is called on the loop when a user has reached a limit.
+  void on_limit(std::function<void(Limit, std::string_view user)> report) { report_ = std::move(report); }
   // Accepts no more connections, and makes its operations give up. It does not block.
   void close();
 
   struct Counts {
     size_t sessions = 0;
+    size_t port_memory_size = 0;
     uint64_t requests = 0;  // to the API
     uint64_t changes = 0;   // that have succeeded
     uint64_t failed_logins = 0;
@@ -47,24 +52,32 @@ class Console final : private EventHandler {
     HttpCallId id;
     std::string address;  // of the browser
     std::string operation{};
-    JsonValue arguments{};
+    std::string body{};  // a tree of JSON is far larger, so only an operation that runs has one
     std::string token{};
     SessionPtr session{};
+    std::string owner{};  // whose turn it takes
+    std::atomic<bool> is_cancelled = false;
+    // Its thread sets these:
+    bool changes = false;
+    std::string subject{};  // of the change
+    std::optional<Limit> limit{};
   };
+  using RequestPtr = std::shared_ptr<Request>;
 
   Console(Loop& loop, LogSink& sink, Options options);
   void serve_file(HttpCallId id, const HttpRequest& request);
-  void serve_api(HttpCallId id, const HttpRequest& http, const ClientAddress& address);
-  void dispatch(Request request, bool is_get);
-  void dispatch_fault(Request request, const std::string& name, bool is_get);
+  void serve_api(HttpCallId id, HttpRequest http, const ClientAddress& address);
+  void dispatch(const RequestPtr& request, bool is_get);
+  void dispatch_fault(const RequestPtr& request, const std::string& name, bool is_get);
   // Runs `work` for a request on another thread, unless it is a change and the console is read-only.
-  void start(Request request, bool changes, std::function<std::string(const Request&)> work);
-  void log_in(const Request& request);
+  void start(const RequestPtr& request, const ApiOperation& operation,
+             std::function<std::string(const Request&, const JsonValue& arguments)> work);
+  void log_in(const RequestPtr& request);
   [[nodiscard]] HttpResponse describe_session(const Request& request) const;
   [[nodiscard]] HttpResponse login_needed(std::string_view why) const;
   // Runs `work` on another thread, and then `done` with its response on the loop.
-  void run(const void* owner, std::function<std::string()> work, std::function<void(HttpResponse)> done);
-  void finish(const Request& request, bool changes, HttpResponse response);
+  void run(const RequestPtr& request, std::function<std::string()> work, std::function<void(HttpResponse)> done);
+  void finish(const Request& request, HttpResponse response);
   void respond(HttpCallId id, HttpResponse response);
 
   void turn(Instant now) override;
@@ -78,7 +91,9 @@ class Console final : private EventHandler {
   Faults* faults_ = nullptr;
   Counts counts_;
   Instant next_sweep_ = Instant::never();
-  std::atomic<bool> is_closed_ = false;
+  bool is_closed_ = false;
+  std::function<void(Limit, std::string_view)> report_ = [](Limit, std::string_view) {};
+  std::map<HttpCallId, RequestPtr> requests_;  // that the workers have
   std::unique_ptr<HttpPort> port_;
   Logins logins_;
   std::mutex mutex_;  // guards results_

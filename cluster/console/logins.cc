@@ -82,7 +82,7 @@ ClientSettings client_settings_for(const Options& options, const Credentials& cr
 
 Logins::Logins(const Options& options)
     : options_(options),
-      common_(options.mechanisms.empty() ? std::make_shared<Session>(options.cluster, "") : nullptr),
+      common_(options.mechanisms.empty() ? std::make_shared<Session>(options.cluster, "", options.budget) : nullptr),
       link_token_(options.link == Options::Link::open ? "" : random_token()) {}
 
 bool Logins::accepts_link(std::string_view token) const {
@@ -149,9 +149,18 @@ std::vector<std::shared_ptr<void>> Logins::sweep(Instant now) {
   return unused;
 }
 
-void Logins::interrupt() {
-  if (common_ != nullptr) common_->interrupt();
-  for (const auto& [hash, login] : logins_) login.session->interrupt();
+std::vector<std::shared_ptr<void>> Logins::limit_clients() {
+  std::multimap<size_t, Session*> by_size;
+  if (common_ != nullptr) by_size.emplace(common_->memory_size(), common_.get());
+  for (const auto& [hash, login] : logins_) {
+    if (common_ == nullptr) by_size.emplace(login.session->memory_size(), login.session.get());
+  }
+  std::vector<std::shared_ptr<void>> unused;
+  size_t total = 0;
+  for (const auto& [size, session] : by_size) {
+    if ((total += size) > options_.budget.idle_clients_size_max) unused.push_back(session->disconnect());
+  }
+  return unused;
 }
 
 }  // namespace ottla::console

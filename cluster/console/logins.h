@@ -56,7 +56,8 @@ class Logins {
   std::vector<std::shared_ptr<void>> sweep(Instant now);
   // Whether a sweep would find nothing, however late it comes.
   [[nodiscard]] bool is_idle() const { return logins_.empty() && failures_.empty() && !common_used_at_; }
-  void interrupt();
+  // Disconnects the largest clients until the others fit into the budget. They connect again at their next use.
+  std::vector<std::shared_ptr<void>> limit_clients();
 
  private:
   struct Login {

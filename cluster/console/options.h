@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cluster/admin/arguments.h"
+#include "cluster/console/budget.h"
 #include "cluster/net/tls.h"
 #include "core/client/client_settings.h"
 #include "core/model/limits.h"
@@ -40,6 +41,9 @@ struct Options {
   std::shared_ptr<const TlsServer> tls{};
   size_t connections_max = limits::kConsoleConnectionsMax;
   size_t sessions_max = limits::kConsoleSessionsMax;
+  size_t port_memory_size = limits::kHttpBufferedSizeMax;
+  Budget budget{};
+  Duration failed_login_delay = Duration::from_ms(100);
 
   // How its clients reach the cluster. Without this it has no cluster, and only simulates.
   std::optional<ClientSettings> cluster{};

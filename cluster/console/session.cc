@@ -6,6 +6,7 @@
 #include "cluster/admin/access.h"
 #include "cluster/admin/cluster.h"
 #include "core/os/posix_clock.h"
+#include "core/wire/messages/01_fetch.h"
 
 namespace ottla::console {
 namespace {
@@ -15,7 +16,24 @@ constexpr Duration kConnectWaitMax = Duration::from_s(3);
 constexpr Duration kLoginTimeout = Duration::from_s(10);
 constexpr Duration kResponseWaitMax = Duration::from_s(1);  // then another broker is asked
 
+thread_local const std::atomic<bool>* registry_cancellation = nullptr;
+
+void count_response(Session::Clients& clients, BrokerId broker, const ClientResponse& response) {
+  if (response.error == ErrorCode::malformed) ++clients.oversized_count;
+  const size_t size = response.frame.size();
+  if (response.api_key != wire::message_of<wire::FetchRequest>().key) {
+    clients.received_size += size;
+  } else if (size_t& largest = clients.largest_fetches[broker]; size > largest) {
+    clients.buffers_size += size - std::exchange(largest, size);
+  }
+}
+
 }  // namespace
+
+RegistryCancellation::RegistryCancellation(const std::atomic<bool>& is_cancelled) {
+  registry_cancellation = &is_cancelled;
+}
+RegistryCancellation::~RegistryCancellation() { registry_cancellation = nullptr; }
 
 std::shared_ptr<Session::Clients> Session::clients() {
   if (!settings_) throw admin::Error(ErrorCode::invalid_state, "this console shows a simulation, and has no cluster");
@@ -24,23 +42,31 @@ std::shared_ptr<Session::Clients> Session::clients() {
   Client::Options options = settings_->client();
   options.network.backoff_max =
       std::min(options.network.backoff_max, Duration::from_ms(250));  // a page shows a restart soon
-  const auto cluster = value_of(SharedClient::start(std::move(options)));
-  clients_ = std::make_shared<Clients>(Clients{cluster, value_of(RegistryClient::open(*settings_, cluster))});
-  return clients_;
+  const auto made = std::make_shared<Clients>();
+  options.network.connection.frame_size_max = std::min(budget_.received_size_max, limits::kFrameSizeMax);
+  options.network.on_response = std::bind_front(count_response, std::ref(*made));
+  made->cluster = value_of(SharedClient::start(std::move(options)));
+  made->registry = value_of(RegistryClient::open(
+      *settings_, made->cluster,
+      {.response_size_max = budget_.received_size_max,
+       .json_values_max = budget_.json_values_max,
+       .schemas_size_max = budget_.schemas_size_max,
+       .is_cancelled = [] { return registry_cancellation != nullptr && registry_cancellation->load(); }}));
+  return clients_ = made;
 }
 
-void Session::authenticate(const std::atomic<bool>& is_closed, bool is_fault_admin) {
+void Session::authenticate(const std::atomic<bool>& is_cancelled, bool is_fault_admin) {
   may_inject_faults_ = is_fault_admin;
   try {
-    const Call connected(*this, kLoginTimeout, is_closed);
+    const Call connected(*this, kLoginTimeout, is_cancelled);
   } catch (const admin::Error& error) {
     if (!is_fault_admin || !admin::should_retry(error)) throw;
   }
 }
 
-void Session::check_fault_permission(const std::atomic<bool>& is_closed) {
+void Session::check_fault_permission(const std::atomic<bool>& is_cancelled) {
   try {
-    const admin::Permissions permissions = Call(*this, kResponseWaitMax, is_closed).read([](admin::Admin admin) {
+    const admin::Permissions permissions = Call(*this, kResponseWaitMax, is_cancelled).read([](admin::Admin admin) {
       return admin::fetch_permissions(admin, "", "");
     });
     may_inject_faults_ = (permissions.cluster.value_or(0) >> static_cast<int>(AclOperation::alter) & 1) != 0;
@@ -54,13 +80,20 @@ std::shared_ptr<Session::Clients> Session::disconnect() {
   return std::exchange(clients_, nullptr);
 }
 
-void Session::interrupt() {
+size_t Session::memory_size() {
+  constexpr size_t kClientSize = 512 * limits::kKiB;  // its thread, its read buffer and TLS
+  constexpr size_t kParsedSizePerByte = 32;
   const std::lock_guard lock(mutex_);
-  if (clients_ != nullptr) clients_->registry->close();
+  if (clients_ == nullptr) return 0;
+  return kClientSize + 2 * (clients_->received_size + clients_->buffers_size) +
+         kParsedSizePerByte * clients_->registry->cached_size();
 }
 
-Call::Call(Session& session, Duration timeout, const std::atomic<bool>& is_closed)
-    : session_(session), is_closed_(is_closed), deadline_(monotonic_now() + timeout), clients_(session.clients()) {
+Call::Call(Session& session, Duration timeout, const std::atomic<bool>& is_cancelled)
+    : session_(session),
+      is_cancelled_(is_cancelled),
+      deadline_(monotonic_now() + timeout),
+      clients_(session.clients()) {
   const Instant until = std::min(deadline_, monotonic_now() + kConnectWaitMax);
   while (true) {
     check_open();
@@ -70,8 +103,15 @@ Call::Call(Session& session, Duration timeout, const std::atomic<bool>& is_close
   }
 }
 
+// Steps that nobody waits for would go on until their deadline. They end with their client.
+Call::~Call() {
+  if (abandons_client_ || clients_->oversized_count != oversized_count_) (void)session_.disconnect();
+}
+
 void Call::check_open() const {
-  if (is_closed_) throw admin::Error(ErrorCode::closed, "the console is closing");
+  if (is_cancelled_) throw admin::Error(ErrorCode::closed, "the request was cancelled");
+  if (clients_->oversized_count != oversized_count_)
+    throw LimitError("the cluster's responses", budget().received_size_max);
 }
 
 void Call::wait(SharedClient::Locked& client) const {
@@ -81,13 +121,30 @@ void Call::wait(SharedClient::Locked& client) const {
   (void)client.await_activity(monotonic_now() + kCloseCheckInterval);
 }
 
-std::shared_ptr<void> Call::await(const Starter& start) {
+std::shared_ptr<void> Call::await(const Starter& start, bool is_read) {
+  // The calls of a session share its client, and so the count. A change may ask the same again for long.
+  size_t call_count = 1;
+  const auto check_received = [&, before = clients_->received_size.load()] {
+    call_count = std::max(call_count, static_cast<size_t>(clients_.use_count() - 1));
+    if (is_read && clients_->received_size - before > call_count * budget().received_size_max)
+      throw LimitError("the cluster's responses", budget().received_size_max);
+  };
+  check_open();
   SharedClient::Locked client = cluster()->lock();
   client->update_time(monotonic_now());
-  admin::Admin admin{.scheduler = &client.scheduler(), .request_timeout = kResponseWaitMax, .deadline = deadline_};
+  admin::Admin admin{.scheduler = &client.scheduler(),
+                     .request_timeout = kResponseWaitMax,
+                     .deadline = deadline_,
+                     .rows_size_max = budget().received_size_max};
   const auto finish = [&](const admin::FutureState::Ptr& state) {
     client.wake();
-    while (!state->is_ready()) wait(client);
+    try {
+      while (!state->is_ready()) wait(client), check_received();
+    } catch (const admin::Error&) {
+      abandons_client_ = true;
+      throw;
+    }
+    if (state->error) check_open();
     if (state->error) throw admin::Error(*state->error);
     return state->value;
   };
@@ -99,7 +156,7 @@ std::shared_ptr<void> Call::retry(const Starter& start) {
   constexpr Duration kPause = Duration::from_ms(30);
   while (true) {
     try {
-      return await([&](admin::Admin admin) { return start(admin.once()); });
+      return await([&](admin::Admin admin) { return start(admin.once()); }, true);
     } catch (const admin::Error& error) {
       const Instant resume = monotonic_now() + kPause;
       if (!admin::should_retry(error) || resume + kPause >= deadline_) throw;

@@ -142,6 +142,11 @@ Future<std::vector<PartitionInfo>> fetch_positions(Admin admin, Metadata metadat
 
 // --- Groups
 
+// Each row repeats the name of its group or member, which may be long.
+void check_result_size(const Call& call, const std::string& text) {
+  if (text.size() > call.budget().result_size_max) throw LimitError("the results", call.budget().result_size_max);
+}
+
 // The age of the first record that a group has not read, in ms, for the partitions that lag most. It takes a fetch, so a
 // user who may not read the topic gets none.
 std::map<TopicPartition, int64_t> find_lag_times(Call& call, std::vector<admin::GroupRow> rows, Instant deadline) {
@@ -158,7 +163,10 @@ std::map<TopicPartition, int64_t> find_lag_times(Call& call, std::vector<admin::
     if (scanned.record.timestamp().ms() >= 0)
       ages.try_emplace(scanned.partition, std::max<int64_t>(now.ms() - scanned.record.timestamp().ms(), 0));
   };
-  (void)scan(call, std::move(ranges), {.deadline = deadline, .passes_ends = true, .ignores_errors = true}, note);
+  try {
+    (void)scan(call, std::move(ranges), {.deadline = deadline, .passes_ends = true, .ignores_errors = true}, note);
+  } catch (const LimitError&) {  // NOLINT(bugprone-empty-catch): the age of a record that is too large is not known
+  }
   return ages;
 }
 
@@ -329,6 +337,7 @@ std::string view_topic_groups(Call& call, const admin::Arguments& given) {
     for (const auto& [name, offset] : committed[i].offsets) {
       const auto index = static_cast<size_t>(name.partition.value());
       if (name.topic != topic || index < page.first || index >= page.end) continue;
+      check_result_size(call, text);
       json.begin_object();
       json.key("group"), json.string(list.groups[i].name);
       json.key("partition"), json.number(index);
@@ -347,13 +356,20 @@ std::string view_groups(Call& call, const admin::Arguments& given) {
   admin::GroupList list = call.read(admin::fetch_groups);
   std::erase_if(list.groups, [&](const admin::GroupListing& group) { return !passes_filter(group.name, filter); });
   const Rows page(given, list.groups.size());
-  const std::vector<Found> described = call.read([&](Admin admin) {
+  // The groups share the budget. One that needs more than its part is fetched again, alone.
+  const auto large = std::make_shared<std::set<size_t>>();
+  const auto describe = [&](Admin admin, size_t i) {
+    return admin::fetch_group(admin, list.groups[i].name)
+        .then([](admin::GroupDescription group) { return Found(std::move(group)); })
+        .recover([large, i](const admin::Error& error) {
+          if (error.code == ErrorCode::policy_violation) large->insert(i);
+          return Found();
+        });
+  };
+  std::vector<Found> described = call.read([&](Admin admin) {
+    admin.rows_size_max /= std::max<size_t>(page.end - page.first, 1);
     std::vector<Future<Found>> asked;
-    for (size_t i = page.first; i < page.end; ++i) {
-      asked.push_back(admin::fetch_group(admin, list.groups[i].name)
-                          .then([](admin::GroupDescription group) { return Found(std::move(group)); })
-                          .recover([](const admin::Error&) { return Found(); }));
-    }
+    for (size_t i = page.first; i < page.end; ++i) asked.push_back(describe(admin, i));
     return admin::when_all(asked);
   });
 
@@ -367,8 +383,9 @@ std::string view_groups(Call& call, const admin::Arguments& given) {
   for (size_t i = page.first; i < page.end; ++i) {
     json.begin_object();
     admin::write_members(list.groups[i], json);
-    if (const Found& group = described[i - page.first])
-      write_group_summary(*group, find_lag_times(call, admin::rows_of(*group), deadline), json);
+    const Found group = large->contains(i) ? call.read([&](Admin admin) { return describe(admin, i); })
+                                           : std::move(described[i - page.first]);
+    if (group) write_group_summary(*group, find_lag_times(call, admin::rows_of(*group), deadline), json);
     json.end_object();
   }
   json.end_array();
@@ -399,6 +416,7 @@ std::string view_group(Call& call, const admin::Arguments& given) {
   json.key("total"), json.number(rows.size());
   json.key("partitions"), json.begin_array();
   for (const admin::GroupRow& row : shown) {
+    check_result_size(call, text);
     json.begin_object();
     admin::write_members(row, json);
     const auto age = ages.find(*row.name);

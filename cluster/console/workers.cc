@@ -2,7 +2,6 @@
 
 #include <pthread.h>
 
-#include <algorithm>
 #include <chrono>
 #include <system_error>
 
@@ -20,13 +19,13 @@ Workers::~Workers() {
   for (Thread& worker : threads_) worker.thread.join();
 }
 
-void Workers::post(const void* owner, std::function<void()> job) {
+void Workers::post(const std::string& owner, std::function<void()> job) {
   const std::lock_guard lock(mutex_);
   threads_.remove_if([](Thread& worker) {
     if (worker.has_ended) worker.thread.join();
     return worker.has_ended;
   });
-  if (idle_count_ <= jobs_.size() && threads_.size() < threads_max_) {
+  if (idle_count_ <= waiting_count_ && threads_.size() < threads_max_) {
     Thread& added = threads_.emplace_back();
     try {
       added.thread = start_thread_without_signals([this, &added] { work(added); });
@@ -36,14 +35,15 @@ void Workers::post(const void* owner, std::function<void()> job) {
         throw admin::Error(ErrorCode::out_of_resources, std::string("cannot start a thread: ") + error.what());
     }
   }
-  jobs_.push_back({owner, std::move(job)});
+  jobs_.push(owner, {owner, std::move(job)});
+  ++waiting_count_;
   posted_.notify_one();
 }
 
 void Workers::release(std::shared_ptr<void> object) {
   if (object.use_count() != 1) return;
   try {
-    post(this, [object = std::move(object)] {});
+    post("release", [object = std::move(object)] {});
   } catch (const admin::Error&) {  // NOLINT(bugprone-empty-catch): without a thread, this one has destroyed it
   }
 }
@@ -55,26 +55,24 @@ void Workers::work(Thread& self) {
   const sched_param priority{};
   (void)::pthread_setschedparam(::pthread_self(), SCHED_BATCH, &priority);
   std::unique_lock lock(mutex_);
-  const auto next = [this] {
-    return std::ranges::find_if(jobs_, [this](const Job& job) {
-      const auto running = running_.find(job.owner);
-      return running == running_.end() || running->second < owner_max_;
-    });
+  const auto may_run = [this](std::string_view, const Job& job) {
+    const auto running = running_.find(job.owner);
+    return running == running_.end() || running->second < owner_max_;
   };
   while (true) {
+    std::optional<Job> job;
     ++idle_count_;
-    posted_.wait_for(lock, kIdleMax, [&] { return is_stopping_ || next() != jobs_.end(); });
+    posted_.wait_for(lock, kIdleMax, [&] { return (job = jobs_.pop_if(may_run)).has_value() || is_stopping_; });
     --idle_count_;
-    const auto found = next();
-    if (found == jobs_.end()) break;  // the jobs that still wait are taken by the threads that run their owners' jobs
-    Job job = std::move(*found);
-    jobs_.erase(found);
-    ++running_[job.owner];
+    if (!job) break;  // the jobs that still wait are taken by the threads that run their owners' jobs
+    --waiting_count_;
+    ++running_[job->owner];
+    if (waiting_count_ > 0) posted_.notify_one();  // the owner of this thread's last job may run another
     lock.unlock();
-    job.run();
-    job.run = nullptr;
+    job->run();
+    job->run = nullptr;
     lock.lock();
-    if (--running_[job.owner] == 0) running_.erase(job.owner);
+    if (--running_[job->owner] == 0) running_.erase(job->owner);
   }
   self.has_ended = true;
 }

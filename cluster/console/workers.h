@@ -3,32 +3,34 @@
 #pragma once
 
 #include <condition_variable>
-#include <deque>
 #include <functional>
 #include <list>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <string>
 #include <thread>
+
+#include "core/base/fair_queue.h"
 
 namespace ottla::console {
 
 class Workers {
  public:
-  // At most `owner_max` jobs of one owner run at a time, so that one user cannot take all threads.
+  // Owners take turns. At most `owner_max` jobs of one run at a time, so that one user cannot take all threads.
   Workers(size_t threads_max, size_t owner_max) : threads_max_(threads_max), owner_max_(owner_max) {}
   ~Workers();  // it runs the jobs that wait, and waits for all
   Workers(const Workers&) = delete;
   Workers& operator=(const Workers&) = delete;
 
   // Throws an admin::Error if there is no thread, and the system has none left.
-  void post(const void* owner, std::function<void()> job);
+  void post(const std::string& owner, std::function<void()> job);
   // Destroys an object on one of the threads, if this is its last owner. A client waits for its own thread then.
   void release(std::shared_ptr<void> object);
 
  private:
   struct Job {
-    const void* owner;
+    std::string owner;
     std::function<void()> run;
   };
   struct Thread {
@@ -41,8 +43,9 @@ class Workers {
   const size_t owner_max_;
   std::mutex mutex_;  // guards everything below
   std::condition_variable posted_;
-  std::deque<Job> jobs_;
-  std::map<const void*, size_t> running_;  // by owner
+  FairQueue<Job> jobs_;
+  size_t waiting_count_ = 0;
+  std::map<std::string, size_t> running_;  // by owner
   std::list<Thread> threads_;
   size_t idle_count_ = 0;
   bool is_stopping_ = false;

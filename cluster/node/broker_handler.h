@@ -86,6 +86,7 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
     for (auto& [id, response] : effects.http_responses) on_http_response_(id, std::move(response));
   }
   void turn_ended(Instant now) override { broker_.turn_ended(now); }
+  [[nodiscard]] LogSink& sink() const { return broker_.sink(); }
 
  private:
   static constexpr ListenerId kFirstClientListener{0};

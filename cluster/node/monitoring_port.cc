@@ -29,7 +29,7 @@ Result<std::unique_ptr<MonitoringPort>, StartError> MonitoringPort::open(Loop& l
   const std::string host(endpoint.host);
   auto socket = listen_at(host, endpoint.port, {});
   if (!socket.ok()) return Failure(cannot_listen(std::string(settings::kMetricsListener.name), socket.error()));
-  made.reset(new MonitoringPort);
+  made.reset(new MonitoringPort(loop));
   made->needs_login_ = options.tls != nullptr;
   made->metrics_url_ =
       endpoint_text(made->needs_login_ ? "https" : "http", host.empty() ? "0.0.0.0" : host, local_port(*socket)) +
@@ -46,9 +46,19 @@ Result<std::unique_ptr<MonitoringPort>, StartError> MonitoringPort::open(Loop& l
                                         {.path = "/metrics",
                                          .handle = std::bind_front(&MonitoringPort::scrape, made.get()),
                                          .error = plain_error,
-                                         .shows_authentication = [](int32_t status) { return status == 200; }}},
+                                         .shows_authentication = [](int32_t status) { return status == 200; },
+                                         .cancel =
+                                             [port = made.get()](HttpCallId id) {
+                                               if (port->authorizing_.erase(id) != 0)
+                                                 port->port_->server.respond(id, {});
+                                             }}},
                              .host_names = std::move(options.host_names),
-                             .connections_max = DescriptorBudget::kMetricsClientsMax};
+                             .connections_max = DescriptorBudget::kMetricsClientsMax,
+                             .memory_size_max = options.allowed.metrics_size,
+                             .failed_login_delay = options.allowed.failed_login_delay};
+  server.on_memory_limit = [port = made.get()](std::string_view client) {
+    if (port->broker_ != nullptr) report_limit(port->broker_->sink(), Limit::http_memory, client);
+  };
   made->port_ = std::make_unique<HttpPort>(loop, threads, sink, std::move(server), std::move(*socket),
                                            ListenerSecurity{.tls = std::move(options.tls), .takes_plain_text = true});
   return made;
@@ -78,15 +88,21 @@ void MonitoringPort::scrape(HttpCallId id, const HttpRequest& request, const Cli
   const bool resets_turn = request.target.ends_with("?reset=turn");
   if (request.method != "GET") return respond(method_not_allowed());
   if (broker_ == nullptr) return respond(plain_error(503, text(Readiness::starting)));
-  if (!needs_login_) return respond(metrics_page(resets_turn));
+  if (!needs_login_) return void(scrapes_.emplace_back(id, resets_turn));
   if (!address.is_encrypted) return respond(plain_error(403, "the metrics of this node need https and a login"));
   auto pending = broker_->authorize_scrape(
       request, kFirstClientListener, address, [this, id, resets_turn](std::optional<HttpResponse> refusal) {
-        port_->server.respond(id, refusal.has_value() ? std::move(*refusal) : metrics_page(resets_turn));
+        refusal ? port_->server.respond(id, std::move(*refusal)) : void(scrapes_.emplace_back(id, resets_turn));
         authorizing_.erase(id);
       });
   if (pending != nullptr) authorizing_.emplace(id, std::move(pending));
   broker_host_->request_turn();
+}
+
+void MonitoringPort::turn(Instant) {
+  const auto [id, resets_turn] = scrapes_.front();
+  scrapes_.pop_front();
+  port_->server.respond(id, metrics_page(resets_turn));
 }
 
 HttpResponse MonitoringPort::metrics_page(bool resets_turn) const {

@@ -157,10 +157,11 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     return Failure(StartError{"listeners: none is for clients; expects one", ErrorCode::bad_setting});
   }
   const bool needs_login = !clients.empty() && authenticates_over_tls(settings, clients.front());
-  OTTLA_TRY(components->monitoring,
-            MonitoringPort::open(loop, *options.threads, *options.sink, settings,
-                                 {http_host_names(options, clients.empty() ? controllers : clients),
-                                  needs_login ? clients.front().keys.tls : nullptr}));
+  OTTLA_TRY(
+      components->monitoring,
+      MonitoringPort::open(loop, *options.threads, *options.sink, settings,
+                           {HttpLimits(options), http_host_names(options, clients.empty() ? controllers : clients),
+                            needs_login ? clients.front().keys.tls : nullptr}));
   if (options.registry != nullptr) OTTLA_TRY_DONE(options.registry->configure(clients));
   // Nodes that join may share a working directory, so each looks for a directory of its own.
   const bool chooses = joins && settings.source(settings::kLogDirs.name) == ConfigSource::default_config;

@@ -5,6 +5,7 @@
 
 #include "cluster/node/config/ports.h"
 #include "cluster/node/descriptor_budget.h"
+#include "cluster/node/http_limits.h"
 #include "cluster/node/security/security_setup.h"
 #include "core/model/settings/rules.h"
 #include "core/model/settings_handles.h"
@@ -57,6 +58,7 @@ std::optional<console::Options> console_options_for(const std::vector<Node*>& no
   for (const auto& [name, value] : client) OTTLA_ASSERT(options.cluster->set(name, value).ok(), name);
   options.mechanisms = endpoint.mechanisms;
   options.is_read_only = node.get(settings::kConsoleReadOnly);
+  options.failed_login_delay = Duration::from_ms(node.get(settings::kConnectionFailedAuthenticationDelayMs));
   const bool is_default =
       nodes.front()->bootstrap() == "127.0.0.1:9092" || nodes.front()->bootstrap() == "localhost:9092";
   options.command_options = !endpoint.mechanisms.empty() ? "--command-config client.properties"
@@ -88,6 +90,9 @@ Result<std::unique_ptr<console::Console>, StartError> open_node_console(Loop& lo
       DescriptorBudget::of_this_process(options.links == nullptr ? 1 : options.nodes_in_process).http_max;
   console->connections_max = std::clamp<size_t>(descriptors / 2, 16, limits::kConsoleConnectionsMax);
   console->sessions_max = std::clamp<size_t>(descriptors / 8, 4, limits::kConsoleSessionsMax);
+  const HttpLimits allowed(options);
+  console->port_memory_size = allowed.console_size;
+  console->budget = console::Budget(allowed.console_operations_size);
   const bool is_exposed = !is_loopback(console->host) && (console->tls == nullptr || console->mechanisms.empty());
   if (is_exposed)
     options.sink->warn("the console is not on loopback, and its listener lacks TLS or SASL",

@@ -46,8 +46,7 @@ void write_http_metrics(PrometheusPage& page, const HttpServer::Counts& counts) 
   page.one("ottla_http_connections", "gauge", "Open connections at the schema registry's port.", counts.connections);
   page.one("ottla_http_requests_in_progress", "gauge", "Requests at that port that wait for their responses.",
            counts.calls);
-  page.one("ottla_http_buffered_bytes", "gauge", "Bodies of requests and unsent responses at that port.",
-           counts.buffered_size);
+  page.one("ottla_http_buffered_bytes", "gauge", "Requests and unsent responses at that port.", counts.buffered_size);
   page.one("ottla_http_requests_total", "counter", "Requests that were passed to the schema registry.",
            counts.requests);
   page.one("ottla_http_refused_total", "counter",

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/node/descriptor_budget.h"
+#include "cluster/node/http_limits.h"
 #include "core/model/settings/rules.h"
 #include "core/model/settings_load.h"
 #include "core/registry/registry.h"
@@ -82,6 +83,12 @@ Result<RegistryAddress, StartError> RegistryPort::open() {
   HttpServer::Options server{.routes = {std::move(route)},
                              .host_names = host_names_,
                              .connections_max = DescriptorBudget::of_this_process(sharing_count).http_max};
+  const HttpLimits allowed(options_);
+  server.memory_size_max = allowed.registry_size;
+  server.failed_login_delay = allowed.failed_login_delay;
+  server.on_memory_limit = [this](std::string_view client) {
+    if (!members_.empty()) report_limit(members_.front().handler->sink(), Limit::http_memory, client);
+  };
   port_ = std::make_unique<HttpPort>(loop_, *options_.threads, *options_.sink, std::move(server), std::move(*socket),
                                      ListenerSecurity{.tls = tls_});
   return address_;

@@ -194,6 +194,12 @@ class NodeRunner {
       if (!console.ok()) return Failure(console.error().text);
       console_ = std::move(*console);
     }
+    if (console_ != nullptr) {
+      console_->on_limit([this](Limit limit, std::string_view user) {
+        if (const auto running = nodes_->nodes(); !running.empty())
+          report_limit(running.front()->broker().sink(), limit, user);
+      });
+    }
     if (!authenticator_) return {};
     return authenticator_->attach(*nodes_->node(1), id());
   }

@@ -891,6 +891,8 @@ std::shared_ptr<void> Broker::authorize_scrape(const HttpRequest& request, Liste
   return p.http_authenticator->authenticate(request, listener, address, authorize);
 }
 
+LogSink& Broker::sink() const { return *parts_->sink; }
+
 void Broker::reset_longest_turn() { parts_->metrics->reset_longest_turn(); }
 
 void Broker::write_metrics(std::string& page) const {

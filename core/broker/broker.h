@@ -216,6 +216,7 @@ class Broker {
   [[nodiscard]] int64_t turn_work() const;      // units that all modules have spent since the last tick
   void write_metrics(std::string& page) const;  // appends Prometheus' text
   void reset_longest_turn();                    // the metric begins again at 0
+  [[nodiscard]] LogSink& sink() const;          // it counts the reports of limits (limit_report.h)
 
   // Serves clients until others lead its partitions. Then it begins no new requests, completes those that were begun,
   // and syncs and checkpoints everything. Each step takes `drain` at most. The host goes on with its turns until

@@ -35,10 +35,23 @@ std::optional<BytesView> schema_header_of(const RecordView& record, RecordDecode
   return last;
 }
 
+}  // namespace
+
+void RecordDecoder::count_output(std::string_view text, size_t base64_size) {
+  constexpr size_t kMembersSize = 100;
+  const size_t high_size = is_utf8(text) ? 1 : 3;
+  output_size_ += kMembersSize + base64_size / 3 * 4;
+  for (const uint8_t byte : BytesView::of(text))
+    output_size_ += is_control(byte) ? 6 : byte < 0x20 || byte == '"' || byte == '\\' ? 2 : byte < 0x80 ? 1 : high_size;
+  if (output_size_ > call_.budget().result_size_max) throw LimitError("the records", call_.budget().result_size_max);
+}
+
 // The members of a key or value.
-void write_text(std::string_view format, std::string_view text, BytesView bytes, bool is_full, JsonWriter& json) {
+void RecordDecoder::write_text(std::string_view format, std::string_view text, BytesView bytes, bool is_full,
+                               JsonWriter& json) {
   size_t size = is_full ? text.size() : std::min(text.size(), limits::kConsolePreviewSizeMax);
   while (size > 0 && size < text.size() && (text[size] & 0xC0) == 0x80) --size;  // no character is cut in two
+  count_output(text.substr(0, size), is_full ? bytes.size() : 0);
   json.key("format"), json.string(format);
   json.key("text"), json.string(text.substr(0, size));
   json.key("size"), json.number(bytes.size());
@@ -46,37 +59,35 @@ void write_text(std::string_view format, std::string_view text, BytesView bytes,
   if (is_full) json.key("base64"), json.base64(bytes);
 }
 
-void write_hex(BytesView bytes, bool is_full, JsonWriter& json) {
+void RecordDecoder::write_hex(BytesView bytes, bool is_full, JsonWriter& json) {
   const BytesView shown = is_full ? bytes : bytes.first(std::min(bytes.size(), limits::kConsolePreviewSizeMax));
   write_text("hex", hex_encode(shown), bytes, is_full, json);
 }
 
-void write_without_schema(BytesView bytes, bool is_full, JsonWriter& json) {
+void RecordDecoder::write_without_schema(BytesView bytes, bool is_full, JsonWriter& json) {
   const std::string_view text = bytes.text();
   if (const auto integer = integer_of(bytes))
     return write_text("integer", std::to_string(*integer), bytes, is_full, json);
   if (!is_utf8(text) || (!text.empty() && is_control(bytes[0]))) return write_hex(bytes, is_full, json);
   // The parser would also take a byte order mark, and stop at a zero.
   const bool is_json =
-      (text.starts_with('{') || text.starts_with('[')) && text.find('\0') == text.npos && parse_json(text).ok();
+      (text.starts_with('{') || text.starts_with('[')) && text.find('\0') == text.npos && check_json(text).ok();
   write_text(is_json ? "json" : "text", text, bytes, is_full, json);
 }
-
-}  // namespace
 
 RecordDecoder::RecordDecoder(Call& call, const std::string& topic)
     : call_(call),
       key_{
-          Deserializer(call.registry(), {.subject = topic + "-key", .json_size_base = limits::kConsoleRecordsSizeMax})},
+          Deserializer(call.registry(), {.subject = topic + "-key", .json_size_base = call.budget().decoded_size_max})},
       value_{Deserializer(call.registry(),
-                          {.subject = topic + "-value", .json_size_base = limits::kConsoleRecordsSizeMax})} {}
+                          {.subject = topic + "-value", .json_size_base = call.budget().decoded_size_max})} {}
 
 bool RecordDecoder::decode(const RecordView& record, Part part, std::string& why) {
   const BytesView bytes = *bytes_of(record, part);
   const std::optional<BytesView> header = schema_header_of(record, part);
   const auto frame = read_schema_frame(bytes, header);
   if (!frame || (!frame->guid && frame->id <= 0)) return false;
-  if (bytes.size() > limits::kConsoleRecordsSizeMax) {
+  if (bytes.size() > call_.budget().decoded_size_max) {
     why = "it is too large for the console; `ottla consume` decodes it";
     return false;
   }
@@ -96,6 +107,7 @@ bool RecordDecoder::decode(const RecordView& record, Part part, std::string& why
   const Instant deadline =
       registry_error_.empty() ? std::min(call_.deadline(), monotonic_now() + kSchemaLookupTimeout) : Instant();
   const auto decoded = side.deserializer.to_json(bytes, header, side.text, deadline);
+  call_.work_size += decoded.ok() ? side.text.size() : call_.budget().decoded_size_max;
   if (decoded.ok()) return true;
   const bool is_bad_record = decoded.error().code == ErrorCode::invalid_record;
   if (!is_bad_record && registry_error_.empty()) registry_error_ = decoded.error().text;
@@ -120,11 +132,12 @@ void RecordDecoder::write(const RecordView& record, Part part, bool is_full, Jso
     const auto frame = read_schema_frame(*bytes, schema_header_of(record, part));
     if (!frame->guid) json.key("schemaId"), json.number(frame->id);
     if (const auto& message = side_of(part).deserializer.last_message(); !message.empty())
-      json.key("message"), json.string(message);
+      count_output(message, 0), json.key("message"), json.string(message);
   } else {
     // A long integer begins with a zero, too. It may also be a short value whose schema is gone, so it keeps the reason.
     why.empty() || integer_of(*bytes) ? write_without_schema(*bytes, is_full, json) : write_hex(*bytes, is_full, json);
-    if (!why.empty() && (has_registry_.value_or(false) || !integer_of(*bytes))) json.key("reason"), json.string(why);
+    if (!why.empty() && (has_registry_.value_or(false) || !integer_of(*bytes)))
+      count_output(why, 0), json.key("reason"), json.string(why);
   }
   json.end_object();
 }

@@ -22,7 +22,10 @@ class RecordDecoder {
   std::optional<std::string_view> text_of(const RecordView& record, Part part);
   // Both write an object with the members format, text and size, or null. Unless `is_full`, a long text is cut.
   void write(const RecordView& record, Part part, bool is_full, JsonWriter& json);
-  static void write_plain(std::optional<BytesView> bytes, bool is_full, JsonWriter& json);
+  void write_plain(std::optional<BytesView> bytes, bool is_full, JsonWriter& json);
+  // Comes before a text, and so many bytes in base64, are written. Throws if the result would be too large then.
+  void count_output(std::string_view text, size_t base64_size);
+  [[nodiscard]] size_t output_size() const { return output_size_; }
 
   // Why schemas could not be looked up; empty if they could.
   [[nodiscard]] const std::string& registry_error() const { return registry_error_; }
@@ -34,6 +37,9 @@ class RecordDecoder {
   };
   // Whether `text` has the value now. Otherwise `why` says why not, unless the record names no schema.
   bool decode(const RecordView& record, Part part, std::string& why);
+  void write_text(std::string_view format, std::string_view text, BytesView bytes, bool is_full, JsonWriter& json);
+  void write_hex(BytesView bytes, bool is_full, JsonWriter& json);
+  void write_without_schema(BytesView bytes, bool is_full, JsonWriter& json);
   Side& side_of(Part part) { return part == Part::key ? key_ : value_; }
 
   Call& call_;
@@ -41,6 +47,7 @@ class RecordDecoder {
   Side value_;
   std::optional<bool> has_registry_;
   std::string registry_error_;
+  size_t output_size_ = 0;
 };
 
 }  // namespace ottla::console

@@ -3,6 +3,7 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <charconv>
 #include <compare>
 #include <cstring>
 
@@ -49,9 +50,25 @@ std::partial_ordering compare(const JsonValue& value, const std::string& operand
   return real ? *value.real() <=> *real : std::partial_ordering::unordered;
 }
 
+// RE2 writes out repetitions and Unicode classes before it applies its limit on memory.
+size_t sum_of_counts(std::string_view pattern) {
+  constexpr size_t kUnicodeClassCount = 50;
+  size_t sum = 0;
+  for (; !pattern.empty(); pattern.remove_prefix(1)) {
+    if (pattern.starts_with("\\p") || pattern.starts_with("\\P")) sum += kUnicodeClassCount;
+    if (!pattern.starts_with('{')) continue;
+    uint16_t count = 0;
+    const char* const end = pattern.data() + pattern.size();
+    const char* const next = std::from_chars(pattern.data() + 1, end, count).ptr;
+    if (next != end && *next == ',') (void)std::from_chars(next + 1, end, count);
+    if (count <= 1000) sum += count;  // RE2 takes no larger one, so that is a code point as in \x{2014}
+  }
+  return sum;
+}
+
 }  // namespace
 
-RecordFilter::RecordFilter(const admin::Arguments& given) {
+RecordFilter::RecordFilter(Call& call, const admin::Arguments& given) : call_(call) {
   constexpr size_t kArgumentSizeMax = 4096;
   const auto read = [&](const char* name) {
     std::string text = given.text(name, "");
@@ -64,7 +81,13 @@ RecordFilter::RecordFilter(const admin::Arguments& given) {
   header_ = read("header");
   if (const auto field = read("field")) field_ = read_comparison(*field);
   if (const auto pattern = read("pattern")) {
+    if (sum_of_counts(*pattern) > limits::kConsolePatternCountsMax) {
+      admin::Arguments::refuse("pattern", "fewer Unicode classes, and counts that add up to at most " +
+                                              std::to_string(limits::kConsolePatternCountsMax));
+    }
     re2::RE2::Options options;
+    options.set_max_mem(limits::kConsolePatternMemoryMax);
+    options.set_never_capture(true);
     options.set_log_errors(false);
     pattern_ = std::make_unique<re2::RE2>(*pattern, options);
     if (!pattern_->ok())
@@ -90,7 +113,7 @@ RecordFilter::Comparison RecordFilter::read_comparison(std::string_view text) {
   return read;
 }
 
-bool RecordFilter::Comparison::holds_for(std::string_view json) const {
+bool RecordFilter::Comparison::holds_for(std::string_view json, size_t value_count_max) const {
   // Parsing takes far longer than looking for the text. But an escape may hide it, and a number has other spellings.
   if (relation == "=" && !contains(json, operand) && !contains(json, "\\")) {
     const bool may_be_number = !operand.empty() && (std::isdigit(static_cast<uint8_t>(operand.back())) != 0);
@@ -102,7 +125,9 @@ bool RecordFilter::Comparison::holds_for(std::string_view json) const {
     if (!may_be_number || (is_plain_integer && std::ranges::adjacent_find(json, spells_fraction) == json.end()))
       return false;
   }
-  const auto parsed = parse_json(json);
+  const auto parsed = parse_json(json, {.value_count_max = value_count_max});
+  if (!parsed.ok() && json.size() > value_count_max && check_json(json).ok())
+    throw LimitError("field: the records", value_count_max, "JSON values in one");
   const JsonValue* value = parsed.ok() ? &*parsed : nullptr;
   for (const std::string& name : path) {
     if (value == nullptr) return false;
@@ -116,6 +141,19 @@ bool RecordFilter::Comparison::holds_for(std::string_view json) const {
          (relation.starts_with('>') && std::is_gt(order));
 }
 
+bool RecordFilter::has_pattern(std::optional<std::string_view> text) const {
+  if (!text) return false;
+  const auto steps_per_byte = static_cast<size_t>(std::max(pattern_->ProgramSize(), 1));
+  if (const size_t size_max = limits::kConsolePatternStepsMax / steps_per_byte; text->size() > size_max) {
+    throw LimitError(Limit::job_work, "pattern: it is too complex for a record of " + std::to_string(text->size()) +
+                                          " bytes, and can search at most " + std::to_string(size_max) +
+                                          "; expects a shorter pattern, or smaller counts");
+  }
+  call_.check_open();
+  call_.work_size += text->size() * steps_per_byte / 64;  // few patterns take all of their steps
+  return re2::RE2::PartialMatch(re2::StringPiece(text->data(), text->size()), *pattern_);
+}
+
 bool RecordFilter::matches(const RecordView& record, RecordDecoder& decoder) const {
   using Part = RecordDecoder::Part;
   if (header_ && !has_header(record, *header_)) return false;
@@ -127,11 +165,8 @@ bool RecordFilter::matches(const RecordView& record, RecordDecoder& decoder) con
   if (text_ && !contains(value.value_or(""), *text_) && !contains(key.value_or(""), *text_) &&
       !headers_contain(record, *text_))
     return false;
-  const auto has_pattern = [this](std::optional<std::string_view> text) {
-    return text && re2::RE2::PartialMatch(re2::StringPiece(text->data(), text->size()), *pattern_);
-  };
   if (pattern_ != nullptr && !has_pattern(value) && !has_pattern(key)) return false;
-  return !field_ || (value && field_->holds_for(*value));
+  return !field_ || (value && field_->holds_for(*value, call_.budget().json_values_max));
 }
 
 }  // namespace ottla::console

@@ -18,7 +18,7 @@ namespace ottla::console {
 class RecordFilter {
  public:
   // Reads the arguments text, key, header, pattern and field. A record must match all that are there.
-  explicit RecordFilter(const admin::Arguments& given);
+  RecordFilter(Call& call, const admin::Arguments& given);
   ~RecordFilter();
 
   [[nodiscard]] bool is_empty() const { return !text_ && !key_ && !header_ && pattern_ == nullptr && !field_; }
@@ -31,10 +31,12 @@ class RecordFilter {
     std::string relation;
     std::string operand;
 
-    [[nodiscard]] bool holds_for(std::string_view json) const;
+    [[nodiscard]] bool holds_for(std::string_view json, size_t value_count_max) const;
   };
   static Comparison read_comparison(std::string_view text);
+  [[nodiscard]] bool has_pattern(std::optional<std::string_view> text) const;
 
+  Call& call_;
   std::optional<std::string> text_;
   std::optional<std::string> key_;
   std::optional<std::string> header_;  // "name" or "name=value"

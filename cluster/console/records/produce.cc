@@ -32,7 +32,8 @@ std::optional<Bytes> encode(Call& call, const admin::Arguments& given, const cha
   }
   const ClientSchemaPtr schema =
       value_of(call.registry()->by_version(subject, RegistryClient::kLatest, call.deadline()));
-  if (const auto written = serialize(*schema, "", text, out); !written.ok())
+  if (const auto written = serialize(*schema, "", text, out, {.value_count_max = call.budget().json_values_max});
+      !written.ok())
     throw admin::Error(written.error().code, std::string(name) + ": " + written.error().text);
   return out.freeze();
 }

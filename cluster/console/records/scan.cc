@@ -15,12 +15,16 @@ class OwnFetcher {
  public:
   OwnFetcher(Call& call, const Ranges& ranges, bool is_bulk) : call_(call), ranges_(ranges) {
     const SharedClient::Locked client = call_.cluster()->lock();
-    fetcher_ = &client->add_fetcher({.bytes_max = kFetchSizeMax,
-                                     .partition_bytes_max = is_bulk ? kBulkPartitionSizeMax : kPartitionSizeMax,
-                                     .read_committed = true,
-                                     .sessions = false,
-                                     .buffer_size_max = 4 * kFetchSizeMax,
-                                     .reset = std::nullopt});
+    // Every broker may send that much at a time.
+    const size_t buffer_size = std::min<size_t>(call.budget().received_size_max / 2, size_t{4} * kFetchSizeMax);
+    const size_t broker_count = std::clamp<size_t>(client->metadata().brokers().size(), 1, ranges.size());
+    fetcher_ =
+        &client->add_fetcher({.bytes_max = std::min(kFetchSizeMax, static_cast<int32_t>(buffer_size / broker_count)),
+                              .partition_bytes_max = is_bulk ? kBulkPartitionSizeMax : kPartitionSizeMax,
+                              .read_committed = true,
+                              .sessions = false,
+                              .buffer_size_max = buffer_size,
+                              .reset = std::nullopt});
     for (const auto& [partition, range] : ranges) {
       if (client->metadata().find(partition) == nullptr) client->admin().refresh_metadata();
       fetcher_->assign(partition, range.start, range.end);
@@ -56,7 +60,7 @@ struct PastDeadline {};
 
 // As for_each_record() of a consumer, but it can also show what a consumer must not see.
 Result<void, BatchError> show_records(const CompletedFetch& fetched, Offset end, bool shows_aborted,
-                                      DecompressionScratch& scratch,
+                                      DecompressionScratch& scratch, size_t batch_size_max,
                                       const std::function<void(const ScannedRecord&)>& visit) {
   using Kind = ScannedRecord::Kind;
   AbortedBatches aborted(fetched.aborted);
@@ -69,7 +73,7 @@ Result<void, BatchError> show_records(const CompletedFetch& fetched, Offset end,
                       : batch.attributes().control() ? Kind::marker
                                                      : Kind::committed;
     if (batch.last_offset() < fetched.position || (kind != Kind::committed && !shows_aborted)) continue;
-    RecordIterator records(batch, scratch);
+    RecordIterator records(batch, scratch, batch_size_max);
     for (RecordView record;;) {
       OTTLA_TRY(const bool has_more, records.next(record));
       if (!has_more || record.offset() >= end) break;
@@ -125,11 +129,11 @@ std::vector<TopicPartition> scan(Call& call, Ranges ranges, const ScanOptions& o
   if (ranges.empty()) return unfinished;
   OwnFetcher fetcher(call, ranges, options.is_bulk);
   DecompressionScratch scratch;
-  size_t size = 0;  // of the records since the last look at the clock
+  const size_t batch_size_max = call.budget().batch_size_max;
   const std::function<void(const ScannedRecord&)> visit_in_time = [&](const ScannedRecord& scanned) {
     constexpr size_t kSizeBetweenChecks = 4096;
-    if ((size += scanned.record.size()) > kSizeBetweenChecks) {
-      size = 0;
+    if ((call.work_size += scanned.record.size()) > kSizeBetweenChecks) {
+      call.work_size = 0;
       call.check_open();
       if (monotonic_now() >= options.deadline) throw PastDeadline();
     }
@@ -141,8 +145,15 @@ std::vector<TopicPartition> scan(Call& call, Ranges ranges, const ScanOptions& o
     ErrorCode error = fetched.error;
     const Offset end = options.passes_ends ? Offset(INT64_MAX) : range->second.end;
     try {
-      if (error == ErrorCode::none && !show_records(fetched, end, options.shows_aborted, scratch, visit_in_time).ok())
-        error = ErrorCode::corrupt_message;
+      const auto shown = error != ErrorCode::none ? Result<void, BatchError>()
+                                                  : show_records(fetched, end, options.shows_aborted, scratch,
+                                                                 batch_size_max, visit_in_time);
+      if (!shown.ok()) error = ErrorCode::corrupt_message;
+      if (!shown.ok() && shown.error().kind == BatchErrorKind::uncompressed_too_large && !options.ignores_errors) {
+        throw LimitError("partition " + fetched.partition.text() + ": the batches from offset " +
+                             std::to_string(fetched.position.value()),
+                         batch_size_max);
+      }
     } catch (const PastDeadline&) {
       break;
     }

@@ -24,10 +24,9 @@ constexpr Duration kSliceTime = Duration::from_ms(200);  // then a request begin
 constexpr Duration kQuickRound = Duration::from_ms(50);
 constexpr Duration kRoundTimeMax = Duration::from_ms(1500);
 constexpr int64_t kSearchSpanMin = 1024;
-// Decoding and escapes make a record larger. These hold for one that is read in full, and for all of a response.
+// Decoding and escapes make a record larger. These hold for one that is read in full.
 constexpr size_t kFullRecordSizeMax = 2 * limits::kConsoleRecordsSizeMax;
 constexpr size_t kFullHeadersMax = 10'000;
-constexpr size_t kTextSizeMax = limits::kHttpBufferedSizeMax;
 constexpr Offset kUnknownEnd{INT64_MAX};  // of a partition that has been unavailable since the search began
 constexpr int64_t kSpanMax = int64_t{1} << 24;
 
@@ -84,7 +83,7 @@ class Search {
   Chosen choose(Windows& windows);
   void decode(const Chosen& chosen);
   std::string write_record(const ScannedRecord& scanned);
-  [[nodiscard]] bool is_full() const { return records_.size() >= limit_ || size_ >= limits::kConsoleRecordsSizeMax; }
+  [[nodiscard]] bool is_full() const { return records_.size() >= limit_ || size_ >= call_.budget().page_size; }
   [[nodiscard]] ScanOptions scan_options(Instant deadline) const {
     return {.deadline = deadline, .is_bulk = !filter_.is_empty(), .shows_aborted = shows_aborted_};
   }
@@ -104,14 +103,13 @@ class Search {
   int64_t span_ = 0;
   int64_t read_count_ = 0;  // offsets
   size_t size_ = 0;         // of the records that are chosen
-  size_t text_size_ = 0;    // of their JSON
   std::vector<std::string> records_;
 };
 
 Search::Search(Call& call, const admin::Arguments& given)
     : call_(call),
       topic_(given.text("topic")),
-      filter_(given),
+      filter_(call, given),
       limit_(given.count("limit", 50, 1, limits::kConsoleRowsMax)),
       is_whole_(given.flag("full")),
       shows_aborted_(given.flag("aborted")),
@@ -178,7 +176,7 @@ Search::Windows Search::scan_windows() {
     range = is_backward_ ? Range{range.end - size, range.end} : Range{range.start, range.start + size};
     windows[partition] = {range};
   }
-  const size_t wanted = limit_ - records_.size();
+  const size_t wanted = std::min(limit_ - records_.size(), call_.budget().matches_max / windows.size());
   const auto note = [&](const ScannedRecord& scanned) {
     if (!filter_.matches(scanned.record, decoder_)) return;
     Window& window = windows.at(scanned.partition);
@@ -221,8 +219,7 @@ Search::Chosen Search::choose(Windows& windows) {
         best = &each;
       }
     }
-    if (best == nullptr || must_wait || records_.size() + chosen.size() >= limit_ ||
-        size_ >= limits::kConsoleRecordsSizeMax)
+    if (best == nullptr || must_wait || records_.size() + chosen.size() >= limit_ || size_ >= call_.budget().page_size)
       break;
     const Match taken = next_of(best->second);
     is_backward_ ? best->second.matches.pop_back() : best->second.matches.pop_front();
@@ -288,15 +285,16 @@ std::string Search::write_record(const ScannedRecord& scanned) {
     if (++header_count > kPreviewHeadersMax && !is_whole_) continue;
     if (header_count > kFullHeadersMax) throw too_large();
     json.begin_object();
+    const std::string_view name = header.key.text().substr(0, is_whole_ ? SIZE_MAX : limits::kConsolePreviewSizeMax);
+    decoder_.count_output(name, is_whole_ ? name.size() : 0);
     if (is_whole_ && !is_utf8(header.key.text())) json.key("nameBase64"), json.base64(header.key);
-    json.key("name"), json.string(header.key.text().substr(0, is_whole_ ? SIZE_MAX : limits::kConsolePreviewSizeMax));
-    json.key("value"), RecordDecoder::write_plain(header.value, is_whole_, json);
+    json.key("name"), json.string(name);
+    json.key("value"), decoder_.write_plain(header.value, is_whole_, json);
     json.end_object();
   }
   json.end_array();
   json.key("headerCount"), json.number(header_count);
   json.end_object();
-  if ((text_size_ += text.size()) > kTextSizeMax) throw too_large();
   return text;
 }
 
@@ -327,6 +325,7 @@ std::string Search::run() {
   for (const auto& [index, range] : cursor.ranges) left_count += range.end == kUnknownEnd ? 0 : range.size();
 
   std::string text;
+  text.reserve(decoder_.output_size());
   JsonWriter json(text);
   json.begin_object();
   json.key("topicId"), json.string(bounds_.topic_id.text());

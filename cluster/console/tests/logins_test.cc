@@ -75,5 +75,22 @@ TEST(Logins, failed_logins_are_limited_for_a_network_and_a_minute) {
   }
 }
 
+TEST(Logins, the_clients_of_all_sessions_fit_into_the_budget) {
+  const Options options{.budget = Budget(0), .mechanisms = {"PLAIN"}};
+  Logins logins(options);
+  ClientSettings settings;
+  ASSERT_TRUE(settings.set("bootstrap.servers", "127.0.0.1:1").ok());
+  std::vector<SessionPtr> sessions;
+  for (std::string token; sessions.size() < 20;) {
+    sessions.emplace_back(std::make_shared<Session>(settings, "ann"))->clients();
+    logins.add(sessions.back(), kStart, token);
+  }
+  logins.limit_clients();
+  size_t size = 0;
+  for (const SessionPtr& session : sessions) size += session->memory_size();
+  EXPECT_EQ(size, options.budget.idle_clients_size_max) << "the clients have no limit";
+  EXPECT_EQ(logins.count(), sessions.size());
+}
+
 }  // namespace
 }  // namespace ottla::console
