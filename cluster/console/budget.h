@@ -7,7 +7,7 @@
 
 #include "cluster/admin/error.h"
 #include "core/model/limit_report.h"
-#include "core/model/limits_http.h"
+#include "core/model/limits.h"
 
 namespace ottla::console {
 

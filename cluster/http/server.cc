@@ -6,7 +6,7 @@
 
 #include "cluster/http/request_checks.h"
 #include "core/base/assert.h"
-#include "core/model/limits_http.h"
+#include "core/model/limits.h"
 
 namespace ottla {
 namespace {

@@ -424,7 +424,8 @@ void Broker::client_accepted(ConnectionId connection, const ClientAddress& addre
 void Broker::client_opened(ConnectionId connection, ListenerId listener, const ClientAddress& address,
                            const Principal& principal) {
   const BrokerListener& at = parts_->options.listeners[listener.value()];
-  parts_->connections.opened(connection, listener, address.text, principal, !at.mechanisms.empty(), address.is_encrypted);
+  parts_->connections.opened(connection, listener, address.text, principal, !at.mechanisms.empty(),
+                             address.is_encrypted);
 }
 
 std::span<uint8_t> Broker::receive_buffer(ConnectionId connection) {
@@ -903,6 +904,7 @@ void Broker::write_metrics(std::string& page) const {
   write_coordinator_metrics(page, *parts_, parts_->group_lag->result());
   parts_->shares->write_metrics(page);
   write_load_metrics(page, *parts_->jobs, *parts_->limit_monitor);
+  write_memory_metrics(page, *parts_, parts_->connections);
   write_quota_metrics(page, parts_->connections);
   write_quorum_metrics(page, *parts_->quorum, parts_->wall);
   if (parts_->schema_registry != nullptr) write_registry_metrics(page, *parts_->schema_registry);

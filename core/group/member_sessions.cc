@@ -1,5 +1,5 @@
 #include "core/group/member_sessions.h"
-#include "core/model/limits_groups.h"
+#include "core/model/limits.h"
 
 #include <algorithm>
 #include <vector>

@@ -41,10 +41,12 @@ enum class Limit : uint8_t {
 };
 
 inline constexpr std::string_view kLimitNames[] = {
-    "producers",        "open_transactions",       "leader_epochs",       "rejected_batches", "fetch_sessions",
-    "share_sessions",   "transactional_ids",       "transaction_size",    "quota_buckets",    "request_size",
-    "request_elements", "pending_authentications", "controller_requests", "described_configs",
-    "connection_memory", "response_size", "job_memory", "job_work", "schema_memory", "coordinator_memory", "http_memory"};
+    "producers",           "open_transactions", "leader_epochs",     "rejected_batches",
+    "fetch_sessions",      "share_sessions",    "transactional_ids", "transaction_size",
+    "quota_buckets",       "request_size",      "request_elements",  "pending_authentications",
+    "controller_requests", "described_configs", "connection_memory", "response_size",
+    "job_memory",          "job_work",          "schema_memory",     "coordinator_memory",
+    "http_memory"};
 inline constexpr size_t kLimitCount = std::size(kLimitNames);
 static_assert(kLimitCount == static_cast<size_t>(Limit::http_memory) + 1);
 

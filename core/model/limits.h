@@ -76,8 +76,9 @@ inline constexpr size_t kRecordErrorSizeMax = 1000;  // a longer message is cut
 inline constexpr size_t kRejectedBatchesMax = 50'000;
 // Partitions in all fetch sessions together. When they are full, further clients fetch without a session.
 inline constexpr size_t kFetchSessionPartitionsMax = 500'000;
-inline constexpr size_t kFetchSessionMissingMax = 1000;  // partitions of a session that are unknown, elsewhere or denied
-inline constexpr size_t kFetchCopiedSizeMax = 4 * kMiB;  // of one response; further small pieces are sent from files
+inline constexpr size_t kFetchSessionMissingMax =
+    1000;  // partitions of a session that are unknown, elsewhere or denied
+inline constexpr size_t kFetchCopiedSizeMax = 4 * kMiB;     // of one response; further small pieces are sent from files
 inline constexpr size_t kTopicsWithMetricsMax = 1000;       // the other topics of a node share one series
 inline constexpr size_t kGroupTopicsWithMetricsMax = 5000;  // the same for the lag of a group in a topic
 inline constexpr size_t kCountedErrorsBodySizeMax =
@@ -123,20 +124,21 @@ inline constexpr size_t kReceiveBufferMin = 16 * kKiB;
 // for all such buffers together. Beyond these limits a buffer starts small and doubles as bytes arrive.
 inline constexpr size_t kReceiveBufferExpectedMax = kMiB + 128 * kKiB;
 inline constexpr size_t kReceiveBuffersExpectedMax = 32 * kMiB;
-inline constexpr size_t kFrameCopiedMax = 4 * kKiB;        // smaller frames are copied out of the receive buffer
-inline constexpr size_t kRequestsInFlightMax = 32;         // begun, without a response yet; per connection
-inline constexpr size_t kOutputUnsentMax = kMiB;           // per connection; beyond it no further request is begun
-inline constexpr size_t kPooledBlockBytesMax = 16 * kMiB;  // free in the pool of buffers
-inline constexpr size_t kPooledRequestsMax = 256;          // free in the pool of requests
+inline constexpr size_t kFrameCopiedMax = 4 * kKiB;         // smaller frames are copied out of the receive buffer
+inline constexpr size_t kRequestsInFlightMax = 32;          // begun, without a response yet; per connection
+inline constexpr size_t kOutputUnsentMax = kMiB;            // per connection; beyond it no further request is begun
+inline constexpr size_t kPooledBlockBytesMax = 16 * kMiB;   // free in the pool of buffers
+inline constexpr size_t kPooledRequestsMax = 256;           // free in the pool of requests
 inline constexpr size_t kPooledRequestsSizeMax = 4 * kMiB;  // of their arenas
 inline constexpr size_t kClosingOutputSizeMax = 16 * kKiB;  // memory of the output for which a close waits
 
 // --- Jobs that a user's request starts (core/broker/job_queue.h)
 
-inline constexpr size_t kUserJobsMax = 3;        // that run at a time
-inline constexpr size_t kJobsOfOneUserMax = 2;   // so another user always finds a thread
-inline constexpr size_t kJobBatchesMax = 256;  // that one job validates
-inline constexpr size_t kJobResultSizeMax = kMiB;  // a job that has converted this much leaves the other batches to the next
+inline constexpr size_t kUserJobsMax = 3;       // that run at a time
+inline constexpr size_t kJobsOfOneUserMax = 2;  // so another user always finds a thread
+inline constexpr size_t kJobBatchesMax = 256;   // that one job validates
+inline constexpr size_t kJobResultSizeMax =
+    kMiB;  // a job that has converted this much leaves the other batches to the next
 
 // --- The log
 
@@ -183,8 +185,9 @@ inline constexpr int32_t kProducerIdBlockSize = 1000;         // Kafka's number
 
 inline constexpr size_t kAutoCreatedTopicsMax = 1000;  // by one Metadata request; the client asks again for the rest
 inline constexpr size_t kConfigResourcesDescribedMax = 20'000;  // by one DescribeConfigs request; the rest are refused
-inline constexpr size_t kOtherConfigsDescribedMax = 20'000;  // settings of groups and brokers in such a response
-inline constexpr size_t kAclFilterWorkMax = 2'000'000;  // ACLs that a DeleteAcls request compares; one that it lists again counts 100
+inline constexpr size_t kOtherConfigsDescribedMax = 20'000;     // settings of groups and brokers in such a response
+inline constexpr size_t kAclFilterWorkMax =
+    2'000'000;  // ACLs that a DeleteAcls request compares; one that it lists again counts 100
 
 // --- Replicas
 
@@ -271,12 +274,28 @@ inline constexpr size_t kShareMemberTopicsMax = 1000;
 // Share groups never expire. These two hold for each partition of __consumer_offsets.
 inline constexpr size_t kShareGroupsMax = 10'000;
 inline constexpr size_t kStoredSharePartitionsMax = 100'000;
+inline constexpr size_t kJoinProtocolsMax = 32;  // of a member
+// The memory of a classic group. Its record must fit into one batch, which keeps a working group smaller.
+inline constexpr size_t kClassicGroupSizeMax = 16 * kMiB;
+// Topics and partitions that are read from a classic member's subscription or assignment.
+inline constexpr size_t kEmbeddedElementsMax = 100'000;
+// A member of a consumer group. The records of more would not fit into one batch.
+inline constexpr size_t kMemberTopicsMax = 20'000;
+// Of all different subscriptions of a group together.
+inline constexpr size_t kGroupTopicsMax = 100'000;
+inline constexpr size_t kGroupPatternsMax = 100;
+// Steps of regular expressions: in one heartbeat, after which the next one continues, and for one transactional id.
+inline constexpr int64_t kPatternStepsMax = 2'000'000;
+inline constexpr int64_t kListingPatternStepsMax = 100'000'000;  // for all ids of a ListTransactions
+inline constexpr size_t kSessionTimeoutsPerTurnMax = 200;        // of one kind of group at one coordinator
+inline constexpr size_t kOffsetFetchNamesMax = 50'000;           // groups and topics in a request
 
 // --- Transactions
 
 // The record of an open transaction, which lists all its partitions. The record of its end is hardly larger.
 inline constexpr size_t kTransactionRecordSizeMax = 512 * kKiB;
 inline constexpr size_t kTransactionalIdsMax = 1'000'000;  // per coordinator
+inline constexpr size_t kMarkersPerRequestMax = 1000;      // in WriteTxnMarkers, which nodes do not send
 
 // --- Delivery to share groups (core/broker/share)
 
@@ -317,8 +336,9 @@ inline constexpr size_t kHttpHeadersMax = 100;
 inline constexpr size_t kHttpConnectionsMax = 2048;            // of a port, if the descriptors allow it
 inline constexpr size_t kHttpUnauthenticatedRequestsMax = 16;  // of a connection; it is closed then
 inline constexpr size_t kHttpUnsentSizeMax = 64 * kKiB;        // beyond this, the next request of a connection waits
-inline constexpr size_t kHttpBufferedSizeMax = 64 * kMiB;   // all bodies of requests at a port; as much for responses
-inline constexpr size_t kHttpResponseSizeMax = 256 * kMiB;  // that our client takes
+inline constexpr size_t kHttpBufferedSizeMax = 64 * kMiB;      // of a port that belongs to no node
+inline constexpr size_t kHttpResponseSizeMax = 256 * kMiB;     // that our client takes
+inline constexpr size_t kHttpTurnReadSizeMax = 256 * kKiB;  // beyond this, a connection gets one small read in a turn
 
 // --- The console (cluster/console)
 
@@ -327,19 +347,24 @@ inline constexpr size_t kActivityEventsMax = 512;   // elections and changes of 
 inline constexpr size_t kConsoleConnectionsMax = 128;
 inline constexpr size_t kConsoleThreadsMax = 8;  // requests that run at a time
 inline constexpr size_t kConsoleSessionsMax = 64;
-inline constexpr size_t kConsoleSessionRequestsMax = 4;     // of one session that run at a time
 inline constexpr size_t kConsoleRowsMax = 500;              // topics, partitions or records in a response
 inline constexpr size_t kConsolePartitionsMax = 2000;       // whose logs one request may ask about
 inline constexpr size_t kConsoleGroupsMax = 200;            // whose offsets one request fetches
 inline constexpr size_t kConsoleRecordsSizeMax = 4 * kMiB;  // of the records in a response, but it has at least one
 inline constexpr size_t kConsolePreviewSizeMax = 2 * kKiB;  // of a key, value or header in a list of records
 inline constexpr size_t kConsoleSimulationStepsMax = 500;
+inline constexpr size_t kConsoleUserRequestsMax = 32;            // that run or wait
+inline constexpr size_t kConsoleOperationMemoryMin = 16 * kMiB;  // enough for a batch of the default max.message.bytes
+inline constexpr size_t kConsolePatternMemoryMax = kMiB;
+inline constexpr size_t kConsolePatternCountsMax = 4000;  // the sum of its {n}; compiling takes quadratic time
+// A pattern's instructions times the bytes of one key or value. A match cannot be interrupted.
+inline constexpr size_t kConsolePatternStepsMax = 50'000'000;
 
 // --- Schema registry
 
 inline constexpr size_t kSchemaSizeMax = 512 * kKiB;         // of its text
 inline constexpr size_t kSchemaMetadataSizeMax = 64 * kKiB;  // of its metadata and its rule set together
-inline constexpr size_t kSubjectMetadataSizeMax = 4 * kMiB;  // of all versions: a search parses it on the event loop
+inline constexpr size_t kSubjectMetadataSizeMax = 4 * kMiB;  // of all versions
 inline constexpr size_t kSchemaReferencesMax = 500;          // direct and indirect ones
 inline constexpr size_t kSchemaReferenceDepthMax = 32;
 inline constexpr size_t kSchemaWithReferencesSizeMax = 8 * kMiB;
@@ -354,16 +379,19 @@ inline constexpr size_t kRegistryResponseSizeMax = 32 * kMiB;
 inline constexpr size_t kRegistryMessagesMax = 20;               // incompatibilities in a response
 inline constexpr size_t kRegistryInlineBodySizeMax = 32 * kKiB;  // a larger body is read in a job
 inline constexpr size_t kRegistryInlineWorkSizeMax = 8 * kKiB;   // of the toy format; real ones always take a job
-inline constexpr size_t kRegistryWorkSizeMax = 128 * kMiB;       // schema text that one request parses and compares
-inline constexpr size_t kParsedSchemasSizeMax = 8 * kMiB;        // the texts of the parsed schemas that a state caches
+inline constexpr size_t kSchemaStepsMax = 100'000'000;           // of a request or a batch: a few seconds
+inline constexpr size_t kSchemaStepsAtOnceMax = 10'000'000;      // of a library's call, which cannot be cancelled
+inline constexpr size_t kSpareSchemasSizeMax = 16 * kMiB;  // parsed schemas that a job keeps and does not need now
+inline constexpr size_t kSchemaCacheSizeMax = 256 * kMiB;  // parsed schemas, however large the memory budget is
+inline constexpr size_t kSubjectReferencesMax = 20'000;    // of all versions: a deletion visits them in one turn
+inline constexpr size_t kRegistryVisitsMax = 40'000;       // of versions along references, in one turn
+inline constexpr size_t kRegistryInlineListSizeMax = 256 * kKiB;  // a larger list of schemas is written in a job
 
 // --- The schema registry in a broker (core/broker/registry)
 
-inline constexpr size_t kRegistryRequestsMax = 4096;           // that wait at a node, and as many at the leader
-inline constexpr size_t kRegistryRequestsSizeMax = 64 * kMiB;  // of these requests
-inline constexpr size_t kHttpPasswordChecksMax = 1024;         // requests that wait for the check of a password
-inline constexpr size_t kRegistryFetchSizeMax = 256 * kKiB;    // that a view gets at a time, but at least one batch
-inline constexpr size_t kSchemaJobsMax = 2;                    // that run at a time
+inline constexpr size_t kRegistryRequestsMax = 4096;         // that wait at a node, and as many at the leader
+inline constexpr size_t kHttpPasswordChecksMax = 1024;       // requests that wait for the check of a password
+inline constexpr size_t kRegistryFetchSizeMax = 256 * kKiB;  // that a view gets at a time, but at least one batch
 
 // Validation of produced records: different schemas in one batch, in one lookup of a request, and in a broker's cache;
 // and the refused records of a batch that the response lists.

@@ -11,7 +11,7 @@
 
 #include "core/json/json.h"
 #include "core/model/limit_report.h"
-#include "core/model/limits_schemas.h"
+#include "core/model/limits.h"
 
 namespace ottla {
 
@@ -35,6 +35,7 @@ class SchemaBudget {
     steps_left_ -= steps;
     return !exceeded_;
   }
+  [[nodiscard]] size_t steps_left() const { return steps_left_; }
   // Before a call that cannot be cancelled.
   bool spend_at_once(size_t steps) { return steps <= steps_at_once_max_ ? spend(steps) : exceed(Limit::job_work); }
 

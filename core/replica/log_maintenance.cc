@@ -14,8 +14,9 @@ namespace ottla {
 LogMaintenance::~LogMaintenance() = default;
 
 void LogMaintenance::begin(Instant now) {
-  const Compactor::Options options{.map_size_max = std::min(map_size_max_ / directories_.size(),
-      static_cast<size_t>(node_.get(settings::kLogCleanerDedupeBufferSize)))};
+  const Compactor::Options options{.map_size_max =
+                                       std::min(map_size_max_ / directories_.size(),
+                                                static_cast<size_t>(node_.get(settings::kLogCleanerDedupeBufferSize)))};
   for (LogDirectory* directory : directories_) {
     compactors_.push_back(std::make_unique<Compactor>(*directory, jobs_, entropy_, options));
   }

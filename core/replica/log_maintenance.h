@@ -32,8 +32,13 @@ class LogMaintenance {
   };
   using Replicas = std::vector<std::unique_ptr<Replica>>;
 
-  LogMaintenance(const SettingValues& node, std::vector<LogDirectory*> directories, Jobs& jobs, Entropy& entropy, size_t map_size_max)
-      : node_(node), directories_(std::move(directories)), jobs_(jobs), entropy_(entropy), map_size_max_(map_size_max) {}
+  LogMaintenance(const SettingValues& node, std::vector<LogDirectory*> directories, Jobs& jobs, Entropy& entropy,
+                 size_t map_size_max)
+      : node_(node),
+        directories_(std::move(directories)),
+        jobs_(jobs),
+        entropy_(entropy),
+        map_size_max_(map_size_max) {}
   ~LogMaintenance();
 
   // Nothing happens before this: the caller must know first which partitions are its own.
@@ -83,7 +88,7 @@ class LogMaintenance {
   std::vector<LogDirectory*> directories_;
   Jobs& jobs_;
   Entropy& entropy_;
-  size_t map_size_max_;  // of all compactors
+  size_t map_size_max_;                                 // of all compactors
   std::vector<std::unique_ptr<Compactor>> compactors_;  // one for each directory; none before begin()
   std::optional<ScanPosition> scan_;                    // how far the round of retention has come, if one runs
   std::vector<TopicPartition> loading_;                 // the logs that the round waits for

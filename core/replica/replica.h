@@ -56,12 +56,12 @@ struct ReplicaContext {
   Duration lag_max;                    // replica.lag.time.max.ms
   size_t replication_window_size = 0;  // as in ReplicaManager::Options
   LeaderTail::Memory tails;
-  bool fetch_from_follower = false;    // as in ReplicaManager::Options
-  size_t catch_up_credit = 0;          // bytes that producers have added to what followers have to catch up with
-  std::vector<DiskState> disks;        // by data directory
-  std::vector<LogNumber> changed;      // replicas that changed, each once, in the order in which they did
-  std::vector<LogNumber> log_starts;   // replicas whose log start rose and has to be checkpointed; with repetitions
-  bool has_late_log_start = false;     // one of them is outside the ISR, so the deletion may be long past
+  bool fetch_from_follower = false;   // as in ReplicaManager::Options
+  size_t catch_up_credit = 0;         // bytes that producers have added to what followers have to catch up with
+  std::vector<DiskState> disks;       // by data directory
+  std::vector<LogNumber> changed;     // replicas that changed, each once, in the order in which they did
+  std::vector<LogNumber> log_starts;  // replicas whose log start rose and has to be checkpointed; with repetitions
+  bool has_late_log_start = false;    // one of them is outside the ISR, so the deletion may be long past
   std::vector<AlterIsrRequest> alter_isr_requests;  // to the controller
   // When leaders and followers have to be polled, the earliest first. An entry counts if it is its replica's timer_.
   using Timer = std::pair<Instant, LogNumber>;

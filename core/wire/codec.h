@@ -72,7 +72,8 @@ struct Gap {
 //
 // If `error_codes` is given, the message's error codes other than 0 are appended to it, at whatever depth they are.
 Result<void, Error> encode(const Message& message, const void* structure, Version version, BytesBuffer& out,
-                           std::vector<Gap>* gaps = nullptr, std::vector<int16_t>* error_codes = nullptr, size_t size_max = limits::kMessageSizeMax);
+                           std::vector<Gap>* gaps = nullptr, std::vector<int16_t>* error_codes = nullptr,
+                           size_t size_max = limits::kMessageSizeMax);
 
 // The number of bytes that encode() would append, including the gaps.
 size_t encoded_size(const Message& message, const void* structure, Version version);

@@ -27,7 +27,8 @@ Result<void, Error> encode_request(const Message& message, const void* structure
 // The gaps are positions in `out`. The prefix counts their bytes. `error_codes` is as for encode().
 Result<void, Error> encode_response(const Message& message, const void* structure, Version version,
                                     int32_t correlation_id, BytesBuffer& out, std::vector<Gap>* gaps = nullptr,
-                                    std::vector<int16_t>* error_codes = nullptr, size_t size_max = limits::kMessageSizeMax);
+                                    std::vector<int16_t>* error_codes = nullptr,
+                                    size_t size_max = limits::kMessageSizeMax);
 
 template <WireMessage M>
 Result<void, Error> encode_request(const M& structure, const RequestHeader& header, BytesBuffer& out) {

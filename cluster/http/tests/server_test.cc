@@ -5,7 +5,7 @@
 
 #include <set>
 
-#include "core/model/limits_http.h"
+#include "core/model/limits.h"
 
 namespace ottla {
 namespace {

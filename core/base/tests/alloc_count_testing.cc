@@ -34,7 +34,8 @@ extern "C" int __sanitizer_install_malloc_and_free_hooks(void (*allocated)(const
 namespace {
 
 void count_release(const volatile void* memory) {
-  if (__sanitizer_get_ownership(memory) != 0) allocated_size -= static_cast<int64_t>(__sanitizer_get_allocated_size(memory));
+  if (__sanitizer_get_ownership(memory) != 0)
+    allocated_size -= static_cast<int64_t>(__sanitizer_get_allocated_size(memory));
 }
 
 void install_allocation_hooks() {

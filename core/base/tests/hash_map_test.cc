@@ -59,7 +59,8 @@ TEST(KeyedHash, spreads_keys_that_collide_without_a_secret) {
   std::set<size_t> of_ids;
   for (uint64_t at = 0; at < 1000; ++at) {
     of_numbers.insert(KeyedHash()(at * kBuckets) % kBuckets);
-    of_ids.insert(KeyedHash()(Uuid{std::bit_cast<std::array<uint8_t, 16>>(std::array{at * 0x9e3779b97f4a7c15, at})}) % kBuckets);
+    of_ids.insert(KeyedHash()(Uuid{std::bit_cast<std::array<uint8_t, 16>>(std::array{at * 0x9e3779b97f4a7c15, at})}) %
+                  kBuckets);
   }
   EXPECT_GT(of_numbers.size(), 500U);
   EXPECT_GT(of_ids.size(), 500U);

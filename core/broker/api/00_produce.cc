@@ -212,7 +212,7 @@ class ProduceOperation {
   bool failed_ = false;
   TransactionCheckResult verified_;                                    // for the parts in that stage
   std::vector<Result<LeaderAppend, BatchValidationError>> validated_;  // the same
-  size_t validated_size_ = 0;  // charged to the request
+  size_t validated_size_ = 0;                                          // charged to the request
   size_t next_part_ = 0;                                               // where append_all() continues
   bool is_paused_ = false;                                             // append_all() has not reached the last part
   bool has_paused_ = false;                                            // since the request began to watch its logs
@@ -399,7 +399,7 @@ BatchToValidate ProduceOperation::to_validate(const PartitionStatus& part, const
                         .rules = topic != nullptr ? services_->topic_log_config(*topic) : TopicLogConfig(),
                         .now = services_->wall,
                         .zstd_allowed = context_->version() >= kZstdMinVersion,
- .uncompressed_size_max = uncompressed_size_max(services_->memory)};
+                        .uncompressed_size_max = uncompressed_size_max(services_->memory)};
   if (topic == nullptr || !input.rules.schemas.is_on()) return input;
   input.topic = topic->name;
   input.image = services_->image;

@@ -132,7 +132,7 @@ class FetchOperation {
   // The attempt's parts of the response.
   std::span<PartitionResult> parts_;
   size_t part_count_ = 0;
-  size_t copied_size_ = 0;  // of records, into the arena
+  size_t copied_size_ = 0;   // of records, into the arena
   size_t position_ = 0;      // of the attempt, in items_ or among the session's dirty items
   size_t unread_count_ = 0;  // items that it has yet to read
   std::optional<PausedAttempt> paused_;
@@ -635,7 +635,8 @@ int32_t FetchOperation::update_session(std::span<const PartitionResult> parts) {
 std::span<wire::FetchResponse::Topic> FetchOperation::group_by_topic(std::span<const PartitionResult> parts) {
   wire::Arena& arena = context_->arena();
   const auto partitions = arena.array<wire::FetchResponse::Partition>(parts.size());
-  const auto topics = arena.array<wire::FetchResponse::Topic>(session_id_ != 0 ? parts.size() : request_->topics.size());
+  const auto topics =
+      arena.array<wire::FetchResponse::Topic>(session_id_ != 0 ? parts.size() : request_->topics.size());
   size_t count = 0;
   size_t begin = 0;
   for (size_t i = 0; i < parts.size(); ++i) {

@@ -84,7 +84,8 @@ void continue_search(Operation&& operation);
 
 class DelayedSearch final : public Parked {
  public:
-  explicit DelayedSearch(Operation&& operation, JobQueue::Handle job = {}) : operation_(std::move(operation)), job_(std::move(job)) {}
+  explicit DelayedSearch(Operation&& operation, JobQueue::Handle job = {})
+      : operation_(std::move(operation)), job_(std::move(job)) {}
 
   bool wake(Wake, LogNumber) override {  // at the deadline, or because the broker stops
     for (Search& search : operation_.searches) {

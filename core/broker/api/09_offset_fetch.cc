@@ -17,7 +17,7 @@
 #include "core/broker/confirmation_wait.h"
 #include "core/group/state/wire_values.h"
 #include "core/model/limit_report.h"
-#include "core/model/limits_groups.h"
+#include "core/model/limits.h"
 
 namespace ottla::api::offset_fetch {
 namespace {

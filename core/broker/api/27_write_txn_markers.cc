@@ -12,7 +12,7 @@
 #include "core/broker/coordinators/markers.h"
 #include "core/broker/services.h"
 #include "core/model/limit_report.h"
-#include "core/model/limits_groups.h"
+#include "core/model/limits.h"
 #include "core/wire/messages/27_write_txn_markers.h"
 
 namespace ottla::api::write_txn_markers {

@@ -254,7 +254,8 @@ class ConfigListing {
     const ResourceKey& resource = resources_[next_];
     Response::Resource& result = results_[next_];
     if (++next_ > limits::kConfigResourcesDescribedMax || other_count_ > limits::kOtherConfigsDescribedMax) {
-      if (!std::exchange(has_refused_, true)) report_limit(*services_.sink, Limit::described_configs, context_->account_name());
+      if (!std::exchange(has_refused_, true))
+        report_limit(*services_.sink, Limit::described_configs, context_->account_name());
       result.resource_type = resource.type;
       result.resource_name = resource.name;
       ConfigDescriber::refuse(result, ErrorCode::invalid_request, "Too many resources in one request.");

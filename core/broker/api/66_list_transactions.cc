@@ -12,7 +12,6 @@
 #include "core/broker/api/transaction_requests.h"
 #include "core/broker/request_steps.h"
 #include "core/model/limits.h"
-#include "core/model/limits_groups.h"
 
 namespace ottla::api::list_transactions {
 namespace {

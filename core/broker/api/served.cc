@@ -96,7 +96,8 @@ const void* decode_body(RequestContext& context, const Services& services) {
   message.schema->set_defaults(body);
   const size_t elements_max = limits::request_elements_max(services.image->partition_count());
   size_t text_left = limits::request_text_size_max(services.image->partition_count());
-  const auto size = wire::decode_prefix(message, context.body(), context.version(), context.arena(), body, elements_max);
+  const auto size =
+      wire::decode_prefix(message, context.body(), context.version(), context.arena(), body, elements_max);
   if (!size.ok() || (*size > limits::kStringSizeMax && !has_text_within(*message.schema, body, text_left))) {
     if (size.ok() || size.error().code == wire::Error::Code::elements)
       report_limit(*services.sink, Limit::request_elements, context.account_name());

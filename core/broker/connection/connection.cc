@@ -80,7 +80,8 @@ std::span<uint8_t> Connection::free_space() {
     admitted_size_ = whole;
   }
   // The last step is larger, so that no copy takes more than half of the frame.
-  size_t capacity = std::max(limits::kReceiveBufferMin, size > limits::kMiB && whole <= 4 * size ? std::max(whole, 2 * size) : 2 * size);
+  size_t capacity = std::max(limits::kReceiveBufferMin,
+                             size > limits::kMiB && whole <= 4 * size ? std::max(whole, 2 * size) : 2 * size);
   if (all_.received_capacity_ < limits::kReceiveBuffersExpectedMax && !all_.memory_.is_scarce()) {
     capacity = std::max(capacity, std::min(last_frame_size_, limits::kReceiveBufferExpectedMax));
   }
@@ -138,7 +139,8 @@ bool Connection::begin_next() {
   }
   const auto size = wire::frame_size(receive_.view(), frame_size_max());
   if (!size.ok()) {
-    if (load_be<int32_t>(receive_.view().data()) > 0) report_limit(all_.sink_, Limit::request_size, principal_.account_name(host_));
+    if (load_be<int32_t>(receive_.view().data()) > 0)
+      report_limit(all_.sink_, Limit::request_size, principal_.account_name(host_));
     fail("a frame of a size that is not allowed");
     return false;
   }
@@ -337,8 +339,7 @@ void Connection::respond(RequestContext& context, const OutgoingResponse& respon
   // One event can answer thousands of requests, so a large response is not left to the end of the turn.
   if (out_.capacity() + waiting_memory_ > BlockPool::kSizes[2]) {
     count_memory();
-    if (all_.memory_.is_exceeded() && user_->memory.size() > all_.memory_.half())
-      return close_for_memory();
+    if (all_.memory_.is_exceeded() && user_->memory.size() > all_.memory_.half()) return close_for_memory();
   }
   if (authentication_ == Authentication::revoked) revoke_session();
   touch();
@@ -446,7 +447,8 @@ void Connection::update_reading() {
   if (!open()) return;
   const bool output_full = output_size() > limits::kOutputUnsentMax;
   const bool is_held_back = waits_for_budget_ || mute_count_ > 0;
-  const bool pauses = output_full || awaited_size_ > 0 || (blocked_ && (is_held_back || receive_.size() >= limits::kReceiveBufferMin / 2));
+  const bool pauses = output_full || awaited_size_ > 0 ||
+                      (blocked_ && (is_held_back || receive_.size() >= limits::kReceiveBufferMin / 2));
   if (pauses == is_paused()) return;
   if (pauses) {
     reading_ = reading_ == Reading::active ? Reading::pausing : Reading::paused;
@@ -474,7 +476,9 @@ void Connection::touch() {
 void Connection::count_memory() {
   all_.received_capacity_ = all_.received_capacity_ - counted_capacity_ + receive_.capacity();
   counted_capacity_ = receive_.capacity();
-  const size_t size = !open() ? 0 : fixed_size_ + std::max(counted_capacity_, admitted_size_) + out_.capacity() + waiting_memory_ + unsent_memory_.size();
+  const size_t size = !open() ? 0
+                              : fixed_size_ + std::max(counted_capacity_, admitted_size_) + out_.capacity() +
+                                    waiting_memory_ + unsent_memory_.size();
   memory_.charge(size - std::exchange(buffers_size_, size));
 }
 

@@ -160,7 +160,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
 
   ReceiveBuffer receive_;
   size_t admitted_size_ = 0;  // of the large frame that is being received
-  size_t awaited_size_ = 0;  // of the frame that waits for memory; 0: none does
+  size_t awaited_size_ = 0;   // of the frame that waits for memory; 0: none does
   size_t last_frame_size_ = 0;
   size_t counted_capacity_ = 0;  // its share of Connections::received_capacity_
   uint32_t mute_count_ = 0;

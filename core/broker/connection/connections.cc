@@ -22,7 +22,8 @@ Connections::~Connections() {
 
 void Connections::opened(ConnectionId id, ListenerId listener, std::string host, Principal principal,
                          bool requires_sasl, bool is_encrypted) {
-  auto connection = std::make_shared<Connection>(*this, id, listener, std::move(host), std::move(principal), requires_sasl, is_encrypted);
+  auto connection = std::make_shared<Connection>(*this, id, listener, std::move(host), std::move(principal),
+                                                 requires_sasl, is_encrypted);
   append_newest(*connection);
   if (requires_sasl) {
     pending_.add(id, connection->host_, now_);
@@ -160,7 +161,8 @@ void Connections::close_largest() {
     of_closed -= at->memory_.size();
   }
   excess -= std::min({excess, of_closed, memory_.half() / 4});
-  std::ranges::sort(holders, std::greater(), [](const Connection* at) { return std::pair(at->memory_.size(), at->id_); });
+  std::ranges::sort(holders, std::greater(),
+                    [](const Connection* at) { return std::pair(at->memory_.size(), at->id_); });
   for (auto at = holders.begin(); at != holders.end() && excess > 0; ++at) {
     excess -= std::min(excess, (*at)->memory_.size());
     (*at)->close_for_memory();

@@ -63,7 +63,8 @@ class Connections {
 
   // These do the work of Broker's client_ functions.
   void arrived(ConnectionId id, const std::string& host) { pending_.add(id, host, now_); }
-  void opened(ConnectionId id, ListenerId listener, std::string host, Principal principal, bool requires_sasl = false, bool is_encrypted = false);
+  void opened(ConnectionId id, ListenerId listener, std::string host, Principal principal, bool requires_sasl = false,
+              bool is_encrypted = false);
   std::span<uint8_t> receive_buffer(ConnectionId id);
   void received(ConnectionId id, size_t size);
   void sent(ConnectionId id, size_t size);
@@ -135,7 +136,7 @@ class Connections {
   TurnBudget& budget_;
   QuotaManager quotas_;
   std::set<std::pair<Instant, ConnectionId>> throttled_;  // open connections, by the end of their throttle
-  FairQueue<ConnectionId> waiting_;                      // for the budget; some may have closed
+  FairQueue<ConnectionId> waiting_;                       // for the budget; some may have closed
   const Connection* admitted_ = nullptr;                  // it has left that queue, and may begin one request
   bool running_ = false;
   bool has_abandoned_ = false;

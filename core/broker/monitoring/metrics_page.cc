@@ -6,8 +6,11 @@
 #include "core/broker/connection/connections.h"
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
+#include "core/broker/fetch/fetch_sessions.h"
 #include "core/broker/monitoring/prometheus_page.h"
+#include "core/broker/produce/schema_lookup.h"
 #include "core/broker/registry/schema_registry.h"
+#include "core/broker/share/share_manager.h"
 #include "core/controller/auto_balancer.h"
 #include "core/metadata/features.h"
 #include "core/model/settings_handles.h"
@@ -300,6 +303,31 @@ void write_quota_metrics(std::string& text, const Connections& connections) {
            "Connections closed because of connection_creation_rate.", quotas.refused_connection_count());
   page.one("ottla_quota_buckets", "gauge", "Token buckets that the node keeps for clients with quotas.",
            quotas.bucket_count());
+}
+
+void write_memory_metrics(std::string& text, const Services& services, const Connections& connections) {
+  SchemaRegistry* const registry = services.schema_registry.get();
+  const size_t used[] = {
+      connections.memory_size(),
+      services.jobs->running_for_users() * (services.memory.of(MemoryShare::jobs) / limits::kUserJobsMax),
+      (registry == nullptr ? 0 : registry->memory_size()) + services.schema_lookup->memory_size(),
+      services.groups->memory_size(),
+      services.fetch_sessions->memory_size() + services.shares->sessions().memory_size(),
+      registry == nullptr ? 0 : registry->requests_size(),
+      services.replicas->memory_size()};
+  static_assert(std::size(used) == kMemoryShareNames.size());
+  PrometheusPage page(text);
+  page.describe("ottla_memory_budget_bytes", "gauge", "The shares of ottla.memory.budget.bytes.");
+  for (size_t at = 0; at < std::size(used); ++at) {
+    page.value("ottla_memory_budget_bytes", label("share", kMemoryShareNames[at]),
+               services.memory.of(static_cast<MemoryShare>(at)));
+  }
+  page.describe(
+      "ottla_memory_used_bytes", "gauge",
+      "What is charged to each share. A job that runs counts with all that it may use. The share http has only "
+      "the registry's waiting requests here, and not the buffers of the ports.");
+  for (size_t at = 0; at < std::size(used); ++at)
+    page.value("ottla_memory_used_bytes", label("share", kMemoryShareNames[at]), used[at]);
 }
 
 void write_load_metrics(std::string& text, const JobQueue& jobs, const LimitMonitor& monitor) {

@@ -31,6 +31,7 @@ void write_repair_metrics(std::string& text, const Services& services, const Aut
 // The same for groups and transactions.
 void write_coordinator_metrics(std::string& page, const Services& services, const GroupLagMonitor::Result& lags);
 // The same for the jobs under way, and for the limits that were reached.
+void write_memory_metrics(std::string& page, const Services& services, const Connections& connections);
 void write_load_metrics(std::string& page, const JobQueue& jobs, const LimitMonitor& monitor);
 // The same for client quotas.
 void write_quota_metrics(std::string& page, const Connections& connections);

@@ -21,14 +21,16 @@ BatchValidationError needs_job() { return {.message = {}, .records = {}, .too_la
 
 BatchValidationError expands_too_far() {
   return {.code = error_code(BatchErrorKind::uncompressed_too_large),
-          .message = "The batch is too large when it is decompressed. The limit is a 48th of the broker's "
-                     "ottla.memory.budget.bytes, and at most 128 MiB, or 16 MiB if compression.type changes its codec. "
-                     "Send smaller batches.",
+          .message =
+              "The batch is too large when it is decompressed. The limit is a 48th of the broker's "
+              "ottla.memory.budget.bytes, and at most 128 MiB, or 16 MiB if compression.type changes its codec. "
+              "Send smaller batches.",
           .records = {},
           .exceeds_job_memory = true};
 }
 static_assert(uncompressed_size_max(MemoryBudget(48 * limits::kMiB)) == limits::kMiB &&
-              limits::kBatchUncompressedSizeMax == 128 * limits::kMiB && limits::kConvertedSizeMax == 16 * limits::kMiB);
+              limits::kBatchUncompressedSizeMax == 128 * limits::kMiB &&
+              limits::kConvertedSizeMax == 16 * limits::kMiB);
 
 bool has_high_level(const TopicLogConfig& topic) {
   const std::optional<LevelRange> levels = level_range(*topic.compression);
@@ -89,16 +91,18 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
         &schemas.emplace(topic.schemas, input.topic, *input.schemas, input.are_schemas_current, is_cancelled);
   }
   const auto facts = check_append(*batch, rules, scratch_);
+  if (schemas.has_value()) last_work_ = schemas->step_count() / 32;
   if (!facts.ok()) {
     // Nobody knows how far the check has come, and the search for the error reads the records again.
-    last_work_ = (batch->size() + (is_compressed ? rules.uncompressed_size_max : 0)) / 128;
+    last_work_ += (batch->size() + (is_compressed ? rules.uncompressed_size_max : 0)) / 128;
     return Failure(find_error(*batch, rules, facts.error(), where));
   }
-  last_work_ = batch->size() / 4096 + static_cast<size_t>(facts->record_count) / 32;
+  last_work_ += batch->size() / 4096 + static_cast<size_t>(facts->record_count) / 32;
   if (is_compressed) last_work_ += 10 + facts->records_size / 256;
   if (schemas.has_value() && !schemas->has_accepted_all()) {
     last_work_ *= 4;
     auto found = schemas->inspect(*batch, scratch_);
+    last_work_ += schemas->step_count() / 32;
     if (!found.ok()) return Failure(to_error(found.error()));
     if (found->needs_job) return Failure(needs_job());
     if (!found->violations.empty()) {
@@ -115,8 +119,8 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
   append.max_timestamp = topic.timestamp_type == TimestampType::log_append_time ? input.now : facts->max_timestamp;
   append.now = input.now;
   if (topic.compression.has_value() && *topic.compression != batch->attributes().compression()) {
-    const bool cheap =
-        *topic.compression == CompressionType::none || (facts->records_size <= limits::kInlineConvertedMax && !has_high_level(topic));
+    const bool cheap = *topic.compression == CompressionType::none ||
+                       (facts->records_size <= limits::kInlineConvertedMax && !has_high_level(topic));
     if (event_loop && !cheap) return Failure(needs_job());
     last_work_ += 50 + facts->records_size / (has_high_level(topic) ? 1 : 32);
     OTTLA_TRY(append.batch, convert(*batch, facts->records_size, topic));
@@ -124,7 +128,8 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
   return append;
 }
 
-Result<Bytes, BatchValidationError> BatchValidator::convert(const BatchView& batch, size_t records_size, const TopicLogConfig& rules) {
+Result<Bytes, BatchValidationError> BatchValidator::convert(const BatchView& batch, size_t records_size,
+                                                            const TopicLogConfig& rules) {
   // The builder chooses its own base timestamp, which can make each record longer, and a codec can add a sixth.
   const size_t built_size = (records_size + kVarlongMax * static_cast<size_t>(batch.record_count())) / 5 * 6;
   if (built_size > limits::kBatchSizeMax || records_size > std::max(limits::kConvertedSizeMax, rules.batch_size_max))
@@ -162,7 +167,8 @@ Result<Bytes, BatchValidationError> BatchValidator::convert(const BatchView& bat
 Job::Step BatchValidationJob::step() {
   constexpr int64_t kWorkMax = 20'000;
   const BatchToValidate& input = batches_[results_.size()];
-  const auto& result = results_.emplace_back(validator_.validate(input, BatchValidator::Where::background_job, &is_cancelled()));
+  const auto& result =
+      results_.emplace_back(validator_.validate(input, BatchValidator::Where::background_job, &is_cancelled()));
   if (result.ok() && result->batch.data() != input.batch.data()) converted_size_ += result->batch.size();
   work_ += validator_.last_work();
   const bool is_full = converted_size_ >= limits::kJobResultSizeMax || work_ >= kWorkMax;

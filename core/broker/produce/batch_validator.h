@@ -32,7 +32,7 @@ struct BatchToValidate {
   Bytes batch;
   TopicLogConfig rules;
   Timestamp now;
-  bool zstd_allowed = true;  // not with Produce below version 7
+  bool zstd_allowed = true;                                          // not with Produce below version 7
   size_t uncompressed_size_max = limits::kBatchUncompressedSizeMax;  // see the function of this name
   // Only with rules.schemas (schema_check.h).
   std::shared_ptr<const KnownSchemas> schemas{};

@@ -66,6 +66,8 @@ class SchemaCheck final : public RecordObserver {
   // Whether observe() has found every record valid. Otherwise inspect() decides.
   [[nodiscard]] bool has_accepted_all() const { return has_accepted_all_; }
 
+  [[nodiscard]] size_t step_count() const { return limits::kSchemaStepsMax - budget_.steps_left(); }
+
   struct Findings {
     std::vector<SchemaViolation> violations{};
     std::vector<SchemaKey> needed{};  // not empty: the violations mean nothing until these are looked up

@@ -66,7 +66,8 @@ bool ShareSessions::add(ShareSession& session, const ShareTopicPartition& partit
 
 size_t ShareSessions::memory_size() const {
   constexpr size_t kEntrySize = 128;  // in a session's map and in a partition's list of waiters
-  return count() * 2 * sizeof(ShareSession) + partition_count_ * kEntrySize + context_.by_log.size() * 2 * sizeof(SharePartitionLeader);
+  return count() * 2 * sizeof(ShareSession) + partition_count_ * kEntrySize +
+         context_.by_log.size() * 2 * sizeof(SharePartitionLeader);
 }
 
 void ShareSessions::forget(ShareSession& session, const ShareTopicPartition& partition) {

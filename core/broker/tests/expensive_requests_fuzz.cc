@@ -9,7 +9,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     const wire::ApiInfo& api = supported_apis()[data[0] % supported_apis().size()].api();
     const std::vector<expensive::Shape> shapes = expensive::shapes_of(api, size_t{data[1]} * 16);
     expensive::Shape& shape = sequence.emplace_back(shapes[data[2] % shapes.size()]);
-    shape.version = std::max<wire::Version>(api.versions().first, static_cast<wire::Version>(shape.version - data[3] % 8));
+    shape.version =
+        std::max<wire::Version>(api.versions().first, static_cast<wire::Version>(shape.version - data[3] % 8));
     shape.group = expensive::kGroups[data[4] % std::size(expensive::kGroups)];
   }
   const expensive::Cost cost = expensive::measure(sequence);

@@ -34,12 +34,12 @@ void for_each_field(const wire::Schema& schema, wire::Version version, const std
 
 // The values that take a request past the first checks, by a part of the field's name. The first match counts.
 constexpr std::pair<std::string_view, int64_t> kNumbers[] = {
-    {"imeoutMs", 30'000},  {"maxWaitMs", 30'000}, {"axBytes", 1 << 20}, {"acks", 1},          {"sessionEpoch", 0},
-    {"resourceType", 2},   {"operation", 3},      {"permission", 3},    {"numPartitions", 1}, {"replicationFactor", 1},
-    {"brokerIds", 1},      {"replicas", 1},       {"mechanism", 1},     {"iterations", 4096}, {"maxRecords", 500},
-    {"batchSize", 500},    {"acknowledge", 1},    {"include", 1},       {"validateOnly", 1},  {"count", 5}};
+    {"imeoutMs", 30'000}, {"maxWaitMs", 30'000}, {"axBytes", 1 << 20}, {"acks", 1},          {"sessionEpoch", 0},
+    {"resourceType", 2},  {"operation", 3},      {"permission", 3},    {"numPartitions", 1}, {"replicationFactor", 1},
+    {"brokerIds", 1},     {"replicas", 1},       {"mechanism", 1},     {"iterations", 4096}, {"maxRecords", 500},
+    {"batchSize", 500},   {"acknowledge", 1},    {"include", 1},       {"validateOnly", 1},  {"count", 5}};
 constexpr std::pair<std::string_view, std::string_view> kTexts[] = {
-    {"principal", "User:x"}, {"host", "*"}, {"entityType", "user"}, {"ops.key", "producer_byte_rate"},
+    {"principal", "User:x"},          {"host", "*"},  {"entityType", "user"},       {"ops.key", "producer_byte_rate"},
     {"configs.name", "retention.ms"}, {"value", "1"}, {"serverAssignor", "uniform"}};
 
 class RequestBuilder {
@@ -88,12 +88,15 @@ class RequestBuilder {
       case wire::Kind::uuid: return wire::set_value(to, topic_);
       case wire::Kind::float64: return wire::set_value(to, 1e9);
       case wire::Kind::records:
-        return wire::set_value(to, arena_.copy(shape_.fill != Fill::compressed ? make_batch()
-            : make_batch({.value = std::string(256 * limits::kKiB, 'x'), .compression = CompressionType::zstd})));
+        return wire::set_value(
+            to, arena_.copy(shape_.fill != Fill::compressed ? make_batch()
+                                                            : make_batch({.value = std::string(256 * limits::kKiB, 'x'),
+                                                                          .compression = CompressionType::zstd})));
       case wire::Kind::bytes:
       case wire::Kind::string: return wire::set_value(to, arena_.copy(text_for(field, path)));
       default:
-        if (contains(field.name, "resourceType") && shape_.group != kGroups[0]) return set_number(field, to, 32);  // a group
+        if (contains(field.name, "resourceType") && shape_.group != kGroups[0])
+          return set_number(field, to, 32);  // a group
         for (const auto& [part, number] : kNumbers) {
           if (contains(field.name, part)) return set_number(field, to, number);
         }
@@ -183,7 +186,8 @@ void populate(BrokerHost& host) {
       {wire::find_api("ShareGroupHeartbeat"), 1, "subscribedTopicNames", Fill::distinct, 500, "share"}};
   const ConnectionId client = host.connect();
   for (const Shape& shape : shapes) {
-    const bool has_response = host.exchange(client, RequestBuilder(shape, host.topic_id("x")).frame(), Duration::from_s(5));
+    const bool has_response =
+        host.exchange(client, RequestBuilder(shape, host.topic_id("x")).frame(), Duration::from_s(5));
     OTTLA_ASSERT(has_response, shape.api->name);
   }
 }
@@ -256,8 +260,9 @@ class MeasuringHost {
 
 std::string Shape::text() const {
   constexpr const char* kFills[kFillCount] = {"repeated", "distinct", "long_parents", "long_names", "compressed"};
-  return std::string(api->name) + " v" + std::to_string(version) + " " + array + " " + kFills[static_cast<size_t>(fill)] +
-         (group == kGroups[0] ? "" : " " + std::string(group)) + (is_authorized ? "" : " without ACLs");
+  return std::string(api->name) + " v" + std::to_string(version) + " " + array + " " +
+         kFills[static_cast<size_t>(fill)] + (group == kGroups[0] ? "" : " " + std::string(group)) +
+         (is_authorized ? "" : " without ACLs");
 }
 
 std::string Cost::text() const {
@@ -292,7 +297,8 @@ Cost measure(const std::vector<Shape>& shapes, MemoryBudget memory) {
   // A simulated disk is quicker, but what it stores is on the heap.
   const TemporaryDirectory directory;
   std::unique_ptr<Disk> disk;
-  if (std::ranges::any_of(shapes, [](const Shape& shape) { return shape.fill == Fill::compressed || shape.connection_count > 1; }))
+  if (std::ranges::any_of(
+          shapes, [](const Shape& shape) { return shape.fill == Fill::compressed || shape.connection_count > 1; }))
     disk = PosixDisk::open_or_create(directory / "data").value();
   BrokerHost host({{"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
                    {"super.users", "User:ANONYMOUS"},

@@ -206,7 +206,8 @@ TEST(Hostile, large_claimed_sizes_take_no_memory) {
 // Each name takes the loop's time, even if nothing has that name.
 TEST(Hostile, a_request_with_too_many_names_is_refused) {
   HostileHost host;
-  std::vector<wire::MetadataRequest::Topic> topics(limits::request_elements_max(host.broker().image()->partition_count()) + 1);
+  std::vector<wire::MetadataRequest::Topic> topics(
+      limits::request_elements_max(host.broker().image()->partition_count()) + 1);
   for (auto& topic : topics) topic.name = "a";
   wire::MetadataRequest request;
   for (const bool one_less : {true, false}) {

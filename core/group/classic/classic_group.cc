@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/model/limits_groups.h"
+#include "core/model/limits.h"
 #include "core/wire/internal_records.h"
 #include "core/wire/records/consumer_protocol.h"
 

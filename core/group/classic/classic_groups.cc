@@ -5,7 +5,7 @@
 #include "core/group/classic/embedded_protocol.h"
 #include "core/group/state/group_records.h"
 #include "core/model/limit_report.h"
-#include "core/model/limits_groups.h"
+#include "core/model/limits.h"
 
 namespace ottla {
 

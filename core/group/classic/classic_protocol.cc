@@ -4,7 +4,6 @@
 
 #include "core/base/uuid.h"
 #include "core/model/limits.h"
-#include "core/model/limits_groups.h"
 
 namespace ottla {
 namespace {

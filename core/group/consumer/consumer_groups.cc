@@ -7,7 +7,6 @@
 #include "core/group/state/wire_values.h"
 #include "core/model/limit_report.h"
 #include "core/model/limits.h"
-#include "core/model/limits_groups.h"
 
 namespace ottla {
 namespace {

@@ -4,7 +4,7 @@
 #include "core/base/tests/alloc_count_testing.h"
 #include "core/group/tests/members_testing.h"
 #include "core/group/tests/request_testing.h"
-#include "core/model/limits_groups.h"
+#include "core/model/limits.h"
 
 namespace ottla::group_testing {
 namespace {
