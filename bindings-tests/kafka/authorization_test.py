@@ -37,7 +37,7 @@ how to add ACLs.
 * InitProducerId names no topic, so WRITE on any topic counts.
 * In a session, ShareAcknowledge also needs READ on each topic.
 * Naming a group's dead-letter topic, or turning on copies of its records, also needs READ on the group and WRITE on
-  that topic. Records are copied only from topics on which the same user has READ at that time.
+  that topic. Letters are written only while the same user has that WRITE, and READ on the records' topic.
 * CreateTopics returns the new topic's settings only to a client that has DESCRIBE_CONFIGS on it.
 * Nodes do not replicate by Fetch. So a client that fetches as a follower gets no records, even with CLUSTER_ACTION.
 

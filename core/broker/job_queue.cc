@@ -33,7 +33,7 @@ JobQueue::Handle JobQueue::start_for(std::string user, std::unique_ptr<Job> job)
 
 JobQueue::Handle JobQueue::assign_to(std::string user, JobId id) {
   OTTLA_ASSERT(!throttled_.empty() && throttled_.back().first == id, id);
-  turns_.push(user, id);
+  turns_.push("reads of " + user, id);
   waiting_.emplace(id, Waiting{std::move(user), std::move(throttled_.back().second)});
   throttled_.pop_back();
   return {*this, id};
@@ -61,8 +61,20 @@ void JobQueue::take(std::vector<std::pair<JobId, std::unique_ptr<Job>>>& out) {
     throttled_.pop_front();
   }
   while (!turns_.empty() && running_.size() < limits::kUserJobsMax) {
-    const std::optional<JobId> id = turns_.pop_if([&](const std::string& user, JobId) {
-      return static_cast<size_t>(std::ranges::count(running_, user, &Running::user)) < limits::kJobsOfOneUserMax;
+    const std::optional<JobId> id = turns_.pop_if([&](const std::string&, JobId next) {
+      const auto waiting = waiting_.find(next);
+      if (waiting == waiting_.end()) return true;
+      // A read may wait for a slow disk. So reads leave a place to the batches, of the node and of each user.
+      const bool is_read = waiting->second.job->is_throttled();
+      size_t of_user = 0;
+      size_t read_count = 0;
+      for (const Running& running : running_) {
+        const bool is_own = running.user == waiting->second.user;
+        of_user += is_own ? 1 : 0;
+        if (is_read && running.job->is_throttled() && (is_own || ++read_count == limits::kUserJobsMax - 1))
+          return false;
+      }
+      return of_user < limits::kJobsOfOneUserMax;
     });
     if (!id.has_value()) return;
     const auto waiting = waiting_.extract(*id);

@@ -212,7 +212,9 @@ void Log::apply_appended(const BatchHeader& header, const std::optional<Producer
   producers_.set_map_end(log_end_);
   if (settings_->persisted) {
     sync_.batches().push(header, std::move(body), placed.base_offset);
-    if (host_.unsynced_memory.size() > host_.unsynced_size_max && !is_metadata_log())
+    constexpr size_t kAlwaysKeptSize = 64 * limits::kKiB;  // so that a quiet log does not pay for the busy ones
+    if (host_.unsynced_memory.size() > host_.unsynced_size_max && sync_.batches().size() > kAlwaysKeptSize &&
+        !is_metadata_log())
       sync_.batches().forget(placed.base_offset + 1);
   } else if (log_end_ - synced_end() >= settings_->flush_records && sync_.take_flush()) {
     host_.on_flush_due(*this);

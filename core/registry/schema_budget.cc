@@ -43,9 +43,7 @@ Result<JsonValue, std::string> SchemaBudget::read_json(std::string_view text, Js
   return json;
 }
 
-size_t heap_size(const std::string& text) {
-  return text.capacity() <= std::string().capacity() ? 0 : text.capacity() + kAllocationOverhead;
-}
+size_t heap_size(const std::string& text) { return owned_size(text); }
 
 size_t heap_size(const JsonValue& json) {
   size_t size = heap_size(json.text()) + heap_size(json.elements()) + heap_size(json.members());

@@ -12,6 +12,7 @@
 #include "core/json/json.h"
 #include "core/model/limit_report.h"
 #include "core/model/limits.h"
+#include "core/state_machine/owned_size.h"
 
 namespace ottla {
 
@@ -71,7 +72,6 @@ class SchemaBudget {
 };
 
 // What a value holds beyond its sizeof, with the allocator's overhead.
-inline constexpr size_t kAllocationOverhead = 16;
 inline constexpr size_t kMapEntrySize = 80;  // with a small key and a small value
 size_t heap_size(const std::string& text);
 size_t heap_size(const JsonValue& json);

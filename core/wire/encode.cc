@@ -45,7 +45,9 @@ struct EncodeState {
   const auto used = static_cast<size_t>(at - w.out.data());
   w.too_large = used + size - w.begin > w.size_max;
   w.out.resize(used);  // growing copies only the bytes that count as written
-  w.out.reserve(std::max(used + size, std::min(w.out.capacity() * 2, w.begin + w.size_max)));
+  // A message that is too large is only noticed at the end of an element.
+  w.out.reserve(w.too_large ? used + size + limits::kMiB
+                            : std::max(used + size, std::min(w.out.capacity() * 2, w.begin + w.size_max)));
   w.end = w.out.data() + w.out.capacity();
   return w.out.data() + used;
 }

@@ -42,6 +42,7 @@ Connection::Connection(Connections& all, ConnectionId id, ListenerId listener, s
       memory_(&user_->memory),
       fixed_size_(kConnectionSize + (is_encrypted ? kTlsSessionSize : 0)),
       authentication_(requires_sasl ? Authentication::pending : Authentication::not_required) {
+  all_.memory_.idle_size += fixed_size_;
   count_memory();
 }
 
@@ -178,6 +179,10 @@ bool Connection::begin_next() {
   }
   if (authenticator_ != nullptr && !authenticator_->count_request()) {
     fail("too many requests before authentication");
+    return false;
+  }
+  if (all_.memory_.is_locked_out(*user_)) {
+    close_for_memory();
     return false;
   }
 
@@ -508,6 +513,7 @@ void Connection::close(std::string_view reason) {
 void Connection::forget(State next) {
   if (!open()) return;
   state_ = next;
+  all_.memory_.idle_size -= fixed_size_;
   throttle_until(all_.now_);
   for (size_t i = first_slot_; i < slots_.size(); ++i) all_.release_to_pool(slots_[i]);
   all_.in_flight_ -= in_flight();

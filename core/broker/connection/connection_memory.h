@@ -39,6 +39,8 @@ class ConnectionMemory {
   // The result is valid until leave() was called as often.
   User& join(const std::string& name);
   void leave(User& user);
+  // The part of the charges that open connections have when they are idle. "Half" means half of what it leaves.
+  size_t idle_size = 0;
 
   // Whether the connection may read a frame of this size now. If not, it waits until admit_next() returns it.
   bool admit(User& user, ConnectionId connection, size_t size, Instant now);
@@ -49,14 +51,16 @@ class ConnectionMemory {
 
   // The bytes to free by closing connections of largest_user().
   [[nodiscard]] size_t excess() const {
-    if (is_stalled_ && is_scarce()) return size() - half();
+    if (is_stalled_ && is_scarce()) return size() - half() - idle_size / 2;
     return is_exceeded() ? size() - size_max_ + size_max_ / 16 : 0;
   }
   [[nodiscard]] const User& largest_user() const;
 
   [[nodiscard]] size_t size() const { return all_.size(); }
   [[nodiscard]] size_t half() const { return size_max_ / 2; }
-  [[nodiscard]] bool is_scarce() const { return size() > half(); }
+  [[nodiscard]] bool is_scarce() const { return size() > half() + idle_size / 2; }
+  // Such a user begins no request. Otherwise he could add more and more that outlive their connections.
+  [[nodiscard]] bool is_locked_out(const User& user) const { return user.memory.size() > size_max_ + half() / 2; }
   [[nodiscard]] bool is_exceeded() const { return size() > size_max_; }
 
  private:

@@ -4,6 +4,7 @@
 
 #include "core/access/authorizer.h"
 #include "core/access/dead_letter_owner.h"
+#include "core/broker/produce/batch_validator.h"
 #include "core/broker/topic_log_config.h"
 #include "core/metadata/features.h"
 #include "core/model/limit_report.h"
@@ -35,18 +36,23 @@ Result<const TopicImage*, std::string> find_dead_letter_topic(const Services& se
 }
 
 // Dead letters that were turned on while no ACLs were enforced have no owner.
-Result<void, std::string> authorize_dead_letter_copies(const Services& services, const DeadLetterSource& source) {
+Result<void, std::string> authorize_dead_letter_owner(const Services& services, const DeadLetterSource& source) {
   const ConfigMap* configs = services.image->configs(ConfigResource::Type::group, source.group);
   if (services.authorizer == nullptr || configs == nullptr) return {};
   const auto name = configs->find(dead_letter_owner::kPrincipal);
   const auto host = configs->find(dead_letter_owner::kHost);
   if (name == configs->end() || host == configs->end()) return {};
   const std::optional<Principal> owner = Principal::parse(name->second);
-  const std::string& topic = source.log.partition().topic;
-  if (owner &&
-      services.authorizer->authorize({*owner, host->second}, AclOperation::read, ResourceType::topic, topic).allowed)
-    return {};
-  return Failure(name->second + " has turned on the dead letters, and needs READ on the topic " + topic);
+  const auto may = [&](AclOperation operation, const std::string& topic) {
+    return owner &&
+           services.authorizer->authorize({*owner, host->second}, operation, ResourceType::topic, topic).allowed;
+  };
+  const std::string needs = name->second + " has turned on the dead letters, and needs ";
+  const std::string& from = source.log.partition().topic;
+  const std::string& to = source.settings.dead_letter_topic;
+  if (!may(AclOperation::read, from)) return Failure(needs + "READ on the topic " + from);
+  if (!may(AclOperation::write, to)) return Failure(needs + "WRITE on the topic " + to);
+  return {};
 }
 
 std::string source_too_large(const DeadLetterJob::Input& input) {
@@ -75,14 +81,12 @@ Result<std::unique_ptr<DeadLetterJob>, std::string> DeadLetterJob::prepare(const
                                                                            std::vector<UnfinishedRange> due) {
   OTTLA_TRY(const TopicImage* topic, find_dead_letter_topic(services, source));
   const TopicPartition& origin = source.log.partition();
-  // The job holds the stored batch, the codec's window, a record and its letter.
-  const size_t source_size_max = services.memory.of(MemoryShare::jobs) / limits::kUserJobsMax / 4;
   Input input{.group = std::string(source.group),
               .source = origin,
               .topic = topic->id,
               .partition = PartitionIndex(origin.partition.value() % static_cast<int32_t>(topic->partitions.size())),
               .batch_size_max = std::min(services.topic_log_config(*topic).batch_size_max, limits::kBatchSizeMax),
-              .source_size_max = std::min(source_size_max, limits::kBatchUncompressedSizeMax),
+              .source_size_max = uncompressed_size_max(services.memory),
               .now = services.wall,
               .due = std::move(due),
               .bare_end = source.log.log_end(),
@@ -91,9 +95,9 @@ Result<std::unique_ptr<DeadLetterJob>, std::string> DeadLetterJob::prepare(const
   if (topic->find(input.partition)->leader == kNoBroker) {
     return Failure("the topic " + source.settings.dead_letter_topic + " has a partition without a leader");
   }
+  if (const auto allowed = authorize_dead_letter_owner(services, source); !allowed.ok())
+    return Failure(allowed.error());
   if (source.settings.copies_dead_records) {
-    if (const auto allowed = authorize_dead_letter_copies(services, source); !allowed.ok())
-      return Failure(allowed.error());
     const auto read = read_dead_records(source, input);
     if (!read.ok() && read.error() == ReadStop::cold) return std::unique_ptr<DeadLetterJob>();
     if (!read.ok()) return Failure("the records cannot be read from " + origin.text());

@@ -59,7 +59,8 @@ bool ShareSessions::add(ShareSession& session, const ShareTopicPartition& partit
   // The node's limit exempts small sessions, so that a few large ones cannot lock the others out.
   const size_t memory_max = context_.services.memory.of(MemoryShare::sessions) / 2;
   const bool is_node_full = ++partition_count_ > limits::kShareSessionsPartitionsMax || memory_size() > memory_max / 2;
-  if (memory_size() > memory_max) return false;
+  constexpr size_t kAlwaysAllowed = 8;  // partitions; the number of sessions bounds them
+  if (memory_size() > memory_max) return session.fetched.size() + session.forgotten.size() <= kAlwaysAllowed;
   return session.fetched.size() + session.forgotten.size() <=
          (is_node_full ? limits::kSmallShareSessionPartitionsMax : limits::kShareSessionPartitionsMax);
 }

@@ -68,6 +68,12 @@ TEST_F(MemoryOfConnections, lets_a_small_user_pass_frames_that_never_end) {
   EXPECT_EQ(host.requests.begun, 1U);
 }
 
+TEST_F(MemoryOfConnections, is_not_scarce_because_many_are_idle) {
+  host.requests.respond_at_once = true;
+  while (host.connections.memory_size() < kShare * 2 / 3) open("ann");
+  EXPECT_EQ(offer(open("ann"), BytesView::of(large)), 0U);
+}
+
 TEST_F(MemoryOfConnections, closes_holders_that_make_no_progress) {
   host.requests.respond_at_once = true;
   while (host.connections.memory_size() <= kShare / 2) offer(open("ann"), BytesView::of(large).first(100'000));
