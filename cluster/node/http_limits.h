@@ -10,6 +10,7 @@
 namespace ottla {
 
 struct HttpLimits {
+  HttpLimits() = default;
   // The nodes of one loop give their parts to the one port.
   explicit HttpLimits(const NodeOptions& options)
       : budget(memory_budget(*options.settings, options.links == nullptr ? 1 : options.nodes_in_process)),
