@@ -60,7 +60,10 @@ class Target:
 
     def headers(self, url):
         basic = "Basic " + base64.b64encode(f"admin:{self.password}".encode()).decode()
-        return {"Content-Type": "application/json", "Authorization": f"Bearer {self.token}" if url == self.console else basic}
+        return {
+            "Content-Type": "application/json",
+            "Authorization": f"Bearer {self.token}" if url == self.console else basic,
+        }
 
     def ask(self, url, method, path, body=""):
         """The status and the body. The status is 0 if the node has closed the connection."""
@@ -75,7 +78,9 @@ class Target:
             return 0, ""
 
     def call(self, operation, /, **given):
-        status, result = eventually(lambda: (got := hostile.call(self.console, self.token, operation, given))[0] != 503 and got)
+        status, result = eventually(
+            lambda: (got := hostile.call(self.console, self.token, operation, given))[0] != 503 and got
+        )
         assert status == 200, result
         return result
 
@@ -102,7 +107,9 @@ class Target:
         return (self.folder / "log").read_text()
 
     def metric(self, sample):
-        return float(eventually(lambda: re.search(rf"^{sample} (\S+)", self.ask(self.metrics, "GET", "/metrics")[1], re.M))[1])
+        return float(
+            eventually(lambda: re.search(rf"^{sample} (\S+)", self.ask(self.metrics, "GET", "/metrics")[1], re.M))[1]
+        )
 
     def usage(self):
         """The processor time of the loop and of the process in seconds, and the peak of resident memory."""
@@ -210,7 +217,9 @@ def test_every_operation_of_the_console(target):
 
 def register(target, subject, kind, schema, references=()):
     references = [{"name": name, "subject": name, "version": 1} for name in references]
-    body = json.dumps({"schemaType": kind, "schema": schema if kind == "PROTOBUF" else json.dumps(schema), "references": references})
+    body = json.dumps(
+        {"schemaType": kind, "schema": schema if kind == "PROTOBUF" else json.dumps(schema), "references": references}
+    )
     status, text = target.probe(f"register {subject}", target.registry, "POST", f"/subjects/{subject}/versions", body)
     return json.loads(text)["id"] if status == 200 else None
 
@@ -237,14 +246,22 @@ def test_every_route_of_the_registry(target):
             small = {"schemaType": "JSON", "schema": json.dumps({"$ref": "l", "title": str(version)})}
             small["references"] = [{"name": "l", "subject": "large", "version": 1}]
             target.ask(target.registry, "POST", "/subjects/small/versions", json.dumps(small))
-    deep = {"schemaType": "JSON", "schema": '{"$ref":"j"}', "references": [{"name": "j", "subject": "j28", "version": 1}]}
+    deep = {
+        "schemaType": "JSON",
+        "schema": '{"$ref":"j"}',
+        "references": [{"name": "j", "subject": "j28", "version": 1}],
+    }
     many = {"schema": '"W"', "references": [{"name": str(at), "subject": "wide", "version": 1} for at in range(400)]}
     usual = {"schema": SCHEMA, "compatibility": "FULL_TRANSITIVE", "mode": "READWRITE"}
 
     def path_of(pattern, name="wide", number="1"):
-        return "/" + "/".join(part if len(part) != 1 else number if part in "NV" else name for part in pattern.split("/"))
+        return "/" + "/".join(
+            part if len(part) != 1 else number if part in "NV" else name for part in pattern.split("/")
+        )
 
-    reads = [target.raw(target.registry, method, path_of(pattern)) * 30 for method, pattern in routes if method == "GET"]
+    reads = [
+        target.raw(target.registry, method, path_of(pattern)) * 30 for method, pattern in routes if method == "GET"
+    ]
     target.flood("unread", target.registry, reads * 3)
     for method, pattern in sorted(routes, key=lambda route: route[0] == "DELETE"):
         paths = [path_of(pattern, name) for name in (LONG, "%01" * 1000, ":." * 500, "j29", "small")]
@@ -311,6 +328,36 @@ def test_what_is_small_in_the_cluster_and_large_in_the_console(target):
     ids = [register(target, f"small{at}", "JSON", {"$ref": "large", "title": str(at)}, ["large"]) for at in range(20)]
     target.write("schemas", [struct.pack(">bi", 0, id) + b"{}" for id in ids])
     target.operate("read_records", topic="schemas")
+
+
+def test_the_console_counts_the_memory_of_parsed_schemas(target):
+    def patterns(name, count):  # each keeps 2 MiB, and needs 6 MiB to compile
+        id = register(
+            target, name, "JSON", {"anyOf": [{"pattern": rf"\p{{L}}{{20}}{name}{at}"} for at in range(count)]}
+        )
+        return struct.pack(">bi", 0, id) + b"{}"
+
+    target.write("large", [patterns("large", 4)])
+    assert "ottla.memory.budget.bytes" in target.call("read_records", topic="large")["registryError"]
+    status, text = target.operate("read_records", topic="large", field="a > 1")
+    assert status == 409 and "cannot be searched" in text
+
+    # The cache drops the first of these, so the console notices that it is gone.
+    values = [patterns(f"s{at}", 1) for at in range(5)]
+    for topic, part in {"first": values[:1], "others": values[1:]}.items():
+        target.write(topic, part)
+        assert eventually(lambda topic=topic: not target.call("read_records", topic=topic)["registryError"])
+    for query in ("", "?permanent=true"):
+        assert target.ask(target.registry, "DELETE", f"/subjects/s0{query}")[0] == 200
+    assert target.call("read_records", topic="first")["records"][0]["value"]["format"] == "hex"
+
+
+def test_a_record_that_is_too_large_to_decode_is_not_searched_as_bytes(target):
+    prefix = struct.pack(">bi", 0, register(target, "any", "JSON", {}))
+    target.write("large", [prefix + json.dumps({"a": 2, "b": "x" * MB}).encode()], **{"compression.type": "zstd"})
+    assert target.call("read_records", topic="large")["records"][0]["value"]["tooLarge"]
+    status, text = target.operate("read_records", topic="large", field="a > 1")
+    assert status == 409 and "cannot be searched" in text
 
 
 def test_one_user_cannot_hold_the_console_or_keep_the_node_from_stopping(target):

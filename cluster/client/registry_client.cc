@@ -155,14 +155,23 @@ Result<JsonValue, ClientError> RegistryClient::call(std::string_view method, con
 
 Result<CodecPtr, ClientError> RegistryClient::resolve(std::string_view subject, const SchemaDefinition& definition,
                                                       size_t depth, Resolution& resolution, Instant deadline) {
+  const RegistryClientLimits& allowed = transport_->allowed();
+  const auto too_large = [](const std::string& excess) {
+    return Failure(ClientError{ErrorCode::policy_violation, "the schema with its references takes " + excess});
+  };
+  SchemaBudget& budget = resolution.budget;
+  if (depth == 0 && allowed.parsed_size_max) budget = SchemaBudget(*allowed.parsed_size_max);
   resolution.text_size += definition.text.size();
+  if (allowed.parsed_size_max && resolution.text_size > allowed.schemas_size_max)
+    return too_large("more than the " + std::to_string(allowed.schemas_size_max) +
+                     " bytes of text that ottla.memory.budget.bytes allows");
   if (depth > limits::kClientReferenceDepthMax || resolution.count++ > limits::kClientReferencesMax ||
-      resolution.text_size > transport_->allowed().schemas_size_max) {
-    return Failure(ClientError{ErrorCode::invalid_argument,
-                               "the references of the schema form a cycle, or exceed " +
-                                   std::to_string(limits::kClientReferenceDepthMax) + " levels, " +
-                                   std::to_string(limits::kClientReferencesMax) + " schemas or " +
-                                   std::to_string(transport_->allowed().schemas_size_max) + " bytes"});
+      resolution.text_size > allowed.schemas_size_max) {
+    return Failure(
+        ClientError{ErrorCode::invalid_argument, "the references of the schema form a cycle, or exceed " +
+                                                     std::to_string(limits::kClientReferenceDepthMax) + " levels, " +
+                                                     std::to_string(limits::kClientReferencesMax) + " schemas or " +
+                                                     std::to_string(allowed.schemas_size_max) + " bytes"});
   }
   std::vector<ResolvedReference> resolved;
   for (const SchemaDefinition::Reference& reference : definition.references) {
@@ -177,8 +186,10 @@ Result<CodecPtr, ClientError> RegistryClient::resolve(std::string_view subject, 
     }
     resolved.push_back({reference.name, codec});
   }
-  auto parsed = parse_schema(definition.type, definition.text, resolved);
-  if (parsed.ok()) return std::move(*parsed);
+  auto parsed = schema_parser().parse(definition.type, definition.text, resolved, budget);
+  budget.reset_memory(budget.kept_size());
+  if (allowed.parsed_size_max && !budget.has_room(resolution.text_size)) return too_large(budget.excess());
+  if (parsed.ok()) return std::static_pointer_cast<const Codec>(*parsed);
   const std::string what = depth == 0 ? "the schema" : "the referenced subject " + std::string(subject);
   return Failure(ClientError{ErrorCode::invalid_argument, what + " is invalid: " + parsed.error()});
 }
@@ -205,12 +216,15 @@ Result<ClientSchemaPtr, ClientError> RegistryClient::load(const CacheKey& key, s
             resolve(text_member(response, "subject").value_or(subject), *definition, 0, resolution, deadline));
   auto schema =
       std::make_shared<const ClientSchema>(ClientSchema{std::move(*definition), std::move(codec), key.second});
+  const RegistryClientLimits& allowed = transport_->allowed();
+  const size_t size = resolution.text_size + (allowed.parsed_size_max ? resolution.budget.kept_size() : 0);
   const std::lock_guard lock(mutex_);
   if (cache_.insert_or_assign(key, schema).second) {
-    cached_.emplace_back(key, resolution.text_size);
-    cached_size_ += resolution.text_size;
+    cached_.emplace_back(key, size);
+    cached_size_ += size;
   }
-  while (cached_.size() > limits::kClientSchemasMax || cached_size_ > transport_->allowed().schemas_size_max) {
+  while (cached_.size() > limits::kClientSchemasMax ||
+         cached_size_ > allowed.parsed_size_max.value_or(allowed.schemas_size_max)) {
     cache_.erase(cached_.front().first);
     cached_size_ -= cached_.front().second;
     cached_.pop_front();

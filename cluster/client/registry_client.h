@@ -61,6 +61,9 @@ struct RegistryClientLimits {
   size_t response_size_max = limits::kHttpResponseSizeMax;
   size_t json_values_max = limits::kJsonValuesMax;          // in a response
   size_t schemas_size_max = limits::kClientSchemasSizeMax;  // of one with its references, and of the cache
+  // The memory of a parsed schema with its references. If set, it limits the cache instead of the texts' size, the work
+  // of parsing is limited too, and a schema that is too large fails with policy_violation.
+  std::optional<size_t> parsed_size_max{};
   // A thread calls it while it waits for the registry. If it returns true, that thread's call fails with `closed`.
   std::function<bool()> is_cancelled = nullptr;
 };
@@ -116,6 +119,7 @@ class RegistryClient {
     std::map<std::pair<std::string, int32_t>, CodecPtr> codecs{};  // by subject and version
     size_t count = 0;
     size_t text_size = 0;
+    SchemaBudget budget{};
   };
   using CacheKey = std::pair<std::string, int32_t>;  // a subject and an id, or a GUID and -1
 
@@ -134,7 +138,7 @@ class RegistryClient {
   const std::unique_ptr<RegistryTransport> transport_;
   std::mutex mutex_;  // guards the cache
   std::map<CacheKey, ClientSchemaPtr> cache_;
-  std::deque<std::pair<CacheKey, size_t>> cached_;  // oldest first, with the size of the texts
+  std::deque<std::pair<CacheKey, size_t>> cached_;  // oldest first, with their sizes
   std::atomic<size_t> cached_size_ = 0;
   std::atomic<uint64_t> evicted_count_ = 0;
 };

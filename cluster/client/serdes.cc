@@ -123,6 +123,7 @@ Result<void, ClientError> Deserializer::load_writer(const WriterKey& key, Instan
 Result<BytesView, ClientError> Deserializer::select_writer(BytesView bytes, std::optional<BytesView> header,
                                                            Instant deadline) {
   last_message_ = {};
+  was_too_large_ = false;
   const auto framed = read_schema_frame(bytes, header);
   if (!framed) {
     return invalid_record(header ? "its header names no schema; expects a one and a GUID"
@@ -195,6 +196,7 @@ Result<const std::shared_ptr<const std::string>*, ClientError> Deserializer::to_
     return bad_record(decoded.error());
   }
   if (json_.is_too_large()) {
+    was_too_large_ = true;
     out.resize(start);
     return bad_record("it takes more than " + std::to_string(options_.json_size_base >> 20) + " MiB as JSON");
   }

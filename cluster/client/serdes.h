@@ -49,6 +49,8 @@ class Deserializer {
                                                                          std::string& out, Instant deadline);
   // The Protobuf message of the value that was decoded last; empty for other formats. Valid until the next call.
   [[nodiscard]] std::string_view last_message() const { return last_message_; }
+  // Whether the last call has failed because of json_size_base.
+  [[nodiscard]] bool was_too_large() const { return was_too_large_; }
 
  private:
   // How one message of a writer's schema is read.
@@ -82,6 +84,7 @@ class Deserializer {
   WriterKey last_key_;
   Writer* last_ = nullptr;
   std::string_view last_message_;
+  bool was_too_large_ = false;
   BytesBuffer joined_;  // Protobuf's message indexes from a header, and the payload
   JsonSink json_;
   std::shared_ptr<const std::string> any_json_;  // the description of what passes as it is

@@ -65,7 +65,7 @@ std::string run_operation(const ApiOperation& operation, Session& session, const
                           const std::atomic<bool>& is_cancelled) {
   const admin::Arguments given(arguments, operation.arguments);
   const RegistryCancellation cancellation(is_cancelled);
-  Call call(session, operation.changes ? kChangeTimeout : kReadTimeout, is_cancelled);
+  Call call(session, operation.changes ? kChangeTimeout : kReadTimeout, is_cancelled, changes);
   if (operation.handler != nullptr) return operation.handler(call, given);
   const auto found = std::ranges::find(admin::all_operations(), operation.name, &admin::Operation::name);
   const auto start = [&](admin::Admin admin) { return found->start(admin, given); };

@@ -24,7 +24,8 @@ struct Budget {
   // Of one operation:
   size_t received_size_max = operation_size / 8;  // the cluster's responses to one step
   size_t batch_size_max = std::min(operation_size / 4, limits::kBatchUncompressedSizeMax);
-  size_t schemas_size_max = std::min(operation_size / 64, limits::kClientSchemasSizeMax);
+  size_t schemas_size_max = std::min(operation_size / 16, limits::kClientSchemasSizeMax);  // as text
+  size_t parsed_size_max = operation_size / 2;
   size_t decoded_size_max = std::min(operation_size / 16, limits::kConsoleRecordsSizeMax);  // of a key or value
   size_t json_values_max = std::min(operation_size / 256, limits::kJsonValuesMax);
   size_t matches_max = operation_size / 256;

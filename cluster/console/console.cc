@@ -69,7 +69,10 @@ Result<std::unique_ptr<Console>, NetError> Console::open(Loop& loop, JobThreads&
                   .error = refusal,
                   .cancel =
                       [self = made.get()](HttpCallId id) {
-                        if (const auto found = self->requests_.find(id); found != self->requests_.end())
+                        // A change may have several steps, and must not end between them.
+                        const std::lock_guard lock(self->mutex_);
+                        const auto found = self->requests_.find(id);
+                        if (found != self->requests_.end() && !found->second->changes)
                           found->second->is_cancelled = true;
                       }},
                  {.path = "",
@@ -215,7 +218,10 @@ void Console::start(const RequestPtr& request, const ApiOperation& operation,
   const auto parse_and_work = [this, &given = *request, operation, work = std::move(work)] {
     const JsonValue arguments = parse_arguments(std::exchange(given.body, {}), limits::kRegistryBodyValuesMax);
     const JsonValue* dry_run = arguments.find("dryRun");
-    given.changes = operation.changes && !(operation.has_dry_run() && dry_run != nullptr && dry_run->is_true());
+    {
+      const std::lock_guard lock(mutex_);
+      given.changes = operation.changes && !(operation.has_dry_run() && dry_run != nullptr && dry_run->is_true());
+    }
     if (given.changes && options_.is_read_only) return std::string();  // finish() refuses it
     if (given.changes) given.subject = subject_of(arguments);
     std::string result = work(given, arguments);

@@ -58,7 +58,7 @@ class Console final : private EventHandler {
     std::string owner{};  // whose turn it takes
     std::atomic<bool> is_cancelled = false;
     // Its thread sets these:
-    bool changes = false;
+    bool changes = false;   // under mutex_
     std::string subject{};  // of the change
     std::optional<Limit> limit{};
   };

@@ -51,6 +51,7 @@ std::shared_ptr<Session::Clients> Session::clients() {
       {.response_size_max = budget_.received_size_max,
        .json_values_max = budget_.json_values_max,
        .schemas_size_max = budget_.schemas_size_max,
+       .parsed_size_max = budget_.parsed_size_max,
        .is_cancelled = [] { return registry_cancellation != nullptr && registry_cancellation->load(); }}));
   return clients_ = made;
 }
@@ -82,15 +83,14 @@ std::shared_ptr<Session::Clients> Session::disconnect() {
 
 size_t Session::memory_size() {
   constexpr size_t kClientSize = 512 * limits::kKiB;  // its thread, its read buffer and TLS
-  constexpr size_t kParsedSizePerByte = 32;
   const std::lock_guard lock(mutex_);
   if (clients_ == nullptr) return 0;
-  return kClientSize + 2 * (clients_->received_size + clients_->buffers_size) +
-         kParsedSizePerByte * clients_->registry->cached_size();
+  return kClientSize + 2 * (clients_->received_size + clients_->buffers_size) + clients_->registry->cached_size();
 }
 
-Call::Call(Session& session, Duration timeout, const std::atomic<bool>& is_cancelled)
+Call::Call(Session& session, Duration timeout, const std::atomic<bool>& is_cancelled, bool changes)
     : session_(session),
+      changes_(changes),
       is_cancelled_(is_cancelled),
       deadline_(monotonic_now() + timeout),
       clients_(session.clients()) {
@@ -110,7 +110,9 @@ Call::~Call() {
 
 void Call::check_open() const {
   if (is_cancelled_) throw admin::Error(ErrorCode::closed, "the request was cancelled");
-  if (clients_->oversized_count != oversized_count_)
+  // The response may have been that of another call of the session, so it must not fail a change.
+  const size_t count = clients_->oversized_count;
+  if (!changes_ && std::exchange(reported_count_, count) != count)
     throw LimitError("the cluster's responses", budget().received_size_max);
 }
 

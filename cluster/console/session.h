@@ -65,7 +65,7 @@ using SessionPtr = std::shared_ptr<Session>;
 class Call {
  public:
   // Waits until the client is connected.
-  Call(Session& session, Duration timeout, const std::atomic<bool>& is_cancelled);
+  Call(Session& session, Duration timeout, const std::atomic<bool>& is_cancelled, bool changes = false);
   ~Call();
   Call(const Call&) = delete;
   Call& operator=(const Call&) = delete;
@@ -104,10 +104,12 @@ class Call {
   std::shared_ptr<void> retry(const Starter& start);
 
   Session& session_;
+  const bool changes_;
   const std::atomic<bool>& is_cancelled_;
   const Instant deadline_;
   const std::shared_ptr<Session::Clients> clients_;
   const size_t oversized_count_ = clients_->oversized_count;
+  mutable size_t reported_count_ = oversized_count_;
   bool abandons_client_ = false;
 };
 

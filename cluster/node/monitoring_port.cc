@@ -38,24 +38,26 @@ Result<std::unique_ptr<MonitoringPort>, StartError> MonitoringPort::open(Loop& l
   const auto probe = [port = made.get()](HttpCallId id, const HttpRequest& request, const ClientAddress&) {
     port->probe(id, request);
   };
-  HttpServer::Options server{.routes = {{.path = "/health",
-                                         .handle = probe,
-                                         .error = plain_error,
-                                         .takes_any_host = true,
-                                         .shows_authentication = [](int32_t) { return false; }},
-                                        {.path = "/metrics",
-                                         .handle = std::bind_front(&MonitoringPort::scrape, made.get()),
-                                         .error = plain_error,
-                                         .shows_authentication = [](int32_t status) { return status == 200; },
-                                         .cancel =
-                                             [port = made.get()](HttpCallId id) {
-                                               if (port->authorizing_.erase(id) != 0)
-                                                 port->port_->server.respond(id, {});
-                                             }}},
-                             .host_names = std::move(options.host_names),
-                             .connections_max = DescriptorBudget::kMetricsClientsMax,
-                             .memory_size_max = options.allowed.metrics_size,
-                             .failed_login_delay = options.allowed.failed_login_delay};
+  HttpServer::Options server{
+      .routes = {{.path = "/health",
+                  .handle = probe,
+                  .error = plain_error,
+                  .takes_any_host = true,
+                  .shows_authentication = [](int32_t) { return false; }},
+                 {.path = "/metrics",
+                  .handle = std::bind_front(&MonitoringPort::scrape, made.get()),
+                  .error = plain_error,
+                  .shows_authentication = [](int32_t status) { return status == 200; },
+                  .cancel =
+                      [port = made.get()](HttpCallId id) {
+                        const auto is_it = [id](const auto& each) { return each.first == id; };
+                        if (port->authorizing_.erase(id) + std::erase_if(port->scrapes_, is_it) != 0)
+                          port->port_->server.respond(id, {});
+                      }}},
+      .host_names = std::move(options.host_names),
+      .connections_max = DescriptorBudget::kMetricsClientsMax,
+      .memory_size_max = options.allowed.metrics_size,
+      .failed_login_delay = options.allowed.failed_login_delay};
   server.on_memory_limit = [port = made.get()](std::string_view client) {
     if (port->broker_ != nullptr) report_limit(port->broker_->sink(), Limit::http_memory, client);
   };

@@ -112,7 +112,10 @@ void Workspace::drop_spare() {
 
 ParsedList Workspace::list() const {
   ParsedList all;
-  for (const Parse* parse : order_) all.push_back(entries_.find(parse)->parsed);
+  for (const Parse* parse : order_) {
+    // No other call could find a schema that is not stored.
+    if (parse->serial != 0) all.push_back(entries_.find(parse)->parsed);
+  }
   return all;
 }
 

@@ -83,14 +83,11 @@ RecordDecoder::RecordDecoder(Call& call, const std::string& topic)
                           {.subject = topic + "-value", .json_size_base = call.budget().decoded_size_max})} {}
 
 bool RecordDecoder::decode(const RecordView& record, Part part, std::string& why) {
+  was_too_large_ = false;
   const BytesView bytes = *bytes_of(record, part);
   const std::optional<BytesView> header = schema_header_of(record, part);
   const auto frame = read_schema_frame(bytes, header);
   if (!frame || (!frame->guid && frame->id <= 0)) return false;
-  if (bytes.size() > call_.budget().decoded_size_max) {
-    why = "it is too large for the console; `ottla consume` decodes it";
-    return false;
-  }
   if (!has_registry_) {
     const auto known = call_.registry()->may_have_schemas(monotonic_now() + kSchemaLookupTimeout);
     has_registry_ = known.ok() && *known;
@@ -101,6 +98,11 @@ bool RecordDecoder::decode(const RecordView& record, Part part, std::string& why
                                   : registry_error_;
     return false;
   }
+  if (bytes.size() > call_.budget().decoded_size_max) {
+    why = "it has more than the " + std::to_string(call_.budget().decoded_size_max) + " bytes that the console decodes";
+    was_too_large_ = true;
+    return false;
+  }
   Side& side = side_of(part);
   side.text.clear();
   // After a failure of the registry only its cache is asked, or each record would wait.
@@ -109,6 +111,7 @@ bool RecordDecoder::decode(const RecordView& record, Part part, std::string& why
   const auto decoded = side.deserializer.to_json(bytes, header, side.text, deadline);
   call_.work_size += decoded.ok() ? side.text.size() : call_.budget().decoded_size_max;
   if (decoded.ok()) return true;
+  was_too_large_ = side.deserializer.was_too_large() || decoded.error().code == ErrorCode::policy_violation;
   const bool is_bad_record = decoded.error().code == ErrorCode::invalid_record;
   if (!is_bad_record && registry_error_.empty()) registry_error_ = decoded.error().text;
   why = is_bad_record ? decoded.error().text : registry_error_;
@@ -118,7 +121,10 @@ bool RecordDecoder::decode(const RecordView& record, Part part, std::string& why
 std::optional<std::string_view> RecordDecoder::text_of(const RecordView& record, Part part) {
   const std::optional<BytesView> bytes = bytes_of(record, part);
   if (!bytes) return std::nullopt;
-  if (std::string why; decode(record, part, why)) return side_of(part).text;
+  std::string why;
+  if (decode(record, part, why)) return side_of(part).text;
+  if (was_too_large_)
+    throw LimitError(Limit::job_memory, "a record cannot be searched: " + why + ". Use `ottla consume`");
   if (const auto integer = integer_of(*bytes)) return side_of(part).text = std::to_string(*integer);
   return bytes->text();
 }
@@ -138,6 +144,7 @@ void RecordDecoder::write(const RecordView& record, Part part, bool is_full, Jso
     why.empty() || integer_of(*bytes) ? write_without_schema(*bytes, is_full, json) : write_hex(*bytes, is_full, json);
     if (!why.empty() && (has_registry_.value_or(false) || !integer_of(*bytes)))
       count_output(why, 0), json.key("reason"), json.string(why);
+    if (was_too_large_) json.key("tooLarge"), json.boolean(true);
   }
   json.end_object();
 }

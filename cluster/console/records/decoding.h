@@ -19,6 +19,7 @@ class RecordDecoder {
   RecordDecoder(Call& call, const std::string& topic);
 
   // The text that a search looks at. It is valid until the next call for the same part. Nothing for a null.
+  // Throws if a limit keeps it from being decoded.
   std::optional<std::string_view> text_of(const RecordView& record, Part part);
   // Both write an object with the members format, text and size, or null. Unless `is_full`, a long text is cut.
   void write(const RecordView& record, Part part, bool is_full, JsonWriter& json);
@@ -47,6 +48,7 @@ class RecordDecoder {
   Side value_;
   std::optional<bool> has_registry_;
   std::string registry_error_;
+  bool was_too_large_ = false;  // a limit is why the last decode() has failed
   size_t output_size_ = 0;
 };
 

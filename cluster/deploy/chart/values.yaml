@@ -31,6 +31,7 @@ external:
 
 # A node handles requests on one core. Its memory limit includes the page cache that it uses.
 # Half of the limit is the default of ottla.memory.budget.bytes.
+# If you request more memory than the limit, raise the limit too. Otherwise Kubernetes refuses the pods.
 resources:
   requests:
     cpu: 500m

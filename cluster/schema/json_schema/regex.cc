@@ -198,11 +198,13 @@ size_t syntax_tree_size(std::string_view text) {
 
 Regex::Regex(std::string_view text, size_t& memory_left, SchemaBudget& budget) : text_(text) {
   constexpr size_t kMemoryPerByte = 1024;  // a class such as \pL is large, and slow to build
+  constexpr size_t kSmallMemory = 32 * limits::kKiB;
+  constexpr int kSmallProgramSizeMax = 80;  // the states of a larger one would not fit into that cache
   const Repetitions repetitions = repetitions_in(text);
   const size_t size = text.size() + repetitions.sum;
   std::string why = "the schema's patterns are too many or too large";
   // RE2 fills what its program leaves of the memory with a cache, so a pattern gets much only if it needs that.
-  for (const size_t memory : {limits::kJsonSchemaPatternMemoryMin, limits::kJsonSchemaPatternMemoryMax}) {
+  for (size_t memory : {limits::kJsonSchemaPatternMemoryMin, limits::kJsonSchemaPatternMemoryMax}) {
     const size_t cost = std::max(memory, size * kMemoryPerByte);
     if (size > limits::kJsonSchemaPatternSizeMax || cost > memory_left) break;
     memory_left -= cost;
@@ -213,6 +215,14 @@ Regex::Regex(std::string_view text, size_t& memory_left, SchemaBudget& budget) :
     options.set_never_capture(true);
     options.set_max_mem(static_cast<int64_t>(memory));
     auto program = std::make_unique<RE2>(RegexTranslator(text).translate(), options);
+    if (program->ok() && program->ProgramSize() <= kSmallProgramSizeMax &&
+        budget.spend(tree_size / 2 + size * size / 8)) {
+      options.set_max_mem(kSmallMemory);
+      if (auto small = std::make_unique<RE2>(program->pattern(), options); small->ok()) {
+        program = std::move(small);
+        memory = kSmallMemory;
+      }
+    }
     if (program->ok()) {
       budget.spend(16 * static_cast<size_t>(program->ProgramSize()));
       budget.reserve(tree_size + memory);

@@ -54,8 +54,14 @@ registry::ParsedPtr SchemaCheck::find_parsed(const KnownSchema& schema) {
   if (parsed != nullptr || !is_current_ || schema.source == nullptr) return parsed;
   needs_job_ = !is_in_job_;
   if (needs_job_) return nullptr;
-  if (!workspace_.has_value()) workspace_.emplace(*known_.parser, budget_);
-  return workspace_->get(*schema.source);
+  if (workspace_.has_value() && !budget_.exceeded()) {
+    parsed = workspace_->get(*schema.source);
+    if (budget_.exceeded() != Limit::job_memory) return parsed;
+    // It may fit without the schemas of earlier records.
+    for (Part* part : {&key_, &value_}) *part = {part->name, part->header, part->strategy};
+    budget_.retry();
+  }
+  return workspace_.emplace(*known_.parser, budget_).get(*schema.source);
 }
 
 std::optional<std::string> SchemaCheck::check(Part& part, const std::optional<FramedPayload>& framed) {

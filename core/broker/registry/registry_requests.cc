@@ -54,7 +54,7 @@ void RegistryRequests::add(HttpCallId id, HttpRequest request, ListenerId listen
   const uint64_t number = ++last_number_;
   std::unique_ptr<Request> added(
       new Request{number, id, services_.now + kRegistryRequestTimeout, size, listener, address, std::move(request)});
-  // Until the user is known, the credentials stand for it.
+  // Until its authentication begins, the credentials stand for it.
   const std::string client = address.text + ' ' + std::string(added->http.header("authorization").value_or(""));
   const size_t held_size = registry::request_size(added->http) + client.size();
   if (!added->place.take(shares_, client, held_size))
@@ -134,7 +134,11 @@ void RegistryRequests::authenticate(Request& request) {
                                                               if (Request* found = find(number))
                                                                 end_authentication(*found, std::move(outcome));
                                                             });
-  if (pending != nullptr) request.authentication = std::move(pending);
+  if (pending == nullptr) return;
+  request.authentication = std::move(pending);
+  // Anybody can make up passwords, so all requests that wait for a check count as one user.
+  if (!request.place.take(shares_, "", registry::request_size(request.http)))
+    respond(request, refuse_registry_request(services_, request.address.text, false));
 }
 
 void RegistryRequests::end_authentication(Request& request, HttpAuthenticator::Outcome outcome) {

@@ -249,6 +249,9 @@ export default function records(page, topic, permissions) {
               ? "the topic was deleted meanwhile"
               : result.registryError;
           if (lack) throw new ApiError(503, { error: `nothing was exported: ${lack}` });
+          const large = result.records.flatMap(({ key, value }) => [key, value]).find((part) => part?.tooLarge);
+          if (large && (kind === "csv" || kind === "decoded"))
+            throw new ApiError(409, { error: `nothing was exported: a record cannot be decoded: ${large.reason}` });
           if (!page.get("partition") && result.covered < result.partitions)
             throw new ApiError(400, {
               error: "the topic has too many partitions for one export; name a range of them",
