@@ -241,11 +241,14 @@ def test_every_route_of_the_registry(target):
         register(target, f"j{level}", "JSON", {"allOf": [{}, *({"$ref": name} for name in below)]}, below)
     assert register(target, "large", "JSON", {"properties": {f"p{at}": {} for at in range(10_000)}})
     assert target.ask(target.registry, "PUT", "/config/small", '{"compatibility": "NONE"}')[0] == 200
-    with target.measure("small versions that refer to a large schema", loop_s=2, process_s=30, memory=100 * MB):
-        for version in range(60):
+    with target.measure("small versions that refer to a large schema", loop_s=2, process_s=30, memory=80 * MB):
+        for version in range(40):
             small = {"schemaType": "JSON", "schema": json.dumps({"$ref": "l", "title": str(version)})}
             small["references"] = [{"name": "l", "subject": "large", "version": 1}]
             target.ask(target.registry, "POST", "/subjects/small/versions", json.dumps(small))
+        small["schema"] = '{"$ref": "l"}'  # no version has this text, so a lookup compares it with all
+        for query in ("", "?normalize=true"):
+            target.ask(target.registry, "POST", f"/subjects/small{query}", json.dumps(small))
     deep = {
         "schemaType": "JSON",
         "schema": '{"$ref":"j"}',
