@@ -242,7 +242,7 @@ def test_every_route_of_the_registry(target):
     assert register(target, "large", "JSON", {"properties": {f"p{at}": {} for at in range(10_000)}})
     assert target.ask(target.registry, "PUT", "/config/small", '{"compatibility": "NONE"}')[0] == 200
     with target.measure("small versions that refer to a large schema", loop_s=2, process_s=30, memory=80 * MB):
-        for version in range(40):
+        for version in range(70):
             small = {"schemaType": "JSON", "schema": json.dumps({"$ref": "l", "title": str(version)})}
             small["references"] = [{"name": "l", "subject": "large", "version": 1}]
             target.ask(target.registry, "POST", "/subjects/small/versions", json.dumps(small))
