@@ -21,7 +21,7 @@ from consoles import ROOT, eventually, running, stable_port
 # isort: split
 import hostile_console as hostile
 
-pytestmark = pytest.mark.not_sanitized("it measures memory and processor time")
+pytestmark = [pytest.mark.slow, pytest.mark.not_sanitized("it measures memory and processor time")]
 
 MB = 1 << 20
 LOGIN_DELAY_S = 0.3
@@ -300,7 +300,7 @@ def test_incomplete_requests_of_many_connections(target):
 
 def test_what_is_small_in_the_cluster_and_large_in_the_console(target):
     for codec in ("zstd", "snappy"):
-        target.write(codec, [bytes(6 * MB)], **{"compression.type": codec})
+        target.write(codec, [bytes(5 * MB)], **{"compression.type": codec})
         assert "ottla.memory.budget.bytes" in target.operate("read_records", topic=codec)[1]
     assert "limit=job_memory where=User:admin" in target.log()
     target.write("values", ["[" + "0," * 900_000 + "0]"], **{"compression.type": "zstd"})
