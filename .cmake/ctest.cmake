@@ -5,6 +5,7 @@
 set(slow
     "cluster_node_test.KilledNode.*"
     "cluster_node_test.JoinedNodes.are_unaffected_by_a_node_with_a_duplicate_id"
+    "core_broker_test.Api/ExpensiveRequests.*"
     "core_replica_test.ReplicationModel.replicated_topic_with_disk_losses"
     "core_sim_lab_test.Explain.matches_the_nodes_in_a_thousand_random_states"
     "core_sim_world_test.Simulation.violates_no_invariant_of_the_schema_registry"

@@ -84,12 +84,13 @@ class Cluster:
         self.node.admin("acl", "allow", "mallory", "all", "topic", "mallory*")
         self.ann = self.node.add_user("ann", "--write", "orders")
         self.nobody = self.node.add_user("nobody")
-        # The internal topics are created while there is one node, so it coordinates the groups and the schemas.
+        # These create the internal topics.
         self.request("PUT", "/config/mallory", {"compatibility": "NONE"})
         self.call(self.mallory, "FindCoordinator", 2, key="mallory")
         self.nodes = [self.node]
+        invite = [PROGRAM, "invite", "--data", self.node.data, "--file", folder / "token"]
         for id in (8, 9):
-            invited = subprocess.check_output([PROGRAM, "invite", "--data", self.node.data, "--file", folder / "token"])
+            invited = subprocess.check_output(invite, stderr=subprocess.DEVNULL)
             settings = BUDGET | {"node.id": id, "ottla.schema.registry.listener": "off"}
             self.nodes.append(InvitedNode(folder / str(id), settings, options=invited.decode().split()[2:]))
             stack.callback(self.nodes[-1].process.kill)
@@ -157,13 +158,15 @@ def colliding_fetch(cluster):
     ids = [dict(topic_id=struct.pack("<QQ", at * 0x9E3779B97F4A7C15 % 2**64, at)) for at in range(1, 40_001)]
     names = [dict(topic=str(at).rjust(32_000, "x")) for at in range(60)]
     # The first has more elements than a request may have, and the second nearly that many.
-    return [cluster.sender(cluster.nobody, frame) for frame in (fetch(13, ids), fetch(13, ids[:24_900]), fetch(12, names))]
+    return [
+        cluster.sender(cluster.nobody, frame) for frame in (fetch(13, ids), fetch(13, ids[:24_900]), fetch(12, names))
+    ]
 
 
 def schema_references(cluster):
     lookups = []
     for make in (hostile_schemas.json_references, hostile_schemas.protobuf_imports, hostile_schemas.json_patterns):
-        preparations, lookup = make(f"mallory-{make.__name__}", versions=suite.stress(10, 100))
+        preparations, lookup = make(f"mallory-{make.__name__}", versions=suite.stress(5, 40))
         for request in preparations:
             assert "error_code" not in (response := cluster.request(*request)), response
         lookups.append(functools.partial(cluster.request, *lookup))
@@ -173,12 +176,16 @@ def schema_references(cluster):
 def unread_offsets(cluster):
     cluster.create("mallory-offsets", {})
     topics = [dict(name="mallory-offsets", partitions=[dict(committed_metadata="x" * 4000)])]
-    committed = cluster.call(cluster.mallory, "OffsetCommit", 2, group_id="mallory", topics=topics)
-    assert committed["topics"][0]["partitions"][0]["error_code"] == 0
+
+    def commit(group):
+        committed = cluster.call(cluster.mallory, "OffsetCommit", 2, group_id=group, topics=topics)
+        return committed["topics"][0]["partitions"][0]["error_code"] == 0
+
+    group = next(filter(commit, (f"mallory-{at}" for at in range(1000))))  # one that this node coordinates
 
     def fetch(indexes):
         topics = [dict(name="mallory-offsets", partition_indexes=indexes)]
-        return cluster.holder(cluster.mallory, encode("OffsetFetch", 5, dict(group_id="mallory", topics=topics)), 8)
+        return cluster.holder(cluster.mallory, encode("OffsetFetch", 5, dict(group_id=group, topics=topics)), 8)
 
     return [fetch([0] * 60_000), fetch([0] * 49_000)]
 

@@ -177,7 +177,9 @@ def salted(password, salt, iterations):
 @functools.cache
 def batch(producer_id=-1, epoch=-1, transactional=False, sequence=0):
     """One empty record without a time."""
-    return batch_of(b"\x0c\0\0\0\x01\0\0", 1, 16 * transactional, producer_id, epoch, -1 if producer_id < 0 else sequence)
+    return batch_of(
+        b"\x0c\0\0\0\x01\0\0", 1, 16 * transactional, producer_id, epoch, -1 if producer_id < 0 else sequence
+    )
 
 
 def batch_of(records, count, attributes, producer_id=-1, epoch=-1, sequence=-1):

@@ -280,8 +280,9 @@ bool Host::read_from(ClientSocket& connection) {
 
 // Returns false when the connection is gone.
 bool Host::send_to(ClientSocket& connection) {
-  const OutputQueue::Sent sent = connection.send(kSendMax);
-  served_size_ += sent.size;
+  const size_t weight = connection.tls() != nullptr ? 8 : 1;  // its bytes are read, encrypted and copied
+  const OutputQueue::Sent sent = connection.send(kSendMax / weight);
+  served_size_ += sent.size * weight;
   if (sent.size != 0 && !connection.closing) {
     handler_.client_sent(connection.id(), sent.size);
     // The handler may want to read from this client again, or may have waited for this.

@@ -353,6 +353,10 @@ def test_the_network_policy_opens_only_the_ports_of_clients():
     assert admitted("external.addresses={a:1,b:1,c:1}") == dict.fromkeys([9092, 8081, 9404, 9094], "all")
     assert admitted("secure.enabled=false") == dict.fromkeys([9092, 8081, 9404], [{"podSelector": {}}])
     shop = [{"podSelector": {"matchLabels": {"app": "shop"}}}]
-    assert admitted("networkPolicy.clients[0].podSelector.matchLabels.app=shop") == {9092: shop, 8081: shop, 9404: "all"}
+    assert admitted("networkPolicy.clients[0].podSelector.matchLabels.app=shop") == {
+        9092: shop,
+        8081: shop,
+        9404: "all",
+    }
     assert admitted("networkPolicy.metrics[0].podSelector.matchLabels.app=shop")[9404] == shop
     assert rendered("NetworkPolicy", "networkPolicy.enabled=false") is None

@@ -83,7 +83,7 @@ TEST(Uuid, refuses_texts_that_are_not_exactly_an_id) {
 
 TEST(Uuid, random_ids_are_version_4_and_safe_on_a_command_line) {
   SeededEntropy entropy(2);
-  std::unordered_set<Uuid> seen;
+  std::unordered_set<Uuid, KeyedHash> seen;
   for (int i = 0; i < 10'000; ++i) {
     const Uuid id = Uuid::random(entropy);
     EXPECT_EQ(id.bytes[6] >> 4, 4);

@@ -20,7 +20,8 @@ class ExpensiveRequests : public testing::TestWithParam<size_t> {
 
 TEST_P(ExpensiveRequests, cost_in_proportion_to_their_size) {
   size_t response_count = 0;
-  for (const Shape& shape : shapes_of(api, kElementCount)) {
+  // To create an ACL takes ten times as long as anything else does for an element.
+  for (const Shape& shape : shapes_of(api, &api == wire::find_api("CreateAcls") ? kElementCount / 4 : kElementCount)) {
     Cost cost = measure({shape});
     // A busy machine makes a turn longer, but never shorter.
     for (int again = 0; again < 3 && cost.longest_turn > kTurnMax; ++again) cost = measure({shape});

@@ -210,7 +210,7 @@ TEST(Hostile, a_request_with_too_many_names_is_refused) {
       limits::request_elements_max(host.broker().image()->partition_count()) + 1);
   for (auto& topic : topics) topic.name = "a";
   wire::MetadataRequest request;
-  for (const bool one_less : {true, false}) {
+  for (const bool one_less : {false, true}) {  // the second creates the topic, which raises the limit
     request.topics = std::span(topics).first(topics.size() - (one_less ? 1 : 0));
     BytesBuffer body;
     ASSERT_TRUE(wire::encode(request, 1, body).ok());

@@ -54,6 +54,7 @@ class Handlers::Owner final : public RequestOwner {
 };
 
 Handlers::Handlers(BrokerId self) : services(self, settings, log, entropy) {
+  services.budget = TurnBudget(INT64_MAX);  // there are no turns here
   services.cluster_id = "a-cluster";
   services.listeners = &listeners;
   services.image = MetadataImage::empty();
