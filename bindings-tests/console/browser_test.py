@@ -316,7 +316,9 @@ def test_an_open_transaction_is_explained_and_aborted(nodes, tab):
 
 
 def test_replicas_are_moved_drained_and_balanced_after_a_plan(tmp_path, open_tab):
-    with real_nodes(tmp_path, {"ottla.replication.catch.up.bytes.per.second": 1024}) as nodes:
+    # The controller must not elect the preferred leader before the test does.
+    settings = {"ottla.replication.catch.up.bytes.per.second": 1024, "auto.leader.rebalance.enable": "false"}
+    with real_nodes(tmp_path, settings) as nodes:
         api, tab = Api(nodes[1].console), open_tab(nodes[1].console)
         for name in ("small", "large"):
             api.create_topic(topic=name, partitions=3, replicationFactor=2)
