@@ -165,10 +165,14 @@ if(TARGET core_sim_world_test)
   target_compile_options(core_sim_world_test PRIVATE -O1)
   target_compile_options(core_share_test PRIVATE -O1)
 endif()
-if(TARGET sasl_fuzz)  # it brings a pbkdf2() that costs nothing
+# Administration waits for the network, and the wheel has its code twice.
+target_compile_options(cluster_admin PRIVATE $<$<CONFIG:Release>:-Os>)
+if(OTTLA_FUZZ)
   add_library(ottla_fuzz_cost OBJECT core/base/tests/fuzz_cost.cc core/base/tests/alloc_count_testing.cc)
   target_link_libraries(ottla_fuzz_cost PRIVATE ottla_flags)
   target_sources(expensive_requests_fuzz PRIVATE core/broker/tests/broker_testing.cc)
+endif()
+if(TARGET sasl_fuzz)  # it brings a pbkdf2() that costs nothing
   target_link_options(sasl_fuzz PRIVATE LINKER:--wrap=_ZN5ottla6pbkdf2ENS_4Sha2ENS_9BytesViewES1_i)
 endif()
 

@@ -81,12 +81,12 @@ TEST_F(LinksTest, take_no_promise_from_an_unauthenticated_client) {
 
 TEST_F(LinksTest, refuse_a_call_without_the_text_of_the_exception) {
   const auto one = node(1);
-  TestClient stranger(one->port());
-  stranger.send(std::string(kConnectionPreface.begin(), kConnectionPreface.end()));
+  TestClient client(one->port());
+  client.send(std::string(kConnectionPreface.begin(), kConnectionPreface.end()));
   capnp::MallocMessageBuilder message;
   const auto send = [&] {
     const auto words = capnp::messageToFlatArray(message);
-    stranger.send(std::string(words.asChars().begin(), words.asChars().end()));
+    client.send(std::string(words.asChars().begin(), words.asChars().end()));
   };
   message.initRoot<capnp::rpc::Message>().initBootstrap();
   send();
@@ -99,7 +99,7 @@ TEST_F(LinksTest, refuse_a_call_without_the_text_of_the_exception) {
   std::string received;
   expect([&] {
     char buffer[4096];
-    const int64_t size = ::recv(stranger.socket().number(), buffer, sizeof(buffer), MSG_DONTWAIT);
+    const int64_t size = ::recv(client.socket().number(), buffer, sizeof(buffer), MSG_DONTWAIT);
     if (size > 0) received.append(buffer, static_cast<size_t>(size));
     return size == 0 || received.find("refused") != received.npos;
   });

@@ -249,7 +249,9 @@ export default function records(page, topic, permissions) {
               ? "the topic was deleted meanwhile"
               : result.registryError;
           if (lack) throw new ApiError(503, { error: `nothing was exported: ${lack}` });
-          const large = result.records.flatMap(({ key, value }) => [key, value]).find((part) => part?.tooLarge);
+          /** @type {any[]} */
+          const found = result.records;
+          const large = found.flatMap(({ key, value }) => [key, value]).find((part) => part?.tooLarge);
           if (large && (kind === "csv" || kind === "decoded"))
             throw new ApiError(409, { error: `nothing was exported: a record cannot be decoded: ${large.reason}` });
           if (!page.get("partition") && result.covered < result.partitions)
