@@ -1,6 +1,6 @@
 """One user attacks a node of a secure cluster that has a small memory budget, while another user writes to that node.
 
-`make stress WHAT=hostile` runs each attack by itself, and then all for ten minutes. Only it checks the times.
+`make stress WHAT=hostile` runs each attack by itself, and then all for ten minutes. It needs an idle machine.
 """
 
 import base64
@@ -26,8 +26,6 @@ import suite
 from node import PROGRAM, Node, reserved_port
 from protocol import Connection, batch_of, encode, varint
 from secured import SecuredNode
-
-pytestmark = [pytest.mark.slow, pytest.mark.not_sanitized("it measures the resident memory")]
 
 BUDGET = {"ottla.memory.budget.bytes": 256_000_000}
 GZIP, ZSTD = 1, 4
@@ -166,7 +164,7 @@ def colliding_fetch(cluster):
 def schema_references(cluster):
     lookups = []
     for make in (hostile_schemas.json_references, hostile_schemas.protobuf_imports, hostile_schemas.json_patterns):
-        preparations, lookup = make(f"mallory-{make.__name__}", versions=suite.stress(5, 40))
+        preparations, lookup = make(f"mallory-{make.__name__}", versions=40)
         for request in preparations:
             assert "error_code" not in (response := cluster.request(*request)), response
         lookups.append(functools.partial(cluster.request, *lookup))
@@ -212,7 +210,7 @@ def slow_jobs(cluster):
     schema_id = cluster.request(*hostile_schemas.slow_validation("mallory-validated"))["id"]
     batch = gzip_batch(hostile_schemas.slow_values(schema_id, 2400))
     validate = cluster.sender(cluster.mallory, encode("Produce", 9, produce("mallory-validated", [batch] * 10)))
-    preparations, check = hostile_schemas.slow_compatibility("mallory-checked", suite.stress(50, 500))
+    preparations, check = hostile_schemas.slow_compatibility("mallory-checked")
     for request in preparations:
         cluster.request(*request)
     cluster.create("mallory-noise", {})
@@ -253,7 +251,7 @@ def write_for(cluster, seconds):
     return sorted(times)
 
 
-RUNS = suite.stress({}, {each.__name__: ([each], 10) for each in ATTACKS}) | {"all": (ATTACKS, suite.count(4, 600))}
+RUNS = {each.__name__: ([each], 10) for each in ATTACKS} | {"all": (ATTACKS, suite.count(4, 600))}
 
 
 @pytest.mark.parametrize(("attacks", "seconds"), RUNS.values(), ids=RUNS)
@@ -274,8 +272,8 @@ def test_a_node_serves_others_while_a_user_attacks_it(tmp_path, attacks, seconds
         cluster.node.stop()
         print(f"stopped in {(stop := time.monotonic() - began):.1f} s")
         cluster.node.start()  # nothing that the user has stored ends the next start
-        time.sleep(suite.stress(1, 5))
+        time.sleep(5)
         assert max(peak, cluster.peak_mb()) < 400
         assert "User:ann" not in log
-        if suite.options.stress:
-            assert ("fenced a broker" in log, turn < 50, p99 < 0.1, stop < 5) == (False, True, True, True)
+        assert "fenced a broker" not in log
+        assert turn < 50 and p99 < 0.1 and stop < 5
