@@ -90,7 +90,7 @@ std::span<uint8_t> Connection::free_space() {
   if (header_ == Header::first_unchecked) capacity = std::min(capacity, limits::kReceivedBeforeHeaderMax);
   OTTLA_ASSERT(capacity > size, capacity, size);
   receive_.move_to(capacity, all_.blocks_);
-  count_memory();
+  if (capacity > limits::kReceiveBufferMin) count_memory();  // a small buffer is counted at the end of the turn
   return receive_.free_space();
 }
 

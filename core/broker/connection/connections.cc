@@ -173,7 +173,7 @@ void Connections::collect_touched(Effects& effects) {
   for (size_t i = 0; i < touched_.size(); ++i) {
     Connection& connection = *touched_[i];
     connection.touched_ = false;
-    if (connections_.find(connection.id_) == nullptr) continue;
+    if (!connection.open() && !connections_.contains(connection.id_)) continue;
     const bool is_closing = connection.state_ == Connection::State::closing;
     if (connection.authentication_ != Connection::Authentication::failed || is_closing) connection.flush(effects);
     if (is_closing) {
@@ -254,15 +254,16 @@ Instant Connections::next_idle_deadline() const {
 
 Instant Connections::next_deadline() const {
   if (!waiting_.empty()) return now_;
-  const Instant delay_end = failed_authentications_.empty() ? Instant::never() : failed_authentications_.front().first;
-  const Instant throttle_end = throttled_.empty() ? Instant::never() : throttled_.begin()->first;
-  const Instant memory_check = memory_.has_waiting() ? now_ + kMemoryCheckInterval : Instant::never();
-  return std::min({std::min(next_idle_deadline(), memory_check), delay_end, throttle_end, pending_.next_deadline(),
-                   blocks_.kept() > 0 ? next_trim_ : Instant::never()});
+  Instant next = std::min(next_idle_deadline(), pending_.next_deadline());
+  if (!failed_authentications_.empty()) next = std::min(next, failed_authentications_.front().first);
+  if (!throttled_.empty()) next = std::min(next, throttled_.begin()->first);
+  if (memory_.has_waiting()) next = std::min(next, now_ + kMemoryCheckInterval);
+  return blocks_.kept() > 0 ? std::min(next, next_trim_) : next;
 }
 
 void Connections::mark_active(Connection& connection) {
-  if (!connection.open()) return;
+  connection.active_ = now_;
+  if (!connection.open() || newest_ == &connection) return;
   unlink(connection);
   append_newest(connection);
 }
