@@ -420,6 +420,16 @@ TEST_F(Registry, keeps_parsed_versions_within_the_memory_budget) {
   play("GET /subjects/s/versions/60 => ok\nPOST /subjects/s c => !42209");
 }
 
+TEST_F(Registry, keeps_parsed_versions_only_while_the_cache_has_room) {
+  ParsedSchemas cache(1000);
+  for (int count = 1; count <= 5; ++count) {
+    const auto parsed = std::make_shared<Parsed>();
+    parsed->size = 300;
+    EXPECT_EQ(cache.add({parsed}).size(), count > 3 ? 1U : 0U) << "the attack succeeded";
+  }
+  EXPECT_EQ(cache.size(), 900U);
+}
+
 TEST_F(Registry, refuses_to_store_more_than_its_share) {
   for (const std::string kind : {"small", "long", "references", "properties", "config"}) {
     registry_ = std::make_unique<TestRegistry>(MemoryBudget(8 * limits::kMiB));
