@@ -12,6 +12,7 @@ import time
 import fetched
 import pytest
 from node import PROGRAM, Node
+from secured import SecuredNode
 from tools_test import TOOLS, TOPICS
 
 PEM = pathlib.Path(__file__).parents[2] / "cluster/net/tests/testdata/localhost.pem"
@@ -207,3 +208,19 @@ def test_an_unauthenticated_client_cannot_keep_a_node_busy_with_key_updates(secu
                 pass
         ssl.SSL_free(session)
         ssl.SSL_CTX_free(context)
+
+
+def test_a_client_cannot_choose_a_costly_key_exchange(tmp_path):
+    # Some systems do not offer these groups anyway. Without their configuration, OpenSSL does.
+    defaults = ["env", "OPENSSL_CONF=/dev/null"]
+    with contextlib.closing(SecuredNode(tmp_path / "data", enter=defaults)) as node:
+
+        def key_exchange(groups):
+            command = [*defaults, "openssl", "s_client", "-connect", node.address, "-brief", "-tls1_3", "-groups", groups]
+            said = subprocess.run(command, input="", capture_output=True, text=True, timeout=30).stderr
+            return re.findall(r"Temp Key: (.*)", said)
+
+        assert key_exchange("ffdhe3072") == ["DH, 3072 bits"]
+        assert key_exchange("ffdhe8192:X25519") == ["X25519, 253 bits"]
+        for group in ("ffdhe4096", "ffdhe6144", "ffdhe8192"):
+            assert key_exchange(group) == [], "the attack succeeded"

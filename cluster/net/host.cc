@@ -95,7 +95,7 @@ void Host::schedule(ClientSocket& connection) {
 }
 
 void Host::run_handshakes() {
-  if (handshaking_.empty()) return;
+  if (!has_handshakes() || !loop_.may_handshake(*this)) return;
   const Instant until = monotonic_now() + kHandshakeTimePerTurn;
   while (!handshaking_.empty() && monotonic_now() < until) {
     ClientSocket* connection = find(handshaking_.front());

@@ -78,6 +78,7 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   void turn(Instant now) override;
   [[nodiscard]] bool wants_turn() const override;
   [[nodiscard]] Instant next_deadline() const override;
+  [[nodiscard]] bool has_handshakes() const override { return !handshaking_.empty() && !paused_; }
 
  private:
   // Limits for one turn: bytes read from and sent to one connection, and connections accepted from one listener.

@@ -64,6 +64,7 @@ void Loop::remove_handler(EventHandler& handler) {
 
 void Loop::run_until(const std::function<bool()>& done) {
   bool has_polled = true;  // at the sockets, since the last turns
+  has_done_handshakes_ = false;
   while (true) {
     events_.run(kEventsMax);
     take_turns();
@@ -72,6 +73,7 @@ void Loop::run_until(const std::function<bool()>& done) {
     // so it comes before whatever has arrived meanwhile.
     if (std::exchange(has_polled, false) && events_.isRunnable()) continue;
     has_polled = true;
+    has_done_handshakes_ = false;
     if (any_handler_wants_turn() || events_.isRunnable()) {
       port_.poll();
     } else {
@@ -79,6 +81,16 @@ void Loop::run_until(const std::function<bool()>& done) {
       port_.wait();
     }
   }
+}
+
+bool Loop::may_handshake(const EventHandler& handler) {
+  if (has_done_handshakes_) return false;
+  OTTLA_ASSERT(handler.has_handshakes());
+  size_t at = next_handshaker_ % handlers_.size();
+  while (!handlers_[at]->has_handshakes()) at = (at + 1) % handlers_.size();
+  if (handlers_[at] != &handler) return false;
+  next_handshaker_ = at + 1;
+  return has_done_handshakes_ = true;
 }
 
 void Loop::take_turns() {

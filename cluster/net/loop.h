@@ -29,6 +29,8 @@ class EventHandler {
   virtual void turn(Instant now) = 0;
   [[nodiscard]] virtual bool wants_turn() const = 0;
   [[nodiscard]] virtual Instant next_deadline() const = 0;
+  // Whether TLS handshakes wait for Loop::may_handshake(). Such a handler wants a turn.
+  [[nodiscard]] virtual bool has_handshakes() const { return false; }
 };
 
 class Loop {
@@ -45,6 +47,9 @@ class Loop {
   void run_until(const std::function<bool()>& done);
   // Ends the loop's sleep, so that it polls its handlers again. Any thread may call this.
   void wake() const { port_.wake(); }
+  // A TLS handshake takes up to milliseconds, and anybody can begin one at every port. So only one handler does
+  // handshakes between two polls of the sockets, and the handlers take turns.
+  [[nodiscard]] bool may_handshake(const EventHandler& handler);
 
   // KJ's port, on which descriptors and signals are observed.
   [[nodiscard]] kj::UnixEventPort& port() { return port_; }
@@ -81,6 +86,8 @@ class Loop {
   kj::EventLoop events_;
   kj::WaitScope scope_;
   std::vector<EventHandler*> handlers_;
+  size_t next_handshaker_ = 0;        // where the search in handlers_ begins
+  bool has_done_handshakes_ = false;  // since the last poll
   // KJ's timer. When a deadline moves away, the timer stays and fires too early, which is cheaper than moving it each
   // time.
   kj::Promise<void> timer_ = nullptr;

@@ -73,6 +73,7 @@ namespace ottla {
   USE(SSL_CTX_free)                      \
   USE(SSL_CTX_get_cert_store)            \
   USE(SSL_CTX_get_ciphers)               \
+  USE(SSL_CTX_get_security_callback)     \
   USE(SSL_CTX_new)                       \
   USE(SSL_CTX_set_cert_verify_callback)  \
   USE(SSL_CTX_set_cipher_list)           \
@@ -80,6 +81,7 @@ namespace ottla {
   USE(SSL_CTX_set_default_verify_paths)  \
   USE(SSL_CTX_set_num_tickets)           \
   USE(SSL_CTX_set_options)               \
+  USE(SSL_CTX_set_security_callback)     \
   USE(SSL_CTX_set_verify)                \
   USE(SSL_CTX_use_PrivateKey)            \
   USE(SSL_CTX_use_certificate)           \

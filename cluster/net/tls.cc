@@ -108,6 +108,19 @@ std::string use_protocols(SSL_CTX* context, bool enable_tls_1_2, bool enable_tls
   return "";
 }
 
+// The client chooses the group of the key exchange, before it has authenticated. ffdhe8192 takes the server a hundred
+// times as long as an elliptic curve. A list of groups would replace the system's policy, so this only narrows it.
+void refuse_costly_groups(SSL_CTX* context) {
+  static const auto system_policy = OpenSsl::get().SSL_CTX_get_security_callback(context);
+  const auto allows = [](const SSL* session, const SSL_CTX* of, int operation, int bits, int id, void* item,
+                         void* data) {
+    const bool is_group = (operation & SSL_SECOP_OTHER_TYPE) == SSL_SECOP_OTHER_CURVE;
+    if (is_group && (id == NID_ffdhe4096 || id == NID_ffdhe6144 || id == NID_ffdhe8192)) return 0;
+    return system_policy(session, of, operation, bits, id, item, data);
+  };
+  OpenSsl::get().SSL_CTX_set_security_callback(context, allows);
+}
+
 // Checks the whole chain as usual. Of the certificates that the server has sent, the one with the fingerprint is
 // trusted.
 int check_pinned(X509_STORE_CTX* chain, void* fingerprint) {
@@ -187,6 +200,7 @@ Result<std::shared_ptr<TlsServer>, std::string> TlsServer::make(const Options& o
   const std::shared_ptr<TlsServer> server(new TlsServer(context));
   ssl.SSL_CTX_ctrl(context, SSL_CTRL_MODE, kMode, nullptr);
   ssl.SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_CIPHER_SERVER_PREFERENCE);
+  refuse_costly_groups(context);
   std::string problem = use_protocols(context, options.enable_tls_1_2, options.enable_tls_1_3, options.cipher_suites);
   if (problem.empty()) problem = use_certificates(context, options.certificates);
   if (problem.empty()) problem = use_key(context, options.key, options.key_password);

@@ -12,6 +12,7 @@
 
 #include <atomic>
 #include <cerrno>
+#include <string>
 #include <thread>
 #include <vector>
 
@@ -74,6 +75,29 @@ TEST(Loop, leaves_a_fork_its_signals_and_loops_of_its_own) {
   }
   done = true;
   begins.join();
+}
+
+TEST(Loop, lets_one_handler_do_handshakes_between_two_polls_and_each_in_turn) {
+  struct Port final : EventHandler {
+    Port(Loop& its_loop, char its_name, std::string& its_log) : loop(its_loop), name(its_name), log(its_log) {
+      loop.add_handler(*this);
+    }
+    void turn(Instant) override {
+      if (has_handshakes() && loop.may_handshake(*this)) log += name;
+    }
+    [[nodiscard]] bool wants_turn() const override { return true; }
+    [[nodiscard]] Instant next_deadline() const override { return Instant::never(); }
+    [[nodiscard]] bool has_handshakes() const override { return name != 'b'; }
+
+    Loop& loop;
+    char name;
+    std::string& log;
+  };
+  Loop loop;
+  std::string log;
+  Port ports[] = {{loop, 'a', log}, {loop, 'b', log}, {loop, 'c', log}, {loop, 'd', log}};
+  loop.run_until([&] { return (log += '|').size() >= 8; });
+  EXPECT_EQ(log, "a|c|d|a|");
 }
 
 // The signal would end the test's process.
