@@ -12,6 +12,7 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/internal_topics.h"
 #include "core/broker/coordinators/group_coordinators.h"
+#include "core/broker/request_steps.h"
 #include "core/model/topic_name.h"
 
 namespace ottla::api::find_coordinator {
@@ -40,7 +41,7 @@ ErrorCode authorize(const RequestAuthorizer& auth, int8_t key_type, std::string_
   return ErrorCode::none;
 }
 
-Response::Coordinator find(const Services& services, const RequestContext& context, const Request& request,
+Response::Coordinator find(const Services& services, RequestContext& context, const Request& request,
                            wire::String key) {
   Response::Coordinator result;
   result.key = key;
@@ -66,30 +67,52 @@ Response::Coordinator find(const Services& services, const RequestContext& conte
   const ListenerImage* endpoint = view.endpoint(partition.leader);
   if (endpoint == nullptr) return refuse(ErrorCode::coordinator_not_available);
   result.node_id = partition.leader.value();
-  result.host = std::string_view(endpoint->host);
+  result.host = context.arena().copy(endpoint->host);  // the image may change before the response is sent
   result.port = endpoint->port;
   result.error_message = wire::null;
   return result;
 }
 
-void respond(const Services& services, RequestContext& context, const Request& request) {
+void respond_for_one_key(const Services& services, RequestContext& context, const Request& request) {
+  const Response::Coordinator result = find(services, context, request, request.key);
   Response response;
-  if (context.version() < kBatchedKeysMinVersion) {
-    const Response::Coordinator result = find(services, context, request, request.key);
-    response.error_code = result.error_code;
-    response.error_message = result.error_message;
-    response.node_id = result.node_id;
-    response.host = result.host;
-    response.port = result.port;
-  } else {
-    const auto coordinators = context.arena().array<Response::Coordinator>(request.coordinator_keys.size());
-    for (size_t i = 0; i < coordinators.size(); ++i) {
-      coordinators[i] = find(services, context, request, request.coordinator_keys[i]);
-    }
-    response.coordinators = coordinators;
-  }
+  response.error_code = result.error_code;
+  response.error_message = result.error_message;
+  response.node_id = result.node_id;
+  response.host = result.host;
+  response.port = result.port;
   context.respond(response);
 }
+
+// Looks up a key in each step.
+class CoordinatorListing {
+ public:
+  CoordinatorListing(const Services& services, RequestContextPtr context, const Request& request)
+      : services_(services), context_(std::move(context)), request_(request) {
+    context_->mute_connection();  // its next request waits until the size of this response is known
+  }
+
+  [[nodiscard]] bool done() const { return count_ == results_.size(); }
+  [[nodiscard]] bool abandoned() const { return !context_->open(); }
+  int64_t step() {
+    const wire::String key = request_.coordinator_keys[count_];
+    results_[count_++] = find(services_, *context_, request_, key);
+    return 1 + static_cast<int64_t>(key.size() / 512);
+  }
+  void finish(bool) {
+    Response response;
+    response.coordinators = results_;
+    context_->respond(response);
+  }
+
+ private:
+  const Services& services_;
+  RequestContextPtr context_;
+  const Request& request_;
+  std::span<Response::Coordinator> results_ =
+      context_->arena().array<Response::Coordinator>(request_.coordinator_keys.size());
+  size_t count_ = 0;
+};
 
 // Whether the client may use any coordinator that it asks for.
 bool is_any_authorized(const RequestAuthorizer& auth, wire::Version version, const Request& request) {
@@ -106,7 +129,8 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
       is_any_authorized(RequestAuthorizer(services, *context), context->version(), request)) {
     return create_internal_topic<Request>(services, topic, std::move(context), request, &try_handle);
   }
-  respond(services, *context, request);
+  if (context->version() < kBatchedKeysMinVersion) return respond_for_one_key(services, *context, request);
+  DelayedSteps<CoordinatorListing>::run(services, {services, std::move(context), request});
 }
 
 }  // namespace
