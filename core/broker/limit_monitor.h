@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "core/base/log_sink.h"
 #include "core/base/time.h"
@@ -44,7 +45,9 @@ class LimitMonitor final : public LogSink {
     ++counter.count;
     if (now_ < counter.next_line) return;
     counter.next_line = now_ + kLogInterval;
-    sink_.warn(message, {fields[0], fields[1], {"count", counter.count}});
+    std::vector<LogField> counted(fields.begin(), fields.end());
+    counted.emplace_back("count", counter.count);
+    if (sink_.is_enabled(level)) sink_.write(level, message, counted);
   }
 
  private:

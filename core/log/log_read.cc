@@ -266,9 +266,9 @@ LogResult<JobId> Log::start_search(std::span<const size_t> segments, TimestampSe
       parts.back().start = OffsetForTime::search_start(*content.indexes(), timestamp);
     }
   }
-  const JobId id = host_.start(
-      number_, std::make_unique<OffsetForTime>(host_.disk, host_.marks, directory(), std::move(parts), wanted,
-                                               timestamp, log_start_, std::min(end, log_end_), generation_));
+  const JobId id = host_.start(number_, std::make_unique<OffsetForTime>(
+                                            host_.disk, host_.marks, directory(), std::move(parts), wanted, timestamp,
+                                            log_start_, std::min(end, log_end_), generation_, host_.job_size_max));
   read_jobs_.push_back(id);
   return id;
 }

@@ -31,6 +31,7 @@ enum class Limit : uint8_t {
   pending_authentications,
   controller_requests,
   described_configs,
+  request_memory,
   connection_memory,
   response_size,
   job_memory,
@@ -44,9 +45,9 @@ inline constexpr std::string_view kLimitNames[] = {
     "producers",           "open_transactions", "leader_epochs",     "rejected_batches",
     "fetch_sessions",      "share_sessions",    "transactional_ids", "transaction_size",
     "quota_buckets",       "request_size",      "request_elements",  "pending_authentications",
-    "controller_requests", "described_configs", "connection_memory", "response_size",
-    "job_memory",          "job_work",          "schema_memory",     "coordinator_memory",
-    "http_memory"};
+    "controller_requests", "described_configs", "request_memory",    "connection_memory",
+    "response_size",       "job_memory",        "job_work",          "schema_memory",
+    "coordinator_memory",  "http_memory"};
 inline constexpr size_t kLimitCount = std::size(kLimitNames);
 static_assert(kLimitCount == static_cast<size_t>(Limit::http_memory) + 1);
 
@@ -55,6 +56,12 @@ inline constexpr std::string_view kLimitReached = "reached a limit";
 // `where` names the partition, the client or the id that met the limit, if there is one.
 inline void report_limit(LogSink& sink, Limit limit, std::string_view where = {}) {
   sink.warn(kLimitReached, {{"limit", kLimitNames[static_cast<size_t>(limit)]}, {"where", where}});
+}
+
+// For a bound that follows from a setting.
+inline void report_limit(LogSink& sink, Limit limit, std::string_view where, size_t size_max) {
+  sink.warn(kLimitReached,
+            {{"limit", kLimitNames[static_cast<size_t>(limit)]}, {"where", where}, {"max_bytes", size_max}});
 }
 
 }  // namespace ottla

@@ -8,6 +8,8 @@
 #include <numeric>
 #include <string_view>
 
+#include "core/model/limits.h"
+
 namespace ottla {
 
 enum class MemoryShare : uint8_t {
@@ -34,6 +36,7 @@ class MemoryBudget {
   [[nodiscard]] constexpr size_t of(MemoryShare share) const {
     return size_ / 16 * kSixteenths[static_cast<size_t>(share)];
   }
+  [[nodiscard]] constexpr size_t of_one_job() const { return of(MemoryShare::jobs) / limits::kUserJobsMax; }
 
  private:
   static constexpr std::array<size_t, kMemoryShareNames.size()> kSixteenths = {5, 3, 3, 2, 1, 1, 1};

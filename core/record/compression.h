@@ -36,8 +36,8 @@ class Decompressor {
   // Writes the next bytes to `out`, which must not be empty, and returns how many. 0 means the end: all input was
   // consumed and every checksum in it was right. After an error the stream is over.
   virtual Result<size_t, CompressionError> read(std::span<uint8_t> out) = 0;
-  // A codec that decodes whole blocks refuses a larger one with too_large, before it takes the memory.
-  virtual void limit_blocks(size_t /*size_max*/) {}
+  // Snappy keeps a whole block of its output, and zstd a window. A stream that fills more memory ends with too_large.
+  virtual void limit_memory(size_t /*size_max*/) {}
 };
 
 class Compressor {

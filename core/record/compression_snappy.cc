@@ -74,7 +74,7 @@ class SnappyDecompressor final : public Decompressor {
     return part;
   }
 
-  void limit_blocks(size_t size_max) override {
+  void limit_memory(size_t size_max) override {
     block_size_max_ = std::min(size_max, limits::kBatchUncompressedSizeMax);
   }
 

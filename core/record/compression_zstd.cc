@@ -29,6 +29,7 @@ class ZstdDecompressor final : public Decompressor {
     checked(ZSTD_DCtx_reset(context_, ZSTD_reset_session_only));
     in_ = {compressed.data(), compressed.size(), 0};
     frame_ended_ = false;
+    written_size_ = 0;
   }
 
   Result<size_t, CompressionError> read(std::span<uint8_t> out) override {
@@ -44,8 +45,14 @@ class ZstdDecompressor final : public Decompressor {
       // The decoder has written all it could. It needs more input, and there is none.
       if (!frame_ended_ && in_.pos == in_.size && to.pos < to.size) return Failure(CompressionError::malformed);
     }
+    // A small stream may state a large window. It costs nothing, because only the written part takes memory.
+    written_size_ += to.pos;
+    if (written_size_ > size_max_ && ZSTD_sizeof_DCtx(context_) > size_max_)
+      return Failure(CompressionError::too_large);
     return to.pos;
   }
+
+  void limit_memory(size_t size_max) override { size_max_ = size_max; }
 
  private:
   void make_context() {
@@ -57,6 +64,8 @@ class ZstdDecompressor final : public Decompressor {
   ZSTD_DCtx* context_ = nullptr;
   ZSTD_inBuffer in_{};
   bool frame_ended_ = false;
+  size_t written_size_ = 0;
+  size_t size_max_ = SIZE_MAX;
 };
 
 class ZstdCompressor final : public Compressor {

@@ -14,6 +14,8 @@ namespace ottla {
 class DecompressionScratch {
  public:
   DecompressionScratch() = default;
+  // A batch for which the codec needs more memory is uncompressed_too_large.
+  explicit DecompressionScratch(size_t codec_size_max) : codec_size_max_(codec_size_max) {}
   DecompressionScratch(const DecompressionScratch&) = delete;
   DecompressionScratch& operator=(const DecompressionScratch&) = delete;
 
@@ -22,6 +24,7 @@ class DecompressionScratch {
 
   std::array<std::unique_ptr<Decompressor>, kCompressionTypeCount> decompressors_;  // each is made at its first use
   BytesBuffer buffer_;
+  size_t codec_size_max_ = limits::kBatchUncompressedSizeMax;
   bool lent_ = false;
 };
 

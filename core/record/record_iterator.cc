@@ -40,6 +40,22 @@ Result<bool, BatchError> RecordIterator::next(RecordView& out) {
   if (!read_fields(in, out.fields_)) return Failure(BatchError(in.error(), index_));
   out.size_ = length_size + body.size();
   out.headers_ = BytesView(out.fields_.headers, static_cast<size_t>(body.end() - out.fields_.headers));
+  return finish(out);
+}
+
+Result<bool, BatchError> RecordIterator::skim(RecordView& out) {
+  if (!window_.has_value() || index_ >= batch_.record_count()) return next(out);
+  window_->consume(std::exchange(pending_, 0));
+  if (!window_->fill(kVarintMax)) return Failure(BatchError(window_->error(), index_));
+  const Varint<int32_t> length = read_varint(window_->data(), window_->size());
+  if (length.used == 0 || length.value < static_cast<int32_t>(RecordWindow::kSize)) return next(out);
+  window_->consume(length.used);
+  record_parser::WindowCursor in(*window_, static_cast<size_t>(length.value));
+  if (!read_fields(in, out.fields_)) return Failure(BatchError(in.error(), index_));
+  return finish(out);
+}
+
+[[gnu::always_inline]] inline Result<bool, BatchError> RecordIterator::finish(RecordView& out) {
   out.offset_ = batch_.offset_at(out.fields_.offset_delta);
   const Sequence base = batch_.base_sequence();
   out.sequence_ = base.value() < 0 ? kNoSequence : sequence_after(base, out.fields_.offset_delta);

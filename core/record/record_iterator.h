@@ -110,8 +110,12 @@ class RecordIterator {
 
   // Reads the next record into `out`; false after the last one.
   Result<bool, BatchError> next(RecordView& out);
+  // The same, but only the record's offset, timestamps and sequence may be used. It takes no memory for a large record.
+  Result<bool, BatchError> skim(RecordView& out);
 
  private:
+  // Derives the record's offset, timestamps and sequence from its fields.
+  Result<bool, BatchError> finish(RecordView& out);
   // Finds the next record's body and moves past it.
   Result<BytesView, BatchError> next_body(size_t& length_size);
 

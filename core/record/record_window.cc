@@ -23,7 +23,7 @@ RecordWindow::RecordWindow(DecompressionScratch& scratch, const BatchView& batch
   scratch.lent_ = true;
   if (buffer_.capacity() > limits::kScratchRetainedSizeMax) buffer_ = BytesBuffer();
   if (buffer_.size() < kSize) buffer_.resize(kSize);
-  stream_.limit_blocks(std::max(total_max_, kSize));
+  stream_.limit_memory(std::max(std::min(total_max_, scratch.codec_size_max_), kSize));
   stream_.start(batch.body());
 }
 

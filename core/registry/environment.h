@@ -18,7 +18,7 @@ struct Environment {
         state_size_max(memory.of(MemoryShare::schemas) / 16 * 9 / kStatesMax),
         lookups_size_max(memory.of(MemoryShare::schemas) / 16),
         cache(std::min(memory.of(MemoryShare::schemas) / 16 * 6, limits::kSchemaCacheSizeMax)),
-        job_size_max(memory.of(MemoryShare::jobs) / limits::kUserJobsMax),
+        job_size_max(memory.of_one_job()),
         requests_size_max(memory.of(MemoryShare::http) / 4),
         response_size_max(std::min(requests_size_max, limits::kRegistryResponseSizeMax)) {}
 

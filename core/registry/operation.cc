@@ -50,9 +50,11 @@ OrRefusal<void> Operation::finish_analysis() {
   if (progress == Analysis::Progress::done) return {};
   if (progress == Analysis::Progress::needs_work) return refuse(Code::needs_work, {});
   limit = analysis.budget().exceeded();
-  return refuse(Code::too_large,
-                "Parsing and comparing the schemas takes " + analysis.budget().excess() +
-                    "; use smaller schemas, delete old versions, or choose a level that is not transitive");
+  const char* const advice =
+      limit == Limit::job_memory
+          ? "; use smaller schemas, or raise that setting"
+          : "; use smaller schemas, delete old versions, or choose a level that is not transitive";
+  return refuse(Code::too_large, "Parsing and comparing the schemas takes " + analysis.budget().excess() + advice);
 }
 
 OrRefusal<void> Operation::require_subject(bool with_deleted) const {

@@ -39,6 +39,9 @@ class SchemaBudget {
   [[nodiscard]] size_t steps_left() const { return steps_left_; }
   // Before a call that cannot be cancelled.
   bool spend_at_once(size_t steps) { return steps <= steps_at_once_max_ ? spend(steps) : exceed(Limit::job_work); }
+  // A payload was refused because it takes too many steps for its size. The budget is not exceeded by that.
+  void note_costly_payload() { has_costly_payload_ = true; }
+  [[nodiscard]] bool has_costly_payload() const { return has_costly_payload_; }
 
   // --- Memory. A parsed schema keeps memory, and a function borrows it. Both spend the steps to fill it.
   bool keep(size_t size);
@@ -69,6 +72,7 @@ class SchemaBudget {
   size_t borrowed_size_ = 0;
   const std::atomic<bool>* is_cancelled_ = nullptr;
   std::optional<Limit> exceeded_;
+  bool has_costly_payload_ = false;
 };
 
 // What a value holds beyond its sizeof, with the allocator's overhead.

@@ -67,8 +67,10 @@ ReplicaManager::ReplicaManager(const Options& options, std::vector<Directory> di
   context_.lag_max = Duration::from_ms(options.node->get(settings::kReplicaLagTimeMaxMs));
   const size_t share = options.memory.of(MemoryShare::replication);
   context_.tails.size_max = std::min(limits::kLeaderTailsSizeMax, share / 2);
-  for (const Directory& directory : directories_)
+  for (const Directory& directory : directories_) {
     directory.logs->unsynced_size_max = (share - context_.tails.size_max) / directories_.size();
+    directory.logs->job_size_max = options.memory.of_one_job();
+  }
 }
 
 size_t ReplicaManager::memory_size() const {

@@ -44,6 +44,7 @@ bool PayloadReader::refuse_depth() {
 }
 
 bool PayloadReader::refuse_count() {
+  if (budget_ != nullptr) budget_->note_costly_payload();
   return fault_.set("has too many values; expects at most " + std::to_string(limits::kAvroValuesBase) + ", and " +
                     std::to_string(limits::kAvroValuesPerByteMax) + " more for each byte of the payload");
 }

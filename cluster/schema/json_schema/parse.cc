@@ -72,8 +72,9 @@ class JsonCodec final : public Codec {
     Steps steps = Steps::for_payload(payload.size(), budget);
     Validator validator(steps);
     validator.skip_patterns_that_cannot_run();
-    if (validator.judge(root(), value) != Validator::Verdict::valid) return Failure(validator.problem());
-    return {};
+    if (validator.judge(root(), value) == Validator::Verdict::valid) return {};
+    if (budget != nullptr && steps.are_used_up()) budget->note_costly_payload();
+    return Failure(validator.problem());
   }
 
   std::unique_ptr<const Graph> graph_;

@@ -140,6 +140,21 @@ TEST(SchemaBudget, ends_a_validation_when_it_is_used_up_or_cancelled) {
   }
 }
 
+TEST(SchemaBudget, notes_a_payload_that_takes_too_many_steps_for_its_size) {
+  const std::tuple<Sample, std::string, std::string> cases[] = {
+      {{json, R"({"type":"number","allOf":[)" + copies(15'000, R"({"maximum":@})") + "]}"}, "0", "null"},
+      {{avro, R"({"type":"array","items":"null"})"}, std::string("\xfe\xff\x7f\0", 4), "\x02"}};
+  for (const auto& [sample, costly, invalid] : cases) {
+    const CodecPtr schema = parse_schema(sample.type, sample.text).value();
+    SchemaBudget budget(limits::kMiB);
+    EXPECT_FALSE(schema->validate(BytesView::of(invalid), budget).ok());
+    EXPECT_FALSE(budget.has_costly_payload());
+    EXPECT_FALSE(schema->validate(BytesView::of(costly), budget).ok());
+    EXPECT_TRUE(budget.has_costly_payload());
+    EXPECT_FALSE(budget.exceeded()) << "the other records of the batch are still checked";
+  }
+}
+
 TEST(SchemaBudget, bounds_one_large_payload) {
   const CodecPtr schema = parse_schema(json, R"({"pattern":"a[ab]{900}c"})").value();
   const std::string values = "[" + copies(50'000, "0") + "]";

@@ -412,7 +412,7 @@ BatchToValidate ProduceOperation::to_validate(const PartitionStatus& part, const
 void ProduceOperation::on_not_validated(PartitionStatus& part, const TopicImage& topic,
                                         const BatchValidationError& why) {
   if (why.too_large_for_event_loop) return set_stage(part, Stage::needs_validation_job);
-  if (why.exceeds_job_memory) report_limit(*services_->sink, Limit::job_memory, context_->account_name());
+  if (why.job_size_max) report_limit(*services_->sink, Limit::job_memory, context_->account_name(), *why.job_size_max);
   if (why.exceeds_topic_limit) {
     const size_t limit = std::min(services_->topic_log_config(topic).batch_size_max, limits::kBatchSizeMax);
     return fail_for_size(part, why.code, limit, settings::kMaxMessageBytes.name, "message.max.bytes");
@@ -422,6 +422,8 @@ void ProduceOperation::on_not_validated(PartitionStatus& part, const TopicImage&
     return fail(part, why.code, context_->arena().copy(why.schemas.violations.front().message).view());
   }
   const std::vector<SchemaKey>& needed = why.schemas.needed;
+  if (needed.empty() && why.schemas.has_costly_payload)
+    report_limit(*services_->sink, Limit::job_work, context_->account_name());
   if (needed.empty()) return why.schemas.violations.empty() ? fail(part, why) : fail(part, why.schemas.violations);
 
   // Every producer retries this error. Kafka also returns it when a transaction's coordinator is not available.

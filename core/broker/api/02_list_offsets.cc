@@ -24,6 +24,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/hash_map.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/partition_access.h"
@@ -32,6 +33,7 @@
 #include "core/broker/services.h"
 #include "core/io/job.h"
 #include "core/log/read/offset_for_time.h"
+#include "core/model/limit_report.h"
 #include "core/wire/messages/02_list_offsets.h"
 
 namespace ottla::api::list_offsets {
@@ -114,7 +116,11 @@ class DelayedSearch final : public Parked {
  private:
   void take(const OffsetForTime& search) {
     Response::Partition& result = *operation_.searches[0].result;
-    if (search.error().has_value() || search.damage().has_value()) {
+    if (search.exceeds_memory()) {
+      const Services& services = *operation_.services;
+      report_limit(*services.sink, Limit::job_memory, operation_.context->account_name(), services.memory.of_one_job());
+      result.error_code = static_cast<int16_t>(ErrorCode::message_too_large);
+    } else if (search.has_failed()) {
       result.error_code = static_cast<int16_t>(ErrorCode::kafka_storage_error);
     } else if (search.found().has_value() && search.found()->offset < operation_.searches[0].end) {
       result.offset = search.found()->offset.value();
@@ -229,23 +235,41 @@ class OffsetLookup {
   RequestContext& context_;
 };
 
-// Kafka refuses partitions that are named twice.
-bool named_twice(const Request& request, const Request::Topic& topic, const Request::Partition& partition) {
-  size_t count = 0;
-  for (const Request::Topic& requested : request.topics) {
-    if (requested.name != topic.name) continue;
-    count += static_cast<size_t>(std::count_if(
-        requested.partitions.begin(), requested.partitions.end(),
-        [&](const Request::Partition& other) { return other.partition_index == partition.partition_index; }));
-  }
-  return count > 1;
-}
-
 size_t partition_count(const Request& request) {
   size_t count = 0;
   for (const Request::Topic& topic : request.topics) count += topic.partitions.size();
   return count;
 }
+
+// Finds the partitions that a request names more than once. Kafka refuses all their entries.
+class Repetitions {
+ public:
+  Repetitions(const Request& request, wire::Arena& arena)
+      : first_entries_(arena.array<uint32_t>(request.topics.size())),
+        keys_(arena.array<uint64_t>(partition_count(request))) {
+    HashMap<std::string_view, uint32_t> names;
+    size_t count = 0;
+    for (uint32_t at = 0; at < request.topics.size(); ++at) {
+      first_entries_[at] = *names.try_emplace(request.topics[at].name.view(), at).first;
+      for (const Request::Partition& partition : request.topics[at].partitions) keys_[count++] = key(at, partition);
+    }
+    std::ranges::sort(keys_);
+  }
+
+  // `topic` is an index into the request.
+  [[nodiscard]] bool contains(size_t topic, const Request::Partition& partition) const {
+    const auto first = std::ranges::lower_bound(keys_, key(topic, partition));
+    return first + 1 != keys_.end() && first[1] == first[0];
+  }
+
+ private:
+  [[nodiscard]] uint64_t key(size_t topic, const Request::Partition& partition) const {
+    return uint64_t{first_entries_[topic]} << 32 | static_cast<uint32_t>(partition.partition_index);
+  }
+
+  std::span<uint32_t> first_entries_;  // for each topic of the request, the first one with its name
+  std::span<uint64_t> keys_;           // of all partitions, sorted
+};
 
 void try_handle(Services& services, RequestContextPtr context, const Request& request, bool last_attempt);
 
@@ -264,21 +288,20 @@ class OffsetListing : public PartitionSteps<Request> {
     }
     const auto [allowed, image] = authorizer_for(run).find_topic(AclOperation::describe, topic.name.view());
     size_t listed_count = 0;
-    const bool check_twice = std::max(count_, topics_.size()) <= 1000;  // it takes quadratic time
     for (size_t at = run.begin; at < run.end; ++at) {
       const Request::Partition& partition = topic.partitions[at];
       Response::Partition& result = results_[at];
       result.partition_index = partition.partition_index;
       if (!allowed) {
         OffsetLookup::fail(result, ErrorCode::topic_authorization_failed);
-      } else if (check_twice && named_twice(request_, topic, partition)) {
+      } else if (repetitions_.contains(run.topic, partition)) {
         OffsetLookup::fail(result, ErrorCode::invalid_request);
       } else {
         look_up(image, partition, result);
       }
       listed_count += result.old_style_offsets.size();
     }
-    return 1 + static_cast<int64_t>(listed_count / 32) + run.size() * (check_twice ? 2 : 1);
+    return 1 + static_cast<int64_t>(listed_count / 32) + run.size();
   }
 
   void finish(bool is_stopping) {
@@ -315,6 +338,7 @@ class OffsetListing : public PartitionSteps<Request> {
   std::span<Response::Topic> topics_ = context_->arena().array<Response::Topic>(request_.topics.size());
   std::span<Response::Partition> results_;  // of the current topic
   std::vector<LogNumber> waits_;            // logs that are loading
+  Repetitions repetitions_{request_, context_->arena()};
   size_t count_ = partition_count(request_);
   std::span<Search> searches_{static_cast<Search*>(context_->arena().allocate(count_ * sizeof(Search))), count_};
   size_t search_count_ = 0;

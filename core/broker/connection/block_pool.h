@@ -6,6 +6,7 @@
 // than the largest size goes to the heap.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cstddef>
@@ -26,6 +27,11 @@ class BlockPool {
   BlockPool(const BlockPool&) = delete;
   BlockPool& operator=(const BlockPool&) = delete;
 
+  // The capacity of the block that take() returns.
+  static size_t capacity_for(size_t size) {
+    const auto at = std::ranges::lower_bound(kSizes, size);
+    return at == kSizes.end() ? size : *at;
+  }
   // A block of at least `size` bytes, with one reference.
   BytesBlock* take(size_t size);
   [[nodiscard]] BytesBuffer buffer(size_t size) { return BytesBuffer::adopt(take(size)); }

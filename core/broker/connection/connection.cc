@@ -40,14 +40,15 @@ Connection::Connection(Connections& all, ConnectionId id, ListenerId listener, s
       authenticator_(requires_sasl ? std::make_shared<SaslAuthenticator>(host_) : nullptr),
       user_(&all.memory_.join(requires_sasl ? "unauthenticated" : principal_.account_name(host_))),
       memory_(&user_->memory),
+      idle_memory_(&user_->idle),
       fixed_size_(kConnectionSize + (is_encrypted ? kTlsSessionSize : 0)),
       authentication_(requires_sasl ? Authentication::pending : Authentication::not_required) {
-  all_.memory_.idle_size += fixed_size_;
-  count_memory();
+  count_idle_memory();
 }
 
 Connection::~Connection() {
   memory_.set_parent(nullptr);
+  idle_memory_.set_parent(nullptr);
   all_.memory_.leave(*user_);
 }
 
@@ -66,32 +67,44 @@ std::span<uint8_t> Connection::free_space() {
       frame_left = **frame + wire::kFramePrefixSize - size;
     }
   }
-  if (receive_.free_size() >= kFreeSizeMin || (receive_.free_size() > 0 && receive_.free_size() >= frame_left)) {
-    return receive_.free_space();
-  }
-
   const size_t whole = size + frame_left;
-  if (frame_left > 0 && whole > std::max(admitted_size_, limits::kReceiveBufferMin)) {
-    if (!all_.memory_.admit(*user_, id_, whole, all_.now_)) {
-      awaited_size_ = whole;
-      update_reading();
-      touch();
-      return {};
-    }
-    admitted_size_ = whole;
+  const bool reads_ahead = all_.may_read_ahead();
+  const bool has_space =
+      receive_.free_size() >= kFreeSizeMin || (receive_.free_size() > 0 && receive_.free_size() >= frame_left);
+  if (has_space && reads_ahead) return receive_.free_space();
+  if (frame_left > 0 && whole > std::max(admitted_size_, limits::kReceiveBufferMin) && !admit_frame(whole)) return {};
+
+  if (!has_space) {
+    // The last step is larger, so that no copy takes more than half of the frame.
+    size_t capacity = std::max(limits::kReceiveBufferMin,
+                               size > limits::kMiB && whole <= 4 * size ? std::max(whole, 2 * size) : 2 * size);
+    if (reads_ahead || admitted_size_ > 0)
+      capacity = std::max(capacity, std::min(last_frame_size_, limits::kReceiveBufferExpectedMax));
+    if (frame_left > 0) capacity = std::min(capacity, std::max(whole, limits::kReceiveBufferMin));
+    if (header_ == Header::first_unchecked) capacity = std::min(capacity, limits::kReceivedBeforeHeaderMax);
+    OTTLA_ASSERT(capacity > size, capacity, size);
+    receive_.move_to(capacity, all_.blocks_);
+    if (capacity > limits::kReceiveBufferMin) count_memory();  // a small buffer is counted at the end of the turn
   }
-  // The last step is larger, so that no copy takes more than half of the frame.
-  size_t capacity = std::max(limits::kReceiveBufferMin,
-                             size > limits::kMiB && whole <= 4 * size ? std::max(whole, 2 * size) : 2 * size);
-  if (all_.received_capacity_ < limits::kReceiveBuffersExpectedMax && !all_.memory_.is_scarce()) {
-    capacity = std::max(capacity, std::min(last_frame_size_, limits::kReceiveBufferExpectedMax));
+  if (reads_ahead) return receive_.free_space();
+  constexpr size_t kSmallRead = BlockPool::kSizes[0] - wire::kFramePrefixSize;  // what waits fits the smallest block
+  return receive_.free_space().first(std::min(receive_.free_size(), std::max(frame_left, kSmallRead)));
+}
+
+bool Connection::admit_frame(size_t size) {
+  const size_t block_size = BlockPool::capacity_for(size);
+  if (all_.memory_.admit(*user_, id_, block_size, all_.now_)) {
+    admitted_size_ = block_size;
+    count_memory();
+    return true;
   }
-  if (frame_left > 0 && size > 0) capacity = std::min(capacity, std::max(whole, limits::kReceiveBufferMin));
-  if (header_ == Header::first_unchecked) capacity = std::min(capacity, limits::kReceivedBeforeHeaderMax);
-  OTTLA_ASSERT(capacity > size, capacity, size);
-  receive_.move_to(capacity, all_.blocks_);
-  if (capacity > limits::kReceiveBufferMin) count_memory();  // a small buffer is counted at the end of the turn
-  return receive_.free_space();
+  report_limit(all_.sink_, Limit::request_memory, user_->name, all_.memory_.half());
+  awaited_size_ = block_size;
+  receive_.shrink(all_.blocks_);
+  count_idle_memory();
+  update_reading();
+  touch();
+  return false;
 }
 
 void Connection::received(size_t size) {
@@ -107,7 +120,10 @@ void Connection::process() {
   while (open() && begin_next()) {
   }
   processing_ = false;
-  if (!open()) receive_.clear();
+  if (!open()) {
+    receive_.clear();
+    count_memory();
+  }
   update_reading();
   touch();
 }
@@ -141,7 +157,7 @@ bool Connection::begin_next() {
   const auto size = wire::frame_size(receive_.view(), frame_size_max());
   if (!size.ok()) {
     if (load_be<int32_t>(receive_.view().data()) > 0)
-      report_limit(all_.sink_, Limit::request_size, principal_.account_name(host_));
+      report_limit(all_.sink_, Limit::request_size, principal_.account_name(host_), frame_size_max());
     fail("a frame of a size that is not allowed");
     return false;
   }
@@ -256,6 +272,7 @@ void Connection::end_authentication(const SaslStep& step) {
     stop_waiting_for_memory();
     ConnectionMemory::User& user = all_.memory_.join(principal_.account_name(host_));
     memory_.set_parent(&user.memory);
+    idle_memory_.set_parent(&user.idle);
     all_.memory_.leave(*std::exchange(user_, &user));
     touch();
   } else if (all_.options_.failed_authentication_delay == Duration()) {
@@ -271,8 +288,10 @@ void Connection::end_authentication(const SaslStep& step) {
 bool Connection::may_begin(const SupportedApi& api) const {
   if (!all_.running_ || mute_count_ > 0 || in_flight() >= limits::kRequestsInFlightMax) return false;
   if (output_size() > limits::kOutputUnsentMax || authentication_ == Authentication::revoked) return false;
-  if (authenticator_ != nullptr) return in_flight() == 0;
-  return in_flight() == 0 || (order_in_flight_ == ApiOrder::pipelined && api.order == ApiOrder::pipelined);
+  if (in_flight() == 0) return true;
+  if (authenticator_ != nullptr || order_in_flight_ != ApiOrder::pipelined || api.order != ApiOrder::pipelined)
+    return false;
+  return !all_.memory_.is_scarce() || admitted_size_ > 0 || all_.memory_.is_within_part(*user_, 0);
 }
 
 void Connection::unmute(RequestContext&) {
@@ -356,7 +375,7 @@ bool Connection::encode(RequestContext& context, const OutgoingResponse& respons
   const size_t size_before = out.size();
   const size_t gaps_before = gaps.size();
   if (!all_.encoder_.encode(context, response, out, gaps)) {
-    report_limit(all_.sink_, Limit::response_size, user_->name);
+    report_limit(all_.sink_, Limit::response_size, user_->name, all_.encoder_.size_max());
     fail("a response that is too large, or that the request's version cannot express");
     if (out_.empty()) out_ = BytesBuffer();
     return false;
@@ -459,6 +478,7 @@ void Connection::update_reading() {
     reading_ = reading_ == Reading::active ? Reading::pausing : Reading::paused;
   } else {
     reading_ = reading_ == Reading::paused ? Reading::resuming : Reading::active;
+    all_.mark_active(*this);  // the pause was not the client's
   }
 }
 
@@ -487,12 +507,24 @@ void Connection::count_memory() {
   memory_.charge(size - std::exchange(buffers_size_, size));
 }
 
+void Connection::count_idle_memory() {
+  count_memory();
+  idle_memory_.set(!open() ? 0 : fixed_size_ + (awaited_size_ > 0 ? receive_.capacity() : 0));
+}
+
+bool Connection::waits_for_client() const {
+  const bool is_receiving = receive_.size() > 0 && !blocked_ && !is_paused();
+  return (is_receiving || unsent_ > 0) && memory_.size() - idle_memory_.size() > limits::kReceiveBufferMin;
+}
+
 void Connection::stop_waiting_for_memory() {
-  if (std::exchange(awaited_size_, 0) > 0) all_.memory_.stop_waiting(*user_, id_);
+  if (std::exchange(awaited_size_, 0) == 0) return;
+  all_.memory_.stop_waiting(*user_, id_);
+  count_idle_memory();
 }
 
 void Connection::close_for_memory() {
-  report_limit(all_.sink_, Limit::connection_memory, user_->name);
+  report_limit(all_.sink_, Limit::connection_memory, user_->name, all_.memory_.size_max());
   out_ = BytesBuffer();
   gaps_.clear();
   close("its user holds too much memory");
@@ -513,7 +545,6 @@ void Connection::close(std::string_view reason) {
 void Connection::forget(State next) {
   if (!open()) return;
   state_ = next;
-  all_.memory_.idle_size -= fixed_size_;
   throttle_until(all_.now_);
   for (size_t i = first_slot_; i < slots_.size(); ++i) all_.release_to_pool(slots_[i]);
   all_.in_flight_ -= in_flight();
@@ -523,7 +554,7 @@ void Connection::forget(State next) {
   slots_.clear();
   first_slot_ = 0;
   if (!processing_) receive_.clear();
-  count_memory();
+  count_idle_memory();
   if (authenticator_ != nullptr) all_.pending_.erase(id_);
   authenticator_.reset();  // it may hold a request, which holds this connection
   all_.unlink(*this);

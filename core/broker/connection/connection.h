@@ -6,6 +6,8 @@
 // its buffer doubles as bytes come in. It never grows because a frame merely claims to be large; but a connection that
 // has sent large frames gets a large buffer at once. Between two requests a connection holds no buffer at all. Small
 // frames are copied out of the buffer, so that a request that waits does not keep it; large ones are slices of it.
+// While memory is short, a connection reads only a little beyond the present frame. So it holds little when the next
+// frame has to wait.
 //
 // Overload. The broker stops reading a connection, and begins no more of its requests, while kRequestsInFlightMax of
 // them are in flight, or while more than limits::kOutputUnsentMax bytes of responses are not sent. The same holds while
@@ -100,6 +102,8 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   };
 
   std::span<uint8_t> free_space();
+  // Whether a frame of this size, with its prefix, may be received. If not, the connection waits for memory.
+  bool admit_frame(size_t size);
   void received(size_t size);
   void sent(size_t size);
   void forget(State next);  // ends State::open, and drops the requests in flight
@@ -134,6 +138,10 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   [[nodiscard]] std::optional<std::string_view> sasl_user() const;
   void touch();
   void count_memory();
+  // The same, after the connection has begun or ceased to wait for memory, or to be open.
+  void count_idle_memory();
+  // Whether the connection holds much for a client that does not finish its request, or does not read its responses.
+  [[nodiscard]] bool waits_for_client() const;
   void close_for_memory();
   void stop_waiting_for_memory();
 
@@ -144,7 +152,8 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   Principal principal_;
   std::shared_ptr<SaslAuthenticator> authenticator_;  // until the client has authenticated
   ConnectionMemory::User* user_;
-  MemoryAccount memory_;  // of its requests, and buffers_size_
+  MemoryAccount memory_;       // of its requests, and buffers_size_
+  MemoryAccount idle_memory_;  // a part of that
   size_t buffers_size_ = 0;
   const size_t fixed_size_;  // what it costs the broker and the host while it is idle
   State state_ = State::open;
@@ -159,8 +168,8 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   bool touched_ = false;           // listed in Connections::touched_
 
   ReceiveBuffer receive_;
-  size_t admitted_size_ = 0;  // of the large frame that is being received
-  size_t awaited_size_ = 0;   // of the frame that waits for memory; 0: none does
+  size_t admitted_size_ = 0;  // of the block for the large frame that is being received
+  size_t awaited_size_ = 0;   // the same for a frame that waits for memory; 0: none does
   size_t last_frame_size_ = 0;
   size_t counted_capacity_ = 0;  // its share of Connections::received_capacity_
   uint32_t mute_count_ = 0;

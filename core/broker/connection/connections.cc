@@ -12,6 +12,7 @@ namespace ottla {
 namespace {
 
 constexpr Duration kTrimInterval = Duration::from_s(1);
+constexpr Duration kStuckCheckInterval = Duration::from_s(1);
 constexpr Duration kMemoryCheckInterval = Duration::from_ms(5);  // memory is also freed between two turns
 
 }  // namespace
@@ -24,6 +25,7 @@ void Connections::opened(ConnectionId id, ListenerId listener, std::string host,
                          bool requires_sasl, bool is_encrypted) {
   auto connection = std::make_shared<Connection>(*this, id, listener, std::move(host), std::move(principal),
                                                  requires_sasl, is_encrypted);
+  connection->active_ = now_;
   append_newest(*connection);
   if (requires_sasl) {
     pending_.add(id, connection->host_, now_);
@@ -131,10 +133,12 @@ void Connections::admit_waiting() {
 
 void Connections::collect(Effects& effects) {
   evict_unauthenticated(effects);
+  // This comes before the turn's outputs, which no client has had time to read.
+  if (memory_.is_stalled() && now_ >= next_stuck_check_) close_stuck();
   collect_touched(effects);
   if (!memory_.has_waiting() && !memory_.is_exceeded()) return;
   admit_frames();
-  close_largest();
+  if (const auto eviction = memory_.eviction()) close_largest(*eviction);
   collect_touched(effects);
 }
 
@@ -142,29 +146,37 @@ void Connections::admit_frames() {
   while (const std::optional<ConnectionId> id = memory_.admit_next(now_)) {
     Connection& connection = **connections_.find(*id);
     connection.admitted_size_ = std::exchange(connection.awaited_size_, 0);
-    connection.count_memory();
+    connection.count_idle_memory();
     connection.touch();
+  }
+}
+
+void Connections::close_stuck() {
+  next_stuck_check_ = now_ + kStuckCheckInterval;
+  for (Connection* next = oldest_; next != nullptr && memory_.is_scarce();) {
+    Connection& connection = *std::exchange(next, next->newer_);
+    if (now_ < connection.active_ + ConnectionMemory::kWaitMax) return;
+    if (connection.waits_for_client()) connection.close_for_memory();
   }
 }
 
 // The requests of closed connections end soon, so they count as freed. But they cannot be freed here, and if they are
 // many, their user loses all his connections.
-void Connections::close_largest() {
-  size_t excess = memory_.excess();
-  if (excess == 0) return;
-  const ConnectionMemory::User& user = memory_.largest_user();
+void Connections::close_largest(const ConnectionMemory::Eviction& eviction) {
+  const auto size_of = [&](const Connection* at) {
+    return at->memory_.size() - (eviction.counts_idle ? 0 : at->idle_memory_.size());
+  };
   std::vector<Connection*> holders;
-  size_t of_closed = user.memory.size();
+  size_t of_closed = eviction.user->memory.size();
   for (Connection* at = oldest_; at != nullptr; at = at->newer_) {
-    if (at->user_ != &user) continue;
-    holders.push_back(at);
+    if (at->user_ != eviction.user) continue;
+    if (size_of(at) > 0) holders.push_back(at);
     of_closed -= at->memory_.size();
   }
-  excess -= std::min({excess, of_closed, memory_.half() / 4});
-  std::ranges::sort(holders, std::greater(),
-                    [](const Connection* at) { return std::pair(at->memory_.size(), at->id_); });
+  size_t excess = eviction.size - std::min({eviction.size, of_closed, memory_.half() / 4});
+  std::ranges::sort(holders, std::greater(), [&](const Connection* at) { return std::pair(size_of(at), at->id_); });
   for (auto at = holders.begin(); at != holders.end() && excess > 0; ++at) {
-    excess -= std::min(excess, (*at)->memory_.size());
+    excess -= std::min(excess, size_of(*at));
     (*at)->close_for_memory();
   }
 }
@@ -185,6 +197,8 @@ void Connections::collect_touched(Effects& effects) {
       continue;
     }
     connection.receive_.release_if_empty();
+    if (connection.receive_.size() > 0 && connection.admitted_size_ == 0 && !may_read_ahead())
+      connection.receive_.shrink(blocks_);
     connection.count_memory();
     connection.update_reading();
     connection.report_reading(effects);
@@ -269,7 +283,6 @@ void Connections::mark_active(Connection& connection) {
 }
 
 void Connections::append_newest(Connection& connection) {
-  connection.active_ = now_;
   connection.older_ = newest_;
   connection.newer_ = nullptr;
   (newest_ != nullptr ? newest_->newer_ : oldest_) = &connection;

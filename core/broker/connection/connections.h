@@ -116,7 +116,12 @@ class Connections {
   void end_throttles();
   void collect_touched(Effects& effects);
   void admit_frames();
-  void close_largest();
+  void close_stuck();
+  void close_largest(const ConnectionMemory::Eviction& eviction);
+  // Whether a connection may receive much more than the frame that it has begun.
+  [[nodiscard]] bool may_read_ahead() const {
+    return received_capacity_ < read_ahead_size_max_ && !memory_.is_scarce() && !memory_.has_waiting();
+  }
   // Whether the connection's next request may begin. If not, the connection waits behind the others.
   bool admit(Connection& connection);
   [[nodiscard]] Instant next_idle_deadline() const;
@@ -129,6 +134,8 @@ class Connections {
   Options options_;
   ConnectionMemory memory_{options_.memory_max};
   const size_t frame_size_max_ = std::min(options_.frame_size_max, memory_.half());
+  // A block may hold four frames, and each of their requests is charged for all of it.
+  const size_t read_ahead_size_max_ = std::min(limits::kReceiveBuffersExpectedMax, options_.memory_max / 16);
   RequestSink& requests_;
   LogSink& sink_;
   Metrics* metrics_;
@@ -158,6 +165,7 @@ class Connections {
   size_t unsent_ = 0;
   size_t received_capacity_ = 0;  // bytes of all receive buffers
   Instant next_trim_;
+  Instant next_stuck_check_;
 };
 
 }  // namespace ottla

@@ -45,6 +45,10 @@ void ReceiveBuffer::move_to(size_t capacity, BlockPool& pool) {
   end_ = kept;
 }
 
+void ReceiveBuffer::shrink(BlockPool& pool) {
+  if (BlockPool::capacity_for(size() + 1) < capacity()) move_to(size() + 1, pool);
+}
+
 void ReceiveBuffer::release_if_empty() {
   if (begin_ == end_) clear();
 }

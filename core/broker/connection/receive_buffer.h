@@ -31,6 +31,8 @@ class ReceiveBuffer {
 
   // Moves the bytes into a block of `capacity`, which must leave space for more.
   void move_to(size_t capacity, BlockPool& pool);
+  // Moves the bytes into the smallest block that leaves space for more, unless they are in it already.
+  void shrink(BlockPool& pool);
   // Gives the block back if it is empty.
   void release_if_empty();
   void clear();

@@ -195,6 +195,7 @@ class ResponseEncoder {
               std::vector<ResponseGap>& gaps);
   // Returns the error codes of the last response, unless its body was encoded already.
   [[nodiscard]] std::span<const int16_t> error_codes() const { return error_codes_; }
+  [[nodiscard]] size_t size_max() const { return size_max_; }
 
  private:
   bool encode_throttled(const RequestContext& context, OutgoingResponse response, BytesBuffer& out,

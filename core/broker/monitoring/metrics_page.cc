@@ -307,14 +307,13 @@ void write_quota_metrics(std::string& text, const Connections& connections) {
 
 void write_memory_metrics(std::string& text, const Services& services, const Connections& connections) {
   SchemaRegistry* const registry = services.schema_registry.get();
-  const size_t used[] = {
-      connections.memory_size(),
-      services.jobs->running_for_users() * (services.memory.of(MemoryShare::jobs) / limits::kUserJobsMax),
-      (registry == nullptr ? 0 : registry->memory_size()) + services.schema_lookup->memory_size(),
-      services.groups->memory_size(),
-      services.fetch_sessions->memory_size() + services.shares->sessions().memory_size(),
-      registry == nullptr ? 0 : registry->requests_size(),
-      services.replicas->memory_size()};
+  const size_t used[] = {connections.memory_size(),
+                         services.jobs->running_for_users() * services.memory.of_one_job(),
+                         (registry == nullptr ? 0 : registry->memory_size()) + services.schema_lookup->memory_size(),
+                         services.groups->memory_size(),
+                         services.fetch_sessions->memory_size() + services.shares->sessions().memory_size(),
+                         registry == nullptr ? 0 : registry->requests_size(),
+                         services.replicas->memory_size()};
   static_assert(std::size(used) == kMemoryShareNames.size());
   PrometheusPage page(text);
   page.describe("ottla_memory_budget_bytes", "gauge", "The shares of ottla.memory.budget.bytes.");

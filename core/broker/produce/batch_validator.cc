@@ -19,14 +19,14 @@ BatchValidationError to_error(BatchError refusal) {
 
 BatchValidationError needs_job() { return {.message = {}, .records = {}, .too_large_for_event_loop = true}; }
 
-BatchValidationError expands_too_far() {
+BatchValidationError expands_too_far(size_t size_max) {
   return {.code = error_code(BatchErrorKind::uncompressed_too_large),
           .message =
               "The batch is too large when it is decompressed. The limit is a 48th of the broker's "
               "ottla.memory.budget.bytes, and at most 128 MiB, or 16 MiB if compression.type changes its codec. "
               "Send smaller batches.",
           .records = {},
-          .exceeds_job_memory = true};
+          .job_size_max = size_max};
 }
 static_assert(uncompressed_size_max(MemoryBudget(48 * limits::kMiB)) == limits::kMiB &&
               limits::kBatchUncompressedSizeMax == 128 * limits::kMiB &&
@@ -53,7 +53,7 @@ BatchValidationError BatchValidator::find_error(const BatchView& batch, const Ap
     }
   }
   if (refusal.kind == BatchErrorKind::uncompressed_too_large)
-    return where == Where::event_loop ? needs_job() : expands_too_far();
+    return where == Where::event_loop ? needs_job() : expands_too_far(rules.uncompressed_size_max);
   if (record_errors.empty()) return to_error(refusal);
   // One error code stands for the whole batch. Kafka lets a wrong timestamp decide it.
   const auto timestamp_error = std::find_if(
@@ -123,21 +123,25 @@ Result<LeaderAppend, BatchValidationError> BatchValidator::validate(const BatchT
                        (facts->records_size <= limits::kInlineConvertedMax && !has_high_level(topic));
     if (event_loop && !cheap) return Failure(needs_job());
     last_work_ += 50 + facts->records_size / (has_high_level(topic) ? 1 : 32);
-    OTTLA_TRY(append.batch, convert(*batch, facts->records_size, topic));
+    OTTLA_TRY(append.batch, convert(*batch, facts->records_size, input));
   }
   return append;
 }
 
 Result<Bytes, BatchValidationError> BatchValidator::convert(const BatchView& batch, size_t records_size,
-                                                            const TopicLogConfig& rules) {
+                                                            const BatchToValidate& input) {
+  const TopicLogConfig& rules = input.rules;
   // The builder chooses its own base timestamp, which can make each record longer, and a codec can add a sixth.
   const size_t built_size = (records_size + kVarlongMax * static_cast<size_t>(batch.record_count())) / 5 * 6;
-  if (built_size > limits::kBatchSizeMax || records_size > std::max(limits::kConvertedSizeMax, rules.batch_size_max))
-    return Failure(expands_too_far());
-  const bool is_too_slow = has_high_level(rules) && records_size > limits::kHighlyCompressedSizeMax;
+  const size_t size_max = std::max(limits::kConvertedSizeMax, rules.batch_size_max);
+  if (records_size > size_max) return Failure(expands_too_far(size_max));
+  if (built_size > limits::kBatchSizeMax) return Failure(expands_too_far(limits::kBatchSizeMax));
+  // The tables of zstd's highest levels take up to 34 times the size of the records.
+  const size_t high_level_size_max = std::min(limits::kHighlyCompressedSizeMax, input.uncompressed_size_max / 16);
+  const bool is_too_costly = has_high_level(rules) && records_size > high_level_size_max;
   builder_.start({.base_offset = batch.base_offset(),
                   .compression = *rules.compression,
-                  .compression_level = is_too_slow ? std::nullopt : rules.compression_level,
+                  .compression_level = is_too_costly ? std::nullopt : rules.compression_level,
                   .producer_id = batch.producer_id(),
                   .producer_epoch = batch.producer_epoch(),
                   .base_sequence = batch.base_sequence(),

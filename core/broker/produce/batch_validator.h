@@ -25,7 +25,7 @@ namespace ottla {
 
 // Of a compressed batch. Whoever reads it may hold it three times: in the codec's window, as a record, and converted.
 constexpr size_t uncompressed_size_max(MemoryBudget memory) {
-  return std::min(limits::kBatchUncompressedSizeMax, memory.of(MemoryShare::jobs) / limits::kUserJobsMax / 3);
+  return std::min(limits::kBatchUncompressedSizeMax, memory.of_one_job() / 3);
 }
 
 struct BatchToValidate {
@@ -49,7 +49,7 @@ struct BatchValidationError {
   bool too_large_for_event_loop = false;  // not refused: a job has to validate the batch
   SchemaCheck::Findings schemas{};        // if it needs schemas, the batch is not refused either
   bool exceeds_topic_limit = false;       // max.message.bytes
-  bool exceeds_job_memory = false;
+  std::optional<size_t> job_size_max{};   // which it exceeds when it is decompressed
 };
 
 class BatchValidator {
@@ -65,7 +65,8 @@ class BatchValidator {
  private:
   BatchValidationError find_error(const BatchView& batch, const AppendConstraints& rules, BatchError refusal,
                                   Where where);
-  Result<Bytes, BatchValidationError> convert(const BatchView& batch, size_t records_size, const TopicLogConfig& rules);
+  Result<Bytes, BatchValidationError> convert(const BatchView& batch, size_t records_size,
+                                              const BatchToValidate& input);
 
   DecompressionScratch scratch_;
   BatchBuilder builder_;

@@ -178,6 +178,7 @@ Result<SchemaCheck::Findings, BatchError> SchemaCheck::inspect(const BatchView& 
                     .limit = budget_.exceeded()};
   }
   found.needs_job = needs_job_;
+  found.has_costly_payload = budget_.has_costly_payload();
   if (depends_on_registry && !is_current_) found.needed = std::move(keys);
   return found;
 }

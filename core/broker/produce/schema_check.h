@@ -73,6 +73,7 @@ class SchemaCheck final : public RecordObserver {
     std::vector<SchemaKey> needed{};  // not empty: the violations mean nothing until these are looked up
     bool needs_job = false;           // the same, until a job has checked the batch
     std::optional<Limit> limit{};     // the batch as a whole has exceeded it, and the only violation says so
+    bool has_costly_payload = false;  // one of the violations is for too many steps
   };
   Result<Findings, BatchError> inspect(const BatchView& batch, DecompressionScratch& scratch);
 

@@ -102,7 +102,7 @@ Result<std::unique_ptr<DeadLetterJob>, std::string> DeadLetterJob::prepare(const
     if (!read.ok() && read.error() == ReadStop::cold) return std::unique_ptr<DeadLetterJob>();
     if (!read.ok()) return Failure("the records cannot be read from " + origin.text());
     if (!*read) {
-      report_limit(*services.sink, Limit::job_memory, source.group);
+      report_limit(*services.sink, Limit::job_memory, source.group, input.source_size_max);
       return Failure(source_too_large(input));
     }
   }

@@ -226,7 +226,10 @@ void SharePartitionLeader::settle_start(Replica& replica) {
   const auto on_found = [this, end](const OffsetForTime& search) {
     is_loading_ = false;
     loaded_->next = search.found().has_value() ? search.found()->offset : end;
-    if (!search.error().has_value() && !search.damage().has_value()) return;
+    if (!search.has_failed()) return;
+    const Services& services = context_.services;
+    if (search.exceeds_memory())
+      report_limit(*services.sink, Limit::job_memory, key_.group, services.memory.of_one_job());
     loaded_.reset();
     load_error_ = ErrorCode::kafka_storage_error;
     next_load_ = now() + kShareLoadPause;
@@ -359,7 +362,8 @@ void SharePartitionLeader::prepare_dead_letters(Log& log) {
 }
 
 void SharePartitionLeader::send_dead_letters(const DeadLetterJob& letters) {
-  if (letters.is_source_too_large()) report_limit(*context_.services.sink, Limit::job_memory, key_.group);
+  if (letters.is_source_too_large())
+    report_limit(*context_.services.sink, Limit::job_memory, key_.group, letters.input().source_size_max);
   if (letters.offsets().empty()) return report_dead_letter_problem(letters.problem(settings_.dead_letter_topic));
   auto on_written = counted([this, offsets = letters.offsets()](ErrorCode error) {
     if (error != ErrorCode::none) {

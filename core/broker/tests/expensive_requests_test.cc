@@ -1,4 +1,4 @@
-// No served API has a small request that holds the loop for long, or takes much memory.
+// No served API has a small request that holds the loop for long, takes much memory, or starts many jobs.
 #include <gtest/gtest.h>
 
 #include "core/base/tests/sanitizer_testing.h"
@@ -27,6 +27,7 @@ TEST_P(ExpensiveRequests, cost_in_proportion_to_their_size) {
     for (int again = 0; again < 3 && cost.longest_turn > kTurnMax; ++again) cost = measure({shape});
     EXPECT_TRUE(cost.longest_turn <= kTurnMax) << "too slow: " << shape.text() << ": " << cost.text();
     EXPECT_TRUE(cost.peak_size <= cost.peak_size_max()) << "too large: " << shape.text() << ": " << cost.text();
+    EXPECT_TRUE(cost.job_count <= cost.job_count_max()) << "too many jobs: " << shape.text() << ": " << cost.text();
     response_count += cost.response_count;
   }
   EXPECT_GT(response_count, 0U) << "no request has reached the handler";

@@ -245,7 +245,10 @@ class MeasuringHost {
       unread.push_back(std::move(output));
     }
     for (const ConnectionId id : effects_.discard) clients_.erase(id);
-    for (auto& [id, job] : effects_.jobs) run_to_completion(*job);
+    for (auto& [id, job] : effects_.jobs) {
+      cost.job_count += job->priority() == JobPriority::request ? 1 : 0;
+      run_to_completion(*job);
+    }
     return !effects_.empty() || cost.received_size > received_before ||
            broker.next_deadline() <= now_ + Duration::from_ms(1);
   }
@@ -266,8 +269,8 @@ std::string Shape::text() const {
 }
 
 std::string Cost::text() const {
-  return std::to_string(received_size / 1000) + " kB took a turn of " + std::to_string(longest_turn.ms()) + " ms and " +
-         std::to_string(peak_size / 1000) + " kB of memory";
+  return std::to_string(received_size / 1000) + " kB took a turn of " + std::to_string(longest_turn.ms()) + " ms, " +
+         std::to_string(peak_size / 1000) + " kB of memory and " + std::to_string(job_count) + " jobs";
 }
 
 std::vector<Shape> shapes_of(const wire::ApiInfo& api, size_t element_count) {

@@ -47,7 +47,9 @@ struct Cost {
   size_t response_count = 0;
   Duration longest_turn;  // of processor time. Counted work would miss the loop that nobody thought of
   size_t peak_size = 0;   // of the heap, with the jobs
+  size_t job_count = 0;   // that requests wait for. What is stored decides the cost of such a job, and not the request
 
+  [[nodiscard]] size_t job_count_max() const { return 100 + received_size / 1000; }
   // A number of four bytes may take a struct in the request, one in the handler and one in the response.
   [[nodiscard]] size_t peak_size_max() const { return (size_t{12} << 20) + 64 * received_size; }
   [[nodiscard]] std::string text() const;

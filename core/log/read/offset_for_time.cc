@@ -14,7 +14,7 @@ Job::Step OffsetForTime::step() {
   Part& part = parts_[part_];
   const Step step = checksums_.has_value() ? search_chunk(part) : begin_part(part);
   const bool found = found_.has_value() && wanted_ == TimestampSearch::first;
-  if (step == Step::more || found || error_.has_value() || damage_.has_value()) return step;
+  if (step == Step::more || found || has_failed()) return step;
   part.file.reset();
   ++part_;
   checksums_.reset();
@@ -86,7 +86,7 @@ Job::Step OffsetForTime::search_chunk(const Part& part) {
   return position_ < part.summary.size ? Step::more : Step::done;
 }
 
-// True when the search is over: it found the record, passed the end, or found damage.
+// True when the search is over: it found the record, passed the end, or has failed.
 bool OffsetForTime::search_batch(BytesView rest, size_t& size) {
   const auto batch = BatchView::first_of(rest);
   if (!batch.ok()) {
@@ -102,9 +102,10 @@ bool OffsetForTime::search_batch(BytesView rest, size_t& size) {
   RecordIterator records(*batch, scratch_);
   RecordView record;
   while (true) {
-    const auto more = records.next(record);
+    const auto more = records.skim(record);
     if (!more.ok()) {
-      damage_ = "record malformed in " + directory_;
+      exceeds_memory_ = more.error().kind == BatchErrorKind::uncompressed_too_large;
+      if (!exceeds_memory_) damage_ = "record malformed in " + directory_;
       return true;
     }
     if (!*more) return false;

@@ -38,9 +38,9 @@ class OffsetForTime final : public Job {
     friend bool operator==(const Found&, const Found&) = default;
   };
 
-  // Within [start, end).
+  // Within [start, end). A codec may take `codec_size_max` bytes of memory.
   OffsetForTime(Disk& disk, Marks& marks, std::string directory, std::vector<Part> parts, TimestampSearch wanted,
-                Timestamp timestamp, Offset start, Offset end, uint64_t generation)
+                Timestamp timestamp, Offset start, Offset end, uint64_t generation, size_t codec_size_max)
       : disk_(disk),
         marks_(marks),
         directory_(std::move(directory)),
@@ -49,7 +49,8 @@ class OffsetForTime final : public Job {
         timestamp_(timestamp),
         start_(start),
         end_(end),
-        generation_(generation) {}
+        generation_(generation),
+        scratch_(codec_size_max) {}
 
   // These two look at indexes only. The first returns a timestamp that some record in [start, end) has, so that earlier
   // ones can be skipped. The second returns where in the file a search for records from `timestamp` on begins.
@@ -60,8 +61,11 @@ class OffsetForTime final : public Job {
   [[nodiscard]] std::string_view name() const override { return kName; }
   [[nodiscard]] bool is_throttled() const override { return true; }
 
-  // None when no record is that late. Meaningless after an error or damage.
+  // None when no record is that late. Meaningless if the search has failed.
   [[nodiscard]] const std::optional<Found>& found() const { return found_; }
+  [[nodiscard]] bool has_failed() const { return error_.has_value() || damage_.has_value() || exceeds_memory_; }
+  // A batch needs more memory than the job has. It was stored under a larger budget.
+  [[nodiscard]] bool exceeds_memory() const { return exceeds_memory_; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
   [[nodiscard]] const std::optional<std::string>& damage() const { return damage_; }
   // The segment in which the search ended.
@@ -90,6 +94,7 @@ class OffsetForTime final : public Job {
   std::optional<Found> found_;
   std::optional<IoError> error_;
   std::optional<std::string> damage_;
+  bool exceeds_memory_ = false;
 };
 
 }  // namespace ottla

@@ -422,10 +422,10 @@ TEST_F(Registry, keeps_parsed_versions_within_the_memory_budget) {
 
 TEST_F(Registry, keeps_parsed_versions_only_while_the_cache_has_room) {
   ParsedSchemas cache(1000);
-  for (int count = 1; count <= 5; ++count) {
-    const auto parsed = std::make_shared<Parsed>();
-    parsed->size = 300;
-    EXPECT_EQ(cache.add({parsed}).size(), count > 3 ? 1U : 0U) << "the attack succeeded";
+  ParsedList all;
+  for (size_t at = 0; at < 5; ++at) {
+    all.push_back(std::make_shared<Parsed>(Parsed{.content = {}, .size = 300}));
+    EXPECT_EQ(cache.add({all[at]}), at < 3 ? ParsedList() : ParsedList{all[at - 3]}) << "the attack succeeded";
   }
   EXPECT_EQ(cache.size(), 900U);
 }

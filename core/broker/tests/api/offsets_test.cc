@@ -2,7 +2,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "core/base/tests/alloc_count_testing.h"
 #include "core/broker/tests/broker_testing.h"
+#include "core/record/batch_builder.h"
 #include "core/wire/messages/02_list_offsets.h"
 #include "core/wire/messages/21_delete_records.h"
 #include "core/wire/messages/23_offset_for_leader_epoch.h"
@@ -116,6 +118,70 @@ TEST_F(Offsets, are_found_by_time) {
   ASSERT_EQ(old.old_style_offsets.size(), 2U);
   EXPECT_EQ(old.old_style_offsets[0], 6);
   EXPECT_EQ(old.old_style_offsets[1], 0);
+}
+
+TEST_F(Offsets, are_refused_for_every_entry_of_a_partition_that_is_named_twice) {
+  host.create_topic("u", 2);
+  std::vector<wire::ListOffsetsRequest::Partition> many(2000);
+  many[1000].partition_index = 1;
+  std::vector<wire::ListOffsetsRequest::Topic> topics(4);
+  topics[0].name = topics[3].name = "t";
+  topics[0].partitions = topics[3].partitions = std::span(many).first(1);
+  topics[1].name = "u";
+  topics[1].partitions = many;
+  topics[2].name = "unknown";
+  topics[2].partitions = std::span(many).first(1);
+  wire::ListOffsetsRequest request;
+  request.topics = topics;
+  const auto& response = host.call<wire::ListOffsetsResponse>(client, request, 7);
+  for (size_t at = 0; at < many.size(); ++at)
+    ASSERT_EQ(response.topics[1].partitions[at].error_code, at == 1000 ? 0 : code(ErrorCode::invalid_request)) << at;
+  EXPECT_EQ(response.topics[0].partitions[0].error_code, code(ErrorCode::invalid_request));
+  EXPECT_EQ(response.topics[3].partitions[0].error_code, code(ErrorCode::invalid_request));
+  EXPECT_EQ(response.topics[2].partitions[0].error_code, code(ErrorCode::unknown_topic_or_partition));
+}
+
+class OffsetsAfterLoweringTheBudget : public Offsets {
+ protected:
+  void store(const std::string& batch) {
+    const SinglePartitionProduce single("t", 0, batch);
+    ASSERT_EQ(only(host.call<ProduceResponse>(client, single.request, 9)).error_code, 0);
+    host.memory = MemoryBudget(48 * limits::kMiB);
+    host.stop();
+    host.start();
+    client = host.connect();
+  }
+  const std::string large = std::string(5 * limits::kMiB, 'x');
+};
+
+TEST_F(OffsetsAfterLoweringTheBudget, are_found_behind_a_large_record_without_holding_it) {
+  BatchBuilder builder;
+  BytesBuffer batch;
+  builder.start({.compression = CompressionType::gzip}, batch);
+  builder.append({.timestamp = Timestamp::from_ms(1000), .value = BytesView::of(large)});
+  builder.append({.timestamp = Timestamp::from_ms(2000), .value = BytesView::of("small")});
+  builder.append({.timestamp = Timestamp::from_ms(3000), .value = BytesView::of(large)});
+  builder.finish();
+  store(std::string(batch.view().text()));
+  const AllocCount allocated;
+  EXPECT_EQ(list(1000).offset, 0);
+  EXPECT_EQ(list(1001).offset, 1);
+  EXPECT_EQ(list(2001).offset, 2);
+  EXPECT_EQ(list(2001).timestamp, 3000);
+  EXPECT_LT(static_cast<size_t>(allocated.peak_size()), host.memory.of_one_job()) << "over the budget";
+}
+
+TEST_F(OffsetsAfterLoweringTheBudget, are_refused_if_the_codec_needs_more_than_a_job_has) {
+  // This level has a window of 4 MiB.
+  BatchBuilder builder;
+  BytesBuffer batch;
+  builder.start({.compression = CompressionType::zstd, .compression_level = 9}, batch);
+  builder.append({.timestamp = Timestamp::from_ms(1000), .value = BytesView::of(large)});
+  builder.finish();
+  store(std::string(batch.view().text()));
+  EXPECT_EQ(list(0).error_code, code(ErrorCode::message_too_large)) << "over the budget";
+  EXPECT_EQ(host.log().count_of("limit=job_memory where=User:ANONYMOUS"), 1U) << host.log().text();
+  EXPECT_EQ(list(-1).offset, 1) << "the partition is not taken for damaged";
 }
 
 // The offset of a deleted record would be of no use to the client.

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "core/broker/produce/batch_validator.h"
 #include "core/broker/tests/broker_testing.h"
 #include "core/replica/replica.h"
 
@@ -58,7 +59,26 @@ TEST_F(Expansion, a_refusal_names_the_budget_and_the_log_names_the_user) {
   send(3 * limits::kMiB, 1);
   EXPECT_THAT(std::string(only(host.receive<wire::ProduceResponse>(client)).error_message->view()),
               HasSubstr("ottla.memory.budget.bytes"));
-  EXPECT_THAT(host.log().text(), testing::AllOf(HasSubstr("job_memory"), HasSubstr("User:ANONYMOUS")));
+  EXPECT_THAT(host.log().text(),
+              testing::AllOf(HasSubstr("job_memory"), HasSubstr("User:ANONYMOUS"), HasSubstr("max_bytes=2796202")));
+}
+
+// The highest levels need many times the size of the records.
+TEST(Conversion, uses_the_default_level_if_the_job_has_no_memory_for_a_higher_one) {
+  std::string value;
+  for (int i = 0; value.size() < 500'000; ++i) value += std::to_string(i * 7 % 1000) + std::to_string(i % 13);
+  const auto converted_size = [&](int32_t level, MemoryBudget memory) {
+    BatchToValidate input{.batch = Bytes::copy_of(BytesView::of(make_batch({.value = value}))),
+                          .rules = {},
+                          .now = TestBatch().timestamp,
+                          .uncompressed_size_max = uncompressed_size_max(memory)};
+    input.rules.batch_size_max = limits::kMiB;
+    input.rules.compression = CompressionType::zstd;
+    input.rules.compression_level = level;
+    return BatchValidator().validate(input, BatchValidator::Where::background_job).value().batch.size();
+  };
+  EXPECT_LT(converted_size(19, MemoryBudget()), converted_size(3, MemoryBudget()));
+  EXPECT_EQ(converted_size(19, MemoryBudget(MemoryBudget::kSizeMin)), converted_size(3, MemoryBudget()));
 }
 
 TEST_F(Expansion, the_work_ends_when_the_producer_has_gone) { EXPECT_EQ(stored_after_leaving(-1), 1); }
