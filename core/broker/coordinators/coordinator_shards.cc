@@ -203,6 +203,7 @@ void CoordinatorShards::tick_once(Shard& shard) {
 }
 
 void CoordinatorShards::deactivate_idle() {
+  if (active_.empty()) return;
   std::erase_if(active_, [&](PartitionIndex index) {
     const auto found = shards_.find(index);
     if (found == shards_.end()) return true;
@@ -247,6 +248,7 @@ Instant CoordinatorShards::next_deadline() const {
 }
 
 bool CoordinatorShards::turn() {
+  if (active_.empty() && !load_ended_) return false;
   bool moved = false;
   for (size_t at = 0; at < active_.size(); ++at) {
     Shard* shard = find_shard(active_[at]);
