@@ -135,6 +135,17 @@ def test_only_a_valid_certificate_of_a_trusted_authority_counts(secure, made, li
     assert not is_served(secure, listener, made.expired, version)
 
 
+@both_versions
+def test_a_client_cannot_make_the_node_decode_a_very_long_chain(secure, made, tmp_path, version):
+    def with_copies(count):
+        file = tmp_path / f"{count}.pem"
+        file.write_bytes(made.billing.both.read_bytes() + made.authority.public.read_bytes() * count)
+        return types.SimpleNamespace(both=file)
+
+    assert is_served(secure, "REQUIRED", with_copies(10), version)
+    assert not is_served(secure, "REQUIRED", with_copies(60), version)
+
+
 def test_our_own_program_says_why_it_is_refused(secure, made):
     for certificate, why in ((None, "certificate required"), (made.impostor, "unknown ca")):
         done = ottla(secure.listener("REQUIRED"), showing(secure, certificate), "topic", "list")

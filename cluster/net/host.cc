@@ -6,6 +6,12 @@
 #include "core/os/posix_clock.h"
 
 namespace ottla {
+namespace {
+
+// How much a byte of the connection counts in a turn. With TLS it is also encrypted and copied.
+size_t weight_of(const ClientSocket& connection) { return connection.tls() != nullptr ? 8 : 1; }
+
+}  // namespace
 
 Host::Host(Loop& loop, ProtocolHandler& handler, JobThreads& threads, const SettingValues* settings, LogSink& sink)
     : loop_(loop), handler_(handler), sink_(sink), quotas_(settings), submitter_(threads, [&loop] { loop.wake(); }) {
@@ -272,15 +278,15 @@ bool Host::read_from(ClientSocket& connection) {
     const ClientSocket::Read read = connection.read(into);
     if (read.ended) return false;
     if (read.size != 0) handler_.client_received(connection.id(), read.size);
-    total += read.size;
-    served_size_ += read.size;
+    total += read.cost;
+    served_size_ += read.cost * weight_of(connection);
   }
   return true;
 }
 
 // Returns false when the connection is gone.
 bool Host::send_to(ClientSocket& connection) {
-  const size_t weight = connection.tls() != nullptr ? 8 : 1;  // its bytes are read, encrypted and copied
+  const size_t weight = weight_of(connection);
   const OutputQueue::Sent sent = connection.send(kSendMax / weight);
   served_size_ += sent.size * weight;
   if (sent.size != 0 && !connection.closing) {

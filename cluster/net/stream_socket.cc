@@ -2,6 +2,7 @@
 
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cerrno>
 
 #include "core/os/os_error.h"
@@ -30,13 +31,14 @@ StreamSocket::Handshake StreamSocket::continue_handshake() {
 StreamSocket::Read StreamSocket::receive_encrypted(std::span<uint8_t> into) {
   using Outcome = TlsSession::Outcome;
   const TlsSession::Transfer transfer = tls_->read(into);
-  if (transfer.outcome == Outcome::done) return {transfer.size, false};
+  if (transfer.outcome == Outcome::done) return {transfer.size, false, std::max(transfer.size, tls_->last_read_cost())};
   if (transfer.outcome == Outcome::wants_read) wait_until_readable();
   if (transfer.outcome == Outcome::wants_write) {
     readable_ = false;
     wait_until_writable();
   }
-  return {0, transfer.outcome != Outcome::wants_read && transfer.outcome != Outcome::wants_write};
+  return {0, transfer.outcome != Outcome::wants_read && transfer.outcome != Outcome::wants_write,
+          tls_->last_read_cost()};
 }
 
 StreamSocket::Read StreamSocket::receive(std::span<uint8_t> into, int flags) {

@@ -28,8 +28,9 @@ class StreamSocket {
   StreamSocket& operator=(const StreamSocket&) = delete;
 
   struct Read {
-    size_t size;  // 0 when there is nothing yet, or the connection has ended
-    bool ended;   // closed by the other side, or broken
+    size_t size;         // 0 when there is nothing yet, or the connection has ended
+    bool ended;          // closed by the other side, or broken
+    size_t cost = size;  // in bytes; TLS may take much more than it delivers
   };
   Read read(std::span<uint8_t> into);
   // Reads, but leaves the bytes where they are. It does not decrypt them.

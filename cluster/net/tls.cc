@@ -13,9 +13,6 @@
 namespace ottla {
 namespace {
 
-// A record has 16 KiB at most, and a handshake hardly more.
-constexpr size_t kReceiveMax = size_t{64} * 1024;
-
 // A blocked write is repeated from wherever the bytes are then, and an idle session keeps no buffers.
 constexpr long kMode = SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_RELEASE_BUFFERS;
 
@@ -166,7 +163,8 @@ struct SocketBio {
     }
     const auto receive = [&] { return ::recv(wire.socket, into, static_cast<size_t>(size), 0); };
     const int64_t got = retry_interrupted(receive);
-    if (got > 0) wire.read_budget -= std::min(wire.read_budget, static_cast<size_t>(got));
+    if (got > 0)
+      wire.read_budget -= std::min(wire.read_budget, std::max(static_cast<size_t>(got), TlsSession::kReceiveCostMin));
     return transfer(bio, got, BIO_FLAGS_READ);
   }
   static long control(BIO*, int what, long, void*) { return what == BIO_CTRL_FLUSH ? 1 : 0; }
@@ -212,6 +210,7 @@ Result<std::shared_ptr<TlsServer>, std::string> TlsServer::make(const Options& o
     ssl.ERR_clear_error();
     ssl.SSL_CTX_set_verify(
         context, SSL_VERIFY_PEER | (options.require_client_certificate ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nullptr);
+    ssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_CERT_LIST, static_cast<long>(options.client_chain_size_max), nullptr);
     // No session is resumed, so every connection shows its certificate anew.
     ssl.SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
     ssl.SSL_CTX_set_num_tickets(context, 0);
@@ -308,7 +307,7 @@ TlsSession::Outcome TlsSession::classify(int result) {
 
 TlsSession::Outcome TlsSession::continue_handshake() {
   OpenSsl::get().ERR_clear_error();
-  wire_.read_budget = kReceiveMax;
+  wire_.read_budget = kReadCostMax;
   return classify(OpenSsl::get().SSL_do_handshake(ssl_));
 }
 
@@ -331,7 +330,7 @@ std::string TlsSession::channel_binding() const {
 TlsSession::Transfer TlsSession::read(std::span<uint8_t> into) {
   const OpenSsl& ssl = OpenSsl::get();
   ssl.ERR_clear_error();
-  wire_.read_budget = kReceiveMax;
+  wire_.read_budget = kReadCostMax;
   const int size = static_cast<int>(std::min<size_t>(into.size(), INT_MAX));
   const int got = ssl.SSL_read(ssl_, into.data(), size);
   return {classify(got), got > 0 ? static_cast<size_t>(got) : 0};

@@ -36,6 +36,8 @@ class TlsSession {
   // The handshake must be done before anything else is called.
   Outcome continue_handshake();
   Transfer read(std::span<uint8_t> into);
+  // What the last read has cost, in bytes. It includes padding, messages without data, and a minimum for each record.
+  [[nodiscard]] size_t last_read_cost() const { return kReadCostMax - wire_.read_budget; }
   // Writes one record at most. After wants_write, the caller must offer the same bytes again, or more. The system holds
   // the record back to fill its packets if bytes are left, or if `more_follows` is set.
   Transfer write(BytesView bytes, bool more_follows = false);
@@ -54,6 +56,8 @@ class TlsSession {
 
   // What OpenSSL reads at once is limited. It keeps reading after messages that carry no data, and an unauthenticated
   // client could send those endlessly.
+  static constexpr size_t kReadCostMax = size_t{64} * 1024;
+  static constexpr size_t kReceiveCostMin = 512;  // of each system call; a record takes two
   struct Wire {
     int socket;
     size_t read_budget = 0;
@@ -80,6 +84,8 @@ class TlsServer {
     bool require_client_certificate = false;  // of every client
     // By their IANA names; empty: OpenSSL's. A version of TLS for which there is none is not used.
     std::vector<std::string> cipher_suites{};
+    // Of the certificates that a client presents. OpenSSL decodes them all before it knows whether it trusts them.
+    size_t client_chain_size_max = size_t{16} * 1024;
   };
   // The error names what is wrong with the certificate or the key.
   static Result<std::shared_ptr<TlsServer>, std::string> make(const Options& options);

@@ -831,16 +831,22 @@ void PeerLinks::respond_to_new_node(PeerMessage response) {
 
 // --- Authentication in a secure cluster
 
+bool PeerLinks::has_handshakes() const {
+  return authenticator_ != nullptr && std::ranges::any_of(busy_, [](PeerConnection* connection) {
+           return !connection->is_closed && !connection->is_outbound() && connection->stream().wants_handshake();
+         });
+}
+
 // Anybody can connect to this node, so inbound handshakes get only a part of a turn. Outbound ones always continue.
 void PeerLinks::continue_handshakes() {
-  std::optional<Instant> until;
+  const bool takes_inbound = has_handshakes() && loop_.may_handshake(*this);
+  const Instant until = takes_inbound ? monotonic_now() + kHandshakeTimePerTurn : Instant();
   for (size_t at = 0; at < busy_.size(); ++at) {  // NOLINT(modernize-loop-convert): the list may grow meanwhile
     PeerConnection* const connection = busy_[at];
     const uint64_t number = connection->number();
     PeerStream& stream = connection->stream();
     if (connection->is_closed || !stream.wants_handshake()) continue;
-    if (!until) until = monotonic_now() + kHandshakeTimePerTurn;
-    if (!connection->is_outbound() && monotonic_now() >= *until) continue;
+    if (!connection->is_outbound() && monotonic_now() >= until) continue;
     const PeerStream::Handshake outcome = stream.advance_handshake();
     if (outcome == PeerStream::Handshake::failed) reject(*connection, stream.failure());
     if (outcome != PeerStream::Handshake::done) continue;

@@ -123,6 +123,7 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   void turn(Instant now) override;
   [[nodiscard]] bool wants_turn() const override;
   [[nodiscard]] Instant next_deadline() const override;
+  [[nodiscard]] bool has_handshakes() const override;  // inbound ones
 
   // --- Outbound links
   void resolve_address(const std::string& text, OnResolved on_resolved);

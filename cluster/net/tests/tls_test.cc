@@ -104,6 +104,22 @@ TEST(Tls, sends_slices_of_files_to_slow_clients) {
   EXPECT_TRUE(client.receive(9'000'003) == "<" + slice + ">" + slice + slice + "?");
 }
 
+// Such records cost far more than they deliver, and so do padded ones and key updates.
+TEST(Tls, reads_only_some_tiny_records_in_a_turn) {
+  constexpr size_t kCount = 5000;
+  EchoHost host(nullptr, 1, security());
+  TlsTestClient client(host.port(), {.trusted = localhost_pem()});
+  client.send("x");
+  ASSERT_EQ(client.receive(1), "x");
+  const auto turn_count = [&] { return host.on_loop([](Host& it, EchoHandler&) { return it.counts().turns; }); };
+  host.on_loop([](Host& it, EchoHandler&) { return it.pause(), 0; });
+  const uint64_t before = turn_count();
+  for (size_t i = 0; i < kCount; ++i) client.send("x");
+  host.on_loop([](Host& it, EchoHandler&) { return it.resume(), 0; });
+  EXPECT_EQ(client.receive(kCount).size(), kCount);
+  EXPECT_GE(turn_count() - before, kCount / 300);
+}
+
 TEST(Tls, accepts_only_a_trusted_certificate_for_the_host_name) {
   EchoHost host(nullptr, 1, security());
   const uint16_t port = host.port();

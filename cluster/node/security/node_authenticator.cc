@@ -69,9 +69,11 @@ Result<void, std::string> NodeAuthenticator::open() {
   self_ = *identity;
   certificate_ = info->pem;
   // The chain includes the CA, because an invited node knows only its fingerprint.
-  OTTLA_TRY(server_,
-            TlsServer::make(
-                {.certificates = certificate_ + trusted, .key = own, .enable_tls_1_2 = false, .trusted = trusted}));
+  OTTLA_TRY(server_, TlsServer::make({.certificates = certificate_ + trusted,
+                                      .key = own,
+                                      .enable_tls_1_2 = false,
+                                      .trusted = trusted,
+                                      .client_chain_size_max = 4 * limits::kKiB}));
   OTTLA_TRY(client_, TlsClient::make({.trusted = trusted, .verify_hostname = false, .own = own}));
   return {};
 }

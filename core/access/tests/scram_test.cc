@@ -81,6 +81,8 @@ TEST_P(ScramTest, refuses_malformed_and_replayed_messages) {
         "n,a=eve,n=al=2Cice,r=b", "n,,n=a=b,r=c", "n,,n=al=2Cice,r=b,tokenauth=true"}) {
     EXPECT_EQ(server().evaluate(first).outcome, Outcome::refused) << first;
   }
+  EXPECT_EQ(server().evaluate("n,,n=a,r=" + std::string(1000, 'b')).outcome, Outcome::in_progress);
+  EXPECT_EQ(server().evaluate("n,,n=a,r=" + std::string(3000, 'b')).outcome, Outcome::refused);
   ScramClient client = this->client("al,ice", "pencil");
   ScramServer server = this->server();
   const std::string last = client.evaluate(server.evaluate(client.begin()).response).response;

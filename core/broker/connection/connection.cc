@@ -93,7 +93,12 @@ std::span<uint8_t> Connection::free_space() {
 
 bool Connection::admit_frame(size_t size) {
   const size_t block_size = BlockPool::capacity_for(size);
-  if (all_.memory_.admit(*user_, id_, block_size, all_.now_)) {
+  // Clients that have not authenticated never wait. So they cannot make the share scarce, or cause an eviction.
+  if (authenticator_ != nullptr && user_->busy_size() + block_size > all_.memory_.size_max() / 8) {
+    close_for_memory();
+    return false;
+  }
+  if (authenticator_ != nullptr || all_.memory_.admit(*user_, id_, block_size, all_.now_)) {
     admitted_size_ = block_size;
     count_memory();
     return true;
@@ -168,6 +173,9 @@ bool Connection::begin_next() {
   if (authenticator_ != nullptr && authenticator_->takes_raw_tokens()) {
     blocked_ = in_flight() > 0 || authenticator_->waits();
     if (blocked_ || so_far.size() < **size) return false;
+    blocked_ = !all_.admit(*this);
+    if (blocked_) return false;
+    all_.budget_.spend(kCostOfRequest + static_cast<int64_t>(**size / kDecodedPerUnit));
     take_raw_token(**size);
     return open();
   }
@@ -269,7 +277,6 @@ void Connection::end_authentication(const SaslStep& step) {
     principal_ = {"User", std::string(authenticator->user())};
     authentication_ = Authentication::authenticated;
     authenticator_.reset();
-    stop_waiting_for_memory();
     ConnectionMemory::User& user = all_.memory_.join(principal_.account_name(host_));
     memory_.set_parent(&user.memory);
     idle_memory_.set_parent(&user.idle);
@@ -470,7 +477,7 @@ void Connection::sent(size_t size) {
 void Connection::update_reading() {
   if (!open()) return;
   const bool output_full = output_size() > limits::kOutputUnsentMax;
-  const bool is_held_back = waits_for_budget_ || mute_count_ > 0;
+  const bool is_held_back = waits_for_budget_ || mute_count_ > 0 || (blocked_ && all_.memory_.is_scarce());
   const bool pauses = output_full || awaited_size_ > 0 ||
                       (blocked_ && (is_held_back || receive_.size() >= limits::kReceiveBufferMin / 2));
   if (pauses == is_paused()) return;

@@ -102,7 +102,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   };
 
   std::span<uint8_t> free_space();
-  // Whether a frame of this size, with its prefix, may be received. If not, the connection waits for memory.
+  // Whether a frame of this size, with its prefix, may be received. If not, the connection waits for memory, or has closed.
   bool admit_frame(size_t size);
   void received(size_t size);
   void sent(size_t size);

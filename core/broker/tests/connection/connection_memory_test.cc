@@ -135,6 +135,14 @@ TEST_F(MemoryOfConnections, makes_small_requests_wait_for_earlier_ones) {
   EXPECT_EQ(host.requests.begun, unsent.size() * limits::kRequestsInFlightMax);
 }
 
+// The host would drop the request with its connection, if it read on and found that a producer with acks=0 has gone.
+TEST_F(MemoryOfConnections, stops_reading_behind_a_small_request_that_waits) {
+  fill_with_requests("ann");
+  const ConnectionId id = open("ann");
+  offer(id, BytesView::of(small + small));
+  EXPECT_TRUE(host.connections.receive_buffer(id).empty());
+}
+
 TEST_F(MemoryOfConnections, forgets_the_buffers_of_connections_that_sent_garbage) {
   const size_t size = host.connections.receive_buffer(open("ann")).size();
   for (int i = 0; i < 100; ++i) offer(open("mallory"), BytesView::of("GET / HTTP/1.1\r\n"));
@@ -178,6 +186,17 @@ TEST_F(MemoryOfConnections, lets_a_small_user_pass_frames_that_never_end) {
   for (int i = 0; i < 20; ++i) offer(open("mallory"), BytesView::of(large).first(100'000));
   EXPECT_EQ(offer(open("ann"), BytesView::of(heartbeat_frame(1, kShare / 16))), 0U);
   EXPECT_EQ(host.requests.begun, 1U);
+}
+
+TEST_F(MemoryOfConnections, gives_little_to_clients_that_have_not_authenticated) {
+  const std::string frame = heartbeat_frame(1, 60'000);
+  for (int i = 0; i < 200; ++i) {
+    const ConnectionId id(++last_id);
+    host.connections.opened(id, ListenerId(0), "127.0.0.1", Principal::anonymous(), true);
+    offer(id, BytesView::of(frame).first(20'000));
+  }
+  EXPECT_FALSE(host.closed(ConnectionId(1)));
+  EXPECT_LT(host.connections.memory_size(), kShare / 6) << "the attack succeeded";
 }
 
 TEST_F(MemoryOfConnections, is_not_scarce_because_many_are_idle) {
