@@ -216,7 +216,17 @@ def test_a_client_cannot_choose_a_costly_key_exchange(tmp_path):
     with contextlib.closing(SecuredNode(tmp_path / "data", enter=defaults)) as node:
 
         def key_exchange(groups):
-            command = [*defaults, "openssl", "s_client", "-connect", node.address, "-brief", "-tls1_3", "-groups", groups]
+            command = [
+                *defaults,
+                "openssl",
+                "s_client",
+                "-connect",
+                node.address,
+                "-brief",
+                "-tls1_3",
+                "-groups",
+                groups,
+            ]
             said = subprocess.run(command, input="", capture_output=True, text=True, timeout=30).stderr
             return re.findall(r"Temp Key: (.*)", said)
 
