@@ -4,7 +4,7 @@
 //   up to half     every frame is read
 //   above half     a large frame waits, and users take turns. A connection has one small request in flight at a time.
 //                  Neither applies to a user who stays within an equal part of a further quarter
-//   above all      the user who holds most loses his largest connections
+//   above all      the user who holds most loses his unused connections, and then his largest ones
 //
 // "Half" means half of what idle memory leaves. Idle is what waiting cannot free: the fixed cost of each connection, and
 // the buffers of the connections that wait here. A large frame is charged whole before it is read. So every frame that

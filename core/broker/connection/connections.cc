@@ -1,6 +1,7 @@
 #include "core/broker/connection/connections.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "core/base/assert.h"
@@ -174,7 +175,14 @@ void Connections::close_largest(const ConnectionMemory::Eviction& eviction) {
     of_closed -= at->memory_.size();
   }
   size_t excess = eviction.size - std::min({eviction.size, of_closed, memory_.half() / 4});
-  std::ranges::sort(holders, std::greater(), [&](const Connection* at) { return std::pair(size_of(at), at->id_); });
+  // Unused connections go first, because their clients lose nothing. Otherwise they could leave no room for a large
+  // request, and its connection would close on each try.
+  const auto rank = [&](const Connection* at) {
+    const bool is_unused = at->memory_.size() == at->fixed_size_ && !at->is_paused() && !at->throttled_until_ &&
+                           now_ >= at->active_ + ConnectionMemory::kWaitMax;
+    return std::tuple(is_unused, size_of(at), at->id_);
+  };
+  std::ranges::sort(holders, std::greater(), rank);
   for (auto at = holders.begin(); at != holders.end() && excess > 0; ++at) {
     excess -= std::min(excess, size_of(*at));
     (*at)->close_for_memory();

@@ -205,6 +205,18 @@ TEST_F(MemoryOfConnections, is_not_scarce_because_many_are_idle) {
   EXPECT_EQ(offer(open("ann"), BytesView::of(large)), 0U);
 }
 
+TEST_F(MemoryOfConnections, closes_unused_connections_to_make_room_for_a_large_request) {
+  host.requests.respond_at_once = true;
+  while (host.connections.memory_size() < kShare * 2 / 3) open("ann");
+  host.connections.tick(host.now + ConnectionMemory::kWaitMax);
+  const std::string huge = heartbeat_frame(1, kShare * 2 / 5);
+  const ConnectionId producer = open("ann");
+  offer(producer, BytesView::of(huge).first(100'000));
+  EXPECT_LE(host.connections.memory_size(), kShare);
+  EXPECT_EQ(offer(producer, BytesView::of(huge).from(100'000)), 0U);
+  EXPECT_EQ(host.requests.begun, 1U);
+}
+
 TEST_F(MemoryOfConnections, closes_holders_that_make_no_progress) {
   host.requests.respond_at_once = true;
   while (host.connections.memory_size() <= kShare / 2) offer(open("ann"), BytesView::of(large).first(100'000));
