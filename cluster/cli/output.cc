@@ -4,6 +4,7 @@
 
 #include <cerrno>
 #include <cstdio>
+#include <mutex>
 
 #include "core/base/assert.h"
 
@@ -16,12 +17,14 @@ struct EscapedStream {
   FILE* original = nullptr;
   char begun[3] = {};  // a character that the end of the stream's buffer has cut
   size_t begun_size = 0;
+  std::mutex mutex{};  // the C library locks the stream, too, but the thread sanitizer cannot see that
 };
 EscapedStream escaped_output{STDOUT_FILENO};
 EscapedStream escaped_error{STDERR_FILENO};
 
 ssize_t write_escaped(void* cookie, const char* bytes, size_t size) {
   EscapedStream& stream = *static_cast<EscapedStream*>(cookie);
+  const std::lock_guard lock(stream.mutex);
   std::string text = std::string(stream.begun, stream.begun_size).append(bytes, size);
   Utf8Step last{0, true};
   for (std::string_view rest = text; !rest.empty(); rest.remove_prefix(last.size)) last = utf8_step(rest);
