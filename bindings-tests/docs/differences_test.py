@@ -17,7 +17,8 @@ LIMITS = """
     kShareMemberTopicsMax kShareGroupsMax kStoredSharePartitionsMax kSubtopologiesMax
     kTopologyTopicsMax kStreamsTasksMax kPatternSizeMax
     kConfigResourcesDescribedMax kOtherConfigsDescribedMax kAutoCreatedTopicsMax kFetchSessionPartitionsMax
-    kFetchSessionMissingMax kPendingAuthenticationsMax kUnauthenticatedRequestsMax
+    kFetchSessionMissingMax kPendingAuthenticationsMax kUnauthenticatedRequestsMax kClientChainSizeMax
+    kScramMessageSizeMax
 """.split()
 VALUE = r'\s*("[^"]*"|\w+)'
 

@@ -13,6 +13,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/result.h"
+#include "core/model/limits.h"
 
 struct ssl_ctx_st;
 struct ssl_st;
@@ -84,8 +85,7 @@ class TlsServer {
     bool require_client_certificate = false;  // of every client
     // By their IANA names; empty: OpenSSL's. A version of TLS for which there is none is not used.
     std::vector<std::string> cipher_suites{};
-    // Of the certificates that a client presents. OpenSSL decodes them all before it knows whether it trusts them.
-    size_t client_chain_size_max = size_t{16} * 1024;
+    size_t client_chain_size_max = limits::kClientChainSizeMax;
   };
   // The error names what is wrong with the certificate or the key.
   static Result<std::shared_ptr<TlsServer>, std::string> make(const Options& options);

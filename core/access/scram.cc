@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/base64.h"
+#include "core/model/limits.h"
 
 namespace ottla {
 namespace {
@@ -96,10 +97,8 @@ ScramServer::ScramServer(ScramMechanism mechanism, Find find, std::string_view s
     : hash_(hash_of(mechanism)), find_(std::move(find)), secret_(secret), nonce_(make_nonce(entropy)) {}
 
 SaslStep ScramServer::evaluate(std::string_view message) {
-  // The server keeps copies of the first message, for a client that has not authenticated. Real ones have 100 bytes.
-  constexpr size_t kMessageSizeMax = 8 * kUserNameSizeMax;
-  if (message.size() > kMessageSizeMax) return SaslStep::refuse("a message of more than 2048 bytes");
-  static_assert(kMessageSizeMax == 2048);
+  if (message.size() > limits::kScramMessageSizeMax)
+    return SaslStep::refuse("a message of more than " + std::to_string(limits::kScramMessageSizeMax) + " bytes");
   return std::exchange(has_begun_, true) ? check(message) : begin(message);
 }
 

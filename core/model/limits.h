@@ -99,6 +99,11 @@ inline constexpr size_t kPendingAuthenticationsMax = 1000;  // connections that 
 inline constexpr size_t kUnauthenticatedRequestsMax = 16;   // of a connection; more responses would not fit its socket
 inline constexpr size_t kPasswordSizeMax = 4 * kKiB;
 inline constexpr size_t kCachedPasswordsMax = 10'000;  // users whose next PLAIN authentication is fast
+inline constexpr size_t kScramMessageSizeMax =
+    2 * kKiB;  // the server keeps copies of the first; real ones have 100 bytes
+// Of the certificates that a client or another node presents. OpenSSL decodes them all before it verifies any.
+inline constexpr size_t kClientChainSizeMax = 16 * kKiB;
+inline constexpr size_t kPeerChainSizeMax = 4 * kKiB;
 inline constexpr size_t kTokenSizeMax = 32 * kKiB;
 inline constexpr size_t kInvitationsMax = 100;  // that are open at one time
 inline constexpr size_t kCertificateNamesMax = 100;
@@ -121,7 +126,7 @@ inline constexpr size_t kScratchRetainedSizeMax = 16 * kMiB;
 inline constexpr size_t kReceivedBeforeHeaderMax = 64 * kKiB;
 inline constexpr size_t kReceiveBufferMin = 16 * kKiB;
 // A connection gets a buffer as large as its last frame from the beginning, up to the first limit. The second one is
-// for all such buffers together. Beyond these limits a buffer starts small and doubles as bytes arrive.
+// for all buffers together. Beyond it a connection reads only a little more than its present frame.
 inline constexpr size_t kReceiveBufferExpectedMax = kMiB + 128 * kKiB;
 inline constexpr size_t kReceiveBuffersExpectedMax = 32 * kMiB;
 inline constexpr size_t kFrameCopiedMax = 4 * kKiB;         // smaller frames are copied out of the receive buffer

@@ -73,7 +73,7 @@ Result<void, std::string> NodeAuthenticator::open() {
                                       .key = own,
                                       .enable_tls_1_2 = false,
                                       .trusted = trusted,
-                                      .client_chain_size_max = 4 * limits::kKiB}));
+                                      .client_chain_size_max = limits::kPeerChainSizeMax}));
   OTTLA_TRY(client_, TlsClient::make({.trusted = trusted, .verify_hostname = false, .own = own}));
   return {};
 }
