@@ -175,7 +175,7 @@ void Connections::close_largest(const ConnectionMemory::Eviction& eviction) {
     of_closed -= at->memory_.size();
   }
   size_t excess = eviction.size - std::min({eviction.size, of_closed, memory_.half() / 4});
-  // Unused connections go first, because their clients lose nothing. Otherwise they could leave no room for a large
+  // Unused connections go first, because their clients lose nothing. Otherwise they could leave no memory for a large
   // request, and its connection would close on each try.
   const auto rank = [&](const Connection* at) {
     const bool is_unused = at->memory_.size() == at->fixed_size_ && !at->is_paused() && !at->throttled_until_ &&

@@ -205,7 +205,7 @@ TEST_F(MemoryOfConnections, is_not_scarce_because_many_are_idle) {
   EXPECT_EQ(offer(open("ann"), BytesView::of(large)), 0U);
 }
 
-TEST_F(MemoryOfConnections, closes_unused_connections_to_make_room_for_a_large_request) {
+TEST_F(MemoryOfConnections, closes_unused_connections_to_free_memory_for_a_large_request) {
   host.requests.respond_at_once = true;
   while (host.connections.memory_size() < kShare * 2 / 3) open("ann");
   host.connections.tick(host.now + ConnectionMemory::kWaitMax);
