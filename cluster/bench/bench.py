@@ -58,18 +58,20 @@ class Bench:
             describe_machine(folder),
             output_of("git", "describe", "--always", "--dirty") or "unknown",
         )
-        self.earlier = self.read_earlier() if options.only.pattern and not suite.HAS_PEERS else []
+        self.earlier = self.read_earlier() if options.only.pattern else {}
         self.began = time.monotonic()
 
     def read_earlier(self):
-        """The scenarios of the last run, among which this one replaces some."""
+        """The results of the last run, of whose scenarios this one replaces some."""
         path = self.options.out / "results.json"
         if not path.exists():
-            return []
+            return {}
         results = json.loads(path.read_text())
+        if self.suite.HAS_PEERS and (self.against or "other build" in results["versions"]):
+            return {}  # a comparison of two builds has a report of its own
         if (results["suite"], results["machine"]) != (self.options.suite, self.machine):
             raise peers.BenchError(f"{path} is of another suite or machine; remove it, or write to another directory")
-        return results["scenarios"]
+        return results
 
     def fetch_kafka(self):
         try:
@@ -135,8 +137,18 @@ class Bench:
             "notes": self.notes,
             "summary": self.suite.SUMMARY,
             "warm_ups": self.warm_ups,
-            "scenarios": list({scenario["name"]: scenario for scenario in self.earlier + self.scenarios}.values()),
         }
+        scenarios = self.scenarios
+        if self.earlier and self.suite.HAS_PEERS:
+            # The head of the report stays that of the earlier run, so a new scenario says how its run differs.
+            changed = {name: v for name, v in results["versions"].items() if v != self.earlier["versions"].get(name)}
+            for scenario in scenarios:
+                absent = {peer.name for peer in self.brokers} - scenario["samples"].keys()
+                versions = {name: version for name, version in changed.items() if name not in absent}
+                scenario["later_run"] = {"date": results["date"], "versions": versions, "notes": self.notes}
+            results = self.earlier | {"summary": self.suite.SUMMARY}
+        scenarios = self.earlier.get("scenarios", []) + scenarios
+        results["scenarios"] = list({scenario["name"]: scenario for scenario in scenarios}.values())
         text = json.dumps(
             json.loads(json.dumps(results), parse_float=lambda word: float(f"{float(word):.5g}")), indent=1
         )
@@ -225,7 +237,7 @@ def main():
             raise peers.BenchError(f"no scenario's name matches '{options.only.pattern}'; a report lists the names")
         results = bench.save()
     suite.REPORT.write(results, options.out)
-    print(f"wrote {options.out / 'report.md'} after {results['minutes']:.1f} minutes")
+    print(f"wrote {options.out / 'report.md'} after {(time.monotonic() - bench.began) / 60:.1f} minutes")
     if failed := [scenario["name"] for scenario in bench.scenarios if "failure" in scenario]:
         raise peers.BenchError(f"these scenarios have failed: {', '.join(failed)}")
 

@@ -3,7 +3,9 @@
 import concurrent.futures
 import contextlib
 import copy
+import dataclasses
 import functools
+import pathlib
 import re
 import subprocess
 import sys
@@ -31,6 +33,10 @@ SUMMARY = [  # the chart of the README
     ("produce-16k-1", "cpu_seconds_per_gb"),
     ("produce-256k-1", "mb_per_second"),
     ("produce-256k-1", "cpu_seconds_per_gb"),
+    ("persisted-1", "mb_per_second"),
+    ("persisted-1", "cpu_seconds_per_gb"),
+    ("partitions-1000", "p50_ms"),
+    ("partitions-1000-slow", "p50_ms"),
     ("start-1", "start_ms"),
     ("start-1", "resident_mb"),
 ]
@@ -49,6 +55,9 @@ def run(bench):
     if not bench.against:  # the package is that of this build
         python_clients(bench)
         pytest_session(bench)
+    for is_slow in (False, True):
+        for partitions in (100, 1000):
+            many_partitions(bench, partitions, is_slow)
 
 
 def on_clusters(bench, size, peers, brokers):
@@ -154,6 +163,61 @@ def latency(bench, size, peers):
     bench.measure(
         f"latency-{size}", "Latency", title, description, metrics, peers, window, lambda peer: window(peer, 3000)
     )
+
+
+def many_partitions(bench, partitions, is_slow):
+    """What the default durability costs. Each peer keeps its node and its topic for all windows."""
+    name, rate, value = f"partitions-{partitions}{'-slow' * is_slow}", 2000, b"x" * 1000
+    if not bench.only.search(name):
+        return
+    library = bench.folder / "slow_sync.so"
+    if is_slow:
+        source = pathlib.Path(__file__).with_name("slow_sync.c")
+        subprocess.run(["gcc", "-shared", "-fPIC", source, "-o", library], check=True)
+
+    @contextlib.contextmanager
+    def writing_to(peer):
+        node = peer.cluster(1)
+        node.before = ["env", f"LD_PRELOAD={library}"] * is_slow
+        with node, node.topic(partitions, persisted=peer.name != report.REPLICATED) as topic:
+            settings = {"bootstrap.servers": node.address, "acks": "all", "linger.ms": 5, "log_level": 0}
+            producer = confluent_kafka.Producer(settings)
+            writer = types.SimpleNamespace(name=peer.name, is_jvm=False, topic=topic, producer=producer)
+            window(writer, partitions)  # the first batch of a partition opens its files
+            yield writer
+            producer.close()  # its requests for metadata would create the topic again
+
+    def window(writer, count=None):
+        count = count or int(rate * bench.effort.scale)
+        waits, usage, began = [], Usage(writer.topic.pids), time.perf_counter()
+
+        def acknowledged(due, error, _):
+            if error:
+                raise BenchError(f"{writer.name} has refused a record: {error}")
+            waits.append((time.perf_counter() - due) * 1e3)
+
+        for index in range(count):
+            due = began + index / rate
+            while time.perf_counter() < due:
+                writer.producer.poll(0.001)
+            callback = functools.partial(acknowledged, due)
+            writer.producer.produce(writer.topic.name, value, partition=index % partitions, on_delivery=callback)
+        if writer.producer.flush(PATIENCE_SECONDS) > 0:
+            raise BenchError(f"{writer.name} does not acknowledge")
+        waits.sort()
+        return usage.figures() | {"records": count, "p50_ms": waits[count // 2], "p99_ms": waits[count * 99 // 100]}
+
+    title = f"{partitions:,} partitions, persisted, {'slow syncs' if is_slow else 'local disk'}"
+    description = (
+        f"One librdkafka producer with acks=all and linger.ms=5 sends {rate:,} records of {len(value):,} bytes a "
+        "second to one node, round robin. The time counts from when a record was due to be sent until it is "
+        "acknowledged. A topic that is `replicated` waits for no sync, so the difference is what `persisted` costs."
+    ) + " Each sync takes 2 ms longer, as on a network volume." * is_slow
+    among = [peer for peer in bench.brokers if peer.name != "Apache Kafka"]
+    among.append(dataclasses.replace(among[0], name=report.REPLICATED))
+    with contextlib.ExitStack() as stack:
+        writers = [stack.enter_context(writing_to(peer)) for peer in among]
+        bench.measure(name, "Many partitions", title, description, ["p50_ms", "p99_ms"], writers, window)
 
 
 def kafkas_tools(bench, brokers):

@@ -203,9 +203,10 @@ class Ottla(Cluster):
     def __init__(self, program, *arguments, **options):
         super().__init__(*arguments, **options)
         self.program = program
+        self.before = []  # a command that runs a node's command line
 
     def command(self, properties):
-        return [self.program, "node", "--config", properties]
+        return [*self.before, self.program, "node", "--config", properties]
 
 
 class Kafka(Cluster):

@@ -13,7 +13,8 @@ import textwrap
 
 METHOD = pathlib.Path(__file__).parents[2] / "docs/internals/benchmark.md"
 SUBJECT, FLOOR = "Ottla", "floor"
-COLOURS = {SUBJECT: "#0f8b8d", FLOOR: "#c9ced6", "librdkafka's mock": "#c9ced6"}
+REPLICATED = "replicated"  # Ottla without syncs, beside Ottla with them
+COLOURS = {SUBJECT: "#0f8b8d", FLOOR: "#c9ced6", REPLICATED: "#87c5c6", "librdkafka's mock": "#c9ced6"}
 OTHER_COLOUR = "#5b6472"
 WAITING_MAX = {"rate": 2.0, "latency": 0.1}  # a broker's threads that wait for a core, on average
 STOLEN_MAX = 0.1  # of the cores' time, by the hypervisor
@@ -107,12 +108,12 @@ def table(head, rows, text_columns=1):
 
 
 def losses(results):
-    """Every figure in which Ottla's median is worse than that of a peer other than the floor."""
+    """Every figure in which Ottla's median is worse than that of a peer, but for the floor and Ottla itself."""
     for scenario in results["scenarios"]:
         for key in scenario["metrics"]:
             own, *others = figures(scenario, key)
             for other in others:
-                if other.peer != FLOOR and own.is_worse_than(other):
+                if other.peer not in (FLOOR, REPLICATED) and own.is_worse_than(other):
                     what = f"{scenario['title']}: {own.metric.label}, {own.metric.unit}"
                     yield [what, other.peer + ", within the spread" * own.overlaps(other), own, other]
 
@@ -149,6 +150,10 @@ def render(results, folder):
                 for row, samples in zip(rows, scenario["samples"].values()):
                     row.append(f"{median_of(samples, 'waiting_threads'):.2f}")
             parts += [f"### {scenario['title']}", scenario["description"], table(head, rows)]
+            if later := scenario.get("later_run"):
+                versions = "; ".join(f"{name} {version}" for name, version in later["versions"].items())
+                parts.append(f"Measured on {later['date']}{versions and ', with '}{versions}.")
+                parts += [f"> [!WARNING]\n> {note}" for note in later["notes"]]
     return join(parts)
 
 

@@ -3,11 +3,14 @@
 import collections
 import contextlib
 import os
+import pathlib
 import re
 import resource
 import socket
+import struct
 import subprocess
 import sys
+import tempfile
 import time
 import urllib.request
 
@@ -17,6 +20,49 @@ from bulk_client import Client
 from peers import PATIENCE_SECONDS, BenchError, reserved_port, wait_for
 
 DESCRIPTORS_MAX = 4096
+FRAME_HEADER = struct.Struct(">10xQ8xI68x")  # of the journal: the salt, and the size of the body
+FRAME_ALIGNMENT = 4096
+
+
+class Journal:
+    """Follows the journal of a running node. It dumps only new frames, to leave the cores to the nodes."""
+
+    def __init__(self, folder):
+        self.folder = folder
+        self.positions = collections.Counter()  # of the last frame that was read, in each file
+        self.copies = {}
+
+    def unsynced(self):
+        """The logs with batches that are durable only in the journal, each with the first frame that has such."""
+        for path in sorted(self.folder.glob("ottla.journal.[0-9]*")):
+            with contextlib.suppress(FileNotFoundError):  # a checkpoint has freed it, and the next file has all logs
+                for frame, kind, log in self.new_records(path):
+                    if kind == "batches":
+                        self.copies.setdefault(log, frame)
+                    else:
+                        self.copies.pop(log, None)
+        return set(self.copies.items())
+
+    def new_records(self, path):
+        """Begins with the last frame of the call before, which may have been half written."""
+        with path.open("rb") as file, tempfile.TemporaryDirectory() as folder:
+            file.seek(position := self.positions[path])
+            frames = []
+            while len(block := file.read(FRAME_ALIGNMENT)) == FRAME_ALIGNMENT:
+                salt, size = FRAME_HEADER.unpack_from(block)
+                if salt != int(path.suffix[1:], 16):
+                    break
+                frames.append(block + file.read((FRAME_HEADER.size + size - 1) // FRAME_ALIGNMENT * FRAME_ALIGNMENT))
+            self.positions[path] = position + sum(map(len, frames[:-1]))
+            part = pathlib.Path(folder, path.name)
+            part.write_bytes(b"".join(frames))
+            command = ["nice", "-n", "19", peers.PROGRAM, "log", "dump", "--json", part]
+            printed = subprocess.run(command, capture_output=True, text=True).stdout
+        if len(frames) > 1 and '"journalRecord"' not in printed:
+            raise BenchError(f"the dump of {path.name} has no records: {printed[:300]}")
+        return re.findall(
+            r'"frame":(\d+),"position":\d+,"kind":"(batches|synced|manifest|remove)","log":(\d+)', printed
+        )
 
 
 class Nodes(peers.Cluster):
@@ -30,6 +76,7 @@ class Nodes(peers.Cluster):
         self.started = {}  # when each node was last started
         self.peak_mb = 0  # of the processes that have ended
         self.log_positions = collections.Counter()
+        self.journals = {id: Journal(self.folder / str(id)) for id in self.ports}
 
     def configure(self, id):
         addresses = {id: f"127.0.0.1:{port}" for id, port in self.controller_ports.items()}
@@ -88,15 +135,10 @@ class Nodes(peers.Cluster):
         found = [re.search(r"^ottla_turn_longest_seconds (\S+)", page, re.M) for page in pages]
         return max(float(match[1]) for match in found) * 1e3 if all(found) else None
 
-    def checkpoint_time(self, id):
-        """When the node last wrote its checkpoint, by time.time()."""
-        with contextlib.suppress(FileNotFoundError):
-            return (self.folder / str(id) / "ottla.checkpoint").stat().st_mtime
-        return 0
-
-    def recovery_points(self, id):
-        lines = (self.folder / str(id) / "recovery-point-offset-checkpoint").read_text().splitlines()[2:]
-        return {(topic, int(index)): int(offset) for topic, index, offset in map(str.split, lines)}
+    def await_synced(self, id, unsynced, pause=0.5):
+        """Waits until the node has synced these logs, which its journal has listed. Returns time.monotonic()."""
+        wait_for("the sync of all segments", lambda: not unsynced & self.journals[id].unsynced(), pause)
+        return time.monotonic()
 
     def new_warnings(self):
         """The lines of the levels warn and error since the last call."""

@@ -148,26 +148,10 @@ class Filled:
             lambda partition: partition.leader == partition.replicas[0] and partition.isr_count == 3,
         )
 
-    def await_checkpoint(self, id, after):
-        wait_for("a checkpoint", lambda: self.nodes.pids and self.nodes.checkpoint_time(id) > after, 0.05)
-        return self.nodes.checkpoint_time(id)
-
-    def await_recovery_points(self):
-        """Waits until the checkpoint of each node covers all that was acknowledged, so that it has no work left."""
-        ends = {key: self.client.acknowledged[key][-1][0] + 1 for key in self.keys}
-        end = time.monotonic() + PATIENCE_SECONDS + 2 * self.interval
-        for id in self.nodes.ports:
-            self.await_checkpoint(id, 0)
-
-            def is_covered():
-                with contextlib.suppress(FileNotFoundError):
-                    points = self.nodes.recovery_points(id)
-                    return all(points.get(key, 0) >= offset for key, offset in ends.items())
-
-            while not is_covered():
-                if time.monotonic() > end:
-                    raise BenchError(f"the recovery points of node {id} stay below what was acknowledged")
-                time.sleep(0.5)
+    def await_checkpoints(self):
+        """Waits until each node has synced the segments with all that was acknowledged, so it has no work left."""
+        for id, unsynced in [(id, journal.unsynced()) for id, journal in self.nodes.journals.items()]:
+            self.nodes.await_synced(id, unsynced)
 
     @contextlib.contextmanager
     def probed(self, note):
@@ -214,15 +198,13 @@ def create(note, filled):
 
 
 def checkpoints(note, filled):
-    """Twice, each partition gets a record and every node writes a checkpoint. The records come 100 partitions at a
-    time for each leader. The probes write all the while, and until the recovery points of every node cover them."""
+    """Twice, each partition gets a record, and every node syncs all its segments at the end of its checkpoint interval.
+    The records come 100 partitions at a time for each leader. The probes write all the while, and until the journal of
+    every node says that these segments are synced."""
     with filled.probed(note):
         for _ in range(2):
             filled.client.write(filled.keys, **PACED)
-            written = time.time()
-            for id in filled.nodes.ports:
-                filled.await_checkpoint(id, written)
-        filled.await_recovery_points()
+            filled.await_checkpoints()
 
 
 def burst(note, filled):
@@ -237,7 +219,7 @@ def idle(note, filled):
     shows a node between checkpoints. Then a client asks five times for the Metadata of all topics, and for the metrics.
     The figures are those of the node that uses most, and the median times."""
     nodes = filled.nodes
-    filled.await_recovery_points()
+    filled.await_checkpoints()
     readings = [(time.monotonic(), *map(measure.cpu_seconds, nodes.pids))]
     for _ in range(10):
         time.sleep(filled.interval / 10)
@@ -282,19 +264,19 @@ def large_topic(note, filled):
 
 def kill_in_checkpoint(note, filled):
     """As `kill-controller`, but the signal comes when the nodes have just begun a checkpoint: 0.1 s after a whole
-    number of intervals since their start. The time at which another node writes its checkpoint confirms that."""
+    number of intervals since their start. The time at which another node has synced its segments confirms that."""
     victim, _ = filled.client.quorum()
     filled.write()
+    other = victim % 3 + 1
+    unsynced = filled.nodes.journals[other].unsynced()
     started = filled.nodes.started[victim]
     due = started + math.ceil((time.monotonic() - started) / filled.interval) * filled.interval
     time.sleep(max(0, due - time.monotonic()))
-    began = time.time()
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        other = victim % 3 + 1
-        written = pool.submit(wait_for, "a checkpoint", lambda: max(0, filled.nodes.checkpoint_time(other) - began))
+        synced = pool.submit(filled.nodes.await_synced, other, unsynced, 0.1)
         time.sleep(0.1)
         filled.fail_over(note, victim)
-        note(checkpoint_s=written.result())
+        note(checkpoint_s=synced.result() - due)
 
 
 def kill_controller(note, filled):

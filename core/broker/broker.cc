@@ -148,6 +148,7 @@ Result<std::unique_ptr<Broker>, StartError> Broker::start(const BrokerOptions& o
   directories.joined = options.joined;
   directories.recovery = options.recovery;
   directories.logs.checkpoint_interval = milliseconds(node, settings::kLogFlushOffsetCheckpointIntervalMs);
+  directories.logs.journal_file_size_max = node.get(settings::kJournalFileBytes);
   directories.logs.expiry_interval = milliseconds(node, settings::kProducerIdExpirationCheckIntervalMs);
   const FileBudget files = FileBudget::of(options.files_open_max, options.disks.size());
   parts->jobs->set_throttled_max(files.reads_max);
@@ -290,7 +291,7 @@ ShutdownKind Broker::Parts::last_shutdown() const {
     return boot_file.ok() && boot_file->view() == BytesView::of(text);
   };
   if (file_contains(kPowerLossMarker)) return ShutdownKind::power_lost;
-  const auto is_clean = [](const OpenDirectory& directory) { return directory.logs->started_clean(); };
+  const auto is_clean = [](const OpenDirectory& directory) { return directory.logs->started_clean; };
   if (std::ranges::all_of(directories->directories, is_clean)) return ShutdownKind::log_intact;
   if (!options.boot_id.empty() && file_contains(options.boot_id)) return ShutdownKind::log_intact;
   if (const auto done = replace_file(disk, kBootFile, BytesView::of(kPowerLossMarker)); !done.ok()) {
@@ -900,7 +901,7 @@ void Broker::write_metrics(std::string& page) const {
   write_metrics_page(page, *parts_->metrics, parts_->image.get(), parts_->replicas.get(),
                      static_cast<size_t>(parts_->settings->get(settings::kMetricsPartitionsMax)));
   write_replication_metrics(page, *parts_, parts_->quorum->leading().has_value());
-  write_repair_metrics(page, *parts_, parts_->controller->balancer(), recovery());
+  write_storage_metrics(page, *parts_, parts_->controller->balancer(), recovery());
   write_coordinator_metrics(page, *parts_, parts_->group_lag->result());
   parts_->shares->write_metrics(page);
   write_load_metrics(page, *parts_->jobs, *parts_->limit_monitor);

@@ -22,6 +22,11 @@ struct LeadershipProbe {
   LogNumber log;
   LeaderEpoch epoch;    // in which this broker leads
   uint64_t number = 0;  // as Replica::request_leadership_check() returned it
+  Offset log_start{};   // that has to be durable here, too
+
+  [[nodiscard]] bool is_confirmed(const Replica& replica) const {
+    return replica.has_confirmed(number) && replica.log().durable_log_start() >= log_start;
+  }
 };
 enum class LeadershipStatus : uint8_t { unknown, confirmed, lost };
 inline bool all_confirmed(std::span<const LeadershipStatus> outcomes) {
@@ -52,7 +57,7 @@ class DelayedLeadershipCheck final : public Parked {
     const Replica* replica = services_.replicas->find(probe.log);
     if (replica == nullptr || !replica->is_leader() || replica->leader_epoch() != probe.epoch)
       return LeadershipStatus::lost;
-    return replica->has_confirmed(probe.number) ? LeadershipStatus::confirmed : LeadershipStatus::unknown;
+    return probe.is_confirmed(*replica) ? LeadershipStatus::confirmed : LeadershipStatus::unknown;
   }
 
   Services& services_;
@@ -74,7 +79,7 @@ void respond_when_confirmed(Services& services, std::vector<LeadershipProbe> pro
   // A request that took several turns has missed the confirmations of those turns.
   const Replica* last = services.replicas->find(probes.back().log);
   const bool may_be_known =
-      last == nullptr || last->leader_epoch() != probes.back().epoch || last->has_confirmed(probes.back().number);
+      last == nullptr || last->leader_epoch() != probes.back().epoch || probes.back().is_confirmed(*last);
   const ParkedId id = services.parking->park(
       std::make_unique<DelayedLeadershipCheck<Respond>>(services, std::move(probes), is_read_only, std::move(respond)),
       services.now + at_most, logs);

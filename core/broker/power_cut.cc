@@ -46,7 +46,7 @@ UnsyncedTails find_unsynced_tails(LogDirectory& logs) {
   TopicPartition position{};
   logs.visit_from(position, [&](const Log& log) {
     if (log.state() != LogState::ready || log.is_metadata_log()) return true;
-    UnsyncedTail tail{log.partition(), std::max(log.synced_end(), log.segment(0).base()), log.log_end()};
+    UnsyncedTail tail{log.partition(), log.manifest().end(), log.log_end()};
     for (size_t at = log.segment_count(); at > 0 && log.segment(at - 1).end() > tail.start; --at)
       tail.segments.push_back(log.segment(at - 1).base());
     if (!tail.segments.empty()) found.tails.push_back(std::move(tail));

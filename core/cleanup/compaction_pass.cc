@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/io/whole_file.h"
-#include "core/log/files/replacement_note.h"
 #include "core/log/files/segment_files.h"
 #include "core/record/record_iterator.h"
 
@@ -56,8 +54,8 @@ void CompactionPass::run_phase() {
       progress_ = Progress::finished;
       return;
     case Phase::copying: return source_ == group().end ? note(close_compacted_file()) : copy_step();
-    case Phase::syncing: phase_ = Phase::marking; return note(compacted_file_->sync());
-    case Phase::marking: return note(write_replacement_note());
+    case Phase::syncing: phase_ = Phase::naming; return note(compacted_file_->sync());
+    case Phase::naming: return note(sync_name());
     case Phase::over: break;
   }
   OTTLA_UNREACHABLE("a step after the last");
@@ -278,32 +276,15 @@ IoResult<> CompactionPass::close_compacted_file() {
   return {};
 }
 
-IoResult<> CompactionPass::write_replacement_note() {
-  const CompactionSource& first = input_.sources[group().first];
-  const Offset end = input_.sources[group().end - 1].info.end;
-  ReplacementNote note{.files = {ReplacementNote::File::of(content_->checksums(), content_->size(), end),
-                                 ReplacementNote::File::of(first.checksums, first.info.size, first.info.end)}};
-  // An earlier pass may have made the first segment, and some of its originals may be left. Until the new file is
-  // renamed, recovery removes them by the old note's entry for that file, so the new note repeats it.
-  const std::string path = path_of(content_->base(), kReplacementNoteSuffix);
-  const auto noted = read_whole_file(*input_.disk, path, limits::kReplacementNoteSizeMax);
-  if (!noted.ok() && noted.error() != IoError::not_found) return Failure(noted.error());
-  if (const auto earlier = decode_replacement_note(noted.ok() ? BytesView(*noted) : BytesView()); earlier.ok()) {
-    ReplacementNote::File& before = note.files[1];
-    for (const ReplacementNote::File& file : earlier->files) {
-      if (file.size == before.size && file.chunks_crc == before.chunks_crc) before.end = std::max(before.end, file.end);
-    }
-  }
-  BytesBuffer bytes;
-  encode_replacement_note(note, bytes);
-  OTTLA_TRY_DONE(replace_file(*input_.disk, path, bytes.view()));
+IoResult<> CompactionPass::sync_name() {
+  OTTLA_TRY_DONE(input_.disk->sync_directory(input_.directory));
   compacted_file_.reset();
   progress_ = Progress::group_done;
   return {};
 }
 
 CompactedGroup CompactionPass::take_group() {
-  OTTLA_ASSERT(phase_ == Phase::marking && content_.has_value());
+  OTTLA_ASSERT(phase_ == Phase::naming && content_.has_value());
   CompactedGroup result{.first = content_->base(),
                         .end = input_.sources[group().end - 1].info.end,
                         .segment = {.content = std::move(*content_), .verified = true, .sealed = false},

@@ -4,22 +4,13 @@
 //
 // What a group does on the disk:
 //
-//   1. Its batches go to "<first base>.log.cleaned", which is synced.
-//   2. The replacement note "<first base>.index.swap" is written beside it (replacement_note.h). Both names are synced.
-//   3. The log takes the group over and renames the file to "<first base>.log", in the place of the first original
-//      (Log::replace_segments).
-//   4. Once that name is durable, and a side file that knows the new file, the other originals are unlinked, the oldest
-//      first, each durably before the next.
-//   5. The replacement note is unlinked, by a seal during which no pass runs.
+//   1. Its batches go to "<first base>.log.cleaned". The file and its name are synced.
+//   2. The log takes the group over (Log::replace_segments), and announces the replacement in the journal.
+//   3. The file becomes "<first base>.log", and the other originals are unlinked (change_job.h).
 //
-// How recovery handles a crash:
-//
-//   before 3 is durable   All originals are there. The ".cleaned" file is thrown away, whatever it holds. So a group that
-//                         the log did not want any more, because it was truncated, does no harm either.
-//   after 3               The file is the new one, and whole. The note keeps recovery from comparing it with the old file's
-//                         checksums.
-//   during 4              Recovery recognizes the file by the note, and drops the originals that are left. They must not
-//                         count again: one may have a value whose tombstone a later group or pass has dropped.
+// After a crash before 2 is durable, all originals count, and the ".cleaned" file is thrown away. After a later crash,
+// recovery repeats 3. The originals must not count again then: one may have a value whose tombstone a later group has
+// dropped.
 //
 // A group's last batch is kept, at least as a placeholder, so that a compacted file records its own end offset.
 #pragma once
@@ -108,7 +99,7 @@ class CompactionPass {
  private:
   class MapVisitor;
   class CopyVisitor;
-  enum class Phase : uint8_t { mapping, opening, copying, syncing, marking, over };
+  enum class Phase : uint8_t { mapping, opening, copying, syncing, naming, over };
 
   void run_phase();
   void note(const IoResult<>& done);
@@ -119,7 +110,7 @@ class CompactionPass {
   void copy_step();
   IoResult<> write_out(int64_t position);
   IoResult<> close_compacted_file();
-  IoResult<> write_replacement_note();
+  IoResult<> sync_name();
 
   void map_batch(const BatchView& batch);
   void copy_batch(const BatchView& batch);

@@ -21,25 +21,17 @@ Bytes sum_of(BytesView checkpoint) {
 // removed the older record that it replaced. And if a segment was never whole on the disk, recovery could not tell what
 // became of it.
 Offset compactable_below(const Log& log, Offset high_watermark) {
-  return log.last_stable_offset(std::min(high_watermark, log.synced_end()));
+  return log.last_stable_offset(std::min(high_watermark, log.flushed_end()));
 }
 
-// Makes the names in the directories durable, then writes what relies on them.
 class SaveCompactedEnds final : public Job {
  public:
   static constexpr std::string_view kName = "save compacted ends";
 
-  SaveCompactedEnds(Disk& disk, std::vector<std::string> directories, Bytes bytes)
-      : Job(JobPriority::background), disk_(disk), directories_(std::move(directories)), bytes_(std::move(bytes)) {}
+  SaveCompactedEnds(Disk& disk, Bytes bytes) : Job(JobPriority::background), disk_(disk), bytes_(std::move(bytes)) {}
 
   Step step() override {
-    if (next_ < directories_.size()) {
-      const auto synced = disk_.sync_directory(directories_[next_++]);
-      if (synced.ok() || synced.error() == IoError::not_found) return Step::more;
-      error_ = synced.error();
-    } else if (const auto written = write(); !written.ok()) {
-      error_ = written.error();
-    }
+    if (const auto written = write(); !written.ok()) error_ = written.error();
     return Step::done;
   }
   [[nodiscard]] std::string_view name() const override { return kName; }
@@ -52,9 +44,7 @@ class SaveCompactedEnds final : public Job {
   }
 
   Disk& disk_;
-  std::vector<std::string> directories_;
   Bytes bytes_;
-  size_t next_ = 0;
   std::optional<IoError> error_;
 };
 
@@ -62,7 +52,7 @@ class SaveCompactedEnds final : public Job {
 
 Compactor::Compactor(LogDirectory& directory, Jobs& jobs, Entropy& entropy, Options options)
     : directory_(directory), jobs_(jobs), entropy_(entropy), options_(options) {
-  if (directory_.started_clean()) read_checkpoint();
+  if (directory_.started_clean) read_checkpoint();
 }
 
 void Compactor::read_checkpoint() {
@@ -116,7 +106,7 @@ bool Compactor::is_compacted(const Log& log) const {
   if (known == states_.end()) return false;
   const State& state = known->second;
   const bool stale = state.log.has_value() && (*state.log != log.number() || state.generation != log.generation());
-  return !stale && state.compacted_end >= log.checkpoint().active_base;
+  return !stale && state.compacted_end >= log.manifest().segments.back().base;
 }
 
 Compactor::State& Compactor::state_of(const Log& log) {
@@ -272,10 +262,7 @@ bool Compactor::handle_result(Log& log, CompactionJob& done, Instant at) {
     return false;
   }
   CompactedGroup group = pass->take_group();
-  // Retention may have taken the group's first segment meanwhile. Then the rest is compacted next time.
-  bool there = false;
-  for (size_t i = 0; i + 1 < log.segment_count(); ++i) there |= log.segment(i).base() == group.first;
-  if (!there || !log.replace_segments(generation_, group.first, group.end, std::move(group.segment), at).ok()) {
+  if (!log.replace_segments(generation_, group.end, std::move(group.segment)).ok()) {
     states_[partition_].not_before = at + options_.retry_after;
     return false;
   }
@@ -295,7 +282,6 @@ void Compactor::pass_ended(CompactionPass::Progress progress, CompactionPass& pa
     state.may_have_tombstones = pass.counts().has_kept_tombstones;
     state.tombstones_round = tombstones_round_;
     ++passes_count_;
-    unsynced_.insert(partition_);
     checkpoint();
     return;
   }
@@ -325,11 +311,9 @@ void Compactor::checkpoint() {
     lines.push_back({state->first, state->second.compacted_end});
     ++state;
   }
-  std::vector<std::string> directories;
-  for (const TopicPartition& partition : std::exchange(unsynced_, {})) directories.push_back(partition.text());
   BytesBuffer bytes;
   encode_offset_checkpoint(lines, bytes);
-  save_job_ = jobs_.start(std::make_unique<SaveCompactedEnds>(directory_.disk, std::move(directories), bytes.freeze()));
+  save_job_ = jobs_.start(std::make_unique<SaveCompactedEnds>(directory_.disk, bytes.freeze()));
 }
 
 }  // namespace ottla

@@ -14,7 +14,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <span>
 #include <vector>
 
@@ -67,7 +66,9 @@ class Compactor {
   // known.
   [[nodiscard]] bool is_compacted(const Log& log) const;
   [[nodiscard]] bool compacting() const { return job_.has_value() || paused_ != nullptr; }
-  [[nodiscard]] bool is_compacting(const Log& log) const { return compacting() && log_ == log.number(); }
+  [[nodiscard]] bool is_compacting(const Log& log) const {
+    return (compacting() && log_ == log.number()) || log.is_replacing();
+  }
   [[nodiscard]] uint64_t passes_count() const { return passes_count_; }
   // The log is compacted below this offset; 0 when nothing is known.
   [[nodiscard]] Offset compacted_end(const TopicPartition& partition) const;
@@ -107,7 +108,6 @@ class Compactor {
   uint64_t tombstones_round_ = 0;  // for the state of its log, if the running pass finishes
   std::optional<JobId> save_job_;
   bool save_again_ = false;
-  std::set<TopicPartition> unsynced_;  // partitions whose directories may have names that are not durable
   uint64_t passes_count_ = 0;
 };
 

@@ -1,7 +1,6 @@
 // Which segments a log need not keep any longer: a pure function from numbers to a new log start. The owner of the log
-// then raises the log start, has it made durable, and releases the segments below it (Log::raise_log_start,
-// Log::release_below_log_start). This order makes a crash harmless. Files that are gone lie below the log start that
-// the next process reads, and files that are left are found and removed.
+// then raises the log start and releases the segments below it (Log::raise_log_start, Log::release_below_log_start).
+// Their files are deleted only when the journal has both.
 #pragma once
 
 #include <cstdint>

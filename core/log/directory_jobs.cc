@@ -42,36 +42,27 @@ Job::Step SyncJob::step() {
     return Step::more;
   }
   if (!item.closed.sync_each(disk_).ok()) succeeded_[item_] = false;
+  // A load writes partition.metadata again if it is damaged, so it need not have been kept open.
+  if (item.directory_is_new &&
+      !ClosedFiles{.paths = {item.directory + "/" + std::string(kPartitionMetadataFile)}}.sync_each(disk_).ok())
+    succeeded_[item_] = false;
   if (!item.directory.empty() && !disk_.sync_directory(item.directory).ok()) succeeded_[item_] = false;
   file_ = 0;
   ++item_;
   return item_ == items_.size() ? Step::done : Step::more;
 }
 
-// Our file goes first. It knows topics by their ids; Kafka's files do not, and are read only if ours is missing.
-std::string_view CheckpointJob::encode_next(BytesBuffer& out) {
-  const auto encode_offsets = [&](Offset PartitionCheckpoint::* field) {
-    std::vector<OffsetCheckpointLine> lines;
-    lines.reserve(checkpoint_.partitions.size());
-    for (const PartitionCheckpoint& entry : checkpoint_.partitions) lines.push_back({entry.partition, entry.*field});
-    encode_offset_checkpoint(lines, out);
-  };
-  switch (written_count_++) {
-    case 0: encode_directory_checkpoint(checkpoint_, out); return kDirectoryCheckpointFile;
-    case 1: encode_offsets(&PartitionCheckpoint::recovery_point); return kRecoveryPointFile;
-    case 2: encode_offsets(&PartitionCheckpoint::log_start); return kLogStartFile;
-    default: encode_clean_shutdown(-1, out); return kCleanShutdownFile;
+Job::Step ExportJob::step() {
+  constexpr std::string_view kFiles[] = {kRecoveryPointFile, kLogStartFile, kCleanShutdownFile};
+  const std::string_view file = kFiles[written_count_++];
+  BytesBuffer bytes;
+  if (file == kCleanShutdownFile) {
+    encode_clean_shutdown(-1, bytes);
+  } else {
+    encode_offset_checkpoint(file == kLogStartFile ? offsets_.log_starts : offsets_.recovery_points, bytes);
   }
-}
-
-Job::Step CheckpointJob::step() {
-  constexpr size_t kUsualEntrySize = 128;
-  BytesBuffer bytes(checkpoint_.partitions.size() * kUsualEntrySize / (written_count_ == 0 ? 1 : 4));
-  const std::string_view file = encode_next(bytes);
   if (const auto replaced = replace_file(disk_, file, bytes.view()); !replaced.ok()) error_ = replaced.error();
-  if (!error_.has_value() && file != (checkpoint_.clean ? kCleanShutdownFile : kLogStartFile)) return Step::more;
-  checkpoint_.partitions.clear();  // here, and not on the loop
-  return Step::done;
+  return error_.has_value() || file == kCleanShutdownFile ? Step::done : Step::more;
 }
 
 Job::Step DeleteDirectoriesJob::step() {

@@ -1,4 +1,4 @@
-// The jobs of a data directory: its sync rounds, its checkpoints, and the deletion of partitions.
+// The jobs of a data directory: its sync rounds, Kafka's checkpoints, and the deletion of partitions.
 #pragma once
 
 #include <optional>
@@ -63,26 +63,24 @@ class SyncDiskJob final : public Job {
   bool succeeded_ = false;
 };
 
-// Encodes the checkpoint files and replaces them one after another, up to the first failure.
-class CheckpointJob final : public Job {
+// Writes what Kafka expects after a clean shutdown: its two checkpoints, and last the file that says so.
+class ExportJob final : public Job {
  public:
-  static constexpr std::string_view kName = "checkpoint";
+  static constexpr std::string_view kName = "export checkpoints";
 
-  CheckpointJob(Disk& disk, DirectoryCheckpoint checkpoint, JobPriority priority)
-      : Job(priority), disk_(disk), checkpoint_(std::move(checkpoint)) {}
+  struct Offsets {
+    std::vector<OffsetCheckpointLine> recovery_points;
+    std::vector<OffsetCheckpointLine> log_starts;
+  };
+  ExportJob(Disk& disk, Offsets offsets) : disk_(disk), offsets_(std::move(offsets)) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
-  // Returns the checkpoint so that its memory can be reused. The job has cleared its entries.
-  [[nodiscard]] DirectoryCheckpoint take_checkpoint() { return std::move(checkpoint_); }
 
  private:
-  // Returns the name of the next file.
-  std::string_view encode_next(BytesBuffer& out);
-
   Disk& disk_;
-  DirectoryCheckpoint checkpoint_;
+  const Offsets offsets_;
   size_t written_count_ = 0;
   std::optional<IoError> error_;
 };

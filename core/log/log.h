@@ -1,29 +1,29 @@
 // The log of a partition: an append-only sequence of batches in segment files, with what is derived from them (indexes,
 // leader epochs, producer state). It lives on one loop.
 //
-//   dormant      no file is open, and little is held in memory. After a clean shutdown or an unload its ends are exact
-//   loading      a LoadJob has the files, for recovery or a truncation. Nothing else happens meanwhile
+//   dormant      no file is open, and memory holds only the manifest. After a clean shutdown or an unload its ends are
+//                exact
+//   loading      jobs have the files, for recovery or a truncation. Nothing else happens meanwhile
 //   ready        appends and reads
-//   quarantined  damage was found below the recovery point, or in bytes about to be served. The log serves nothing and
-//                changes nothing any more. Its owner replaces it (core/replica/replica_repair.h)
+//   quarantined  damage was found in bytes that were durable. The log serves nothing and changes nothing any more. Its
+//                owner replaces it (core/replica/replica_repair.h)
 //   offline      the disk failed in a way that leaves no valid state here
 //
 // Everything that needs files fails with not_ready until the log is ready. load() starts that, and the host is notified
 // when it is done. A new partition's log is ready at once.
 //
-// Ends. Readers can have [log_start, log_end). synced_end is what the disk has. durable_end is what the topic's
-// durability policy guarantees: synced_end under `persisted`, otherwise log_end.
+// Ends. Readers can have [log_start, log_end). synced_end is what the disk has, in the files or in the journal.
+// durable_end is what the topic's durability policy guarantees: synced_end under `persisted`, otherwise log_end.
+//
+// The journal. The manifest is what the log has told the journal (log_manifest.h). Appends and rolls destroy nothing, so
+// the manifest follows them. Whatever takes bytes away is durable in the journal before a file changes.
 //
 // Failures. A failed write leaves the log as it was, and the next append may succeed. After a failed sync the page
-// cache is not trusted: the log goes back to its synced end, continues in a new file, and writes the lost batches
-// again from memory (unsynced_batches.h). Readers never notice. If memory does not have them, the log goes offline.
+// cache is not trusted: the log writes the journal's copies again, continues in a new file, and appends the rest from
+// memory (unsynced_batches.h). Readers never notice. If memory does not have them, the log goes offline.
 //
 // Jobs never touch a Log. They get values, and completed() applies their results. A result is dropped when the log was
 // truncated, or rewritten after a failed sync, since the job began: its generation is stale.
-//
-// The parts: DormantLog (what is known while no file is open), PendingLoad (a load or truncation that is planned or
-// runs), SyncProgress (what the disk has), Unsealed (what is not written beside the batches yet), SegmentDeletionQueue
-// (files that wait to be unlinked). Log itself keeps segments, epochs and producers.
 #pragma once
 
 #include <algorithm>
@@ -39,7 +39,6 @@
 #include "core/io/file.h"
 #include "core/log/files/checkpoints.h"
 #include "core/log/files/leader_epochs.h"
-#include "core/log/load/dormant_log.h"
 #include "core/log/load/pending_load.h"
 #include "core/log/log_error.h"
 #include "core/log/log_host.h"
@@ -56,16 +55,18 @@
 
 namespace ottla {
 
+class ChangeJob;
 class ColdRead;
 class LoadJob;
 class OffsetForTime;
+class RedoJob;
 class SealJob;
 enum class TimestampSearch : uint8_t;
 
 class Log {
  public:
   // A dormant log, of a partition whose directory exists.
-  Log(LogHost& host, LogNumber number, CheckpointedLogState origin, LogSettingsPtr settings);
+  Log(LogHost& host, LogNumber number, LogManifest manifest, LogSettingsPtr settings);
   ~Log();
   Log(const Log&) = delete;
   Log& operator=(const Log&) = delete;
@@ -76,30 +77,33 @@ class Log {
                                                 TopicId topic_id, LogSettingsPtr settings, Offset start = Offset(0));
 
   [[nodiscard]] LogNumber number() const { return number_; }
-  [[nodiscard]] const TopicPartition& partition() const { return partition_; }
-  [[nodiscard]] const TopicId& topic_id() const { return topic_id_; }
-  [[nodiscard]] bool is_metadata_log() const { return partition_.topic == kMetadataTopic; }
+  [[nodiscard]] const LogManifest& manifest() const { return manifest_; }
+  [[nodiscard]] const TopicPartition& partition() const { return manifest_.partition; }
+  [[nodiscard]] const TopicId& topic_id() const { return manifest_.topic_id; }
+  [[nodiscard]] bool is_metadata_log() const { return is_metadata_log_; }
   [[nodiscard]] const LogSettings& settings() const { return *settings_; }
   void set_settings(LogSettingsPtr settings);
-  [[nodiscard]] std::string directory() const { return partition_.text(); }
+  [[nodiscard]] std::string directory() const { return partition().text(); }
   // Sets the topic id that a dormant log is expected to have. If the load finds another id in the partition directory,
-  // that counts as damage. If the directory's checkpoint described another topic, the log discards that entry.
+  // that counts as damage. If the manifest describes another topic, the log discards it.
   void expect_topic(const TopicId& topic_id);
 
   [[nodiscard]] LogState state() const { return state_; }
   // A human-readable reason why the log is quarantined or offline.
   [[nodiscard]] const std::string& failure_reason() const { return failure_reason_; }
-  // Whether recovery has truncated the log at an invalid batch above the recovery point. The cause was a torn write, or
-  // damage that has destroyed committed records. The flag stays set until set_complete() or the end of the process.
-  [[nodiscard]] bool may_lack_records() const { return may_lack_records_; }
-  void set_complete() { may_lack_records_ = false; }
+  // Whether recovery has met something that a crash seldom leaves, but damage does: a wrong batch behind the manifest's
+  // end, a bad frame of the journal, or no manifest at all. Committed records may be gone then. The flag stays set until
+  // set_complete(), also across restarts.
+  [[nodiscard]] bool may_lack_records() const { return manifest_.status.may_lack_records; }
+  void set_complete();
   // False while a log that was not shut down cleanly has yet to be loaded: log_end() and size() mean nothing then.
-  [[nodiscard]] bool ends_known() const { return !segments_.empty() || dormant_.is_exact(); }
+  [[nodiscard]] bool ends_known() const { return !segments_.empty() || is_exact_; }
 
   [[nodiscard]] Offset log_start() const { return log_start_; }
+  [[nodiscard]] Offset durable_log_start() const { return sync_.log_start; }  // no crash lowers it
   [[nodiscard]] Offset log_end() const { return log_end_; }
-  [[nodiscard]] Offset durable_end() const { return settings_->persisted ? sync_.end() : log_end_; }
-  [[nodiscard]] Offset synced_end() const { return sync_.end(); }
+  [[nodiscard]] Offset durable_end() const { return settings_->persisted ? sync_.end : log_end_; }
+  [[nodiscard]] Offset synced_end() const { return sync_.end; }
   [[nodiscard]] int64_t size() const;  // bytes of all segments
   // Empty for a log that was not shut down cleanly and has yet to be loaded.
   [[nodiscard]] std::optional<OldestSegment> oldest_segment() const;
@@ -117,7 +121,8 @@ class Log {
   LogResult<> truncate_to(Offset end);
   // Drops everything and starts empty at `start`: for a follower whose leader's log begins above the follower's end.
   LogResult<> restart_at(Offset start);
-  // Raises the log start to `start`, at most log_end. release_below_log_start() drops the segments below.
+  // Raises the log start to `start`, at most log_end. durable_log_start() follows with the next frame, and the host
+  // is notified. release_below_log_start() drops the segments below.
   LogResult<> raise_log_start(Offset start);
   // Unloads the log, which makes it dormant again. Its ends stay exact, and slices that readers hold stay good. False
   // when the log is busy, or has to write first what a shutdown would write: a later call succeeds. load() reloads the
@@ -176,37 +181,40 @@ class Log {
   // does not know of transactions that ended above the high watermark, and does not stop before them.)
   [[nodiscard]] Offset last_stable_offset(Offset high_watermark) const;
   // The high watermark never falls, so transactions that ended below it can be forgotten.
-  void advance_high_watermark(Offset high_watermark) {
-    high_watermark_ = high_watermark;
-    producers_.remove_replicated_transactions(high_watermark);
-  }
-  // The latest value passed to advance_high_watermark(). After a restart it is that of the last checkpoint. The result
+  void advance_high_watermark(Offset high_watermark);
+  // The latest value passed to advance_high_watermark(). After a crash it may be a second old. The result
   // is capped at the log end, which a truncation may have lowered.
   [[nodiscard]] Offset last_high_watermark() const { return std::min(high_watermark_, log_end_); }
   void expire_producers(Timestamp now);
 
-  // --- Durability (log_sync.cc)
+  // --- Durability (log_journal.cc), for the sync rounds
 
-  // Whether the log has unsynced bytes or file names that no sync round has taken yet.
+  // Whether the log has unsynced bytes or file names that no sync has taken yet. The journal may have copies of them.
   [[nodiscard]] bool dirty() const { return sync_.dirty(); }
-  // The scope of a sync round is the whole log, the bytes and file names of closed segments, or only the file names.
-  enum class SyncScope : uint8_t { all, closed, names };
+  // Whether producers wait for batches that neither the journal nor a finished sync has taken.
+  [[nodiscard]] bool needs_round() const {
+    return state_ == LogState::ready && settings_->persisted && manifest_.end() < log_end_;
+  }
+  [[nodiscard]] int64_t unlisted_size() const;  // of these batches
+  // Appends them to the journal. Memory must have all of them.
+  void copy_to_journal();
+  [[nodiscard]] SyncProgress& sync_progress() { return sync_; }
+  // Has the files synced in the background.
+  void request_flush();
+  // The scope of a sync is the whole log, or the closed segments. Both include the file names.
+  enum class SyncScope : uint8_t { all, closed };
   [[nodiscard]] bool has_unsynced(SyncScope what) const;
   // Not to be called while syncing().
-  [[nodiscard]] SyncItem sync_item(SyncScope what = SyncScope::all);
-  [[nodiscard]] bool syncing() const { return sync_.is_running(); }
+  [[nodiscard]] SyncItem sync_item(SyncScope what, bool is_background);
+  [[nodiscard]] bool syncing() const { return sync_.is_running; }
   // Applies the result of the item's syncs.
   void synced(const SyncItem& item, bool succeeded);
-  // The entry for a checkpoint. Everything below its recovery point is synced, with all that derives from it.
-  [[nodiscard]] PartitionCheckpoint checkpoint() const;
-  // Sets the highest recovery point that the checkpoints on the disk may have. The directory calls this before it
-  // writes them, and again afterwards if they have lowered the recovery point.
-  void checkpointed(Offset recovery_point) { pending_load_.checkpointed(recovery_point); }
-  [[nodiscard]] Offset checkpointed_recovery_point() const { return pending_load_.checkpointed(); }
-  // The checkpoints were written again, as LogHost::lower_recovery_point() requested.
-  void recovery_point_lowered() { maybe_start_load(); }
+  // A frame that this log has waited for is durable.
+  void journaled(const JournalWaiter& durable);
+  void append_deferred_status();
+  void append_to_checkpoint(bool is_shutdown);
 
-  // --- The files beside closed segments: indexes, snapshot, side file, epochs (log_sync.cc, seal_job.h)
+  // --- The files beside closed segments: indexes, snapshot, side file, epochs (log_seal.cc, seal_job.h)
 
   // Writes what is missing beside closed segments, and unlinks files that left the log and are due. At a shutdown
   // (`all`) also what belongs to the active segment, with a snapshot at the log end. Starts no job if there is nothing
@@ -216,37 +224,39 @@ class Log {
   std::unique_ptr<SealJob> make_seal(Instant now, bool all);
   void on_seal_started(JobId id) { seal_job_ = id; }
 
-  // --- For retention and compaction (log.cc)
+  // --- For retention and compaction (log.cc, log_load.cc)
 
   [[nodiscard]] size_t segment_count() const { return segments_.size(); }
   [[nodiscard]] const Segment& segment(size_t index) const { return *segments_[index]; }
   [[nodiscard]] const Segment& active() const { return *segments_.back(); }
+  // The closed segments below this offset are synced themselves, and need no copy in the journal.
+  [[nodiscard]] Offset flushed_end() const;
   [[nodiscard]] uint64_t generation() const { return generation_; }
   // Returns the time that tests have added to the ages of the log's records (time_advances.h), or null if they have
   // added none.
   [[nodiscard]] const RecordAges* record_ages() const {
     const TimeAdvances* advances = host_.time_advances;
-    return advances == nullptr || advances->count() == 0 ? nullptr : advances->find({topic_id_, partition_.partition});
+    return advances == nullptr || advances->count() == 0 ? nullptr
+                                                         : advances->find({topic_id(), partition().partition});
   }
   // Returns the time that tests have added to the age of one record. The result may be too high while the log is
   // dormant, and too low for an offset below the log start.
   [[nodiscard]] Duration added_age(Offset offset) const;
 
   // Drops the segments that lie whole below the log start, and returns how many. A seal unlinks their files,
-  // file.delete.delay.ms from `now`, once the side file does not list them. So a listed segment without a file is
-  // always damage.
+  // file.delete.delay.ms from `now`.
   size_t release_below_log_start(Instant now);
   [[nodiscard]] size_t pending_deletion_count() const { return deletions_.count(); }
   [[nodiscard]] Instant unlink_due() const { return deletions_.due(); }  // never(): there is none
   // A compaction pass begins or ends. No truncation runs beside it: the flag becomes true when one waits, and the pass
-  // should end. Null while a seal runs, because that may unlink replacement notes (compaction_pass.h).
+  // should end. Null while the last pass still replaces segments.
   std::shared_ptr<const std::atomic<bool>> begin_compaction();
   void end_compaction();
-  // Puts `compacted` in the place of the closed segments with bases in [first, end). Its file is durable in the
-  // partition directory as "<first>.log.cleaned", beside its replacement note, and gets its name here. The originals'
-  // files are deleted like those of released segments. Fails with not_ready when the log's generation is not
-  // `generation`: the next pass or startup removes the file.
-  LogResult<> replace_segments(uint64_t generation, Offset first, Offset end, LoadedSegment compacted, Instant now);
+  // Puts `compacted` in the place of the closed segments from its base up to `end`, after the earlier replacements. Its
+  // file is durable as "<base>.log.cleaned". The host is notified when it is done. Fails with not_ready when the log's
+  // generation is not `generation`, or the first segment is gone: the next pass or startup removes the file.
+  LogResult<> replace_segments(uint64_t generation, Offset end, LoadedSegment compacted);
+  [[nodiscard]] bool is_replacing() const { return !replacements_.empty(); }
   // Compaction may have dropped tombstones and transaction markers below this offset. A replica that ends lower may
   // lack them, and keep what they would have removed. After a restart it is unknown, so it covers all closed segments.
   [[nodiscard]] Offset removed_tombstones_end() const { return removed_tombstones_end_; }
@@ -254,22 +264,22 @@ class Log {
   // Damage was found. Logged once; nothing is served from here on.
   void quarantine(std::string what);
   // The whole disk has failed, and the directory's owner reports that.
-  void fail_with_disk() { enter_failed_state(LogState::offline, "its disk has failed"); }
+  void fail_with_disk();
 
   // Frees the disk space reserved above the active segment's end.
   void release_preallocation();
   // A job of this log ended. False when the log does not wait for it.
   bool completed(JobId id, Job& job);
-  // A truncation that waits for the checkpoints does not count: that may take long, and nothing was truncated yet.
-  [[nodiscard]] bool has_running_jobs() const {
-    return pending_load_.is_running() || seal_job_.has_value() || syncing();
-  }
+  [[nodiscard]] bool has_running_jobs() const { return load_.job.has_value() || seal_job_.has_value() || syncing(); }
+  // A failed log first writes the journal's copies into its files, so that a repair finds them there.
+  [[nodiscard]] bool needs_redo() const { return load_.needs_redo; }
   // Frees memory that only a busy partition needs.
   void trim_memory();
 
  private:
   [[nodiscard]] LogResult<> check_ready() const;
   [[nodiscard]] LogResult<> check_open() const;  // for changes: ready, and no shutdown has begun
+  [[nodiscard]] bool has_failed() const { return state_ == LogState::quarantined || state_ == LogState::offline; }
   void set_state(LogState state);
   void go_offline(std::string what);
   void enter_failed_state(LogState state, std::string why);
@@ -277,13 +287,13 @@ class Log {
   [[nodiscard]] Segment& active_segment() { return *segments_.back(); }
   // The index of the segment that holds `offset`, or of the first after it; segment_count() when there is none.
   [[nodiscard]] size_t segment_at(Offset offset) const;
+  [[nodiscard]] Segment* find_segment(Offset base);
 
   // log_append.cc
   LogResult<> write(std::span<const BytesView> parts, int64_t size);
   LogResult<> roll_back_write(File& file, IoError cause);
   void preallocate_ahead(File& file, int64_t end);
   void mark_dirty(Segment& segment);
-  void become_dirty();
   // Updates everything after a batch was written. `header` as it is in the file.
   void apply_appended(const BatchHeader& header, const std::optional<ProducerBatch>& producer, Bytes body);
 
@@ -302,13 +312,22 @@ class Log {
   bool undo_offset_gap_roll();
 
   // log_load.cc
-  void schedule_load(PlannedLoad plan);
-  [[nodiscard]] std::optional<Offset> recovery_point_after(const PlannedLoad& plan) const;
-  void maybe_start_load();
+  void begin_load(std::optional<Offset> truncate_to);
+  void advance();
+  void advance_replacement();
+  [[nodiscard]] bool admit_job();
+  void start_job(std::unique_ptr<Job> job);
+  void start_load_job();
+  void announce_truncation();
+  void announce_restart();
+  void redone(const RedoJob& job);
+  void changed(const ChangeJob& job);
   void loaded(LoadJob& job);
+  void report_load(const LoadedLog& log);
   void load_failed(IoError error);
-  void install_segments(LoadJob& job);
-  void rewrite_unsynced(std::optional<Offset> end);
+  void finish_load();
+  void install_segments(LoadedLog& log, bool is_truncation);
+  void rewrite_unsynced();
 
   // log_read.cc
   IoResult<FilePtr> open_segment(size_t index);
@@ -324,24 +343,35 @@ class Log {
                                 Offset end);
   void search_done(const OffsetForTime& job);
 
-  // log_sync.cc, log.cc, log_load.cc
+  // log_journal.cc
+  [[nodiscard]] LogStatus status() const;
+  [[nodiscard]] LogManifest live_manifest() const;  // what the manifest will be when everything is synced
+  [[nodiscard]] bool is_settled() const;            // everything is synced, and no job changes a file
+  [[nodiscard]] size_t last_listed_segment() const;
+  [[nodiscard]] Urgency lazy_urgency() const;
+  [[nodiscard]] JournalRecord& begin_record(RecordKind kind);
+  void add_epochs(JournalRecord& record) const;
+  void append_record(const JournalRecord& record, Urgency urgency);
+  void append_manifest(RecordKind kind);
+  void await_frame();
+  void defer_status();
+  void advance_synced_end(Offset end);
+  void request_round();
   void on_stale_sync(bool succeeded);
-  void sync_failed();
-  std::vector<Offset> notes_to_unlink(const std::vector<Offset>& sealing, const std::vector<Offset>& unlinking);
-  void sealed(SealJob& job);
+  void sync_failed(std::optional<Offset> then_truncate_to);
+
+  // log_seal.cc
+  void sealed(const SealJob& job);
   [[nodiscard]] bool skips_seals() const;
-  [[nodiscard]] bool can_delete(const Segment& segment);
-  void schedule_deletion(Segment& segment, Instant now);
-  [[nodiscard]] bool can_unload() const;
 
   LogHost& host_;
   const LogNumber number_;
-  const TopicPartition partition_;
-  TopicId topic_id_;  // zero until the partition directory was read, if no checkpoint knew it
+  LogManifest manifest_;
+  FrameNumber awaited_frame_ = 0;  // has the last record that somebody waits for
+  const bool is_metadata_log_;
   LogSettingsPtr settings_;
   LogState state_ = LogState::dormant;
   std::string failure_reason_;
-  bool may_lack_records_ = false;
   uint64_t generation_ = 1;
 
   Offset log_start_;
@@ -352,8 +382,16 @@ class Log {
   LeaderEpochs epochs_;
   ProducerState producers_;
 
-  DormantLog dormant_;
-  PendingLoad pending_load_;
+  // While the log is dormant:
+  bool is_exact_ = false;    // its files end where the manifest does
+  bool was_served_ = false;  // readers may still hold slices of its files
+  PendingLoad load_;
+  struct Replacement {
+    std::unique_ptr<Segment> segment;  // until it is in its place
+    Offset end;
+    bool is_done = false;
+  };
+  std::vector<Replacement> replacements_;
   SyncProgress sync_;
   PendingSeal pending_seal_;
   SegmentDeletionQueue deletions_;

@@ -63,7 +63,7 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
       if (check_result.error() == LogError::out_of_order_sequence) host_.marks.hit(Mark::sequence_gap_rejected);
       if (check_result.error() == LogError::invalid_producer_epoch) host_.marks.hit(Mark::old_producer_fenced);
       if (check_result.error() == LogError::too_many_producers) {
-        report_limit(host_.sink, Limit::open_transactions, partition_.text());
+        report_limit(host_.sink, Limit::open_transactions, directory());
       }
       return Failure(check_result.error());
     }
@@ -201,23 +201,22 @@ void Log::apply_appended(const BatchHeader& header, const std::optional<Producer
   Segment& segment = active_segment();
   segment.append(placed, settings_->index_interval);
   const LeaderEpoch epoch(load_be<int32_t>(header.data() + batch_format::kLeaderEpoch));
-  if (epoch > epochs_.latest() && epochs_.assign(epoch, placed.base_offset)) {
-    pending_seal_.epochs_changed(placed.base_offset);
-  }
+  if (epoch > epochs_.latest() && epochs_.assign(epoch, placed.base_offset)) pending_seal_.set_dirty(true);
   log_end_ = placed.last_offset + 1;
   if (producer.has_value() && producers_.displaces_another(producer->producer_id)) {
-    report_limit(host_.sink, Limit::producers, partition_.text());
+    report_limit(host_.sink, Limit::producers, directory());
   }
   replay(producer, producers_, segment.content());
   producers_.set_map_end(log_end_);
   if (settings_->persisted) {
-    sync_.batches().push(header, std::move(body), placed.base_offset);
+    sync_.batches.push(header, std::move(body), placed.base_offset);
     constexpr size_t kAlwaysKeptSize = 64 * limits::kKiB;  // so that a quiet log does not pay for the busy ones
-    if (host_.unsynced_memory.size() > host_.unsynced_size_max && sync_.batches().size() > kAlwaysKeptSize &&
+    if (host_.unsynced_memory.size() > host_.unsynced_size_max && sync_.batches.size() > kAlwaysKeptSize &&
         !is_metadata_log())
-      sync_.batches().forget(placed.base_offset + 1);
-  } else if (log_end_ - synced_end() >= settings_->flush_records && sync_.take_flush()) {
-    host_.on_flush_due(*this);
+      sync_.batches.forget(placed.base_offset + 1);
+    request_round();
+  } else if (log_end_ - synced_end() >= settings_->flush_records) {
+    request_flush();
   }
 }
 
@@ -277,6 +276,7 @@ LogResult<> Log::roll_back_write(File& file, IoError cause) {
   }
   if (file.truncate(segment.size()).ok()) {
     segment.reserved_end = 0;
+    mark_dirty(segment);  // a crash could undo the truncation
     host_.marks.hit(Mark::failed_write_rolled_back);
     return Failure(LogError(cause));
   }
@@ -294,12 +294,8 @@ void Log::mark_dirty(Segment& segment) {
   if (segment.dirty) return;
   segment.dirty = true;
   if (host_.may_pin(*this)) host_.files.pin(segment.file);
-  become_dirty();
-}
-
-void Log::become_dirty() {
-  if (sync_.bytes_dirty()) return;
-  sync_.bytes_changed(host_.sync_all_failures);
+  if (std::exchange(sync_.bytes_dirty, true)) return;
+  sync_.sync_all_failures = host_.sync_all_failures;
   host_.on_dirty(*this);
 }
 
@@ -332,9 +328,10 @@ std::optional<Mark> Log::roll_reason(int64_t size, Timestamp largest, Timestamp 
                               : 0;
   const Timestamp first = content.first_timestamp();
   const Timestamp at = largest.ms() >= 0 ? largest : now;
-  // Until the first round has synced the partition directory, the log rolls only where it must: see sync_progress.h.
-  const bool may_wait =
-      !sync_.directory_is_durable() && segments_.size() == 1 && content.size() + size <= limits::kSegmentSizeMax;
+  // Until the journal knows a new log, it rolls only where it must. A crash could keep the name of the second segment and
+  // lose that of the first, and the import would take the log for one that begins later.
+  const bool may_wait = manifest_.status.is_new && segments_.size() == 1 && synced_end() == content.base() &&
+                        !host_.journal.is_durable(awaited_frame_) && content.size() + size <= limits::kSegmentSizeMax;
   if (!may_wait && content.size() + size > settings_->segment_size_max) return Mark::rolled_by_size;
   if (static_cast<int64_t>(content.indexes()->offsets.encoded_size() + OffsetIndex::kEntrySize) >
           settings_->segment_index_size_max ||
@@ -350,7 +347,7 @@ std::optional<Mark> Log::roll_reason(int64_t size, Timestamp largest, Timestamp 
 
 // A follower's batch may lie so far above the segment's base that an index cannot express the distance. It gets a
 // segment of its own. An empty segment before it stays: by that, recovery knows that nothing is missing below the jump
-// (load_tail.cc).
+// (recovery_cases.h).
 LogResult<> Log::roll_for_offset_gap(Offset first_offset, Offset last_offset) {
   if (last_offset - active().base() <= INT32_MAX) return {};
   host_.marks.hit(Mark::rolled_by_offset);
@@ -365,7 +362,7 @@ bool Log::undo_offset_gap_roll() {
   OTTLA_ASSERT(active().empty() && segments_.size() > 1);
   if (!host_.disk.unlink(path_of(active())).ok()) return false;
   segments_.pop_back();
-  sync_.names_changed();
+  sync_.names_dirty = true;
   return true;
 }
 
@@ -392,11 +389,12 @@ LogResult<> Log::begin_segment(Offset base) {
   if (!segments_.empty()) {
     release_preallocation();
     active_segment().content().complete_time_index();
-    pending_seal_.segment_closed(active().size(), producers_, log_end_);
+    const uint32_t crc = pending_seal_.segment_closed(active().size(), producers_, log_end_);
+    if (base == log_end_) segment->snapshot_crc = crc;
   }
   host_.files.adopt(segment->file, std::move(*file));
   segments_.push_back(std::move(segment));
-  sync_.names_changed();
+  sync_.names_dirty = true;
   host_.on_new_segment(*this);
   return {};
 }

@@ -8,10 +8,11 @@
 
 #include "core/base/log_sink.h"
 #include "core/base/memory_account.h"
-#include "core/base/strong_id.h"
 #include "core/base/time.h"
 #include "core/io/disk.h"
 #include "core/io/job.h"
+#include "core/log/journal/journal.h"
+#include "core/log/log_number.h"
 #include "core/log/marks.h"
 #include "core/log/segment/file_pool.h"
 #include "core/model/ids.h"
@@ -21,20 +22,22 @@ namespace ottla {
 
 class Log;
 
-// Identifies one incarnation of a log in its data directory. A partition that is deleted and created again has another
-// number, so results of jobs for the old log are dropped.
-using LogNumber = StrongId<struct LogNumberTag, uint64_t>;
-
 class LogHost {
  public:
-  LogHost(Disk& data_disk, LogSink& log_sink, Marks& coverage, size_t files_open_max)
-      : disk(data_disk), sink(log_sink), marks(coverage), files(data_disk, files_open_max) {}
+  LogHost(Disk& data_disk, LogSink& log_sink, Marks& coverage, size_t files_open_max, Jobs& jobs, Entropy& entropy,
+          int64_t journal_file_size_max)
+      : disk(data_disk),
+        sink(log_sink),
+        marks(coverage),
+        files(data_disk, files_open_max),
+        journal(data_disk, jobs, log_sink, entropy, journal_file_size_max) {}
   virtual ~LogHost() = default;
 
   Disk& disk;
   LogSink& sink;
   Marks& marks;
   FilePool files;
+  Journal journal;
   const TimeAdvances* time_advances = nullptr;  // only in a test cluster
   // A shutdown has begun. Appends and truncations fail with not_ready, so that the ends in its checkpoint stay true.
   bool closing = false;
@@ -49,6 +52,8 @@ class LogHost {
 
   // The directory has so many logs that small ones are not sealed: see Log::skips_seals().
   bool has_many_logs = false;
+  // The shutdown before this startup was clean.
+  bool started_clean = false;
   // The whole disk was synced after the start. So the first load of a log need not sync what it finds.
   bool is_start_synced = false;
   // A value of Disk::sync_all_failure_count() that was read earlier than any write that happens now.
@@ -63,24 +68,24 @@ class LogHost {
   [[nodiscard]] virtual Log* find(LogNumber number) = 0;
   // Whether a file of this log may stay open until it is synced.
   [[nodiscard]] virtual bool may_pin(const Log& log) const = 0;
-  // Whether the log may start its LoadJob now. If not, the host calls Log::resume_load() later.
+  // Whether the log may start a job that loads or changes its files now. If not, the host calls Log::resume_load() later.
   [[nodiscard]] virtual bool admit_load(const Log& log, JobPriority priority) = 0;
   // Starts a job of this log; its result comes to Log::completed.
   virtual JobId start(LogNumber log, std::unique_ptr<Job> job) = 0;
-  // The log has something to sync. The next round should call its sync_item().
+  // The log has unsynced bytes. A checkpoint syncs them, or flush.ms.
   virtual void on_dirty(Log& log) = 0;
-  // The log has flush.messages unsynced records.
+  // Log::needs_round() has become true.
+  virtual void on_appended(Log& log) = 0;
+  // The log wants its files synced now, in the background.
   virtual void on_flush_due(Log& log) = 0;
-  // The log has a new segment file, and may have closed the one before. The next round syncs its name, even if the log
-  // is not persisted: if a power loss kept this name and lost the earlier ones, the log would seem to begin here.
+  // The log has a new segment file, and may have closed the one before.
   virtual void on_new_segment(Log& log) = 0;
+  // The log cannot go on before its records are durable. So the next frame does not wait for the end of the turn.
+  virtual void flush_journal(Log& log) = 0;
   // Files left the log, and a seal should unlink them at `due`.
   virtual void on_deletion_scheduled(Log& log, Instant due) = 0;
   // The disk is full. Every log should free the space that it has reserved.
   virtual void on_disk_full() = 0;
-  // The log is about to be truncated below the recovery point that the checkpoints give. The host writes new ones, and
-  // calls Log::recovery_point_lowered() when they are durable.
-  virtual void lower_recovery_point(Log& log) = 0;
   // Something happened that the log's owner may react to: its state or durable_end changed, or a job ended.
   virtual void notify_changed(Log& log) = 0;
 };

@@ -1,7 +1,9 @@
-// Loads, truncations and unloads: from the plan (PendingLoad) through the LoadJob to a log that is ready again.
+// Loads, truncations, replacements and unloads: everything that changes which files a Log consists of.
 #include <algorithm>
 #include <utility>
 
+#include "core/log/journal/journal_recovery.h"
+#include "core/log/load/change_job.h"
 #include "core/log/load/load_job.h"
 #include "core/log/log.h"
 #include "core/log/read/cold_read.h"
@@ -12,211 +14,220 @@ namespace ottla {
 
 void Log::load(JobPriority priority) {
   if (state_ == LogState::dormant) {
-    pending_load_.set_priority(priority);
-    // The plan is empty, unless an earlier load failed: then it is tried again.
-    schedule_load(pending_load_.plan());
-  } else if (pending_load_.is_queued() && priority < pending_load_.priority()) {
-    pending_load_.set_priority(priority);
+    load_.priority = priority;
+    begin_load(std::nullopt);
+  } else if (load_.is_queued && priority < load_.priority) {
+    load_.priority = priority;
     resume_load();
   }
 }
 
 void Log::resume_load() {
-  pending_load_.set_queued(false);
-  maybe_start_load();
+  load_.is_queued = false;
+  advance();
 }
 
 LogResult<> Log::truncate_to(Offset end) {
   if (host_.closing) return Failure(LogError::not_ready);
   if (state_ == LogState::dormant) {
     if (ends_known() && end >= log_end_) return {};
-    PlannedLoad plan = pending_load_.plan();
-    plan.then_truncate_to = std::min(end, plan.then_truncate_to.value_or(end));
-    schedule_load(plan);
+    load_.then_truncate_to = std::min(end, load_.then_truncate_to.value_or(end));
+    begin_load(std::nullopt);
     return {};
   }
   OTTLA_TRY_DONE(check_ready());
   if (end < log_start_) return Failure(LogError::offset_out_of_range);
-  if (end >= log_end_) {
-    if (epochs_.truncate_end(std::max(end, log_end_))) pending_seal_.epochs_changed(log_end_);
-    return {};
+  if (end < log_end_) {
+    begin_load(end);
+  } else if (epochs_.truncate_end(end)) {
+    pending_seal_.set_dirty(true);
   }
-  schedule_load({.truncate_to = end});
   return {};
 }
 
 LogResult<> Log::restart_at(Offset start) {
   if (host_.closing) return Failure(LogError::not_ready);
   if (state_ != LogState::dormant) OTTLA_TRY_DONE(check_ready());
-  schedule_load({.restart_at = start});
+  load_.restart_at = start;
+  begin_load(std::nullopt);
   return {};
 }
 
-void Log::schedule_load(PlannedLoad plan) {
+void Log::begin_load(std::optional<Offset> truncate_to) {
   // Results of syncs and reads that run are of the old generation. (A dormant log has none running, and loading it
   // changes nothing.)
-  if (state_ != LogState::dormant || plan.restart_at.has_value()) ++generation_;
-  pending_load_.plan(plan, recovery_point_after(plan));
-  // The checkpoints must have a lower log start, too, whatever their recovery point is.
-  if (plan.restart_at.value_or(log_start_) < log_start_) pending_load_.checkpointed(Offset(INT64_MAX));
+  if (state_ != LogState::dormant || load_.restart_at.has_value()) ++generation_;
+  load_.reads = true;
+  load_.truncate_to = truncate_to;
   if (compaction_cancelled_ != nullptr) compaction_cancelled_->store(true);
   set_state(LogState::loading);
-  if (pending_load_.waits_for_checkpoints()) {
-    host_.marks.hit(Mark::truncation_lowers_checkpoint);
-    host_.lower_recovery_point(*this);
-  }
-  maybe_start_load();
+  advance();
 }
 
-// The exact end of a truncation is known only when it is done, because a batch that holds the offset is removed whole.
-// So the recovery point falls to a known end of a batch. It should fall no further: after a crash, damage above it
-// passes for a torn tail. In a closed segment it falls to the base, because loaded() uses this offset to cancel the
-// pending deletions of the files that compaction has replaced.
-std::optional<Offset> Log::recovery_point_after(const PlannedLoad& plan) const {
-  if (plan.restart_at.has_value()) return Offset(0);
-  if (!plan.truncate_to.has_value()) return std::nullopt;
-  const Offset end = *plan.truncate_to;
-  if (active().base() < end) {
-    if (synced_end() <= end) return std::max(synced_end(), active().base());
-    const SegmentIndexes* indexes = active().content().indexes();
-    const IndexEntry kept = indexes == nullptr ? IndexEntry() : indexes->offsets.floor(end - 1);
-    if (kept.position > 0) return kept.offset + 1;
+// Takes the next step, and is called whenever something has ended that a step waits for. Each step needs the log's
+// records so far to be durable. So an intent is durable before a file changes, and its end before the next append.
+void Log::advance() {
+  if (load_.job.has_value() || load_.is_queued || !host_.journal.is_durable(awaited_frame_)) return;
+  // A seal writes the side file, too, and unlinks files by their names.
+  if (seal_job_.has_value()) return;
+  if (is_replacing()) return advance_replacement();
+  const bool is_loading = state_ == LogState::loading;
+  // on_stale_sync() explains why a load waits for a sync. A compaction pass reads the segments by their names.
+  if (is_loading ? syncing() || compaction_cancelled_ != nullptr : !has_failed() || !load_.needs_redo) return;
+  const bool has_intent = manifest_.status.intent != Intent::none;
+  if (is_loading && !has_intent && load_.restart_at.has_value()) return announce_restart();
+  if (!load_.needs_redo && !has_intent && !load_.reads) return finish_load();
+  if (!admit_job()) return;
+  if (load_.needs_redo) {
+    start_job(std::make_unique<RedoJob>(host_.disk, host_.marks, host_.journal.files(), manifest_, true));
+  } else if (has_intent) {
+    start_job(std::make_unique<ChangeJob>(host_.disk, host_.marks, manifest_, load_.repeats_intent));
+  } else {
+    start_load_job();
   }
-  Offset base = segments_.front()->base();
-  for (const auto& segment : segments_) {
-    if (segment->base() < end) base = segment->base();
-  }
-  return base;
 }
 
-// Called whenever something has ended that a truncation waits for.
-//
-// A seal and a load both write the side file, so they take turns. on_stale_sync() explains why a truncation waits for a
-// sync. A compaction pass would leave its replacement note beside a segment that was truncated since, or that is
-// another one by then.
-void Log::maybe_start_load() {
-  if (!pending_load_.is_planned() || pending_load_.waits_for_checkpoints() || seal_job_.has_value() ||
-      compaction_cancelled_ != nullptr)
-    return;
-  if (syncing()) return;
-  if (pending_load_.is_queued()) return;
-  if (!host_.admit_load(*this, pending_load_.priority())) return pending_load_.set_queued(true);
-  const PlannedLoad& plan = pending_load_.plan();
-  LoadJob::Input input{.disk = &host_.disk,
-                       .marks = &host_.marks,
-                       .directory = directory(),
-                       .topic_id = topic_id_,
-                       .settings = settings_,
-                       .log_start = log_start_,
-                       .trusted_end = synced_end(),
-                       .exact = std::nullopt,
-                       .is_reload = dormant_.cause == DormantLog::Cause::unload,
-                       .synced = dormant_.synced(),
-                       .known = std::nullopt,
-                       .truncate_to = plan.truncate_to,
-                       .restart_at = plan.restart_at,
-                       .rewrite = plan.rewrite,
-                       .is_synced = host_.is_start_synced && pending_load_.is_first() && segments_.empty()};
-  if (dormant_.is_exact()) input.exact = checkpoint();
-  if (!segments_.empty()) {
-    LoadJob::Known known;
-    known.epochs = epochs_;
+bool Log::admit_job() {
+  load_.is_queued = !host_.admit_load(*this, load_.priority);
+  return !load_.is_queued;
+}
+
+void Log::start_job(std::unique_ptr<Job> job) {
+  OTTLA_ASSERT(!load_.job.has_value() && host_.journal.is_durable(awaited_frame_), job->name());
+  job->set_priority(load_.priority);
+  load_.job = host_.start(number_, std::move(job));
+}
+
+void Log::announce_truncation() {
+  manifest_.copies.clear();
+  manifest_.status.intent = Intent::truncate;
+  ++manifest_.status.change_count;
+  append_manifest(RecordKind::truncate);
+  host_.flush_journal(*this);
+}
+
+void Log::announce_restart() {
+  const Offset start = *std::exchange(load_.restart_at, std::nullopt);
+  host_.sink.info("truncates a log fully", {{"partition", directory()}, {"at", start.value()}});
+  manifest_.begin_import(Offset(0));
+  manifest_.segments = {SegmentEntry::empty(start)};
+  manifest_.status.log_start = start;
+  manifest_.status.high_watermark = std::min(high_watermark_, start);
+  load_.needs_redo = load_.rewrites = is_exact_ = false;
+  load_.result.reset();
+  announce_truncation();
+}
+
+void Log::start_load_job() {
+  LoadJob::Input input;
+  input.disk = &host_.disk;
+  input.marks = &host_.marks;
+  input.settings = settings_;
+  input.started_clean = host_.started_clean;
+  input.is_synced = is_exact_ || (host_.is_start_synced && load_.is_first && segments_.empty());
+  // After a failed sync the page cache is not trusted beyond the manifest.
+  input.manifest = load_.truncate_to.has_value() && !load_.rewrites ? live_manifest() : manifest_;
+  if (load_.truncate_to.has_value()) {
+    input.truncate_to = std::min(*load_.truncate_to, input.manifest.end());
+    input.closed.sync_all_failures = sync_.sync_all_failures;
     for (const auto& segment : segments_) {
-      known.segments.push_back(segment->content().summary());
-      known.served_ends.push_back(segment->served_end());
-      // After a failed sync the page cache is not trusted: only what was synced before counts.
-      if (!plan.rewrite && segment->file.is_pinned()) {
-        auto file = host_.files.use(segment->file, Access::read_write, [&] { return path_of(*segment); });
-        if (file.ok()) known.unsynced.push_back(std::move(*file));
-      } else if (!plan.rewrite && segment->dirty) {
-        known.closed.paths.push_back(path_of(*segment));
+      input.summaries.push_back(segment->content().summary());
+      if (!load_.rewrites && segment->file.is_pinned()) {
+        input.unsynced.push_back(
+            host_.files.use(segment->file, Access::read_write, [] { return std::string(); }).value());
+      } else if (!load_.rewrites && segment->dirty) {
+        input.closed.paths.push_back(path_of(*segment));
       }
     }
-    known.closed.sync_all_failures = sync_.sync_all_failures();
-    if (!plan.rewrite) deletions_.take_unsynced(known.unsynced);
-    input.trusted_end = plan.truncate_to.value_or(log_end_);
-    input.kept_end = pending_load_.recovery_point_max().value_or(Offset(0));
-    input.known = std::move(known);
   }
-  auto job = std::make_unique<LoadJob>(std::move(input));
-  job->set_priority(pending_load_.priority());
-  pending_load_.begun(host_.start(number_, std::move(job)));
+  load_.is_first = false;
+  start_job(std::make_unique<LoadJob>(std::move(input)));
+}
+
+void Log::redone(const RedoJob& job) {
+  load_.needs_redo = job.error().has_value() && !has_failed();
+  if (job.error().has_value() && has_failed()) {
+    return host_.sink.warn("cannot write a log's batches from the journal, which keeps them until the next start",
+                           {{"error", describe(*job.error(), directory())}});
+  }
+  if (job.error().has_value()) return load_failed(*job.error());
+  JournalRecord& record = begin_record(RecordKind::synced);
+  record.synced_base = kNoOffsetMax;
+  append_record(record, Urgency::later);
+}
+
+void Log::changed(const ChangeJob& job) {
+  if (job.error().has_value()) return load_failed(*job.error());
+  if (manifest_.status.intent == Intent::truncate) deletions_ = {};  // their files are gone, too
+  if (is_replacing()) replacements_.front().is_done = true;
+  load_.repeats_intent = false;
+  has_auxiliary_files_ = true;
+  JournalRecord& record = begin_record(RecordKind::status);
+  record.status.intent = Intent::none;
+  record.status.replaced = Offset(0);
+  append_record(record, Urgency::now);
+  host_.flush_journal(*this);
 }
 
 void Log::loaded(LoadJob& job) {
   if (state_ != LogState::loading) return;  // damage was found meanwhile
-  if (job.damage().has_value()) return quarantine(*job.damage());
-  if (job.error().has_value()) return load_failed(*job.error());
+  if (job.error().has_value()) {
+    const Damage* damage = std::get_if<Damage>(&*job.error());
+    return damage != nullptr ? quarantine(damage->what) : load_failed(std::get<IoError>(*job.error()));
+  }
+  load_.reads = false;
+  load_.result = std::make_unique<LoadedLog>(job.take_log());
+  LoadedLog& log = *load_.result;
+  report_load(log);
+  has_auxiliary_files_ = log.has_auxiliary_files;
+  if (log.needs_truncation) {
+    // Readers may hold slices of what is truncated. Those bytes stay as they are, and the log continues in a new file.
+    const SegmentEntry last = log.manifest.segments.back();
+    const Segment* old = find_segment(last.base);
+    const bool is_served = was_served_ || (old != nullptr && old->served_end() > last.size);
+    const bool needs_new_file = is_served || load_.rewrites;
+    host_.marks.hit(needs_new_file ? Mark::truncated_to_new_file : Mark::truncated_in_place);
+    if (needs_new_file && last.size > 0) {
+      log.segments.back().content.complete_time_index();
+      log.segments.push_back({.content = SegmentContent(last.end)});
+      log.unread.push_back(false);
+      log.manifest.segments.push_back(SegmentEntry::empty(last.end));
+    }
+  }
+  if (!log.needs_truncation && log.manifest == manifest_) return;
+  manifest_ = std::move(log.manifest);
+  if (log.needs_truncation) return announce_truncation();
+  append_manifest(RecordKind::manifest);
+  host_.flush_journal(*this);
+}
 
-  const PlannedLoad plan = pending_load_.plan();
-  install_segments(job);
-  LoadJob::Output& output = job.output();
-  if (output.exceeds_checkpoint) {
-    host_.sink.warn(
-        "a log extends beyond the checkpoint of the last clean shutdown, so its end was recovered",
-        {{"partition", partition_.text()}, {"checkpoint", log_end_.value()}, {"log_end", output.log_end.value()}});
+void Log::report_load(const LoadedLog& log) {
+  LogSink& sink = host_.sink;
+  const int64_t end = log.manifest.end().value();
+  if (log.is_journal_older) {
+    sink.warn("a log is newer than the journal, so it was imported from its files", {{"partition", directory()}});
+  } else if (is_exact_ && end > log_end_.value()) {
+    sink.warn("a log extends beyond the end that it had at the last clean shutdown, so its end was recovered",
+              {{"partition", directory()}, {"journal", log_end_.value()}, {"log_end", end}});
   }
-  if (plan.truncate_to.has_value() && !plan.rewrite && output.log_end < high_watermark_) {
-    host_.sink.warn("truncated a log below its high watermark, because the leader lacks these records",
-                    {{"partition", partition_.text()},
-                     {"offset", output.log_end.value()},
-                     {"high_watermark", high_watermark_.value()}});
+  for (const Offset base : log.unknown_segments) {
+    sink.warn("ignoring a segment that is not part of its log",
+              {{"file", segment_file_path(directory(), base, kLogSuffix)}});
   }
-  for (const RecoveryTruncation& truncation : output.truncations) {
-    may_lack_records_ |= truncation.may_be_damage;
-    host_.sink.warn("recovery truncated a log", {{"partition", partition_.text()},
-                                                 {"offset", truncation.at.value()},
-                                                 {"bytes", truncation.size},
-                                                 {"segments", truncation.segment_count},
-                                                 {"reason", truncation.reason}});
+  if (load_.truncate_to.has_value() && !load_.rewrites && end < high_watermark_.value()) {
+    sink.warn("truncated a log below its high watermark, because the leader lacks these records",
+              {{"partition", directory()}, {"offset", end}, {"high_watermark", high_watermark_.value()}});
   }
-  topic_id_ = output.topic_id;
-  log_start_ = output.log_start;
-  log_end_ = output.log_end;
-  epochs_ = std::move(output.epochs);
-  // No file has what producers sent before their last batches. So after a rewrite the old state is the better one.
-  ProducerState before = std::exchange(producers_, std::move(output.producers));
-
-  // The job also removed the files of segments that had left the log (load_truncation.cc), and their names may be used
-  // again.
-  if (pending_load_.recovery_point_max().has_value()) deletions_.remove_from(*pending_load_.recovery_point_max());
-  if (job.restarted()) {
-    deletions_.remove_from(Offset(0));
-    host_.sink.info("truncated a log fully", {{"partition", partition_.text()}, {"at", log_end_.value()}});
-  }
-  has_auxiliary_files_ = job.has_auxiliary_files();
-  // After a clean shutdown the side file usually describes all that was found, and need not be written again.
-  const bool is_side_file_current =
-      dormant_.is_exact() && job.is_exact() && !plan.truncate_to.has_value() &&
-      std::ranges::all_of(segments_, [](const auto& segment) { return segment->sealed(); });
-  pending_load_.done();
-  dormant_ = {};
-  sync_.set_end(log_end_);
-  pending_seal_.loaded(output.epochs_unsaved_from, std::move(output.windows));
-  if (is_side_file_current) pending_seal_.clear_side_file_dirty();
-
-  if (plan.rewrite) {
-    rewrite_unsynced(plan.rewrite_end);
-  } else {
-    sync_.batches().clear();
-  }
-  if (state_ != LogState::loading) return;
-  if (plan.rewrite && before.map_end() == producers_.map_end()) {
-    producers_ = std::move(before);
-  } else if (plan.truncate_to.has_value()) {
-    producers_.merge_windows(before);
-  }
-  // The truncation removed the batch that holds the log start. If the log continued from an end below its start, a
-  // crash would find those new batches deleted.
-  if (log_end_ < log_start_) return schedule_load({.restart_at = log_start_});
-  high_watermark_ = std::min(high_watermark_, log_end_);  // other records may come in the place of what was truncated
-  set_state(LogState::ready);
-  if (plan.then_truncate_to.value_or(log_end_) < log_end_) {
-    schedule_load({.truncate_to = std::max(*plan.then_truncate_to, log_start_)});
-  }
+  if (load_.truncate_to.has_value() || log.truncated_size == 0) return;
+  sink.warn("recovery truncated a log", {{"partition", directory()},
+                                         {"offset", end},
+                                         {"bytes", log.truncated_size},
+                                         {"segments", log.truncated_segment_count},
+                                         {"reason", log.truncation_reason}});
 }
 
 void Log::load_failed(IoError error) {
+  if (has_failed()) return;
   const std::string what = describe(error, directory());
   // A load that lacked a descriptor or found a full disk succeeds later, and nothing is lost by trying again. But a
   // failed sync is final: the next one succeeds, and does not report what the cache dropped (file.h).
@@ -225,38 +236,72 @@ void Log::load_failed(IoError error) {
   if (!segments_.empty() || !transient) return go_offline(what);
   // The job opens a few files at once, beside the pool.
   for (size_t closed = 0; error == IoError::too_many_files && closed < 8 && host_.files.close_one();) ++closed;
-  host_.sink.warn("cannot load a log", {{"partition", partition_.text()}, {"reason", what}});
+  host_.sink.warn("cannot load a log", {{"partition", directory()}, {"reason", what}});
+  is_exact_ &= manifest_.status.intent == Intent::none && manifest_.end() == log_end_;
   set_state(LogState::dormant);
 }
 
-// Segments that the job left as they were keep their files, indexes and checked ranges.
-void Log::install_segments(LoadJob& job) {
-  LoadJob::Output& output = job.output();
+// The files and the journal agree now, so memory follows.
+void Log::finish_load() {
+  OTTLA_ASSERT(manifest_.status.intent == Intent::none && manifest_.copies.empty() && load_.result != nullptr);
+  const PendingLoad plan = std::exchange(load_, {});
+  load_.is_first = false;
+  LoadedLog& log = *plan.result;
+  install_segments(log, plan.truncate_to.has_value());
+  log_start_ = sync_.log_start = manifest_.status.log_start;
+  log_end_ = sync_.end = manifest_.end();
+  high_watermark_ =
+      std::min(plan.truncate_to.has_value() ? high_watermark_ : manifest_.status.high_watermark, log_end_);
+  epochs_ = manifest_.epochs;
+  // No file has what producers sent before their last batches. So after a rewrite the old state is the better one.
+  ProducerState before = std::exchange(producers_, std::move(log.producers));
+  pending_seal_ = PendingSeal(std::move(log.snapshot), !log.is_side_file_current);
+  is_exact_ = was_served_ = false;
+  sync_.bytes_dirty = sync_.names_dirty = sync_.is_flush_requested = false;
+  plan.rewrites ? rewrite_unsynced() : sync_.batches.clear();
+  if (state_ != LogState::loading) return;
+  if (plan.rewrites && before.map_end() == producers_.map_end()) {
+    producers_ = std::move(before);
+  } else if (plan.truncate_to.has_value()) {
+    producers_.merge_windows(before);
+  }
+  // The batch that holds the log start is gone. A log must not continue from an end below its start.
+  if (log_end_ < log_start_) {
+    load_.restart_at = log_start_;
+    return begin_load(std::nullopt);
+  }
+  if (plan.then_truncate_to.value_or(log_end_) < log_end_ && log_start_ < log_end_)
+    return begin_load(std::max(*plan.then_truncate_to, log_start_));
+  set_state(LogState::ready);
+  request_round();
+}
+
+// Segments that a truncation has not read keep their files, indexes and checked ranges.
+void Log::install_segments(LoadedLog& log, bool is_truncation) {
+  OTTLA_ASSERT(log.segments.size() == manifest_.segments.size(), log.segments.size(), manifest_.segments.size());
   std::vector<std::unique_ptr<Segment>> segments;
-  for (size_t index = 0; index < output.segments.size(); ++index) {
-    const Offset base = output.segments[index].content.base();
-    const auto old = std::find_if(segments_.begin(), segments_.end(),
-                                  [&](const auto& segment) { return segment != nullptr && segment->base() == base; });
-    if (output.kept[index] && old != segments_.end()) {
+  auto old = segments_.begin();
+  for (size_t index = 0; index < log.segments.size(); ++index) {
+    const Offset base = log.segments[index].content.base();
+    while (old != segments_.end() && (*old)->base() < base) ++old;
+    const bool was_there = old != segments_.end() && (*old)->base() == base;
+    if (is_truncation && log.unread[index]) {
+      OTTLA_ASSERT(was_there, base);
       (*old)->dirty = (*old)->syncing = false;
       host_.files.unpin((*old)->file);
-      segments.push_back(std::move(*old));
-      continue;
+      segments.push_back(std::move(*old++));
+    } else {
+      Segment& segment = *segments.emplace_back(std::make_unique<Segment>(std::move(log.segments[index])));
+      // Readers may hold slices of the same file, also from before an unload. (An empty one is a new file.)
+      if (!segment.empty()) segment.served(was_served_ ? INT64_MAX : was_there ? (*old)->served_end() : 0);
     }
-    auto segment = std::make_unique<Segment>(std::move(output.segments[index]));
-    // The same file, truncated, and readers may still hold slices of it. (An empty one is a new file of the same name.)
-    if (old != segments_.end() && !segment->empty()) segment->served((*old)->served_end());
-    // Before an unload, readers got slices of any of these files. A truncation may also have left bytes above a
-    // segment's end for them.
-    if (dormant_.served) segment->served(INT64_MAX);
-    segments.push_back(std::move(segment));
+    segments.back()->snapshot_crc = manifest_.segments[index].snapshot_crc;
+    OTTLA_ASSERT(segments.back()->entry() == manifest_.segments[index], base);
   }
   segments_ = std::move(segments);
   removed_tombstones_end_ = settings_->compacts && segments_.size() > 1 ? active().base() : Offset(0);
   // A process that was killed may have reserved space here.
-  if (!dormant_.is_exact() && active().size() > settings_->reserve_from) {
-    active_segment().reserved_end = active().size();
-  }
+  if (!is_exact_ && active().size() > settings_->reserve_from) active_segment().reserved_end = active().size();
 }
 
 namespace {
@@ -276,13 +321,12 @@ std::optional<ProducerBatch> producer_of(const UnsyncedBatch& batch) {
 
 }  // namespace
 
-// After a failed sync: appends the batches that memory kept to the new file, up to `end`, and the next round syncs
-// them. Producers that wait for durable_end never notice.
-void Log::rewrite_unsynced(std::optional<Offset> end) {
-  for (const UnsyncedBatch& batch : sync_.batches().take()) {
+// After a failed sync: appends the batches that memory kept to the new file, and the next round makes them durable.
+// Producers that wait for durable_end never notice.
+void Log::rewrite_unsynced() {
+  for (const UnsyncedBatch& batch : sync_.batches.take()) {
     const StoredBatchHeader placed = StoredBatchHeader::of(BytesView(batch.header));
     if (batch.base_offset < log_end_) continue;  // it is in the log
-    if (end.has_value() && placed.last_offset >= *end) break;
     const BytesView parts[] = {BytesView(batch.header), batch.body};
     auto written = roll_for_offset_gap(batch.base_offset, placed.last_offset);
     if (written.ok()) written = write(parts, static_cast<int64_t>(batch.header.size() + batch.body.size()));
@@ -295,14 +339,18 @@ void Log::rewrite_unsynced(std::optional<Offset> end) {
 }
 
 bool Log::completed(JobId id, Job& job) {
-  if (pending_load_.ended(id)) {
-    loaded(finished<LoadJob>(job));
+  if (load_.job == id) {
+    load_.job.reset();
+    if (job.name() == RedoJob::kName) redone(finished<RedoJob>(job));
+    if (job.name() == ChangeJob::kName) changed(finished<ChangeJob>(job));
+    if (job.name() == LoadJob::kName) loaded(finished<LoadJob>(job));
+    advance();
     return true;
   }
   if (seal_job_ == id) {
     seal_job_.reset();
     sealed(finished<SealJob>(job));
-    maybe_start_load();
+    advance();
     host_.notify_changed(*this);
     return true;
   }
@@ -318,41 +366,88 @@ bool Log::completed(JobId id, Job& job) {
   return true;
 }
 
+// --- Compaction. The log serves and appends meanwhile, because only closed segments change.
+
+std::shared_ptr<const std::atomic<bool>> Log::begin_compaction() {
+  if (is_replacing()) return nullptr;
+  for (size_t index = 0; index + 1 < segments_.size(); ++index) segments_[index]->expect_disk_read();
+  return compaction_cancelled_ = std::make_shared<std::atomic<bool>>(false);
+}
+
+void Log::end_compaction() {
+  compaction_cancelled_.reset();
+  advance();
+}
+
+LogResult<> Log::replace_segments(uint64_t generation, Offset end, LoadedSegment compacted) {
+  OTTLA_TRY_DONE(check_ready());
+  const Segment* first = find_segment(compacted.content.base());
+  // Retention may have taken the first segment meanwhile.
+  if (generation != generation_ || first == nullptr) return Failure(LogError::not_ready);
+  OTTLA_ASSERT(find_segment(end) != nullptr && first->base() < end && compacted.content.end() <= end, first->base(),
+               end);
+  compacted.snapshot_crc = first->snapshot_crc;
+  replacements_.push_back({.segment = std::make_unique<Segment>(std::move(compacted)), .end = end});
+  advance();
+  return {};
+}
+
+void Log::advance_replacement() {
+  Replacement& next = replacements_.front();
+  if (next.is_done) {
+    replacements_.erase(replacements_.begin());
+    host_.notify_changed(*this);
+    return advance();
+  }
+  const Offset base = next.segment->base();
+  if (manifest_.status.intent == Intent::none) {
+    JournalRecord& record = begin_record(RecordKind::replace);
+    record.status.intent = Intent::replace;
+    record.status.replaced = base;
+    ++record.status.change_count;
+    record.segments = {next.segment->entry(), SegmentEntry::empty(next.end, find_segment(next.end)->snapshot_crc)};
+    append_record(record, Urgency::now);
+    return host_.flush_journal(*this);
+  }
+  if (!admit_job()) return;
+  const std::string path = path_of(*next.segment);
+  if (const auto renamed = host_.disk.rename(path + std::string(kCleanedSuffix), path); !renamed.ok())
+    return go_offline(describe(renamed.error(), path));
+  const auto first = std::ranges::lower_bound(segments_, base, {}, &Segment::base);
+  const auto end = std::ranges::lower_bound(segments_, next.end, {}, &Segment::base);
+  OTTLA_ASSERT(std::none_of(first, end, [](const auto& segment) { return segment->is_unsynced(); }), base);
+  *first = std::move(next.segment);
+  segments_.erase(std::next(first), end);
+  start_job(std::make_unique<ChangeJob>(host_.disk, host_.marks, manifest_, false));
+}
+
 // --- Unloading an idle log
 //
-// An unload is a clean shutdown of one log: it writes what a shutdown writes, and memory keeps what a checkpoint would
-// hold. A reload is like a startup after a clean shutdown, and the same rules hold. Three things differ, because the
-// process continues:
+// An unload is a clean shutdown of one log: it writes what a shutdown writes, and memory keeps the manifest. Two things
+// differ, because the process continues:
 //
-//   Readers may still hold slices of the files. If a log was unloaded, reloaded and then truncated in place, such a reader would see
-//   batches appended since. So after a reload everything in the files counts as served.
-//
-//   A file may extend beyond its segment's end, since an earlier truncation left bytes there for readers. A load can tell this
-//   from a file that has grown, because the side file is known to be from the same moment.
+//   Readers may still hold slices of the files. If the log were truncated in place after its reload, such a reader would
+//   see batches appended since. So after a reload everything in the files counts as served.
 //
 //   The generation stays the same, since no job from before the unload is left. So the compactor, which remembers by
 //   generation how far it has compacted, need not begin again.
 
-bool Log::can_unload() const {
-  if (state_ != LogState::ready || dirty() || has_running_jobs() || !read_jobs_.empty()) return false;
-  if (log_end_ != synced_end() || compaction_cancelled_ != nullptr) return false;
-  // Recovery drops segments below the log start that it finds in a checkpoint. This log start may not be in one yet.
-  if (segments_.size() > 1 && segments_[1]->base() <= log_start_) return false;
-  return deletions_.count() == 0 && !producers_.has_verifications();
-}
-
 bool Log::unload(Instant now) {
-  if (!can_unload() || seal(now, true).has_value()) return false;
-  const PartitionCheckpoint at = checkpoint();
-  OTTLA_ASSERT(at.recovery_point == log_end_, at.recovery_point, log_end_);
-  const bool served =
-      std::any_of(segments_.begin(), segments_.end(), [](const auto& segment) { return segment->served_end() > 0; });
-  dormant_ = DormantLog::unloaded(at, served);
+  if (state_ == LogState::ready && settings_->persisted) request_flush();
+  if (!is_settled() || !host_.journal.is_durable(awaited_frame_) || !read_jobs_.empty()) return false;
+  if (compaction_cancelled_ != nullptr || deletions_.count() > 0 || producers_.has_verifications()) return false;
+  if (seal(now, true).has_value()) return false;
+  OTTLA_ASSERT(synced_end() == log_end_ && manifest_.copies.empty(), synced_end(), log_end_);
+  if (LogManifest manifest = live_manifest(); manifest != manifest_)
+    host_.journal.append_manifest(RecordKind::manifest, manifest_ = std::move(manifest), Urgency::later);
+  manifest_.copies.shrink_to_fit();
+  is_exact_ = true;
+  was_served_ = std::ranges::any_of(segments_, [](const auto& segment) { return segment->served_end() > 0; });
   segments_ = decltype(segments_)();
   epochs_ = {};
   producers_ = ProducerState(settings_->producers_max);
   pending_seal_ = {};
-  sync_.batches().clear();
+  sync_.batches.clear();
   state_ = LogState::dormant;
   host_.marks.hit(Mark::unloaded);
   return true;

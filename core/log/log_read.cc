@@ -92,11 +92,14 @@ LogResult<LogRead> Log::read(const ReadRequest& request) {
 }
 
 // The bytes were good when they were written or checked, and are not now. If some of the file is unsynced, a sync may
-// have failed without the log having learned of it yet: the cache dropped what the disk never got, and memory still has
-// it.
+// have failed without the log having learned of it yet: the cache dropped what the disk never got, and the journal or
+// memory still has it.
 LogError Log::lookup_failed(const Segment& segment, IoError error) {
   if (error != IoError::short_read) return LogError(error);
-  if (segment.is_unsynced()) return LogError::io;
+  if (segment.is_unsynced()) {
+    request_flush();
+    return LogError::io;
+  }
   quarantine("batch headers damaged in " + path_of(segment));
   return LogError::quarantined;
 }
@@ -132,7 +135,8 @@ JobId Log::start_cold_read(Segment& segment, FilePtr file, Offset offset, int64_
                         .offset = offset,
                         .size_max = size_max,
                         .scrub_start = scrub_start,
-                        .index_interval = settings_->index_interval};
+                        .index_interval = settings_->index_interval,
+                        .snapshot_crc = segment.snapshot_crc};
   input.has_indexes ? segment.expect_disk_read(scrub_start.value_or(input.floor), size_max)
                     : segment.expect_disk_read();
   auto job = std::make_unique<ColdRead>(std::move(input));
@@ -145,10 +149,10 @@ JobId Log::start_cold_read(Segment& segment, FilePtr file, Offset offset, int64_
 // A job's result counts only for the segment that it was started for: the same base, not truncated, and not replaced by
 // compaction, whose files the job may have read.
 Segment* Log::find_unchanged(const SegmentSummary& summary) {
-  const auto found = std::ranges::find(segments_, summary.base, &Segment::base);
-  if (found == segments_.end()) return nullptr;
-  Segment& segment = **found;
-  const bool is_same = *found == segments_.back()
+  Segment* const found = find_segment(summary.base);
+  if (found == nullptr) return nullptr;
+  Segment& segment = *found;
+  const bool is_same = found == &active()
                            ? segment.size() >= summary.size
                            : segment.size() == summary.size && segment.content().checksums().all() == summary.chunks;
   return is_same ? &segment : nullptr;
@@ -169,8 +173,7 @@ void Log::cold_read_done(ColdRead& job) {
     segment->on_damage(job.position());
     if (suspected_ != nullptr && suspected_->generation == generation_) return;
     suspected_ = std::make_unique<SuspectedDamage>(SuspectedDamage{*job.damage(), log_end_, generation_});
-    if (!settings_->persisted && dirty() && sync_.take_flush()) host_.on_flush_due(*this);
-    return;
+    return request_flush();
   }
   if (segment->content().indexes() == nullptr) {
     segment->content().set_indexes(job.take_indexes());
@@ -184,10 +187,11 @@ void Log::search_done(const OffsetForTime& job) {
   const Segment* const segment = find_unchanged(job.damaged_segment());
   if (segment == nullptr) return;
   if (!segment->is_unsynced()) return quarantine(*job.damage());
-  // The disk failed to take these bytes. The sync will report that, and they are written again from memory. If it
+  // The disk failed to take these bytes. The sync will report that, and they are written again. If it
   // reports nothing, the next reader comes here again.
   host_.sink.warn("found damage in bytes that are not synced yet",
-                  {{"partition", partition_.text()}, {"reason", *job.damage()}});
+                  {{"partition", directory()}, {"reason", *job.damage()}});
+  request_flush();
 }
 
 LogResult<AbortedRead> Log::aborted_in(Offset start, Offset end) {

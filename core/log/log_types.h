@@ -72,29 +72,25 @@ struct AbortedRead {
   Offset cold_offset;
 };
 
-// The part of a sync round for one log. `files` and `closed` are all files with unsynced bytes below `end`.
+// The part of a sync round for one log. `files` and `closed` are all its files with unsynced bytes, up to the end of
+// `segments`.
 struct SyncItem {
   LogNumber log{0};
   uint64_t generation = 0;
-  Offset end;
-  std::vector<Offset> bases;  // of the segments among the files
+  std::vector<SegmentEntry> segments;  // from the manifest's last one on, as far as the sync covers them
   std::vector<FilePtr> files;
   std::string directory;          // to be synced; empty if the file names in it are durable already
-  bool directory_is_new = false;  // the partition directory's own name must be synced too
+  bool directory_is_new = false;  // its own name and partition.metadata must be synced too
   ClosedFiles closed;
 };
 
-// What startup knows of a log from the checkpoints, before it opens any of its files.
-struct CheckpointedLogState {
-  TopicPartition partition;
-  TopicId topic_id;
-  Offset log_start;
-  Offset recovery_point;
-  Offset high_watermark{};
-  // After a clean shutdown: the exact ends. Otherwise recovery finds them.
-  std::optional<PartitionCheckpoint> exact;
-  // After an unclean shutdown: where the recovery point is in the segment that was active at the last checkpoint.
-  std::optional<SyncedPosition> synced = std::nullopt;
+// The oldest segment of a log, which may be the active one. Retention decides by it whether to load a dormant log.
+struct OldestSegment {
+  Offset end;  // where the next one begins
+  int64_t size = 0;
+  Timestamp largest_timestamp = Timestamp::none();
+
+  friend bool operator==(const OldestSegment&, const OldestSegment&) = default;
 };
 
 }  // namespace ottla

@@ -1,16 +1,33 @@
 // The coverage marks of core/log: see marks.h.
 
-// --- recovery: the log's bytes
+// --- recovery: the journal
 
-OTTLA_MARK(torn_tail)
+OTTLA_MARK(clean_shutdown)
+OTTLA_MARK(last_frame_bad)
+OTTLA_MARK(manifest_lost)
+OTTLA_MARK(journal_older_than_log)
+OTTLA_MARK(copy_redone)
+OTTLA_MARK(copy_damaged)
+OTTLA_MARK(intent_repeated)
+OTTLA_MARK(intent_found_done)
+OTTLA_MARK(change_not_noted)
+OTTLA_MARK(new_directory_created)
+OTTLA_MARK(imported)
+
+// --- recovery: the log's bytes (load/recovery_cases.h)
+
+OTTLA_MARK(listed_segment_short)
+OTTLA_MARK(empty_segment_created)
+OTTLA_MARK(differs_from_journal)
+OTTLA_MARK(reaches_next_segment)
+OTTLA_MARK(gap_explained)
+OTTLA_MARK(durable_batches_missing)
+OTTLA_MARK(import_out_of_order)
+OTTLA_MARK(whole_tail)
+OTTLA_MARK(tail_lost_before_next)
 OTTLA_MARK(zero_tail)
-OTTLA_MARK(overlap_with_next_segment)
-OTTLA_MARK(empty_segment_at_end)
-OTTLA_MARK(gap_above_recovery_point)
-OTTLA_MARK(gap_below_recovery_point)
-OTTLA_MARK(damage_below_recovery_point)
-OTTLA_MARK(epoch_going_back)
-OTTLA_MARK(missing_segment_at_recovery_point)
+OTTLA_MARK(short_tail)
+OTTLA_MARK(torn_tail)
 
 // --- recovery: the auxiliary files
 
@@ -22,33 +39,25 @@ OTTLA_MARK(aborted_index_damaged)
 OTTLA_MARK(snapshot_missing)
 OTTLA_MARK(snapshot_damaged)
 OTTLA_MARK(snapshot_ahead)
-OTTLA_MARK(epoch_entry_ahead_of_log)
-OTTLA_MARK(epoch_checkpoint_damaged)
-OTTLA_MARK(epoch_checkpoint_missing)
 OTTLA_MARK(metadata_missing)
 OTTLA_MARK(foreign_partition_metadata)
 OTTLA_MARK(metadata_damaged)
 OTTLA_MARK(side_file_missing)
 OTTLA_MARK(side_file_damaged)
 OTTLA_MARK(side_file_stale)
+OTTLA_MARK(checkpoint_damaged)
 
 // --- recovery: leftovers
 
-OTTLA_MARK(cleaned_left_behind)
 OTTLA_MARK(swap_to_finish)
-OTTLA_MARK(replaced_by_compaction)
-OTTLA_MARK(original_left_behind)
-OTTLA_MARK(deleted_to_remove)
-OTTLA_MARK(temporary_to_remove)
-OTTLA_MARK(segment_below_log_start)
+OTTLA_MARK(leftover_removed)
+OTTLA_MARK(released_segment_removed)
 
-// --- recovery of the data directory
+// --- writing the journal
 
-OTTLA_MARK(clean_shutdown)
-OTTLA_MARK(checkpoint_damaged)
-OTTLA_MARK(checkpoint_missing)
-OTTLA_MARK(checkpoint_ahead_of_log)
-OTTLA_MARK(size_differs_from_checkpoint)
+OTTLA_MARK(batches_copied)
+OTTLA_MARK(frame_failed)
+OTTLA_MARK(journal_checkpointed)
 
 // --- reading what an earlier process wrote
 
@@ -60,7 +69,6 @@ OTTLA_MARK(scrub_damage)
 
 OTTLA_MARK(truncated_in_place)
 OTTLA_MARK(truncated_to_new_file)
-OTTLA_MARK(truncation_lowers_checkpoint)
 OTTLA_MARK(failed_sync_rescued)
 OTTLA_MARK(failed_sync_offline)
 OTTLA_MARK(stale_sync_dropped)

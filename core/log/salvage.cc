@@ -6,7 +6,6 @@
 #include "core/base/crc32c.h"
 #include "core/base/endian.h"
 #include "core/io/whole_file.h"
-#include "core/log/load/load_auxiliary_files.h"
 #include "core/model/limits.h"
 
 namespace ottla {
@@ -194,8 +193,7 @@ Job::Step SalvageJob::step() {
 
 std::vector<LogSurvey::Segment> SalvageJob::segments_of(const PartitionFiles& files) {
   std::vector<LogSurvey::Segment> segments;
-  for (const SegmentFile& file : files.segments) segments.push_back({.base = file.base, .offset_end = kNoOffsetMax});
-  std::ranges::sort(segments, {}, &LogSurvey::Segment::base);
+  for (const Offset base : files.segments) segments.push_back({.base = base, .offset_end = kNoOffsetMax});
   for (size_t at = 1; at < segments.size(); ++at) segments[at - 1].offset_end = segments[at].base;
   return segments;
 }
@@ -219,20 +217,20 @@ SurveyJob::SurveyJob(Disk& disk, Marks& marks, DamagedLog log)
 LoadResult<> SurveyJob::list() {
   DamagedLog& log = survey_.log;
   OTTLA_TRY(log.topic_id, identify_topic(directory_, log.topic_id, false));
-  OTTLA_TRY(PartitionListing listing, list_partition_directory(directory_));
-  for (const Leftover& leftover : listing.leftovers) {
-    LoadResult<> resolved = resolve_leftover(leftover, directory_, listing.files);
-    if (!resolved.ok() && !std::holds_alternative<Damage>(resolved.error())) return resolved;
-    // A damaged segment no longer matches its replacement note.
-    if (!resolved.ok()) OTTLA_TRY_DONE(unlink_if_exists(directory_.disk, directory_.path(leftover.file)));
+  OTTLA_TRY(PartitionFiles files, list_partition_directory(directory_));
+  OTTLA_TRY_DONE(resolve_leftovers(directory_, true, files));
+  // An import that has found damage may have learned from the side file how far the log reached.
+  OTTLA_TRY(const auto side_file, read_side_file(directory_, log.topic_id));
+  if (side_file.has_value() && side_file->change_count >= log.change_count) {
+    if (side_file->change_count > log.change_count) {
+      log.trusted_end = log.log_start = Offset(0);
+      log.epochs = {};
+    }
+    log.change_count = side_file->change_count;
+    log.log_start = std::max(log.log_start, side_file->log_start);
+    log.trusted_end = std::max(log.trusted_end, side_file->synced_end);
   }
-  OTTLA_TRY_DONE(directory_.sync());
-  if (log.epochs.empty()) {
-    OTTLA_TRY(const auto side_file, read_side_file(directory_, log.topic_id));
-    OTTLA_TRY(const auto epochs, read_epochs(directory_, side_file.has_value() ? &*side_file : nullptr));
-    log.epochs = epochs.value_or(LeaderEpochs());
-  }
-  std::vector<LogSurvey::Segment>& segments = survey_.segments = segments_of(listing.files);
+  std::vector<LogSurvey::Segment>& segments = survey_.segments = segments_of(files);
   std::erase_if(segments, [&](const LogSurvey::Segment& segment) { return segment.offset_end <= log.log_start; });
   const Offset first = segments.empty() ? kNoOffsetMax : segments.front().base;
   if (first > log.log_start)
@@ -289,8 +287,8 @@ LoadResult<Job::Step> ExtractJob::advance() {
     if (directories_.empty()) return Step::done;
     directory_.name = std::move(directories_.back());
     directories_.pop_back();
-    OTTLA_TRY(const PartitionListing listing, list_partition_directory(directory_));
-    segments_ = segments_of(listing.files);
+    OTTLA_TRY(const PartitionFiles files, list_partition_directory(directory_));
+    segments_ = segments_of(files);
     std::erase_if(segments_, [&](const auto& segment) { return segment.offset_end <= wanted_.start; });
     is_intact_ = !segments_.empty() && segments_.front().base <= wanted_.start;
     later_count_ = 0;
@@ -350,20 +348,19 @@ MendJob::MendJob(Disk& disk, Marks& marks, LogSurvey survey, std::map<Offset, By
       donated_(std::move(donated)),
       last_timestamp_(now) {}
 
-// Without the side file a load reads every batch, and rebuilds the indexes.
-IoResult<> MendJob::drop_auxiliary_files() {
-  const std::string epochs_path = directory_.path(kLeaderEpochFile);
-  BytesBuffer epochs;
-  survey_.log.epochs.encode(epochs);
-  OTTLA_TRY_DONE(survey_.log.epochs.empty() ? unlink_if_exists(directory_.disk, epochs_path)
-                                            : replace_file(directory_.disk, epochs_path, epochs.view()));
-  OTTLA_TRY_DONE(unlink_if_exists(directory_.disk, directory_.path(kSideFile)));
-  return directory_.sync();
+IoResult<> MendJob::note_change() {
+  const DamagedLog& log = survey_.log;
+  SideFileContent content;
+  content.topic_id = log.topic_id;
+  content.change_count = log.change_count + 1;
+  content.log_start = log.log_start;
+  content.synced_end = log.trusted_end;
+  return write_side_file(directory_, content);
 }
 
 LoadResult<Job::Step> MendJob::advance() {
   if (!next_.has_value()) {
-    OTTLA_TRY_DONE(drop_auxiliary_files());
+    OTTLA_TRY_DONE(note_change());
     next_ = 0;
     return Step::more;
   }

@@ -9,8 +9,9 @@
 // epochs. An offset that no replica has gets an empty batch, as compaction leaves them, so that no offset is used
 // twice. A loss report in the data directory names these offsets, and keeps the damaged bytes.
 //
-// Each segment is replaced by one rename, after its loss report is durable. After a crash the next load finds the
-// damage that is left, and all begins again.
+// Each segment is replaced by one rename, after its loss report is durable. Before that, the side file counts a change
+// that the journal does not know, so the next load is an import. After a crash it finds the damage that is left, and all
+// begins again.
 #pragma once
 
 #include <map>
@@ -20,7 +21,8 @@
 #include <vector>
 
 #include "core/io/job.h"
-#include "core/log/load/load_directory.h"
+#include "core/log/files/leader_epochs.h"
+#include "core/log/load/partition_directory.h"
 #include "core/record/batch_view.h"
 
 namespace ottla {
@@ -47,6 +49,7 @@ struct DamagedLog {
   Offset trusted_end;   // the log had all offsets below this one
   LeaderEpochs epochs;  // empty: unknown
   bool is_compacted = false;
+  uint32_t change_count = 0;  // of its manifest
 };
 
 struct LogSurvey {
@@ -150,7 +153,7 @@ class MendJob final : public SalvageJob {
 
  private:
   LoadResult<Step> advance() override;
-  IoResult<> drop_auxiliary_files();
+  IoResult<> note_change();
   IoResult<> fill(const Gap& gap);
   IoResult<> report_loss(OffsetRange offsets);
   IoResult<> write_empty(OffsetRange offsets);

@@ -129,8 +129,12 @@ inline constexpr size_t kReceiveBufferMin = 16 * kKiB;
 // for all buffers together. Beyond it a connection reads only a little more than its present frame.
 inline constexpr size_t kReceiveBufferExpectedMax = kMiB + 128 * kKiB;
 inline constexpr size_t kReceiveBuffersExpectedMax = 32 * kMiB;
-inline constexpr size_t kFrameCopiedMax = 4 * kKiB;         // smaller frames are copied out of the receive buffer
-inline constexpr size_t kRequestsInFlightMax = 32;          // begun, without a response yet; per connection
+inline constexpr size_t kFrameCopiedMax = 4 * kKiB;  // smaller frames are copied out of the receive buffer
+inline constexpr size_t kRequestsInFlightMax = 32;   // begun, without a response yet; per connection
+// librdkafka sends a Produce request for each partition, and a sync round should take all of them. So a connection may
+// have more small ones in flight, up to this number and this size of all their frames.
+inline constexpr size_t kProducesInFlightMax = 1024;
+inline constexpr size_t kProducesInFlightSizeMax = kMiB;
 inline constexpr size_t kOutputUnsentMax = kMiB;            // per connection; beyond it no further request is begun
 inline constexpr size_t kPooledBlockBytesMax = 16 * kMiB;   // free in the pool of buffers
 inline constexpr size_t kPooledRequestsMax = 256;           // free in the pool of requests
@@ -151,9 +155,8 @@ inline constexpr size_t kFilesOpenMin = 48;  // the smallest budget of open file
 // Records that a data directory copies into memory for fetch responses, when no more files may stay open for them.
 // Beyond it each response gets one batch.
 inline constexpr size_t kCopiedSlicesSizeMax = 64 * kMiB;
-inline constexpr size_t kCheckpointFileSizeMax =
-    128 * kMiB;                                      // Kafka's checkpoints and ours, with a line for each partition
-inline constexpr size_t kLeaderEpochsMax = 100'000;  // lines of one leader-epoch-checkpoint
+inline constexpr size_t kCheckpointFileSizeMax = 128 * kMiB;  // Kafka's checkpoints, with a line for each partition
+inline constexpr size_t kLeaderEpochsMax = 100'000;           // lines of one leader-epoch-checkpoint
 inline constexpr size_t kLeaderEpochFileSizeMax = 4 * kMiB;
 inline constexpr size_t kPartitionMetadataSizeMax = 4 * kKiB;
 inline constexpr size_t kProducersMax = 100'000;  // remembered by one partition
@@ -163,6 +166,8 @@ inline constexpr size_t kIndexFileSizeMax = 128 * kMiB;     // segment.index.byt
 inline constexpr size_t kAbortedIndexSizeMax = 512 * kMiB;  // enough for a segment full of aborted transactions
 inline constexpr size_t kSideFileSizeMax = 1024 * kMiB;     // a side file grows by 32 MiB for each TiB of its partition
 inline constexpr size_t kReplacementNoteSizeMax = 4 * kKiB;
+inline constexpr size_t kJournalFilesMax = 6;         // with more, which failed logs keep, a journal copies no batches
+inline constexpr size_t kJournalRoundSizeMax = kMiB;  // of the batches that one frame copies
 inline constexpr size_t kPartitionsPerDirectoryMax = 1'000'000;
 inline constexpr size_t kSegmentsPerPartitionMax = 1'000'000;
 inline constexpr int64_t kSegmentSizeMax = INT32_MAX;  // positions in an index are int32

@@ -108,6 +108,7 @@ inline constexpr IntegerSetting kFollowerReplicationThrottledRate{SettingScope::
 inline constexpr BooleanSetting kBalanceAuto{SettingScope::node, "ottla.balance.auto"};
 inline constexpr IntegerSetting kBalanceDeadNodeMs{SettingScope::node, "ottla.balance.dead.node.ms"};
 inline constexpr IntegerSetting kBalanceDelayMs{SettingScope::node, "ottla.balance.delay.ms"};
+inline constexpr IntegerSetting kJournalFileBytes{SettingScope::node, "ottla.journal.file.bytes"};
 inline constexpr IntegerSetting kDiskReserveBytes{SettingScope::node, "ottla.disk.reserve.bytes"};
 inline constexpr IntegerSetting kScrubRate{SettingScope::node, "ottla.scrub.bytes.per.second"};
 inline constexpr IntegerSetting kScrubIntervalMs{SettingScope::node, "ottla.scrub.interval.ms"};

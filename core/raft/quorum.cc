@@ -614,7 +614,7 @@ LogResult<> Quorum::drop_prefix(Offset end) {
   end = std::min(end, *obsolete_end);
   if (end <= local->log_start()) return {};
   OTTLA_TRY_DONE(local->raise_log_start(end));
-  if (local->release_below_log_start(context_.now) > 0) context_.directory.write_checkpoints();
+  local->release_below_log_start(context_.now);
   return {};
 }
 

@@ -50,6 +50,7 @@ DiskMonitor::DiskMonitor(LogDirectory& logs, const SettingValues& node, Jobs& jo
 bool DiskMonitor::tick(Instant now) {
   const bool has_errors = std::exchange(seen_error_count_, logs_.io_error_count) != logs_.io_error_count;
   if (has_errors || now >= next_read_ || logs_.written_size > read_at_size_) read_space(now);
+  if (failure_.empty()) failure_ = logs_.journal.failure();
   if (has_errors && !is_full_) next_probe_ = std::min(next_probe_, std::max(now, last_probe_ + kSpaceInterval));
   if (now >= next_probe_ && !probe_.has_value() && failure_.empty()) {
     next_probe_ = Instant::never();

@@ -20,7 +20,6 @@ void LogMaintenance::begin(Instant now) {
   for (LogDirectory* directory : directories_) {
     compactors_.push_back(std::make_unique<Compactor>(*directory, jobs_, entropy_, options));
   }
-  log_starts_.assign(directories_.size(), false);
   next_retention_ = now + std::min(initial_delay(), retention_interval());
   next_compaction_ = now + std::min(initial_delay(), compaction_interval());
 }
@@ -37,12 +36,11 @@ Duration LogMaintenance::compaction_interval() const {
   return std::max(Duration::from_ms(node_.get(settings::kLogCleanerBackoffMs)), kStep);
 }
 
-void LogMaintenance::tick(ReplicaLookup& lookup, ReplicaContext& context, const Replicas& replicas, Instant now,
-                          Timestamp wall) {
+void LogMaintenance::tick(ReplicaLookup& lookup, const Replicas& replicas, Instant now, Timestamp wall) {
   if (stopping_) return;
   if (now >= next_retention_) {
     if (!scan_.has_value()) scan_ = ScanPosition{};
-    scan_logs(lookup, context, now, wall);
+    scan_logs(lookup, now, wall);
     next_retention_ = now + (scan_.has_value() ? kStep : retention_interval());
   }
   if (now >= next_compaction_) {
@@ -51,18 +49,17 @@ void LogMaintenance::tick(ReplicaLookup& lookup, ReplicaContext& context, const 
   for (const auto& compactor : compactors_) {
     if (compactor->compacting()) compactor->resume(node_.get(settings::kLogCleanerIoMaxBytesPerSecond), now);
   }
-  write_log_starts(context, now);
 }
 
 Instant LogMaintenance::next_deadline() const {
   if (stopping_) return Instant::never();
-  Instant next = std::min({next_retention_, next_compaction_, log_starts_due_});
+  Instant next = std::min(next_retention_, next_compaction_);
   for (const auto& compactor : compactors_) next = std::min(next, compactor->next_deadline());
   return next;
 }
 
 // Makes a step of the round. A log that has to be loaded first gets its turn when it is, and the round waits for it.
-void LogMaintenance::scan_logs(ReplicaLookup& lookup, ReplicaContext& context, Instant now, Timestamp wall) {
+void LogMaintenance::scan_logs(ReplicaLookup& lookup, Instant now, Timestamp wall) {
   const auto waits = [&](const TopicPartition& partition) {
     Log* log = nullptr;
     for (LogDirectory* directory : directories_) {
@@ -71,7 +68,7 @@ void LogMaintenance::scan_logs(ReplicaLookup& lookup, ReplicaContext& context, I
     if (log == nullptr) return false;
     if (log->state() == LogState::loading) return true;
     if (Replica* replica = log->state() == LogState::ready ? lookup.replica_of(*log) : nullptr) {
-      enforce_retention(*replica, context, now, wall);
+      enforce_retention(*replica, now, wall);
     }
     return false;
   };
@@ -93,7 +90,7 @@ void LogMaintenance::scan_logs(ReplicaLookup& lookup, ReplicaContext& context, I
     Replica* replica = lookup.replica_of(*log);
     if (replica == nullptr) continue;
     if (log->state() == LogState::ready) {
-      enforce_retention(*replica, context, now, wall);
+      enforce_retention(*replica, now, wall);
     } else {
       loading_.push_back(log->partition());
     }
@@ -118,12 +115,9 @@ bool LogMaintenance::needs(const Log& log, Offset high_watermark, Timestamp wall
   return log.settings().compacts && compactors_[directory_of(log.number())]->needs_pass(log, high_watermark, wall);
 }
 
-bool LogMaintenance::enforce_retention(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall) {
+bool LogMaintenance::enforce_retention(Replica& replica, Instant now, Timestamp wall) {
   LogDirectory& directory = *directories_[directory_of(replica.number())];
-  const Offset start_before = replica.log_start();
   const auto gone = replica.enforce_retention(wall, now, directory.marks);
-  // Even if the files could not be removed: after a crash readers must not see again what retention has taken.
-  if (replica.log_start() > start_before) context.log_starts.push_back(replica.number());
   if (!gone.ok()) {
     directory.sink.warn("could not delete old segments",
                         {{"partition", replica.partition().text()}, {"reason", text(gone.error().code())}});
@@ -136,7 +130,7 @@ bool LogMaintenance::enforce_retention(Replica& replica, ReplicaContext& context
   return true;
 }
 
-std::string_view LogMaintenance::catch_up(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall) {
+std::string_view LogMaintenance::catch_up(Replica& replica, Instant now, Timestamp wall) {
   if (replica.state() == ReplicaState::failed || replica.leader() == kNoBroker) return {};
   if (!replica.ready() || compactors_.empty()) return "the recovery";
   Log& log = replica.log();
@@ -148,8 +142,8 @@ std::string_view LogMaintenance::catch_up(Replica& replica, ReplicaContext& cont
   if (compactor.is_compacting(log)) return "the compaction";
   if (is_aged(log.log_end() - 1) && !log.roll().ok()) return "a new segment";
   // A segment is neither released nor compacted before it is synced.
-  if (log.synced_end() < log.active().base()) {
-    if (!log.syncing()) directories_[directory_of(log.number())]->on_flush_due(log);
+  if (log.flushed_end() < log.active().base()) {
+    if (!log.syncing()) log.request_flush();
     return "a sync";
   }
   // Aged records may be above the high watermark, and so may the marker of their transaction.
@@ -160,28 +154,11 @@ std::string_view LogMaintenance::catch_up(Replica& replica, ReplicaContext& cont
   if (is_behind && (compacts || replica.is_leader())) return "the high watermark";
 
   if (compacts && compactor.compacting()) return "the compactor";
-  if (!enforce_retention(replica, context, now, wall)) return "the retention";
+  if (!enforce_retention(replica, now, wall)) return "the retention";
   // The check brings the log start and the high watermark to the followers without delay.
   (void)replica.request_leadership_check();
   const bool is_done = !compacts || compactor.catch_up(log, replica.high_watermark(), replica.read_from(), wall, now);
   return is_done ? "" : "the compaction";
-}
-
-void LogMaintenance::write_log_starts(ReplicaContext& context, Instant now) {
-  for (const LogNumber number : std::exchange(context.log_starts, {})) {
-    log_starts_[directory_of(number)] = true;
-    if (log_starts_due_ == Instant::never()) log_starts_due_ = now + kLogStartDelay;
-  }
-  // A follower that catches up may be elected soon. A crash before this checkpoint would undo an old deletion.
-  if (std::exchange(context.has_late_log_start, false))
-    log_starts_due_ = std::min(log_starts_due_, log_starts_earliest_);
-  if (now < log_starts_due_) return;
-  log_starts_earliest_ = now + kStep;
-  log_starts_due_ = Instant::never();
-  for (size_t index = 0; index < directories_.size(); ++index) {
-    if (log_starts_[index]) directories_[index]->write_checkpoints();
-    log_starts_[index] = false;
-  }
 }
 
 bool LogMaintenance::compact(const Replicas& replicas, Instant now, Timestamp wall) {

@@ -44,14 +44,14 @@ class LogMaintenance {
   // Nothing happens before this: the caller must know first which partitions are its own.
   void begin(Instant now);
 
-  void tick(ReplicaLookup& lookup, ReplicaContext& context, const Replicas& replicas, Instant now, Timestamp wall);
+  void tick(ReplicaLookup& lookup, const Replicas& replicas, Instant now, Timestamp wall);
   // A disk is full, so the next round of retention begins soon.
   void hurry(Instant now) {
     if (!compactors_.empty()) next_retention_ = std::min(next_retention_, now + Duration::from_s(5));
   }
   // Does the next step of what is due for a replica whose records a test has aged. Returns what that waits for, such as
   // "the compaction", or nothing when all is done.
-  std::string_view catch_up(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall);
+  std::string_view catch_up(Replica& replica, Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
   // Whether this ready log will be worked on soon, so that it should stay in memory.
   [[nodiscard]] bool needs(const Log& log, Offset high_watermark, Timestamp wall);
@@ -65,7 +65,6 @@ class LogMaintenance {
   static constexpr size_t kLogsPerStepMax = 256;             // logs in a step
   static constexpr size_t kCandidatesPerStepMax = 2048;
   static constexpr size_t kLoadingMax = 4;  // logs that a round has loaded at the same time
-  static constexpr Duration kLogStartDelay = Duration::from_s(1);
 
   struct ScanPosition {
     size_t directory = 0;
@@ -77,10 +76,9 @@ class LogMaintenance {
   [[nodiscard]] Duration initial_delay() const;
   [[nodiscard]] Duration retention_interval() const;
   [[nodiscard]] Duration compaction_interval() const;
-  void scan_logs(ReplicaLookup& lookup, ReplicaContext& context, Instant now, Timestamp wall);
+  void scan_logs(ReplicaLookup& lookup, Instant now, Timestamp wall);
   // Returns false if it failed.
-  bool enforce_retention(Replica& replica, ReplicaContext& context, Instant now, Timestamp wall);
-  void write_log_starts(ReplicaContext& context, Instant now);
+  bool enforce_retention(Replica& replica, Instant now, Timestamp wall);
   // Returns false if there are more replicas to look at.
   bool compact(const Replicas& replicas, Instant now, Timestamp wall);
 
@@ -95,9 +93,6 @@ class LogMaintenance {
   Instant next_retention_ = Instant::never();
   Instant next_compaction_ = Instant::never();
   size_t next_candidate_ = 0;  // among the replicas
-  Instant log_starts_due_ = Instant::never();
-  Instant log_starts_earliest_;   // limits the rate of checkpoints while many replicas catch up
-  std::vector<bool> log_starts_;  // by directory: whether its log starts have to be written
   bool stopping_ = false;
 };
 

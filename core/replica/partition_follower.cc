@@ -40,7 +40,8 @@ std::optional<ReplicationRequest::Partition> PartitionFollower::take_request(Log
   stream_ = number;
   awaits_log_ = false;
   reported_.reset();
-  check_ = reported_check_ = 0;
+  latest_check_ = awaited_check_ = {};
+  confirmed_check_ = reported_check_ = 0;
   send_at_ = now + kResponseTimeout;
   return ReplicationRequest::Partition{.stream = {.topic = topic_, .index = index_, .number = number},
                                        .leader_epoch = epoch_,
@@ -88,7 +89,7 @@ bool PartitionFollower::on_batches(const ReplicationBatches::Partition& data, Lo
     retry_with_backoff(now);
     return false;
   }
-  check_ = data.leadership_check;
+  latest_check_ = {.number = data.leadership_check, .log_start = data.log_start};
   if (data.batches.empty()) return true;
   const Offset first = BatchView::first_of(data.batches)->base_offset();
   if (log.log_start() == log.log_end() && first < log.log_end()) {
@@ -109,11 +110,16 @@ std::optional<ReplicationProgress::Partition> PartitionFollower::take_progress(c
   if (!is_open_) return std::nullopt;
   const ReplicaEnds ends =
       ends_to_report({.log_end = log.log_end(), .synced_end = log.synced_end()}, log.settings().persisted);
-  if (reported_ == ends && reported_check_ == check_) return std::nullopt;
+  if (log.durable_log_start() >= awaited_check_.log_start) {
+    confirmed_check_ = std::exchange(awaited_check_, latest_check_).number;
+    if (log.durable_log_start() >= latest_check_.log_start) confirmed_check_ = latest_check_.number;
+  }
+  if (reported_ == ends && reported_check_ == confirmed_check_) return std::nullopt;
   reported_ = ends;
-  reported_check_ = check_;
-  return ReplicationProgress::Partition{
-      .stream = {.topic = topic_, .index = index_, .number = stream_}, .ends = ends, .leadership_check = check_};
+  reported_check_ = confirmed_check_;
+  return ReplicationProgress::Partition{.stream = {.topic = topic_, .index = index_, .number = stream_},
+                                        .ends = ends,
+                                        .leadership_check = confirmed_check_};
 }
 
 void PartitionFollower::on_log_notice(Instant now) {

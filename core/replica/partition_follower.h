@@ -56,7 +56,15 @@ class PartitionFollower {
   Instant send_at_;
   Duration backoff_ = kBackoffMin;
   std::optional<ReplicaEnds> reported_;
-  uint64_t check_ = 0;  // the leader's latest
+  // A leadership check is confirmed only when the log start that came with it is durable. So a confirmation also tells
+  // the leader that no crash brings deleted records back here.
+  struct Check {
+    uint64_t number = 0;
+    Offset log_start{};
+  };
+  Check latest_check_;
+  Check awaited_check_;  // an earlier one, so that a log start that keeps rising delays no check for ever
+  uint64_t confirmed_check_ = 0;
   uint64_t reported_check_ = 0;
   // The leader's log starts here, within a batch. The local log is empty, and begins where that batch does.
   std::optional<Offset> start_inside_batch_;

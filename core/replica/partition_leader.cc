@@ -246,6 +246,8 @@ PartitionLeader::Chunk PartitionLeader::next_chunk(BrokerId follower, const Loca
   };
   if (state->sent_end < local.log_start || misses_tombstones(*state, log))
     return end_stream(Verdict::offset_out_of_range);
+  // No deletion waits for a follower outside the ISR. So it has to store the log start before it joins.
+  if (state->sent_log_start < local.log_start) state->log_start_check = ++check_;
   chunk.next = {.stream = stream,
                 .start = state->sent_end,
                 .batches = {},
@@ -341,7 +343,9 @@ void PartitionLeader::maybe_alter_isr(const LocalState& local, Duration lag_max)
   for (const Follower& follower : followers_) {
     const KnownReplica& replica = known(follower);
     const bool lags = follower.behind_since != Instant::never() && local.now - follower.behind_since >= lag_max;
-    const bool may_join = follower.stream != StreamNumber() &&
+    const bool has_log_start =
+        follower.sent_log_start >= local.log_start && follower.confirmed_check >= follower.log_start_check;
+    const bool may_join = follower.stream != StreamNumber() && has_log_start &&
                           may_join_isr(replica.ends, local.high_watermark, epoch_start_, local.persisted);
     const bool wanted = replica.in_sync ? !lags : may_join;
     changes |= wanted != replica.in_sync;

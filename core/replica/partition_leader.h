@@ -185,6 +185,7 @@ class PartitionLeader {
     Offset sent_log_start{};
     uint64_t sent_check = 0;
     uint64_t confirmed_check = 0;
+    uint64_t log_start_check = 0;                  // it joins the ISR only when it has confirmed this one
     std::optional<ReplicationWindow> queued_in{};  // the window in whose queue it waits
     PendingUpdate queued_with = PendingUpdate::none;
     // Since when the follower has been behind; never: it has caught up. `catch_up_target` is where the log ended at

@@ -107,7 +107,6 @@ LogResult<> Replica::delete_records(Offset offset) {
   if (offset < Offset(0) || offset > high_watermark_) return Failure(LogError::offset_out_of_range);
   if (offset <= log_.log_start()) return {};
   OTTLA_TRY_DONE(log_.raise_log_start(offset));
-  context_.log_starts.push_back(number());
   mark_changed();
   return {};
 }
@@ -302,11 +301,11 @@ void Replica::on_batches(BrokerId leader, const ReplicationBatches::Partition& d
   if (!as_follower_->on_batches(data, log_, wall, context_.now)) return;
   follow_high_watermark(data.high_watermark);
   if (log_.log_end() >= data.high_watermark) log_.set_complete();
-  const Offset start = std::min(data.log_start, high_watermark_);
-  if (start <= log_.log_start() || !log_.raise_log_start(start).ok()) return;
-  context_.log_starts.push_back(number());
-  context_.has_late_log_start |= !in_isr_;
+  follow_log_start(data.log_start);
 }
+
+// This fails only during a shutdown. The follower then confirms no leadership check that came with this log start.
+void Replica::follow_log_start(Offset leaders) { (void)log_.raise_log_start(std::min(leaders, high_watermark_)).ok(); }
 
 void Replica::on_response(BrokerId leader, const ReplicationResponse::Partition& response) {
   if (as_follower_ == nullptr || as_follower_->leader() != leader || !ready()) return;
@@ -317,8 +316,8 @@ void Replica::on_response(BrokerId leader, const ReplicationResponse::Partition&
   if (!ready() || !waits_for_space() || response.log_start <= log_.log_start()) return;
   if (needs_full_truncation(log_.log_start(), log_.log_end(), response.log_start)) {
     if (log_.restart_at(response.log_start).ok()) as_follower_->on_disconnect(context_.now);
-  } else if (log_.raise_log_start(std::min(response.log_start, high_watermark_)).ok()) {
-    context_.log_starts.push_back(number());
+  } else {
+    follow_log_start(response.log_start);
   }
 }
 

@@ -56,12 +56,10 @@ struct ReplicaContext {
   Duration lag_max;                    // replica.lag.time.max.ms
   size_t replication_window_size = 0;  // as in ReplicaManager::Options
   LeaderTail::Memory tails;
-  bool fetch_from_follower = false;   // as in ReplicaManager::Options
-  size_t catch_up_credit = 0;         // bytes that producers have added to what followers have to catch up with
-  std::vector<DiskState> disks;       // by data directory
-  std::vector<LogNumber> changed;     // replicas that changed, each once, in the order in which they did
-  std::vector<LogNumber> log_starts;  // replicas whose log start rose and has to be checkpointed; with repetitions
-  bool has_late_log_start = false;    // one of them is outside the ISR, so the deletion may be long past
+  bool fetch_from_follower = false;  // as in ReplicaManager::Options
+  size_t catch_up_credit = 0;        // bytes that producers have added to what followers have to catch up with
+  std::vector<DiskState> disks;      // by data directory
+  std::vector<LogNumber> changed;    // replicas that changed, each once, in the order in which they did
   std::vector<AlterIsrRequest> alter_isr_requests;  // to the controller
   // When leaders and followers have to be polled, the earliest first. An entry counts if it is its replica's timer_.
   using Timer = std::pair<Instant, LogNumber>;
@@ -132,7 +130,7 @@ class Replica {
 
   // Raises the log start to `offset` for DeleteRecords; -1 means the high watermark, which is also the limit. Fails
   // with not_ready while that is not known. An offset below the log start changes nothing. The new start is
-  // checkpointed within a second or so: a crash before that brings the records back.
+  // durable when Log::durable_log_start() has reached it.
   LogResult<> delete_records(Offset offset);
 
   // For the state machines that are built on internal topics. Lives as long as the replica. Its observer is called from
@@ -180,6 +178,7 @@ class Replica {
   void update_role(const PartitionImage& image, bool is_new_epoch);
   void begin_epoch();
   void advance();
+  void follow_log_start(Offset leaders);
   void follow_high_watermark(Offset leaders);
   void raise_high_watermark(Offset offset);
   void mark_changed();

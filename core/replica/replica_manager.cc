@@ -181,7 +181,7 @@ void ReplicaManager::tick(Instant now, Timestamp wall) {
   continue_applying();
   continue_disconnecting();
   run_replica_timers();
-  if (first_image_ == nullptr) maintenance_.tick(*this, context_, replicas_, now, wall);
+  if (first_image_ == nullptr) maintenance_.tick(*this, replicas_, now, wall);
   if (first_image_ == nullptr && has_image()) {
     for (Scrubber& scrubber : scrubbers_) scrubber.tick(*this, now, wall);
     repair_.tick(*image_, wall);
@@ -193,7 +193,7 @@ void ReplicaManager::tick(Instant now, Timestamp wall) {
 
 std::string_view ReplicaManager::catch_up(const TopicImage& topic, PartitionIndex partition) {
   Replica* replica = find(topic, partition);
-  return replica == nullptr ? std::string_view() : maintenance_.catch_up(*replica, context_, now_, wall_);
+  return replica == nullptr ? std::string_view() : maintenance_.catch_up(*replica, now_, wall_);
 }
 
 Instant ReplicaManager::next_deadline() const {
@@ -201,8 +201,7 @@ Instant ReplicaManager::next_deadline() const {
   Instant next = maintenance_.next_deadline();
   for (const Directory& directory : directories_) next = std::min(next, directory.logs->next_deadline());
   if (stopping_) return next;
-  // DeleteRecords has raised a log start. The next tick takes note of it and schedules a checkpoint.
-  if (is_applying() || to_disconnect_ > 0 || !context_.log_starts.empty()) return std::min(next, now_);
+  if (is_applying() || to_disconnect_ > 0) return std::min(next, now_);
   if (!context_.timers.empty()) next = std::min(next, context_.timers.top().first);
   if (has_image()) {
     for (const Scrubber& scrubber : scrubbers_) next = std::min(next, scrubber.next_deadline());
@@ -416,9 +415,8 @@ void ReplicaManager::reconcile_log(size_t directory, Log& log) {
   if (kept != &log) return mark_stray(directory, log, "in two data directories");
 }
 
-// The directory's checkpoint has the topic id of each log, but it may be out of date: if a topic was deleted and
-// created anew since, the checkpoint has the old id. The partition's own file then has the new one. Without such a file
-// the checkpoint is right, and if neither knows the log, its name is trusted.
+// The journal has the topic id of each log, unless the log is to be imported. The partition's own file counts if the two
+// differ, because somebody may have put back an older journal. If neither knows the log, its name is trusted.
 bool ReplicaManager::belongs_to_other_topic(size_t directory, Log& log, const TopicId& topic) {
   if (log.topic_id() == topic) return false;
   file_budget_.spend(kReadFileWork);
@@ -795,7 +793,7 @@ void ReplicaManager::replace_log(Log& log, const std::function<void()>& change) 
 // After an unclean election the folder may have records that the leader lacks. Under another name it is an ordinary stray.
 void ReplicaManager::keep_damaged_folders(const TopicId& topic, const TopicPartition& partition, LeaderEpoch epoch) {
   for (const Directory& directory : directories_) {
-    const std::optional<std::string> kept = directory.logs->keep_damaged(partition, topic, epoch);
+    const std::optional<std::string> kept = directory.logs->folders().keep_damaged(partition, topic, epoch);
     if (!kept.has_value()) continue;
     sink_.warn("keeps a damaged replica, because the new leader may lack its records",
                {{"partition", partition.text()}, {"folder", *kept}});
@@ -804,7 +802,7 @@ void ReplicaManager::keep_damaged_folders(const TopicId& topic, const TopicParti
 
 void ReplicaManager::delete_damaged_folders(const TopicId& topic, const TopicPartition& partition) {
   for (const Directory& directory : directories_) {
-    if (!directory.logs->stopping()) directory.logs->delete_damaged(partition, topic);
+    if (!directory.logs->stopping()) directory.logs->folders().delete_damaged(partition, topic);
   }
 }
 

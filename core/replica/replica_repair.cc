@@ -185,13 +185,14 @@ void ReplicaRepair::discard(Replica& replica) {
       // The damage is found again before it is served. All begins anew then, after a delay.
       ++logs.io_error_count;
       found_[partition].is_stuck = true;
-      logs.reopen(partition);
+      logs.reopen(partition, false);
       return sink_.error("cannot set a damaged replica aside",
                          {{"partition", partition.text()}, {"error", text(done.error().code())}});
     }
     found_[partition].state = DamageState::copying;
-    sink_.warn("set a damaged replica aside, and copies it from the leader",
-               {{"partition", partition.text()}, {"folder", logs.find_damaged(partition, topic).value_or("")}});
+    sink_.warn(
+        "set a damaged replica aside, and copies it from the leader",
+        {{"partition", partition.text()}, {"folder", logs.folders().find_damaged(partition, topic).value_or("")}});
   });
 }
 
@@ -202,8 +203,13 @@ void ReplicaRepair::continue_salvage(Replica& replica, const PartitionImage& par
   LogDirectory& logs = *directories_[directory_of(log.number())];
   if (logs.has_jobs(log)) return;
   if (!salvage_.has_value()) {
-    DamagedLog damaged{log.directory(), replica.topic_id(), log.log_start(),
-                       log.log_end(),   log.epochs(),       log.settings().compacts};
+    DamagedLog damaged{log.directory(),
+                       replica.topic_id(),
+                       log.log_start(),
+                       log.log_end(),
+                       log.epochs().empty() ? log.manifest().epochs : log.epochs(),
+                       log.settings().compacts,
+                       log.manifest().status.change_count};
     salvage_ = Salvage{.log = log.number()};
     salvage_->job = logs.start(log.number(), std::make_unique<SurveyJob>(logs.disk, logs.marks, std::move(damaged)));
     for (const BrokerId id : partition.replicas()) {
@@ -217,7 +223,7 @@ void ReplicaRepair::continue_salvage(Replica& replica, const PartitionImage& par
     salvage_.reset();
     found_[name].is_mended = true;
     if (replica.as_leader_ != nullptr) replica.as_leader_->end_streams(outbox_);
-    return owner_.replace_log(log, [&] { logs.reopen(name); });
+    return owner_.replace_log(log, [&] { logs.reopen(name, true); });
   }
   std::erase_if(salvage.unanswered,
                 [&](const auto& entry) { return entry.second.empty() || !partition.has_replica(entry.first); });
@@ -259,7 +265,7 @@ void ReplicaRepair::receive(BrokerId from, const RepairMessage& message, const M
     std::vector<std::string> folders;
     const Log* log = logs->find(partition);
     if (log != nullptr && log->topic_id() == topic->id) folders.push_back(log->directory());
-    for (std::string& aside : logs->list_damaged(partition, topic->id)) {
+    for (std::string& aside : logs->folders().list_damaged(partition, topic->id)) {
       if (logs->disk.status(aside).ok()) folders.push_back(std::move(aside));
     }
     if (folders.empty() || logs->has_failed()) continue;

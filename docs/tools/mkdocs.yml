@@ -182,6 +182,7 @@ nav:
   - Internals:
       - architecture.md
       - internals/replication.md
+      - internals/journal.md
       - internals/quorum.md
       - internals/share-groups.md
       - internals/schema-registry.md

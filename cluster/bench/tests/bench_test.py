@@ -35,6 +35,7 @@ def test_two_builds_are_compared(tmp_path):
     found = peers_by_scenario(bench(tmp_path, "--against", peers.PROGRAM), tmp_path)
     assert found["persisted-3"] == found["latency-1"] == ["Ottla", "other build", "floor"]
     assert found["failover"] == found["tls-1"] == found["start-3"] == ["Ottla", "other build"]
+    assert found["partitions-1000-slow"] == ["Ottla", "other build", "replicated"]
 
 
 @pytest.mark.slow
@@ -56,6 +57,20 @@ def test_kafka_is_skipped_with_a_message_if_it_cannot_be_fetched(tmp_path):
     assert found == {"fetch-1": ["Ottla", "floor"], "pytest": ["Ottla", "librdkafka's mock"]}
     assert "Apache Kafka and its tools are skipped" in done.stdout
     assert "Apache Kafka and its tools are skipped" in (tmp_path / "report.md").read_text()
+
+
+@pytest.mark.slow
+def test_a_later_run_adds_its_scenarios_and_says_so(tmp_path):
+    peers_by_scenario(bench(tmp_path, "--only", "partitions-100$"), tmp_path)
+    earlier = json.loads((tmp_path / "results.json").read_text())
+    earlier["versions"]["Ottla"] = "older"
+    (tmp_path / "results.json").write_text(json.dumps(earlier))
+    peers_by_scenario(bench(tmp_path, "--only", "partitions-100-slow"), tmp_path)
+    results = json.loads((tmp_path / "results.json").read_text())
+    added = results["scenarios"].pop()
+    assert results == earlier and list(added["later_run"]["versions"]) == ["Ottla"]
+    assert report.Figure(added, "Ottla", "p50_ms").low > 2, "a sync is not delayed"
+    assert (tmp_path / "report.md").read_text().count("\nMeasured on ") == 1
 
 
 def without_maven(folder):
@@ -95,6 +110,7 @@ def test_the_committed_report_is_that_of_its_samples():
     results = json.loads((COMMITTED / "results.json").read_text())
     assert (COMMITTED / "report.md").read_text(encoding="utf-8") == report.render(results, COMMITTED)
     assert results["notes"] == [] and results["minutes"] <= 15
+    assert not any(scenario.get("later_run", {}).get("notes") for scenario in results["scenarios"])
     assert report.summary(results), "every figure for the README's chart is distorted"
 
 

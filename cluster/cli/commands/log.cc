@@ -15,6 +15,7 @@
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/dump/dump_files.h"
 #include "core/io/whole_file.h"
+#include "core/log/journal/journal_file.h"
 #include "core/model/limits.h"
 #include "core/os/posix_disk.h"
 
@@ -31,15 +32,10 @@ struct NamedFile {
   void (*dump)(BytesView, FileDump&);
 };
 constexpr NamedFile kNamedFiles[] = {
-    {kLeaderEpochFile, dump_leader_epochs},
-    {kRecoveryPointFile, dump_offset_checkpoint},
-    {kLogStartFile, dump_offset_checkpoint},
-    {kCleanerFile, dump_offset_checkpoint},
-    {kHighWatermarkFile, dump_offset_checkpoint},
-    {kPartitionMetadataFile, dump_partition_metadata},
-    {kCleanShutdownFile, dump_clean_shutdown},
-    {kDirectoryCheckpointFile, dump_directory_checkpoint},
-    {kSideFile, dump_side_file},
+    {kLeaderEpochFile, dump_leader_epochs},       {kRecoveryPointFile, dump_offset_checkpoint},
+    {kLogStartFile, dump_offset_checkpoint},      {kCleanerFile, dump_offset_checkpoint},
+    {kHighWatermarkFile, dump_offset_checkpoint}, {kPartitionMetadataFile, dump_partition_metadata},
+    {kCleanShutdownFile, dump_clean_shutdown},    {kSideFile, dump_side_file},
 };
 
 const NamedFile* find_named_file(std::string_view name) {
@@ -59,9 +55,6 @@ void dump_offset_file(Disk& disk, std::string_view name, const OffsetFileName& p
   }
   const auto bytes = read_whole_file(disk, name, limits::kIndexFileSizeMax);
   if (!bytes.ok()) return dump.problem(bytes.error());
-  if (parts.suffix == kIndexSuffix && parts.state == kSwapSuffix && is_replacement_note(*bytes)) {
-    return dump_replacement_note(*bytes, dump);
-  }
   if (parts.suffix == kIndexSuffix) {
     const std::string segment = offset_file_name(parts.base, kLogSuffix).append(parts.state);
     const auto file = disk.open(segment, Access::read);
@@ -90,7 +83,9 @@ bool dump_file(const std::string& path, DumpOptions options) {
   const auto offset_file = parse_offset_file_name(name);
   const NamedFile* named = find_named_file(name);
   const bool cleaner_sum = name == kCleanerChecksumFile;
-  if (!offset_file && named == nullptr && !cleaner_sum) {
+  const std::optional<JournalFile> journal = JournalFile::parse(name);
+  if (name == kSpareJournalFile) return true;  // its content means nothing, and a shell's pattern may name it
+  if (!offset_file && named == nullptr && !cleaner_sum && !journal) {
     dump.problem(std::nullopt, "No file of a log has such a name.");
     return false;
   }
@@ -99,6 +94,9 @@ bool dump_file(const std::string& path, DumpOptions options) {
     dump.problem(disk.error());
   } else if (offset_file) {
     dump_offset_file(**disk, name, *offset_file, dump);
+  } else if (journal) {
+    const auto file = (*disk)->open(name, Access::read);
+    file.ok() ? dump_journal(**file, journal->salt, dump) : dump.problem(file.error());
   } else if (cleaner_sum) {
     dump_cleaner_sum_file(**disk, name, dump);
   } else {
@@ -123,8 +121,10 @@ void add_log_command(CLI::App& program) {
   auto options = std::make_shared<LogOptions>();
   CLI::App* command = program.add_subcommand("log", "Shows what is in a log's files.");
   command->require_subcommand(1);
-  CLI::App* dump = command->add_subcommand("dump", "Prints what segments, indexes, snapshots and checkpoints contain.");
-  dump->add_flag("--records", options->dump.records, "Also print the records in batches and the chunks of checksums.");
+  CLI::App* dump =
+      command->add_subcommand("dump", "Prints what segments, indexes, snapshots, checkpoints and the journal contain.");
+  dump->add_flag("--records", options->dump.records,
+                 "Also print the records in batches, the chunks of checksums and the segments of manifests.");
   dump->add_flag("--json", options->dump.json, "Print one JSON object per line, with keys and values in base64.");
   dump->add_option("FILE", options->files, "Files, with the names they have in a data directory.")->required();
   dump->callback([options] { run_dump(*options); });

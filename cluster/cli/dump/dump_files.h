@@ -21,19 +21,18 @@ void dump_time_index(Offset base, BytesView bytes, FileDump& dump);
 void dump_aborted_index(Offset base, BytesView bytes, FileDump& dump);
 void dump_producer_snapshot(Offset snapshot_offset, BytesView bytes, FileDump& dump);
 
+// --- a file of the journal
+
+void dump_journal(const File& file, uint64_t salt, FileDump& dump);
+
 // --- small files that are read whole
 
 void dump_leader_epochs(BytesView bytes, FileDump& dump);
 void dump_offset_checkpoint(BytesView bytes, FileDump& dump);
 void dump_partition_metadata(BytesView bytes, FileDump& dump);
 void dump_clean_shutdown(BytesView bytes, FileDump& dump);
-void dump_directory_checkpoint(BytesView bytes, FileDump& dump);
 void dump_side_file(BytesView bytes, FileDump& dump);
 // `checkpoint` is the cleaner's, and its checksum is compared. It may be null.
 void dump_cleaner_sum(BytesView bytes, const Bytes* checkpoint, FileDump& dump);
-// Compaction's replacement note, which has the name of one of Kafka's index files. is_replacement_note() tells them
-// apart.
-bool is_replacement_note(BytesView bytes);
-void dump_replacement_note(BytesView bytes, FileDump& dump);
 
 }  // namespace ottla::cli

@@ -40,11 +40,12 @@ class Member:
         self.port, self.controller_port, self.probe_port = stable_port(), stable_port(), stable_port()
         self.address = f"127.0.0.1:{self.port}"
         self.settings, self.program, self.process = {}, OTTLA, None
+        self.before = []  # a command that runs the node's command line
 
     def command(self):
         settings = {"node.id": self.id, "ottla.metrics.listener": f"127.0.0.1:{self.probe_port}", **self.settings}
         words = (word for name, value in settings.items() for word in ("--set", f"{name}={value}"))
-        return [self.program, "node", "--data", self.data, *words]
+        return [*self.before, self.program, "node", "--data", self.data, *words]
 
     def start(self, environment=None):
         with open(self.folder / "log", "a") as log:

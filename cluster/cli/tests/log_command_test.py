@@ -1,7 +1,7 @@
 """The `ottla log dump` command as a person uses it. OTTLA_PROGRAM names the program.
 
-The files are what Kafka's classes wrote (core/record/tests/testdata, core/log/tests/testdata) and what is made by hand
-here.
+The files are what Kafka's classes wrote (core/record/tests/testdata, core/log/tests/testdata), what is made by hand
+here, and the journal of a real node.
 """
 
 import base64
@@ -11,11 +11,13 @@ import json
 import os
 import pathlib
 import pty
+import signal
 import struct
 import subprocess
 import termios
 
 import pytest
+from raw_client import batch
 
 PROGRAM = os.environ.get("OTTLA_PROGRAM", "build/release/bin/ottla")
 CORE = pathlib.Path(__file__).parents[3] / "core"
@@ -337,62 +339,26 @@ TOPIC_ID = bytes(range(16))
 TOPIC_ID_TEXT = "AAECAwQFBgcICQoLDA0ODw"
 
 
-def checkpoint():
-    partition = (
-        struct.pack(">H", 6)
-        + b"orders"
-        + struct.pack(">i", 7)
-        + TOPIC_ID
-        + struct.pack(">10q", 5, 80, 60, 100, 90, 1000, 3000, 30, 2000, 77)
-    )
-    return sealed(b"otck", struct.pack(">HI", 1, 1) + partition, version=3)
-
-
-def test_our_checkpoint_is_printed(write):
-    found, _ = lines(write("ottla.checkpoint", checkpoint()))
-    assert found == [
-        {"type": "checkpoint", "clean": True, "partitions": 1},
-        {
-            "type": "partition",
-            "topic": "orders",
-            "partition": 7,
-            "topicId": TOPIC_ID_TEXT,
-            "logStart": 5,
-            "recoveryPoint": 80,
-            "activeBase": 60,
-            "logEnd": 100,
-            "highWatermark": 90,
-            "activeSize": 1000,
-            "totalSize": 3000,
-            "oldestEnd": 30,
-            "oldestSize": 2000,
-            "oldestLargestTimestamp": 77,
-        },
-    ]
-
-
-def test_any_flip_in_our_checkpoint_is_found(write):
-    data = checkpoint()
-    for at in range(len(data)):
-        damaged = bytearray(data)
-        damaged[at] ^= 1
-        found, _ = lines(write("ottla.checkpoint", bytes(damaged)), ok=False)
-        assert [o["type"] for o in found] == ["problem"], at
+def checksums():
+    segment = struct.pack(">6q", 0, 100, 300_000, 1000, 2000, 99) + struct.pack(">6I", 80, 1, 120, 2, 0, 0)
+    chunks = struct.pack(">5I", 2, 262_200, 11, 300_000, 12)
+    snapshot = struct.pack(">qII", 100, 9, 3) + b"abc"
+    return sealed(b"otsm", TOPIC_ID + struct.pack(">IqqI", 7, 5, 120, 1) + segment + chunks + snapshot, version=2)
 
 
 def test_our_checksums_are_printed_and_their_chunks_on_request(write):
-    segment = struct.pack(">6q", 0, 100, 300_000, 1000, 2000, 99) + struct.pack(">6I", 80, 1, 120, 2, 0, 0)
-    chunks = struct.pack(">5I", 2, 262_200, 11, 300_000, 12)
-    body = TOPIC_ID + struct.pack(">II", 7, 1) + segment + chunks + struct.pack(">qI", 100, 3) + b"abc"
-    file = write("ottla.sums", sealed(b"otsm", body))
+    file = write("ottla.sums", checksums())
     found, _ = lines(file)
     assert found == [
         {
             "type": "checksums",
             "topicId": TOPIC_ID_TEXT,
-            "leaderEpochsCrc": 7,
+            "changes": 7,
+            "logStart": 5,
+            "syncedEnd": 120,
             "segments": 1,
-            "windowsOffset": 100,
+            "snapshotOffset": 100,
+            "snapshotCrc": 9,
             "windowsSize": 3,
         },
         {
@@ -437,27 +403,102 @@ def test_the_cleaner_checksum_is_printed_and_compared_with_the_cleaner_checkpoin
     assert "no log counts as compacted" in errors
 
 
-def test_the_replacement_note_is_printed_and_distinguished_from_kafkas_index_of_that_name(write):
-    mark = sealed(b"otrm", struct.pack(">I", 2) + struct.pack(">qqI", 42, 100, 7) + struct.pack(">qqI", 10, 300, 8))
-    file = write("00000000000000000000.index.swap", mark)
-    found = [
-        {"type": "replacement", "endOffset": 42, "size": 100, "chunksCrc": 7},
-        {"type": "replacement", "endOffset": 10, "size": 300, "chunksCrc": 8},
+@pytest.mark.parametrize("name", ["ottla.cleaned", "ottla.sums"])
+def test_any_flip_in_our_small_files_is_found(name, write):
+    data = checksums() if name == "ottla.sums" else sealed(b"otcl", struct.pack(">I", 7))
+    for at in range(len(data)):
+        assert [o["type"] for o in lines(write(name, flipped(data, at)), ok=False)[0]] == ["problem"], at
+
+
+def flipped(data, at):
+    return data[:at] + bytes([data[at] ^ 1]) + data[at + 1 :]
+
+
+# --- the journal
+
+BATCH = batch([b"tea", b"milk"])
+FRAME_HEADER_SIZE = 98
+
+
+@pytest.fixture
+def journal(node, tmp_path):
+    """The journal of a node that was killed after three batches for orders-0, each in a frame of its own."""
+    started = node()
+    with started.client() as client:
+        assert client.create_topic("orders") == 0
+        assert [client.produce("orders", BATCH) for _ in range(3)] == [(0, 0), (0, 2), (0, 4)]
+    started.stop(signal.SIGKILL)
+    (file,) = (tmp_path / "data").glob("ottla.journal.[0-9]*")
+    return file
+
+
+def copies(found):
+    return [o for o in found if o.get("kind") == "batches"]
+
+
+def test_prints_the_records_of_a_journal(journal):
+    found, _ = lines(journal)
+    assert {o["type"] for o in found} == {"journalRecord"}
+    frames = sorted({(o["frame"], o["position"]) for o in found})
+    assert [frame for frame, _ in frames] == list(range(1, len(frames) + 1))
+    assert all(position % 4096 == 0 for _, position in frames)
+    created = next(o for o in found if o.get("partition") == "orders-0")
+    (metadata,), _ = lines(journal.parent / "orders-0/partition.metadata")
+    assert (created["kind"], created["topicId"], created["logEnd"]) == ("create", metadata["topicId"], 0)
+    assert [(o["log"], o["partition"], o["logStart"], o["logEnd"], o["copiedSize"]) for o in copies(found)] == [
+        (created["log"], "orders-0", 0, end, len(BATCH)) for end in (2, 4, 6)
     ]
-    assert lines(file) == (found, "")
-    data, known = FILES["offset-index"]
-    kafkas = write(known["file"] + ".swap", data)
-    assert [o["type"] for o in lines(kafkas)[0]] == ["offsetIndexEntry"] * len(known["entries"])
 
 
-@pytest.mark.parametrize("name, letters", [("ottla.cleaned", b"otcl"), ("00000000000000000000.index.swap", b"otrm")])
-def test_a_flip_in_these_is_found(name, letters, write):
-    body = {b"otcl": struct.pack(">I", 7), b"otrm": struct.pack(">IqqI", 1, 42, 100, 7)}[letters]
-    data = sealed(letters, body)
-    for at in range(len(letters), len(data)):
-        damaged = bytearray(data)
-        damaged[at] ^= 1
-        assert [o["type"] for o in lines(write(name, bytes(damaged)), ok=False)[0]] == ["problem"], at
+def test_prints_the_segments_and_epochs_of_a_journal_on_request(journal):
+    found, _ = lines(journal, "--records")
+    assert [o for o in found if o["type"] == "journalRecord"] == lines(journal)[0]
+    stored = (journal.parent / "orders-0" / SEGMENT).read_bytes()[: 3 * len(BATCH)]
+    assert found[found.index(copies(found)[-1]) + 1] == {
+        "type": "journalSegment",
+        "baseOffset": 0,
+        "endOffset": 6,
+        "size": len(stored),
+        "crc": crc32c(stored),
+        "snapshotCrc": 0,
+    }
+    assert found[found.index(copies(found)[0]) + 2] == {"type": "leaderEpoch", "epoch": 0, "startOffset": 0}
+
+
+def test_prints_a_journal_as_a_table(journal):
+    name, head, *rows = dump(journal)[0].splitlines()
+    assert (name, head.split()) == (str(journal), "FRAME KIND PARTITION START END HIGH WATERMARK COPIED".split())
+    assert [row.split() for row in rows if " batches " in row] == [
+        [str(o["frame"]), "batches", "orders-0", "0", str(o["logEnd"]), str(o["highWatermark"]), str(len(BATCH))]
+        for o in copies(lines(journal)[0])
+    ]
+
+
+@pytest.mark.parametrize("at", [0, 10, 18, 26, FRAME_HEADER_SIZE], ids=["magic", "salt", "number", "size", "body"])
+def test_reports_a_damaged_frame_and_prints_the_frames_after_it(at, journal):
+    intact, _ = lines(journal)
+    position = copies(intact)[1]["position"]
+    journal.write_bytes(flipped(journal.read_bytes(), position + at))
+    found, errors = lines(journal, ok=False)
+    assert [o["position"] for o in found if o["type"] == "problem"] == [position]
+    assert [o for o in found if o["type"] != "problem"] == [o for o in intact if o["position"] != position]
+    assert f"{journal.name}: position {position}: A frame has a wrong checksum." in errors
+
+
+def test_reports_a_missing_frame(journal):
+    position, data = copies(lines(journal)[0])[1]["position"], journal.read_bytes()
+    journal.write_bytes(data[:position] + bytes(4096) + data[position + 4096 :])
+    found, _ = lines(journal, ok=False)
+    assert [(o["position"], o["problem"]) for o in found if "problem" in o] == [(position, "Frames are missing.")]
+    assert [o["logEnd"] for o in copies(found)] == [2, 6]
+
+
+def test_a_journal_ends_with_the_shutdown_and_its_spare_file_is_passed_over(journal, node, write):
+    assert node().stop() == 0
+    printed, _ = dump("--json", *sorted(journal.parent.glob("ottla.journal.*")), write("ottla.journal.spare", b"old"))
+    found = [json.loads(line) for line in printed.splitlines()]
+    last = [o for o in found if o.get("partition") == "orders-0"][-1]
+    assert (last["kind"], last["logEnd"], found[-1]["kind"]) == ("manifest", 6, "shutdown")
 
 
 # --- files

@@ -1,10 +1,9 @@
 // DeleteRecords, versions 0 to 2.
 //
-// The log start rises at once, and segments are deleted when they lie below it as a whole. The new start is written to
-// the disk within a second or so: a crash before that may bring the records back. A topic that is only compacted
+// The log start rises at once, and segments are deleted when they lie below it as a whole. A topic that is only compacted
 // refuses (POLICY_VIOLATION), and so does an internal topic (INVALID_TOPIC_EXCEPTION).
 //
-// The response waits until every replica that may be elected has received the new start. Otherwise the next leader
+// The response waits until every replica that may be elected has the new start on its disk. Otherwise the next leader
 // would serve the records again. In the same way an offset that is too high is refused only when they have confirmed
 // that this broker still leads: its successor may have more records. A broker that they do not confirm for
 // kConfirmationWait may have been replaced, so the client gets NOT_LEADER_OR_FOLLOWER; if its own timeout is over
@@ -72,8 +71,9 @@ class RecordDeletion : public PartitionSteps<Request> {
       result.low_watermark = error == ErrorCode::none ? access.replica->log_start().value() : -1;
       const bool depends = error == ErrorCode::none || error == ErrorCode::offset_out_of_range;
       const uint64_t probe_number = depends ? access.replica->request_leadership_check() : 0;
-      if (probe_number == 0) continue;
-      probes_.push_back({access.number, access.replica->leader_epoch(), probe_number});
+      const Offset log_start(result.low_watermark);
+      if (!depends || (probe_number == 0 && access.replica->log().durable_log_start() >= log_start)) continue;
+      probes_.push_back({access.number, access.replica->leader_epoch(), probe_number, log_start});
       unconfirmed_.push_back(&result);
     }
     return 1 + 3 * run.size();
@@ -107,7 +107,7 @@ class RecordDeletion : public PartitionSteps<Request> {
   std::span<Response::Topic> topics_ = context_->arena().array<Response::Topic>(request_.topics.size());
   std::span<Response::Partition> results_;  // of the current topic
   std::vector<LogNumber> waits_;            // logs that are loading
-  // A follower that acknowledges a probe has the new log start offset, which travels with the probe.
+  // A follower that acknowledges a probe has stored the new log start offset, which travels with the probe.
   std::vector<LeadershipProbe> probes_;
   std::vector<Response::Partition*> unconfirmed_;  // in the request's arena, one for each probe
 };

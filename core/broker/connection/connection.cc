@@ -225,7 +225,8 @@ bool Connection::begin_next() {
   start.body = *body;
   start.received = all_.now_;
   start.sequence = first_sequence_ + in_flight();
-  slots_.push_back(all_.take_slot());
+  slots_.emplace_back(all_.take_slot())->request_size = last_frame_size_;
+  in_flight_size_ += last_frame_size_;
   ++all_.in_flight_;
   last_api_key_ = key;
   order_in_flight_ = served->order;
@@ -293,7 +294,9 @@ void Connection::end_authentication(const SaslStep& step) {
 }
 
 bool Connection::may_begin(const SupportedApi& api) const {
-  if (!all_.running_ || mute_count_ > 0 || in_flight() >= limits::kRequestsInFlightMax) return false;
+  const bool is_small_produce = api.key == kProduceKey && in_flight_size_ < limits::kProducesInFlightSizeMax;
+  const size_t in_flight_max = is_small_produce ? limits::kProducesInFlightMax : limits::kRequestsInFlightMax;
+  if (!all_.running_ || mute_count_ > 0 || in_flight() >= in_flight_max) return false;
   if (output_size() > limits::kOutputUnsentMax || authentication_ == Authentication::revoked) return false;
   if (in_flight() == 0) return true;
   if (authenticator_ != nullptr || order_in_flight_ != ApiOrder::pipelined || api.order != ApiOrder::pipelined)
@@ -413,6 +416,7 @@ void Connection::release_completed() {
         gaps_.push_back(std::move(gap));
       }
     }
+    in_flight_size_ -= slot->request_size;
     waiting_size_ -= slot->size;
     waiting_memory_ -= slot->memory_size;
     all_.release_to_pool(slot);
@@ -557,7 +561,7 @@ void Connection::forget(State next) {
   all_.in_flight_ -= in_flight();
   all_.has_abandoned_ |= in_flight() > 0;
   stop_waiting_for_memory();
-  waiting_size_ = 0;
+  waiting_size_ = in_flight_size_ = 0;
   slots_.clear();
   first_slot_ = 0;
   if (!processing_) receive_.clear();

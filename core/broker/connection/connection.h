@@ -10,9 +10,9 @@
 // frame has to wait.
 //
 // Overload. The broker stops reading a connection, and begins no more of its requests, while kRequestsInFlightMax of
-// them are in flight, or while more than limits::kOutputUnsentMax bytes of responses are not sent. The same holds while
-// the connection waits for its share of a turn's budget or for memory (connection_memory.h), and while a quota
-// throttles it.
+// them are in flight (more if they are small Produce requests), or while more than limits::kOutputUnsentMax bytes of
+// responses are not sent. The same holds while the connection waits for its share of a turn's budget or for memory
+// (connection_memory.h), and while a quota throttles it.
 #pragma once
 
 #include <cstdint>
@@ -88,6 +88,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
     std::vector<ResponseGap> gaps;
     size_t size = 0;  // including the gaps
     size_t memory_size = 0;
+    size_t request_size = 0;
     bool responded = false;
   };
   // The memory of the outputs that the host has not sent. It is kept as two sums, and the older one is released when its
@@ -185,8 +186,9 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   std::vector<ResponseGap> gaps_;
   size_t gap_bytes_ = 0;
   size_t out_expected_ = 0;
-  size_t waiting_size_ = 0;  // bytes of responses in slots
-  size_t unsent_ = 0;        // bytes that the host has and has not sent
+  size_t in_flight_size_ = 0;  // of the frames of the requests in flight
+  size_t waiting_size_ = 0;    // bytes of responses in slots
+  size_t unsent_ = 0;          // bytes that the host has and has not sent
   size_t waiting_memory_ = 0;
   UnsentMemory unsent_memory_;
 

@@ -208,7 +208,7 @@ void write_replication_metrics(std::string& text, const Services& services, bool
            "Time for which ottla.replication.catch.up.bytes.per.second has held batches back.", stats.throttled_time);
 }
 
-void write_repair_metrics(std::string& text, const Services& services, const AutoBalancer* balancer, Offset recovery) {
+void write_storage_metrics(std::string& text, const Services& services, const AutoBalancer* balancer, Offset recovery) {
   PrometheusPage page(text);
   ReplicaManager& replicas = *services.replicas;
   const BrokerImage* self = services.image->find_broker(services.self);
@@ -216,12 +216,28 @@ void write_repair_metrics(std::string& text, const Services& services, const Aut
   size_t loss_count = 0;
   int64_t scrubbed_size = 0;
   uint64_t scrub_count = 0;
+  JournalMetrics journals;
   for (size_t at = 0; at < replicas.directories().size(); ++at) {
+    const JournalMetrics journal = replicas.directories()[at].logs->journal.metrics();
+    journals.size += journal.size;
+    journals.frame_count += journal.frame_count;
+    journals.written_size += journal.written_size;
+    journals.copied_size += journal.copied_size;
+    journals.checkpoint_count += journal.checkpoint_count;
     failed_count += replicas.directories()[at].logs->has_failed() ? 1 : 0;
     loss_count += std::ranges::count(replicas.repair().reports(at), DamageState::lost, &DamageReport::state);
     scrubbed_size += replicas.scrubber(at).checked_size();
     scrub_count += replicas.scrubber(at).pass_count();
   }
+  page.one("ottla_journal_bytes", "gauge", "Size of the journals' frames, which a start after a crash would read.",
+           journals.size);
+  page.one("ottla_journal_rounds_total", "counter", "Frames written to the journals, each with one sync.",
+           journals.frame_count);
+  page.one("ottla_journal_written_bytes_total", "counter", "Size of these frames.", journals.written_size);
+  page.one("ottla_journal_batch_bytes_total", "counter", "Batches that became durable as copies in a journal.",
+           journals.copied_size);
+  page.one("ottla_journal_checkpoints_total", "counter", "Checkpoints, each of which frees a file of a journal.",
+           journals.checkpoint_count);
   page.one("ottla_directories_full", "gauge", "Data directories that have only their reserve left.",
            self == nullptr ? 0 : self->full.size());
   page.one("ottla_directories_failed", "gauge", "Data directories whose disk has failed.", failed_count);

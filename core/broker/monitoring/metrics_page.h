@@ -27,7 +27,7 @@ void write_metrics_page(std::string& page, const Metrics& metrics, const Metadat
 // The same for leaders, ISRs and followers. It looks at each replica in use.
 void write_replication_metrics(std::string& page, const Services& services, bool is_controller);
 // `balancer` is null unless this node is the controller.
-void write_repair_metrics(std::string& text, const Services& services, const AutoBalancer* balancer, Offset recovery);
+void write_storage_metrics(std::string& text, const Services& services, const AutoBalancer* balancer, Offset recovery);
 // The same for groups and transactions.
 void write_coordinator_metrics(std::string& page, const Services& services, const GroupLagMonitor::Result& lags);
 // The same for the jobs under way, and for the limits that were reached.

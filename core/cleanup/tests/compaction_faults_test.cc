@@ -100,7 +100,7 @@ TEST(Compaction, changes_no_value_that_a_consumer_of_committed_records_sees) {
   }
 }
 
-// Removes what recovery removes after a broken pass, as far as it concerns batches (core/log/load/load_directory.cc).
+// Removes what recovery removes after a broken pass, as far as it concerns batches (core/log/load/partition_directory.cc).
 void remove_leftovers(SimDisk& disk) {
   const auto entries = disk.list(FakeLog::kPartitionDirectory);
   ASSERT_TRUE(entries.ok());

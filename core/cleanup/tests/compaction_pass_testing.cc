@@ -177,7 +177,6 @@ IoResult<> FakeLog::replace(CompactedGroup group) {
   first->checksums = content.checksums();
   sources_.erase(std::next(first), end);
   OTTLA_TRY_DONE(disk_.sync_directory(kPartitionDirectory));
-  OTTLA_TRY_DONE(disk_.unlink(path_of(group.first, kReplacementNoteSuffix)));
   for (const Offset base : gone) {
     OTTLA_TRY_DONE(disk_.unlink(path_of(base, kLogSuffix)));
     OTTLA_TRY_DONE(disk_.sync_directory(kPartitionDirectory));

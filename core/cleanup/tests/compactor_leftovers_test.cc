@@ -1,4 +1,4 @@
-// Files that compaction or retention has taken out of a log, while they wait to be unlinked.
+// Files that compaction or retention has taken out of a log, until they are unlinked.
 #include <gtest/gtest.h>
 
 #include <cstdio>
@@ -15,38 +15,40 @@ size_t count_segments(LogWorld& world) {
   return count;
 }
 
-TEST(CompactorLeftovers, unlinks_originals_when_their_delay_is_over) {
+TEST(CompactorLeftovers, a_replacement_unlinks_its_originals_without_a_delay) {
   LogSettings settings = CompactedLog::settings();
   settings.file_delete_delay = Duration::from_s(90);
   CompactedLog compacted(1, settings);
   write_transactions(compacted);
   compacted.merge_up_to(100'000);
-  compacted.advance_one_minute();
   const size_t files = count_segments(compacted.world);
   compacted.compact();
-  ASSERT_GT(compacted.log().pending_deletion_count(), 0U);
-  compacted.advance_one_minute();
-  EXPECT_EQ(count_segments(compacted.world), files) << "61 of 90 seconds";
-  compacted.advance_one_minute();
+  const size_t segments = compacted.log().segment_count();
+  ASSERT_LT(segments, files);
   EXPECT_EQ(compacted.log().pending_deletion_count(), 0U);
-  EXPECT_EQ(count_segments(compacted.world), compacted.log().segment_count());
+  EXPECT_EQ(count_segments(compacted.world), segments);
+  compacted.world.restart();
+  EXPECT_TRUE(compacted.world.directory().started_clean);
   EXPECT_EQ(compacted.committed(), after_write_transactions());
+  EXPECT_EQ(compacted.log().segment_count(), segments);
+  compacted.expect_producers_continue();
 }
 
-TEST(CompactorLeftovers, a_shutdown_unlinks_originals_before_their_delay_is_over) {
+TEST(Retention, a_shutdown_unlinks_released_segments_before_their_delay_is_over) {
   LogSettings settings = CompactedLog::settings();
   settings.file_delete_delay = Duration::from_s(90);
   CompactedLog compacted(1, settings);
   write_transactions(compacted);
-  compacted.merge_up_to(100'000);
-  compacted.compact();
-  ASSERT_GT(compacted.log().pending_deletion_count(), 0U);
-  const size_t segments = compacted.log().segment_count();
+  const size_t files = count_segments(compacted.world);
+  Log& log = compacted.log();
+  ASSERT_TRUE(log.raise_log_start(log.segment(2).base()).ok());
+  ASSERT_EQ(log.release_below_log_start(compacted.world.now), 2U);
+  compacted.advance_one_minute();
+  EXPECT_EQ(count_segments(compacted.world), files) << "61 of 90 seconds";
   compacted.world.restart();
-  EXPECT_TRUE(compacted.world.directory().started_clean());
-  EXPECT_EQ(count_segments(compacted.world), segments);
+  EXPECT_TRUE(compacted.world.directory().started_clean);
+  EXPECT_EQ(count_segments(compacted.world), files - 2);
   EXPECT_EQ(compacted.committed(), after_write_transactions());
-  EXPECT_EQ(compacted.log().segment_count(), segments);
   compacted.expect_producers_continue();
 }
 
@@ -78,24 +80,23 @@ int lose_power_everywhere(const LogSettings& settings, Prepare prepare, Work wor
   return power_losses;
 }
 
-TEST(CompactorLeftovers, loses_nothing_in_a_power_loss_while_a_shutdown_unlinks_originals) {
-  LogSettings settings = CompactedLog::settings();
-  settings.file_delete_delay = Duration::from_s(90);
+TEST(CompactorLeftovers, loses_nothing_in_a_power_loss_while_segments_are_merged_or_in_the_shutdown_after_that) {
   int power_losses = 0;
-  // After so many minutes the checkpointed recovery point covers none, some or all of the compacted segments.
-  for (const int minutes : {0, 1, 2}) {
+  // After so many minutes the originals have no auxiliary files yet, or are sealed.
+  for (const int minutes : {0, 2}) {
     SCOPED_TRACE(minutes);
     power_losses += lose_power_everywhere(
-        settings,
+        CompactedLog::settings(),
         [&](CompactedLog& compacted) {
           write_transactions(compacted);
           compacted.merge_up_to(4000);
           for (int i = 0; i < minutes; ++i) compacted.advance_one_minute();
         },
         [](CompactedLog& compacted) {
+          const size_t before = compacted.log().segment_count();
           compacted.compact();
           if (compacted.world.disk.has_power()) {
-            EXPECT_GT(compacted.log().pending_deletion_count(), 3U);
+            EXPECT_GT(before - compacted.log().segment_count(), 3U);
           }
           compacted.world.directory().stop();
           for (int turn = 0; turn < 100 && !compacted.world.directory().stopped(); ++turn) compacted.world.run_jobs();
@@ -106,7 +107,7 @@ TEST(CompactorLeftovers, loses_nothing_in_a_power_loss_while_a_shutdown_unlinks_
   EXPECT_GT(power_losses, 300);
 }
 
-TEST(Retention, loses_nothing_in_a_power_loss_before_the_log_start_is_checkpointed) {
+TEST(Retention, loses_nothing_in_a_power_loss_while_segments_are_released) {
   LogSettings settings = CompactedLog::settings();
   settings.segment_size_max = 400;
   const auto write = [](CompactedLog& compacted) {
@@ -118,9 +119,9 @@ TEST(Retention, loses_nothing_in_a_power_loss_before_the_log_start_is_checkpoint
   const auto release_segments = [](CompactedLog& compacted) {
     ASSERT_TRUE(compacted.log().raise_log_start(Offset(31)).ok());
     EXPECT_GT(compacted.log().release_below_log_start(compacted.world.now), 3U);
-    // This unlinks the files, and no checkpoint knows the new log start yet.
+    // This seal must not unlink the files, because the journal does not have their release yet.
     compacted.log().seal(compacted.world.now, false);
-    compacted.world.run_jobs();
+    compacted.world.run_until_idle();
     compacted.advance_one_minute();
   };
   const int power_losses = lose_power_everywhere(settings, write, release_segments);

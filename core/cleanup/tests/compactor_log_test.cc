@@ -180,7 +180,7 @@ TEST(Compactor, forgets_compacted_ends_over_a_crash_even_if_a_clean_shutdown_fol
   ASSERT_GT(world.compactor->compacted_end(partition), Offset(0));
   world.world.crash();
   world.world.restart();
-  ASSERT_TRUE(world.world.directory().started_clean());
+  ASSERT_TRUE(world.world.directory().started_clean);
   world.begin();
   EXPECT_EQ(world.compactor->compacted_end(partition), Offset(0));
 }

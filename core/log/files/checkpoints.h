@@ -1,8 +1,5 @@
-// The small files that record the state of a data directory and its partitions: Kafka's text files, and our own
-// checkpoint. They are read whole, checked, and written by replacing them (core/io/whole_file.h).
-// docs/internals/log-format.md has their bytes.
-//
-// Any of them may be missing. Startup then takes longer, but is still correct.
+// The names of the files in a data directory, and Kafka's small text files. These are read whole, checked, and written by
+// replacing them (core/io/whole_file.h). docs/internals/log-format.md has their bytes.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +9,6 @@
 #include <vector>
 
 #include "core/base/bytes.h"
-#include "core/base/time.h"
 #include "core/base/uuid.h"
 #include "core/log/log_error.h"
 #include "core/model/ids.h"
@@ -26,7 +22,6 @@ inline constexpr std::string_view kHighWatermarkFile = "replication-offset-check
 inline constexpr std::string_view kCleanerFile = "cleaner-offset-checkpoint";
 inline constexpr std::string_view kCleanerChecksumFile = "ottla.cleaned";
 inline constexpr std::string_view kCleanShutdownFile = ".kafka_cleanshutdown";
-inline constexpr std::string_view kDirectoryCheckpointFile = "ottla.checkpoint";
 inline constexpr std::string_view kLeaderEpochFile = "leader-epoch-checkpoint";
 inline constexpr std::string_view kPartitionMetadataFile = "partition.metadata";
 inline constexpr std::string_view kSideFile = "ottla.sums";
@@ -41,9 +36,7 @@ inline constexpr std::string_view kSnapshotSuffix = ".snapshot";
 inline constexpr std::string_view kCleanedSuffix = ".cleaned";
 inline constexpr std::string_view kSwapSuffix = ".swap";
 inline constexpr std::string_view kDeletedSuffix = ".deleted";
-// Compaction's files: a new segment while it is written, and the replacement note beside it (replacement_note.h).
-inline constexpr std::string_view kCleanedLogSuffix = ".log.cleaned";
-inline constexpr std::string_view kReplacementNoteSuffix = ".index.swap";
+inline constexpr std::string_view kCleanedLogSuffix = ".log.cleaned";  // compaction's segment, while it is written
 inline constexpr std::string_view kDeleteDirectorySuffix = "-delete";
 inline constexpr std::string_view kStrayDirectorySuffix = "-stray";
 
@@ -94,44 +87,5 @@ FormatResult<TopicId> decode_partition_metadata(BytesView bytes);
 // --- .kafka_cleanshutdown: {"version":0,"brokerEpoch":-1}. Only its existence matters
 
 void encode_clean_shutdown(int64_t broker_epoch, BytesBuffer& out);
-
-// --- ottla.checkpoint: versioned, with a CRC32C
-
-// The oldest segment of a dormant log, which may be the active one. Retention decides by it whether to load the log.
-struct OldestSegment {
-  Offset end;  // where the next one begins
-  int64_t size = 0;
-  Timestamp largest_timestamp = Timestamp::none();
-
-  friend bool operator==(const OldestSegment&, const OldestSegment&) = default;
-};
-
-struct PartitionCheckpoint {
-  TopicPartition partition;
-  TopicId topic_id;
-  Offset log_start;
-  Offset recovery_point;  // everything below is synced
-  Offset active_base;
-  Offset log_end;
-  Offset high_watermark;    // everything below may be read
-  int64_t active_size = 0;  // bytes of the active segment, up to the log end
-  int64_t total_size = 0;   // bytes of all segments
-  std::optional<OldestSegment> oldest = std::nullopt;
-
-  friend bool operator==(const PartitionCheckpoint&, const PartitionCheckpoint&) = default;
-};
-// The position of the recovery point in the segment that was active when a checkpoint was written.
-struct SyncedPosition {
-  Offset base;
-  int64_t size = 0;
-};
-struct DirectoryCheckpoint {
-  bool clean = false;                           // written by a clean shutdown, so that the ends are exact
-  std::vector<PartitionCheckpoint> partitions;  // by topic and partition
-
-  friend bool operator==(const DirectoryCheckpoint&, const DirectoryCheckpoint&) = default;
-};
-void encode_directory_checkpoint(const DirectoryCheckpoint& checkpoint, BytesBuffer& out);
-FormatResult<DirectoryCheckpoint> decode_directory_checkpoint(BytesView bytes);
 
 }  // namespace ottla

@@ -20,6 +20,11 @@ void ChunkChecksums::extend(uint32_t crc, int64_t size) {
   OTTLA_ASSERT(size <= UINT32_MAX - int64_t{open_.end}, size, open_.end);
   open_ = {static_cast<uint32_t>(open_.end + size), crc};
   if (open_.end - closed_end() < kChunkSize) return;
+  close_chunk();
+}
+
+void ChunkChecksums::close_chunk() {
+  closed_crc_ = crc();
   closed_.push_back(open_);
   open_.crc = 0;
 }
@@ -33,11 +38,9 @@ std::optional<ChunkChecksums::Chunk> ChunkChecksums::chunk_at(int64_t position) 
   return Chunk{chunk == closed_.begin() ? 0 : std::prev(chunk)->end, chunk->end, chunk->crc};
 }
 
-int64_t ChunkChecksums::truncate(int64_t position) {
-  if (open_.end <= position) return open_.end;
-  while (closed_end() > position) closed_.pop_back();
-  open_ = {static_cast<uint32_t>(closed_end()), 0};
-  return open_.end;
+uint32_t ChunkChecksums::crc() const {
+  if (closed_.empty()) return open_.crc;
+  return crc32c_combine(closed_crc_, open_.crc, static_cast<uint64_t>(open_.end - closed_end()));
 }
 
 std::vector<ChunkChecksum> ChunkChecksums::all() const {
@@ -46,17 +49,12 @@ std::vector<ChunkChecksum> ChunkChecksums::all() const {
   return checksums;
 }
 
-ChunkChecksums ChunkChecksums::of(std::vector<ChunkChecksum> checksums) {
+ChunkChecksums ChunkChecksums::of(const std::vector<ChunkChecksum>& checksums) {
   ChunkChecksums result;
-  result.closed_ = std::move(checksums);
-  if (result.closed_.empty()) return result;
-  const ChunkChecksum last = result.closed_.back();
-  result.closed_.pop_back();
-  if (last.end - result.closed_end() < kChunkSize) {
-    result.open_ = last;
-  } else {
-    result.closed_.push_back(last);
-    result.open_ = {last.end, 0};
+  result.closed_.reserve(checksums.size());
+  for (const ChunkChecksum& chunk : checksums) {
+    result.open_ = chunk;
+    if (&chunk != &checksums.back() || chunk.end - result.closed_end() >= kChunkSize) result.close_chunk();
   }
   return result;
 }

@@ -5,8 +5,8 @@
 // header bytes that a batch's own checksum omits. It is combined from the batches' checksums (crc32c_combine), so an
 // append reads nothing twice. A closed chunk never changes.
 //
-// The side file is replaced whole when a segment closes, after compaction, and at a clean shutdown. It may be missing,
-// or older than the log. A segment that it does not list is read and checked in full before its first use.
+// The side file is a cache. Its entry for a segment counts only if the chunks add up to the checksum in the journal. Any
+// other segment is read and checked in full before its first use.
 #pragma once
 
 #include <cstdint>
@@ -50,23 +50,22 @@ class ChunkChecksums {
   };
   [[nodiscard]] std::optional<Chunk> chunk_at(int64_t position) const;
   [[nodiscard]] int64_t covered_end() const { return open_.end; }
-
-  // Keeps the chunks that end at or below `position`, and returns where the last of them ends. The caller reads what
-  // lies between and appends it again.
-  int64_t truncate(int64_t position);
+  [[nodiscard]] uint32_t crc() const;  // of all bytes
 
   [[nodiscard]] std::vector<ChunkChecksum> all() const;  // with the open chunk as the last
-  static ChunkChecksums of(
-      std::vector<ChunkChecksum> checksums);  // the last one stays open while it is below kChunkSize
+  // The last chunk stays open while it is below kChunkSize.
+  static ChunkChecksums of(const std::vector<ChunkChecksum>& checksums);
 
   friend bool operator==(const ChunkChecksums&, const ChunkChecksums&) = default;
 
  private:
   void extend(uint32_t crc, int64_t size);
+  void close_chunk();
   [[nodiscard]] int64_t closed_end() const { return closed_.empty() ? 0 : closed_.back().end; }
 
   std::vector<ChunkChecksum> closed_;
-  ChunkChecksum open_;  // begins where the last closed one ends; empty when it ends there too
+  uint32_t closed_crc_ = 0;  // of the bytes of all closed chunks
+  ChunkChecksum open_;       // begins where the last closed one ends; empty when it ends there too
 };
 
 // The checksum of one of a segment's index files.
@@ -94,10 +93,14 @@ struct SegmentSummary {
 
 struct SideFileContent {
   TopicId topic_id;
-  uint32_t leader_epochs_crc = 0;        // of the leader-epoch-checkpoint that was written at the same time
+  // What was durable in the journal when this was written. A journal that knows less is an older copy.
+  uint32_t change_count = 0;
+  Offset log_start;
+  Offset synced_end;
   std::vector<SegmentSummary> segments;  // by base
-  Offset windows_offset{-1};             // the offset of the snapshot that `windows` belong to; -1: none
-  Bytes windows;                         // ProducerState::encode_windows
+  Offset snapshot_offset{-1};            // of the producer snapshot that `windows` belong to; -1: none
+  uint32_t snapshot_crc = 0;
+  Bytes windows;  // ProducerState::encode_windows
 
   friend bool operator==(const SideFileContent& a, const SideFileContent& b);
 };

@@ -129,12 +129,7 @@ IoResult<> unlink_segment(Disk& disk, const std::string& directory, Offset base)
        {kIndexSuffix, kTimeIndexSuffix, kAbortedIndexSuffix, kSnapshotSuffix, kLogSuffix}) {
     OTTLA_TRY_DONE(unlink_if_exists(disk, segment_file_path(directory, base, suffix)));
   }
-  // The replacement note outlives the batches. If recovery found compaction's batches beside their originals, and no
-  // note, it would mistake them for damage.
-  const std::string note = segment_file_path(directory, base, kReplacementNoteSuffix);
-  if (!disk.status(note).ok()) return {};
-  OTTLA_TRY_DONE(disk.sync_directory(directory));
-  return unlink_if_exists(disk, note);
+  return {};
 }
 
 }  // namespace ottla

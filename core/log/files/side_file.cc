@@ -6,7 +6,7 @@ namespace ottla {
 namespace {
 
 constexpr std::string_view kSideFileMagic = "otsm";
-constexpr int16_t kSideFileVersion = 1;
+constexpr int16_t kSideFileVersion = 2;
 constexpr size_t kChunkEntrySize = 8;
 constexpr size_t kSegmentEntrySizeMin = 6 * 8 + 3 * 8 + 4;
 
@@ -76,14 +76,17 @@ SegmentSummary read_segment(ByteReader& body) {
 }  // namespace
 
 bool operator==(const SideFileContent& a, const SideFileContent& b) {
-  return a.topic_id == b.topic_id && a.leader_epochs_crc == b.leader_epochs_crc && a.segments == b.segments &&
-         a.windows_offset == b.windows_offset && a.windows.view() == b.windows.view();
+  return a.topic_id == b.topic_id && a.change_count == b.change_count && a.log_start == b.log_start &&
+         a.synced_end == b.synced_end && a.segments == b.segments && a.snapshot_offset == b.snapshot_offset &&
+         a.snapshot_crc == b.snapshot_crc && a.windows.view() == b.windows.view();
 }
 
 void encode_side_file(const SideFileContent& content, BytesBuffer& out) {
   FramedFileWriter file(kSideFileMagic, kSideFileVersion, out);
   out.append(BytesView(content.topic_id.bytes));
-  append_be(out, content.leader_epochs_crc);
+  append_be(out, content.change_count);
+  append_be(out, content.log_start.value());
+  append_be(out, content.synced_end.value());
   append_be(out, static_cast<uint32_t>(content.segments.size()));
   const SegmentSummary* previous = nullptr;
   for (const SegmentSummary& segment : content.segments) {
@@ -92,7 +95,8 @@ void encode_side_file(const SideFileContent& content, BytesBuffer& out) {
     previous = &segment;
     append(out, segment);
   }
-  append_be(out, content.windows_offset.value());
+  append_be(out, content.snapshot_offset.value());
+  append_be(out, content.snapshot_crc);
   append_be(out, static_cast<uint32_t>(content.windows.size()));
   out.append(content.windows);
   file.finish();
@@ -103,7 +107,9 @@ FormatResult<SideFileContent> decode_side_file(BytesView bytes) {
   SideFileContent content;
   const BytesView id = body.bytes(content.topic_id.bytes.size());
   std::copy(id.begin(), id.end(), content.topic_id.bytes.begin());
-  content.leader_epochs_crc = body.number<uint32_t>();
+  content.change_count = body.number<uint32_t>();
+  content.log_start = Offset(body.number<int64_t>());
+  content.synced_end = Offset(body.number<int64_t>());
   const size_t count = body.count(kSegmentEntrySizeMin);
   if (count > limits::kSegmentsPerPartitionMax) return Failure(FormatError::too_large);
   content.segments.reserve(count);
@@ -117,10 +123,12 @@ FormatResult<SideFileContent> decode_side_file(BytesView bytes) {
     }
     content.segments.push_back(std::move(segment));
   }
-  content.windows_offset = Offset(body.number<int64_t>());
+  content.snapshot_offset = Offset(body.number<int64_t>());
+  content.snapshot_crc = body.number<uint32_t>();
   const BytesView windows = body.bytes(body.number<uint32_t>());
   if (!body.done()) return Failure(FormatError::size_mismatch);
-  if (content.windows_offset < Offset(-1)) return Failure(FormatError::bad_number);
+  if (content.snapshot_offset < Offset(-1) || std::min(content.log_start, content.synced_end) < Offset(0))
+    return Failure(FormatError::bad_number);
   content.windows = Bytes::copy_of(windows);
   return content;
 }

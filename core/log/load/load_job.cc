@@ -3,239 +3,429 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/log/load/load_auxiliary_files.h"
+#include "core/base/crc32c.h"
+#include "core/model/limits.h"
 
 namespace ottla {
+namespace {
+
+template <class List>
+auto find_base(List& list, Offset base) -> decltype(list.data()) {
+  const auto found = std::ranges::lower_bound(list, base, {}, [](const auto& item) { return item.base; });
+  return found == list.end() || found->base != base ? nullptr : &*found;
+}
+
+}  // namespace
 
 LoadJob::LoadJob(Input input)
     : input_(std::move(input)),
-      directory_{.disk = *input_.disk, .marks = *input_.marks, .name = input_.directory},
-      phase_(Phase::prepare) {
-  read_.log.topic_id = input_.topic_id;
-}
-
-std::optional<IoError> LoadJob::error() const {
-  const IoError* error = error_.has_value() ? std::get_if<IoError>(&*error_) : nullptr;
-  return error == nullptr ? std::nullopt : std::optional(*error);
-}
-
-std::optional<std::string> LoadJob::damage() const {
-  const Damage* damage = error_.has_value() ? std::get_if<Damage>(&*error_) : nullptr;
-  return damage == nullptr ? std::nullopt : std::optional(damage->what);
+      directory_{.disk = *input_.disk, .marks = *input_.marks, .name = known_.partition.text()} {
+  OTTLA_ASSERT(known_.status.intent == Intent::none, directory_.name);
+  OTTLA_ASSERT(is_recovery() || (!known_.needs_import() && *input_.truncate_to <= known_.end()), directory_.name);
 }
 
 Job::Step LoadJob::step() {
-  const Next next = [&] {
-    switch (phase_) {
-      case Phase::prepare: return prepare();
-      case Phase::resolve_leftover: return resolve_leftover();
-      case Phase::plan: return plan();
-      case Phase::replay: return replay();
-      case Phase::change: return change();
-      case Phase::over: break;
-    }
-    OTTLA_UNREACHABLE("a step after the last");
-  }();
-  if (!next.ok()) {
-    error_ = next.error();
-    return Step::done;
-  }
-  phase_ = *next;
-  return phase_ == Phase::over ? Step::done : Step::more;
+  const Next next = advance();
+  if (!next.ok()) error_ = next.error();
+  phase_ = next.ok() ? *next : Phase::over;
+  if (phase_ != Phase::over) return Step::more;
+  scan_.reset();
+  file_.reset();
+  return Step::done;
 }
 
-// Recovery finds out which topic the partition directory belongs to. A truncation first syncs what the loaded log has
-// not synced yet.
+LoadJob::Next LoadJob::advance() {
+  switch (phase_) {
+    case Phase::prepare: return prepare();
+    case Phase::plan:
+      OTTLA_TRY_DONE(list_segments());
+      OTTLA_TRY_DONE(find_files());
+      OTTLA_TRY_DONE(choose_reads());
+      OTTLA_TRY_DONE(load_producers());
+      return Phase::read;
+    case Phase::read: return read();
+    case Phase::sync: return sync_tail();
+    case Phase::finish: return finish();
+    case Phase::over: break;
+  }
+  OTTLA_UNREACHABLE("a step after the last");
+}
+
 LoadJob::Next LoadJob::prepare() {
-  if (!input_.known.has_value()) {
-    OTTLA_TRY(read_.log.topic_id,
-              identify_topic(directory_, input_.topic_id, input_.exact.has_value() || input_.is_synced));
-  } else if (auto& files = input_.known->unsynced; !files.empty()) {
-    OTTLA_TRY_DONE(files.back()->sync());
-    files.pop_back();
-    return Phase::prepare;
-  } else if (!input_.known->closed.paths.empty()) {
-    OTTLA_TRY_DONE(std::exchange(input_.known->closed, {}).sync(directory_.disk));
+  if (!input_.unsynced.empty()) {
+    OTTLA_TRY_DONE(input_.unsynced.back()->sync());
+    input_.unsynced.pop_back();
     return Phase::prepare;
   }
-  OTTLA_TRY(listing_, list_partition_directory(directory_));
+  if (!input_.closed.paths.empty()) {
+    OTTLA_TRY_DONE(std::exchange(input_.closed, {}).sync(directory_.disk));
+    return Phase::prepare;
+  }
+  if (is_recovery() || known_.status.is_new) {
+    const bool is_synced = input_.is_synced || !(known_.status.is_new || known_.needs_import());
+    OTTLA_TRY(known_.topic_id, identify_topic(directory_, known_.topic_id, is_synced));
+  }
+  OTTLA_TRY(side_file_, read_side_file(directory_, known_.topic_id));
+  if (is_recovery() && side_file_.has_value()) compare_with_side_file();
+  OTTLA_TRY(files_, list_partition_directory(directory_));
   // While the log is loaded, leftovers are compaction's, which cleans up after itself.
-  return input_.known.has_value() || listing_.leftovers.empty() ? Phase::plan : Phase::resolve_leftover;
+  if (is_recovery()) OTTLA_TRY_DONE(resolve_leftovers(directory_, known_.needs_import(), files_));
+  return Phase::plan;
 }
 
-LoadJob::Next LoadJob::resolve_leftover() {
-  if (listing_.leftovers.empty()) {
-    OTTLA_TRY_DONE(directory_.sync());
-    return Phase::plan;
+// The side file is never ahead of the journal, unless somebody has put back an older journal, or none is left.
+void LoadJob::compare_with_side_file() {
+  LogStatus& status = known_.status;
+  if (known_.topic_id.is_zero()) known_.topic_id = side_file_->topic_id;
+  if (side_file_->change_count < status.change_count) return;
+  if (side_file_->change_count > status.change_count && !known_.needs_import()) {
+    directory_.marks.hit(Mark::journal_older_than_log);
+    log_.is_journal_older = true;
+    known_.begin_import(Offset(0));
+    status.log_start = status.high_watermark = Offset(0);
+    status.may_lack_records |= !input_.started_clean;
   }
-  OTTLA_TRY_DONE(ottla::resolve_leftover(listing_.leftovers.front(), directory_, listing_.files));
-  listing_.leftovers.erase(listing_.leftovers.begin());
-  return Phase::resolve_leftover;
+  status.change_count = side_file_->change_count;
+  status.log_start = std::max(status.log_start, side_file_->log_start);
+  if (known_.needs_import()) known_.import_end = std::max(known_.import_end, side_file_->synced_end);
 }
 
-LoadJob::Next LoadJob::plan() {
-  std::sort(listing_.files.segments.begin(), listing_.files.segments.end(),
-            [](const SegmentFile& a, const SegmentFile& b) { return a.base < b.base; });
-  if (input_.restart_at.has_value()) return start_empty_at(*input_.restart_at);
-  OTTLA_TRY(read_.side_file, read_side_file(directory_, read_.log.topic_id));
-  return input_.known.has_value() ? plan_truncation() : plan_recovery();
-}
-
-// A crash may undo a deletion of records whose epochs are already gone from the epochs' file. A compacted log may have
-// no batches before its first epoch, so it is read again only if no epoch is left.
-bool LoadJob::lacks_first_epochs(const LeaderEpochs& written) const {
-  if (input_.exact.has_value() || written.lines().empty() || listing_.files.segments.empty()) return false;
-  const Offset start = std::max(input_.log_start, listing_.files.segments.front().base);
-  const Offset first = written.lines().front().start_offset;
-  return start < std::min(first, input_.trusted_end) && (!input_.settings->compacts || first >= input_.trusted_end);
-}
-
-LoadJob::Next LoadJob::plan_recovery() {
-  for (SegmentFile& segment : listing_.files.segments) {
-    OTTLA_TRY(const FileStatus status, directory_.disk.status(directory_.path(segment.base, kLogSuffix)));
-    segment.size = status.size;
+// The segments of the manifest come first, and then the files that follow its end.
+LoadResult<> LoadJob::list_segments() {
+  if (known_.needs_import()) directory_.marks.hit(Mark::imported);
+  for (const SegmentEntry& entry : known_.segments) {
+    if (!plan_.empty() && entry.base >= input_.truncate_to.value_or(kNoOffsetMax)) break;
+    plan_.push_back({.base = entry.base, .listed = &entry, .snapshot_crc = entry.snapshot_crc});
   }
-  AuxiliaryFiles auxiliary;
-  auxiliary.side_file = read_.side_file.has_value() ? &*read_.side_file : nullptr;
-  OTTLA_TRY(auxiliary.epochs, read_epochs(directory_, auxiliary.side_file));
-  if (auxiliary.epochs.has_value() && lacks_first_epochs(*auxiliary.epochs)) auxiliary.epochs.reset();
-  std::unique_ptr<SegmentIndexes> active_indexes;
-  if (input_.exact.has_value() && auxiliary.side_file != nullptr) {
-    OTTLA_TRY(active_indexes, read_active_indexes(directory_, *input_.exact, *auxiliary.side_file));
+  for (const Offset base : is_recovery() ? files_.segments : std::vector<Offset>()) {
+    if (known_.needs_import() || (base > known_.segments.back().base && base >= known_.end())) {
+      plan_.push_back({.base = base});
+    } else if (base > known_.segments.front().base && find_base(known_.segments, base) == nullptr) {
+      log_.unknown_segments.push_back(base);
+    }
   }
-  auxiliary.active_indexes_are_valid = active_indexes != nullptr;
-  const CheckpointedOffsets known{.log_start = input_.log_start,
-                                  .trusted_end = input_.trusted_end,
-                                  .exact = input_.exact,
-                                  .is_reload = input_.is_reload,
-                                  .synced = input_.synced};
-  OTTLA_TRY(plan_, ottla::plan_recovery(directory_.name, listing_.files, auxiliary, known, directory_.marks));
-  if (plan_.segments.empty()) return start_empty_at(input_.log_start);
-  return begin_replay(std::move(active_indexes));
-}
-
-LoadJob::Next LoadJob::plan_truncation() {
-  const Known& known = *input_.known;
-  plan_ = ottla::plan_truncation(known.segments, known.epochs, *input_.truncate_to, listing_.files.snapshots);
-  return begin_replay(nullptr);
-}
-
-LoadJob::Next LoadJob::start_empty_at(Offset start) {
-  std::vector<Offset> bases;
-  for (const SegmentFile& file : listing_.files.segments) bases.push_back(file.base);
-  if (input_.known.has_value()) {
-    // Files that left the log earlier are deleted first. Compaction's file loses its replacement note when it is
-    // deleted. If a crash came then, an original that is still there would count again.
-    const auto& current = input_.known->segments;
-    std::stable_partition(bases.begin(), bases.end(), [&](Offset base) {
-      return std::none_of(current.begin(), current.end(),
-                          [&](const SegmentSummary& summary) { return summary.base == base; });
-    });
+  // Retention may have deleted these, and an older journal may even have brought a part of them back.
+  while (plan_.size() > 1 && plan_[1].base <= known_.status.log_start && !known_.needs_import() &&
+         (plan_[1].listed == nullptr || !std::ranges::binary_search(files_.segments, plan_[0].base))) {
+    plan_.erase(plan_.begin());
   }
-  const bool is_log_end = input_.restart_at == input_.trusted_end;
-  return begin_changes(start_empty(start, bases, is_log_end, listing_.files, read_));
+  if (!plan_.empty()) return {};
+  if (known_.import_end > known_.status.log_start) {
+    directory_.marks.hit(Mark::durable_batches_missing);
+    return Failure(Damage{directory_.name + " has no segments, and had batches up to " +
+                          std::to_string(known_.import_end.value())});
+  }
+  plan_.push_back({.base = known_.status.log_start});
+  return {};
 }
 
-// Producer state starts from the first of the plan's snapshots that is whole, or else from the log's first batch.
-LoadJob::Next LoadJob::begin_replay(std::unique_ptr<SegmentIndexes> active_indexes) {
-  const size_t producers_max = input_.settings->producers_max;
-  ProducerState producers(producers_max);
-  for (const Offset at : plan_.snapshots) {
-    OTTLA_TRY(auto snapshot, read_snapshot(directory_, at, producers_max));
-    if (!snapshot.has_value()) {
-      directory_.marks.hit(Mark::snapshot_damaged);
+LoadResult<> LoadJob::find_files() {
+  for (PlannedSegment& segment : plan_) {
+    const std::string path = directory_.path(segment.base, kLogSuffix);
+    const int64_t listed_size = segment.listed == nullptr ? 0 : segment.listed->size;
+    if (std::ranges::binary_search(files_.segments, segment.base)) {
+      OTTLA_TRY(const FileStatus status, directory_.disk.status(path));
+      segment.file_size = status.size;
+    } else if (listed_size == 0) {
+      directory_.marks.hit(Mark::empty_segment_created);
+      OTTLA_TRY_DONE(directory_.disk.create(path));
+      input_.is_synced = false;
+    }
+    if (segment.file_size >= listed_size) continue;
+    directory_.marks.hit(Mark::listed_segment_short);
+    const bool exists = std::ranges::binary_search(files_.segments, segment.base);
+    return Failure(Damage{path + (exists ? " is shorter than it was" : " is missing")});
+  }
+  return {};
+}
+
+IoResult<> LoadJob::choose_reads() {
+  const std::vector<SegmentSummary>& summaries =
+      is_recovery() && side_file_.has_value() ? side_file_->segments : input_.summaries;
+  for (PlannedSegment& segment : plan_) {
+    const SegmentSummary* summary = segment.listed == nullptr ? nullptr : find_base(summaries, segment.base);
+    if (summary == nullptr) continue;
+    if (summary->size != segment.listed->size || summary->end != segment.listed->end ||
+        ChunkChecksums::of(summary->chunks).crc() != segment.listed->crc) {
+      directory_.marks.hit(Mark::side_file_stale);
       continue;
     }
-    producers = std::move(*snapshot);
-    loaded_snapshot_ = at;
-    break;
+    segment.summary = summary;
+    const bool may_continue = is_recovery() && segment.listed == &known_.segments.back();
+    if (may_continue && (!input_.is_synced || segment.file_size > summary->size || &segment != &plan_.back())) continue;
+    if (&segment == &plan_.back()) {
+      // The active segment keeps growing, so it needs its indexes in memory.
+      if (!is_recovery()) continue;
+      OTTLA_TRY(active_indexes_, read_indexes(directory_.disk, directory_.marks, directory_.name, *summary));
+      segment.reads = active_indexes_ == nullptr;
+    } else if (is_recovery() && summary->aborted_index.size > 0) {
+      // Its transactions may begin in earlier segments, so a later read of this one alone could not rebuild the index.
+      OTTLA_TRY(const auto aborted, read_aborted_index(directory_.disk, directory_.marks, directory_.name, *summary));
+      segment.reads = !aborted.has_value();
+    } else {
+      segment.reads = false;
+    }
   }
-  const Offset from = loaded_snapshot_.value_or(plan_.segments.front().base);
-  if (!loaded_snapshot_.has_value() && from > Offset(0)) directory_.marks.hit(Mark::snapshot_missing);
-  producers.set_map_end(from);
-  restore_windows(producers);
-  plan_.read_from(from);
-  replay_ =
-      std::make_unique<LogReplay>(directory_, plan_, input_.settings, std::move(producers), std::move(active_indexes));
-  return Phase::replay;
+  return {};
 }
 
-LoadJob::Next LoadJob::replay() {
-  OTTLA_TRY(const bool more, replay_->step());
-  if (more) return Phase::replay;
-  open_ = replay_->take_open();
-  for (const OpenSegment& segment : open_) read_.unsynced.push_back(segment.base);
-  const TopicId topic_id = read_.log.topic_id;
-  read_.log = replay_->take_log();
-  read_.log.topic_id = topic_id;
-  read_.log.log_start = input_.log_start;
-  replay_.reset();
-  if (!input_.known.has_value()) {
-    return begin_changes(changes_after_recovery(plan_, listing_.files, input_.log_start, directory_.marks, read_));
+// Producer state starts from the newest valid snapshot that lies before all segments to be read, or else from the first
+// batch. All segments behind it are read.
+IoResult<> LoadJob::load_producers() {
+  log_.producers = ProducerState(input_.settings->producers_max);
+  for (PlannedSegment& segment : plan_) {
+    // An import has no checksums of snapshots. It trusts those of what was durable, as Kafka does.
+    if (!known_.needs_import() || segment.base > std::max(known_.import_end, plan_.front().base)) break;
+    OTTLA_TRY(const auto bytes, read_if_readable(directory_.disk, directory_.path(segment.base, kSnapshotSuffix),
+                                                 limits::kProducerSnapshotSizeMax));
+    if (bytes.has_value()) segment.snapshot_crc = crc32c(*bytes);
   }
-  // Damage has raised the offset of a batch, so that it looks like the first one to remove.
-  if (const SegmentContent& last = read_.log.segments.back().content; last.end() < input_.kept_end) {
-    return Failure(Damage{"batches damaged in " + directory_.path(last.base(), kLogSuffix) + " at " +
-                          std::to_string(last.size())});
+  auto first = std::ranges::find(plan_, true, &PlannedSegment::reads);
+  bool is_loaded = false;
+  if (first == plan_.end()) {
+    // The side file has matched the batches of the last segment, so its snapshot at their end belongs to them.
+    const SegmentEntry& last = *(--first)->listed;
+    if (last.size > 0 && side_file_->snapshot_offset == last.end) {
+      OTTLA_TRY(is_loaded, load_snapshot(last.end, side_file_->snapshot_crc));
+    }
   }
-  const Truncation truncation{.served_end = input_.known->served_ends[plan_.segments.size() - 1],
-                              .rewrite = input_.rewrite};
-  return begin_changes(changes_after_truncation(plan_, listing_.files, truncation, directory_.marks, read_));
+  for (; !is_loaded; --first) {
+    OTTLA_TRY(is_loaded, load_snapshot(first->base, first->snapshot_crc));
+    if (!is_loaded) first->snapshot_crc = 0;
+    if (first == plan_.begin()) break;
+  }
+  const Offset from = loaded_snapshot_.value_or(plan_.front().base);
+  if (!is_loaded && from > Offset(0)) directory_.marks.hit(Mark::snapshot_missing);
+  log_.producers.set_map_end(from);
+  restore_windows();
+  for (PlannedSegment& segment : plan_) segment.reads = segment.reads || segment.listed->end > from;
+  return {};
 }
 
-LoadJob::Next LoadJob::begin_changes(FileOperations changes) {
-  changes_ = std::move(changes);
-  using Kind = FileOperation::Kind;
-  const auto is_sync = [](const FileOperation& change) {
-    return change.kind == Kind::sync_file || change.kind == Kind::sync_partition_directory ||
-           change.kind == Kind::sync_data_directory;
-  };
-  const auto needs_no_sync = [&](const FileOperation& change) {
-    return is_sync(change) || change.kind == Kind::unlink_note ||
-           change.kind == Kind::write_side_file;  // they sync themselves
-  };
-  if (input_.is_synced && std::ranges::all_of(changes_, needs_no_sync)) std::erase_if(changes_, is_sync);
-  std::reverse(changes_.begin(), changes_.end());
-  return Phase::change;
-}
-
-LoadJob::Next LoadJob::change() {
-  if (!changes_.empty()) {
-    OTTLA_TRY_DONE(apply(changes_.back(), directory_, open_));
-    changes_.pop_back();
-    return Phase::change;
+IoResult<bool> LoadJob::load_snapshot(Offset offset, uint32_t crc) {
+  if (crc == 0) return false;
+  OTTLA_TRY(const auto bytes, read_if_readable(directory_.disk, directory_.path(offset, kSnapshotSuffix),
+                                               limits::kProducerSnapshotSizeMax));
+  if (!bytes.has_value()) return false;
+  auto state = ProducerState::decode_snapshot(offset, *bytes, input_.settings->producers_max);
+  if (!state.ok() || crc32c(*bytes) != crc) {
+    directory_.marks.hit(Mark::snapshot_damaged);
+    return false;
   }
-  finish();
-  return Phase::over;
-}
-
-void LoadJob::finish() {
-  LoadedLog& log = read_.log;
-  log.log_start = std::max(log.log_start, log.segments.front().content.base());
-  // A log that restarted empty has a default state, which does not know the setting yet.
-  if (log.producers.empty()) log.producers = ProducerState(input_.settings->producers_max);
-  log.producers.set_map_end(log.log_end);
-  restore_windows(log.producers);
-  if (!input_.known.has_value() && log.epochs.truncate_start(log.log_start) && !log.epochs_unsaved_from.has_value()) {
-    log.epochs_unsaved_from = log.log_end;  // as in Log::raise_log_start()
-  }
-  if (!read_.side_file.has_value() || read_.side_file->windows_offset < Offset(0)) return;
-  // The next side file keeps these windows as long as their snapshot stands. Otherwise the snapshot is written again.
-  const Offset at = read_.side_file->windows_offset;
-  bool is_intact = at == loaded_snapshot_;
-  if (!is_intact) {
-    const auto snapshot = read_snapshot(directory_, at, input_.settings->producers_max);
-    is_intact = snapshot.ok() && snapshot->has_value();
-  }
-  if (is_intact) log.windows.emplace(at, std::move(read_.side_file->windows));
+  log_.producers = std::move(*state);
+  loaded_snapshot_ = offset;
+  return true;
 }
 
 // A snapshot has one batch of each producer. The side file has the earlier ones, but only of the snapshot that it was
-// written with. A replay from an older snapshot takes what these windows have below it. If the windows do not fit, they
-// are from before a truncation, and only the last batches stay known.
-void LoadJob::restore_windows(ProducerState& producers) const {
-  if (!read_.side_file.has_value() || read_.side_file->windows_offset < producers.map_end()) return;
-  (void)producers.restore_windows(read_.side_file->windows);
+// written with. A replay from an older snapshot takes what these windows have below it.
+void LoadJob::restore_windows() {
+  if (!side_file_.has_value() || side_file_->change_count != known_.status.change_count) return;
+  if (side_file_->snapshot_offset >= log_.producers.map_end())
+    (void)log_.producers.restore_windows(side_file_->windows);
+}
+
+LoadJob::Next LoadJob::read() {
+  if (has_ended_ || log_.segments.size() == plan_.size()) return Phase::finish;
+  PlannedSegment& segment = plan_[log_.segments.size()];
+  if (!segment.reads) {
+    log_.segments.push_back({.content = SegmentContent(*segment.summary), .sealed = true});
+    if (&segment == &plan_.back()) log_.segments.back().content.set_indexes(std::move(active_indexes_));
+    log_.unread.push_back(true);
+    return Phase::read;
+  }
+  if (!scan_.has_value()) OTTLA_TRY_DONE(begin_scan(segment));
+  OTTLA_TRY(const bool more, scan_->step());
+  return more ? Phase::read : end_scan(segment);
+}
+
+IoResult<> LoadJob::begin_scan(PlannedSegment& segment) {
+  const bool is_last = &segment == &plan_.back();
+  // Without a snapshot here, the next recovery would read the segments before this one again.
+  if (is_last && plan_.size() > 1 &&
+      (segment.snapshot_crc == 0 || !std::ranges::binary_search(files_.snapshots, segment.base))) {
+    log_.snapshot = PendingSeal::Snapshot::of(log_.producers, segment.base);
+    segment.snapshot_crc = log_.snapshot->crc;
+  }
+  OTTLA_TRY(file_, directory_.disk.open(directory_.path(segment.base, kLogSuffix), Access::read_write));
+  SegmentScan::Bounds bounds{.offset_max = is_last ? input_.truncate_to.value_or(kNoOffsetMax) : (&segment + 1)->base,
+                             .epoch_min = last_epoch_,
+                             .index_interval = input_.settings->index_interval};
+  if (segment.listed != nullptr && !(is_recovery() && segment.listed == &known_.segments.back()))
+    bounds.size_max = segment.listed->size;
+  scan_.emplace(file_, segment.base, bounds, static_cast<SegmentScan::Visitor*>(this));
+  has_matched_ = segment.listed == nullptr;
+  return {};
+}
+
+void LoadJob::compare_with_manifest(const SegmentContent& content) {
+  const SegmentEntry* listed = plan_[log_.segments.size()].listed;
+  if (!has_matched_ && content.size() == listed->size)
+    has_matched_ = content.end() == listed->end && content.checksums().crc() == listed->crc;
+}
+
+void LoadJob::visit(const BatchView& batch, SegmentContent& content) {
+  compare_with_manifest(content);
+  replay_.visit(batch, content);
+  // The manifest has the epochs of what it lists. Its last one may have begun without a batch, and counts no more.
+  if (has_matched_ && batch.leader_epoch() >= LeaderEpoch(0))
+    known_.epochs.assign(batch.leader_epoch(), batch.base_offset());
+}
+
+// A batch whose offset is damaged could pass for the first one to remove. So the chunks up to the one that holds the
+// truncation must have their checksums.
+IoResult<bool> LoadJob::matches_summary(const SegmentContent& content) {
+  const SegmentSummary* summary = plan_.back().summary;
+  if (summary == nullptr) return false;
+  const ChunkChecksums written = ChunkChecksums::of(summary->chunks);
+  const auto chunk = written.chunk_at(content.size());
+  if (!chunk.has_value()) return false;
+  BytesBuffer rest;
+  rest.resize(static_cast<size_t>(chunk->end - content.size()));
+  OTTLA_TRY_DONE(read_exactly(*file_, content.size(), {rest.data(), rest.size()}));
+  ChunkChecksums found = content.checksums();
+  found.append_bytes(rest.view());
+  const std::vector<ChunkChecksum> chunks = found.all();
+  return chunks.size() <= summary->chunks.size() && std::equal(chunks.begin(), chunks.end(), summary->chunks.begin());
+}
+
+LoadJob::Next LoadJob::end_scan(const PlannedSegment& segment) {
+  const SegmentContent& content = scan_->content();
+  const PlannedSegment* next = &segment == &plan_.back() ? nullptr : &segment + 1;
+  compare_with_manifest(content);
+  const bool is_truncated = !is_recovery() && next == nullptr;
+  if (is_truncated && !has_matched_ && scan_->stop() == SegmentScan::Stop::bound) {
+    OTTLA_TRY(has_matched_, matches_summary(content));
+  }
+  SegmentEnding ending{.stop = is_truncated ? SegmentScan::Stop::end : scan_->stop(),
+                       .is_import = known_.needs_import(),
+                       .differs = !has_matched_,
+                       .is_last = next == nullptr};
+  ending.was_durable = ending.is_import && content.end() < known_.import_end;
+  if (next != nullptr) {
+    ending.reaches_next = next->listed != nullptr || content.end() == next->base;
+    // An older journal lists less than was durable. The side file may know better.
+    if (is_recovery() && side_file_.has_value() && side_file_->change_count == known_.status.change_count)
+      ending.was_durable |= content.end() < side_file_->synced_end;
+    const bool was_whole = input_.started_clean && !known_.status.may_lack_records;
+    // Kafka's compaction does not keep the last batch of a segment. Its directories have no side file.
+    const bool is_kafkas =
+        (next->base <= known_.import_end || was_whole) && (input_.settings->compacts || !side_file_.has_value());
+    const bool has_jumped = content.empty() && next->base - segment.base > INT32_MAX / 2;
+    ending.may_skip = has_jumped || (ending.is_import && (is_kafkas || next->base <= known_.status.log_start));
+  }
+  const RecoveryCase& found = find_recovery_case(ending);
+  directory_.marks.hit(found.mark);
+  if (found.action == RecoveryAction::quarantine) {
+    return Failure(Damage{directory_.path(segment.base, kLogSuffix) + " at " + std::to_string(content.size()) + ": " +
+                          std::string(found.text)});
+  }
+  has_ended_ = found.action == RecoveryAction::end_log;
+  known_.status.may_lack_records |= found.may_lack_records;
+  log_.truncation_reason = found.text;
+  last_epoch_ = scan_->last_epoch();
+  log_.segments.push_back({.content = scan_->take_content(), .verified = true});
+  log_.unread.push_back(false);
+  scan_.reset();
+  // A killed process leaves bytes in the page cache that no sync has covered. If their write-back has failed, no sync
+  // reports that any more. So a persisted log, whose tail is short, writes it again.
+  const int64_t size = log_.segments.back().content.size();
+  const int64_t listed_size = segment.listed == nullptr ? 0 : segment.listed->size;
+  rewritten_end_ = input_.settings->persisted && !known_.needs_import() ? listed_size : size;
+  const bool may_have_tail = is_recovery() && (next == nullptr || next->listed == nullptr);
+  if (may_have_tail && (!input_.is_synced || rewritten_end_ < size)) return Phase::sync;
+  file_.reset();
+  return Phase::read;
+}
+
+LoadJob::Next LoadJob::sync_tail() {
+  BytesBuffer bytes;
+  bytes.resize(
+      static_cast<size_t>(std::min<int64_t>(log_.segments.back().content.size() - rewritten_end_, limits::kMiB)));
+  if (bytes.empty()) {
+    OTTLA_TRY_DONE(std::exchange(file_, nullptr)->sync());
+    return Phase::read;
+  }
+  OTTLA_TRY_DONE(read_exactly(*file_, rewritten_end_, {bytes.data(), bytes.size()}));
+  OTTLA_TRY_DONE(file_->write(rewritten_end_, bytes.view()));
+  rewritten_end_ += std::ssize(bytes);
+  return Phase::sync;
+}
+
+LoadJob::Next LoadJob::finish() {
+  const size_t count = log_.segments.size();
+  const SegmentContent& last = log_.segments.back().content;
+  const Offset end = last.end();
+  OTTLA_ASSERT(!is_recovery() || known_.needs_import() || end >= known_.end(), end, known_.end());
+  OTTLA_ASSERT(end <= input_.truncate_to.value_or(end) || last.empty(), end);
+  log_.truncated_size = plan_[count - 1].file_size - last.size();
+  for (size_t index = count; index < plan_.size(); ++index) log_.truncated_size += plan_[index].file_size;
+  log_.truncated_segment_count = plan_.size() - count;
+  log_.needs_truncation = !is_recovery() || log_.truncated_size > 0 || count < plan_.size();
+  log_.has_auxiliary_files = files_.has_auxiliary_files;
+  log_.producers.set_map_end(end);
+  restore_windows();
+
+  LogManifest& manifest = log_.manifest = known_;
+  manifest.segments.clear();
+  for (size_t index = 0; index < count; ++index) {
+    log_.segments[index].snapshot_crc = plan_[index].snapshot_crc;
+    manifest.segments.push_back(log_.segments[index].content.entry(plan_[index].snapshot_crc));
+  }
+  manifest.import_end = Offset(0);
+  manifest.copies.clear();
+  LogStatus& status = manifest.status;
+  status.log_start = std::max(status.log_start, plan_.front().base);
+  status.high_watermark = std::min(status.high_watermark, end);  // other records may take the place of those above
+  status.is_new = false;
+  manifest.epochs.truncate_end(log_.needs_truncation ? end : end + 1);
+  manifest.epochs.truncate_start(status.log_start);
+
+  const bool is_side_file_valid = side_file_.has_value() && side_file_->change_count == status.change_count;
+  // Only a journal that is older than the side file lets a recovery end below it.
+  if (is_side_file_valid && is_recovery() && end < side_file_->synced_end) status.may_lack_records = true;
+  log_.is_side_file_current = is_side_file_valid && std::ranges::count(log_.unread, false) == 0;
+  // The next side file keeps these windows for the snapshot that was loaded, which may be an older one than theirs.
+  if (is_side_file_valid && !log_.snapshot.has_value() && loaded_snapshot_.has_value() &&
+      *loaded_snapshot_ <= std::min(side_file_->snapshot_offset, end)) {
+    const Offset at = *loaded_snapshot_;
+    const SegmentEntry* entry = find_base(manifest.segments, at);
+    const uint32_t crc = entry != nullptr ? entry->snapshot_crc : side_file_->snapshot_crc;
+    if (at == side_file_->snapshot_offset ? crc == side_file_->snapshot_crc : entry != nullptr && crc != 0)
+      log_.snapshot = {.offset = at, .crc = crc, .windows = side_file_->windows, .written = true};
+  }
+
+  // No record says that the files behind an import's end were never durable, so they stay for an operator to inspect.
+  for (size_t index = plan_.size(); known_.needs_import() && index-- > count;) {
+    const std::string path = directory_.path(plan_[index].base, kLogSuffix);
+    OTTLA_TRY_DONE(directory_.disk.rename(path, path + ".stray"));
+    status.may_lack_records = true;
+    input_.is_synced = false;
+  }
+  if (is_recovery()) OTTLA_TRY_DONE(unlink_obsolete_files());
+  // Names, too, may be in the page cache alone.
+  if (!input_.is_synced) OTTLA_TRY_DONE(directory_.sync());
+  if (!input_.is_synced && (known_.status.is_new || known_.needs_import()))
+    OTTLA_TRY_DONE(directory_.disk.sync_directory(""));
+  return Phase::over;
+}
+
+// These are segments that a record has released, and snapshots that no load can use.
+IoResult<> LoadJob::unlink_obsolete_files() {
+  for (const Offset base : files_.segments) {
+    if (base >= plan_.front().base) break;
+    directory_.marks.hit(Mark::released_segment_removed);
+    OTTLA_TRY_DONE(unlink_segment(directory_.disk, directory_.name, base));
+  }
+  for (const Offset at : files_.snapshots) {
+    const bool is_ahead = at > log_.manifest.end();
+    const bool is_usable = at == loaded_snapshot_ || find_base(log_.manifest.segments, at) != nullptr;
+    if (!is_ahead && (is_usable || known_.needs_import())) continue;
+    if (is_ahead) directory_.marks.hit(Mark::snapshot_ahead);
+    input_.is_synced &= !is_ahead;
+    OTTLA_TRY_DONE(unlink_if_exists(directory_.disk, directory_.path(at, kSnapshotSuffix)));
+  }
+  return {};
 }
 
 }  // namespace ottla

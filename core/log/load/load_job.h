@@ -1,25 +1,12 @@
-// Builds a log from the files in a partition directory: at the first use after startup, and after every truncation.
-// Both must decide which of the files are valid.
+// Reads a log from its files: at the first use after a start, and to prepare a truncation. It takes no bytes of the log
+// away. If it finds that some have to go, its result becomes an intent (change_job.h).
 //
-// One rule decides it. Above the trusted end (at startup, the recovery point) only batches are trusted. A contiguous
-// run of complete, valid batches is kept, and the log is truncated at the first invalid one. Indexes, snapshots, epoch
-// entries and checksums from there on are rebuilt. Below the trusted end everything was synced: something missing or
-// wrong there is damage, which is reported and never repaired by truncation.
+// The manifest says which bytes must be there. A segment that the side file describes with the manifest's checksum is
+// not read, and its bytes are checked at their first use. Any other one is read and compared now. So every file beside
+// the segments may be lost or old: the load takes longer, but has the same result.
 //
-// What lies below need not be read: the side file describes each segment, and its bytes are checked when they are first
-// read. A segment that the side file does not list is read in full, now. So every auxiliary file may be lost: the load
-// takes longer, but is still correct.
-//
-// After the job everything it found is durable, up to the log's end. A process that was killed leaves bytes in the page
-// cache which no sync has covered, and they are read like any others.
-//
-// The phases, and where to read on:
-//
-//   prepare   recovery identifies the topic; a truncation syncs the log        load_auxiliary_files.h
-//   resolve   recovery finishes or removes what was under way at the crash     load_directory.h
-//   plan      what is read, trusted and dropped: pure functions              load_plan.h, load_truncation.cc
-//   replay    reads batches; checks where they end                            load_replay.h, load_tail.cc
-//   change    truncates, unlinks and syncs, from a list that pure functions made   load_changes.h, load_truncation.cc
+// A recovery also adopts the valid batches that follow the manifest's end, and syncs them. An import has no manifest and
+// reads everything. recovery_cases.h decides where the log ends, and what is damage.
 #pragma once
 
 #include <memory>
@@ -27,48 +14,54 @@
 #include <string>
 #include <vector>
 
-#include "core/io/disk.h"
 #include "core/io/job.h"
-#include "core/log/load/load_changes.h"
-#include "core/log/load/load_directory.h"
-#include "core/log/load/load_plan.h"
-#include "core/log/load/load_replay.h"
+#include "core/log/journal/log_manifest.h"
+#include "core/log/load/partition_directory.h"
+#include "core/log/load/recovery_cases.h"
 #include "core/log/log_settings.h"
-#include "core/log/marks.h"
+#include "core/log/producer_replay.h"
+#include "core/log/segment/segment.h"
 #include "core/log/sync/closed_files.h"
+#include "core/log/sync/pending_seal.h"
 
 namespace ottla {
 
-class LoadJob final : public Job {
+// A log as a load found it. Everything in its manifest is durable.
+struct LoadedLog {
+  LogManifest manifest;
+  std::vector<LoadedSegment> segments;  // one for each of the manifest
+  std::vector<bool> unread;             // for each segment: it was taken as it is recorded
+  ProducerState producers;
+  std::optional<PendingSeal::Snapshot> snapshot;  // the newest one that is known
+  bool needs_truncation = false;                  // the files hold more than the manifest
+  bool has_auxiliary_files = false;
+  bool is_side_file_current = false;
+
+  // For the log lines of a recovery.
+  std::string_view truncation_reason;
+  int64_t truncated_size = 0;
+  size_t truncated_segment_count = 0;
+  bool is_journal_older = false;
+  std::vector<Offset> unknown_segments;  // lie between those of the manifest, and are ignored
+};
+
+class LoadJob final : public Job, private SegmentScan::Visitor {
  public:
   static constexpr std::string_view kName = "load log";
-
-  // The state of a loaded log that is truncated.
-  struct Known {
-    std::vector<SegmentSummary> segments;
-    std::vector<int64_t> served_ends;  // for each segment: readers may hold its file's bytes up to here
-    LeaderEpochs epochs;
-    std::vector<FilePtr> unsynced;  // files to be synced first
-    ClosedFiles closed;             // and these
-  };
 
   struct Input {
     Disk* disk = nullptr;
     Marks* marks = nullptr;
-    std::string directory;
-    TopicId topic_id;  // zero: any, and the partition directory says which
     LogSettingsPtr settings;
-    Offset log_start;
-    Offset trusted_end;  // below, everything is synced
-    std::optional<PartitionCheckpoint> exact;
-    bool is_reload = false;                // `exact` is set, and no other process has had the directory since
-    std::optional<SyncedPosition> synced;  // where the last checkpoint has the trusted end in the active segment
-    std::optional<Known> known;            // nothing: recovery
-    std::optional<Offset> truncate_to;     // of a known log
-    Offset kept_end{0};                    // a truncation that ends below this offset has met damage
-    std::optional<Offset> restart_at;      // all segments are deleted, and the log starts empty here
-    bool rewrite = false;                  // the log continues in a new file, whatever was served
-    bool is_synced = false;                // the directory was synced, and nothing has changed in it since
+    LogManifest manifest;        // without an intent; its copies are in the files
+    bool is_synced = false;      // nothing in the partition directory has changed since it was synced
+    bool started_clean = false;  // an import then cannot lack records
+    // A truncation removes the batches that reach this offset. It has the summaries of the loaded log, and first syncs
+    // these files.
+    std::optional<Offset> truncate_to;
+    std::vector<SegmentSummary> summaries;
+    std::vector<FilePtr> unsynced;
+    ClosedFiles closed;
   };
 
   explicit LoadJob(Input input);
@@ -76,46 +69,62 @@ class LoadJob final : public Job {
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
 
-  // At most one of the two is set: the disk failed, or the partition is to be quarantined. If neither is, output() is
-  // valid.
-  [[nodiscard]] std::optional<IoError> error() const;
-  [[nodiscard]] std::optional<std::string> damage() const;
-
-  using Output = LoadedLog;
-  [[nodiscard]] bool restarted() const { return input_.restart_at.has_value(); }
-  // The log is as a clean shutdown has described it.
-  [[nodiscard]] bool is_exact() const { return plan_.exact; }
-  [[nodiscard]] bool has_auxiliary_files() const { return listing_.has_auxiliary_files; }
-  [[nodiscard]] Output& output() { return read_.log; }
+  // The disk has failed, or the partition is to be quarantined. Without an error the log is valid.
+  [[nodiscard]] const std::optional<LoadError>& error() const { return error_; }
+  [[nodiscard]] LoadedLog take_log() { return std::move(log_); }
 
  private:
-  enum class Phase : uint8_t { prepare, resolve_leftover, plan, replay, change, over };
-  using Next = LoadResult<Phase>;  // the phase that the next step is in
-  Next prepare();
-  Next resolve_leftover();
-  Next plan();
-  Next replay();
-  Next change();
+  struct PlannedSegment {
+    Offset base;
+    int64_t file_size = 0;
+    const SegmentEntry* listed = nullptr;     // by the manifest
+    const SegmentSummary* summary = nullptr;  // of the bytes that are listed
+    uint32_t snapshot_crc = 0;
+    bool reads = true;
+  };
 
-  Next plan_recovery();
-  Next plan_truncation();
-  Next start_empty_at(Offset start);
-  Next begin_replay(std::unique_ptr<SegmentIndexes> active_indexes);
-  Next begin_changes(FileOperations changes);
-  void finish();
-  [[nodiscard]] bool lacks_first_epochs(const LeaderEpochs& written) const;
-  void restore_windows(ProducerState& producers) const;
+  enum class Phase : uint8_t { prepare, plan, read, sync, finish, over };
+  using Next = LoadResult<Phase>;  // the phase that the next step is in
+  Next advance();
+  Next prepare();
+  void compare_with_side_file();
+  LoadResult<> list_segments();
+  LoadResult<> find_files();
+  IoResult<> choose_reads();
+  IoResult<> load_producers();
+  IoResult<bool> load_snapshot(Offset offset, uint32_t crc);
+  Next read();
+  IoResult<> begin_scan(PlannedSegment& segment);
+  Next end_scan(const PlannedSegment& segment);
+  IoResult<bool> matches_summary(const SegmentContent& content);
+  Next sync_tail();
+  Next finish();
+  IoResult<> unlink_obsolete_files();
+  void restore_windows();
+  [[nodiscard]] bool is_recovery() const { return !input_.truncate_to.has_value(); }
+
+  bool accept(const BatchView& batch) override { return replay_.accept(batch); }
+  void visit(const BatchView& batch, SegmentContent& content) override;
+  void compare_with_manifest(const SegmentContent& content);
 
   Input input_;
-  PartitionDirectory directory_;
-  Phase phase_;
-  PartitionListing listing_;
-  LoadPlan plan_;
-  std::optional<Offset> loaded_snapshot_;  // the one that producer state started from
-  std::unique_ptr<LogReplay> replay_;
-  LoadState read_;
-  std::vector<OpenSegment> open_;
-  FileOperations changes_;  // still to be made, in reverse order
+  LogManifest& known_ = input_.manifest;
+  const PartitionDirectory directory_;
+  Phase phase_ = Phase::prepare;
+  PartitionFiles files_;
+  std::optional<SideFileContent> side_file_;
+  std::vector<PlannedSegment> plan_;
+  std::unique_ptr<SegmentIndexes> active_indexes_;  // if the last segment is not read
+  std::optional<Offset> loaded_snapshot_;
+
+  LoadedLog log_;
+  ProducerReplay replay_{log_.producers};
+  FilePtr file_;                     // of the segment after the last one in log_
+  std::optional<SegmentScan> scan_;  // of that file
+  bool has_matched_ = false;         // the scan has passed the bytes that the manifest lists, and they are right
+  int64_t rewritten_end_ = 0;        // in that file
+  bool has_ended_ = false;
+  LeaderEpoch last_epoch_ = kNoLeaderEpoch;
   std::optional<LoadError> error_;
 };
 

@@ -127,7 +127,7 @@ std::optional<ColdRead::Loaded> ColdRead::load_producers() {
     return Loaded{bytes.error()};
   }
   auto state = ProducerState::decode_snapshot(base, *bytes);
-  if (!state.ok()) return std::nullopt;
+  if (!state.ok() || crc32c(*bytes) != input_.snapshot_crc) return std::nullopt;
   producers_ = std::move(*state);
   return Loaded{};
 }

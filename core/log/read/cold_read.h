@@ -37,6 +37,7 @@ class ColdRead final : public Job {
     int64_t size_max = 0;                // about what the reader will take
     std::optional<int64_t> scrub_start;  // of a scrub, which checks size_max bytes from this position on
     int64_t index_interval = 4096;
+    uint32_t snapshot_crc = 0;  // as in SegmentEntry
   };
   explicit ColdRead(Input input) : input_(std::move(input)), position_(input_.floor) {}
 

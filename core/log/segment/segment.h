@@ -4,7 +4,7 @@
 // No bytes of the file are ever reused in place: readers may read a slice at any later time, and the kernel's sendfile
 // reads even after it has returned. So a segment only grows. A truncation shortens the file only if no reader has a
 // slice of those bytes. Otherwise the file stays as it is, and the segment ends before its file does (size() is below
-// the file's size). Recovery's rule makes that safe: a segment ends where the next one's base begins.
+// the file's size). The journal has the segment's size, and an import ends it at the next one's base.
 //
 // Bytes that this process wrote or checked are "verified". The others were written by an earlier process and may be
 // corrupt, so a ColdRead job checks them first. Verified bytes can leave the page cache, and come back damaged with the
@@ -38,13 +38,15 @@ struct LoadedSegment {
   SegmentContent content;
   bool verified = false;  // every byte was checked by this process
   bool sealed = false;    // the files beside it are written, and the side file lists them
+  uint32_t snapshot_crc = 0;
 };
 
 class Segment {
  public:
   // A new segment, whose empty file was just created.
   explicit Segment(Offset base) : content_(base) {}
-  explicit Segment(LoadedSegment loaded) : content_(std::move(loaded.content)), sealed_(loaded.sealed) {
+  explicit Segment(LoadedSegment loaded)
+      : snapshot_crc(loaded.snapshot_crc), content_(std::move(loaded.content)), sealed_(loaded.sealed) {
     if (loaded.verified) verify(0, content_.size());
   }
 
@@ -54,6 +56,7 @@ class Segment {
   [[nodiscard]] Offset end() const { return content_.end(); }
   [[nodiscard]] int64_t size() const { return content_.size(); }
   [[nodiscard]] bool empty() const { return content_.empty(); }
+  [[nodiscard]] SegmentEntry entry() const { return content_.entry(snapshot_crc); }
 
   // To be called when a batch was written at size().
   void append(const StoredBatchHeader& batch, int64_t index_interval) {
@@ -100,6 +103,7 @@ class Segment {
   [[nodiscard]] bool is_unsynced() const { return dirty || syncing; }
   // The file may have space reserved up to here (Log::preallocate_ahead); 0: none was asked for.
   int64_t reserved_end = 0;
+  uint32_t snapshot_crc = 0;  // as in SegmentEntry
 
   [[nodiscard]] std::string file_name() const { return offset_file_name(base(), kLogSuffix); }
 

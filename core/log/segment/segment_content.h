@@ -11,6 +11,7 @@
 #include "core/log/files/checksums.h"
 #include "core/log/files/offset_index.h"
 #include "core/log/files/time_index.h"
+#include "core/log/journal/log_manifest.h"
 #include "core/model/ids.h"
 #include "core/record/batch_format.h"
 
@@ -76,6 +77,14 @@ class SegmentContent {
   void set_file_checksums(const FileChecksum& index, const FileChecksum& time_index, const FileChecksum& aborted_index);
 
   [[nodiscard]] SegmentSummary summary() const;
+  [[nodiscard]] SegmentEntry entry(uint32_t snapshot_crc) const {
+    return {.base = base_,
+            .end = end_,
+            .size = size_,
+            .largest_timestamp = largest_timestamp_,
+            .crc = checksums_.crc(),
+            .snapshot_crc = snapshot_crc};
+  }
 
  private:
   Offset base_;

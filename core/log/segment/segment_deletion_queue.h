@@ -1,57 +1,55 @@
-// Segments that were removed from a log and whose files await deletion: retention released them, or compaction replaced
-// them. A seal unlinks them when they are due, after the side file has stopped listing them.
-//
-// The queue keeps the file of a removed segment open if it has unsynced bytes: recovery treats everything after a torn
-// file as lost, so the next sync round covers them too. A seal that unlinks such a file closes it in its job, because
-// that is when the system frees its memory; a sync that comes meanwhile still gets it.
+// Segments that retention has released, and whose files await deletion. A seal unlinks them when they are due and the
+// journal's record of their release is durable. So a segment that the journal lists and that has no file is damage.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
-#include <memory>
 #include <vector>
 
 #include "core/base/time.h"
-#include "core/io/file.h"
-#include "core/model/ids.h"
+#include "core/log/journal/journal_file.h"
 
 namespace ottla {
 
 class SegmentDeletionQueue {
  public:
-  // `unsynced`: its file, where that has bytes which were never synced.
-  void add(Offset base, Instant due, FilePtr unsynced);
+  // `frame` has the record of the release.
+  void add(Offset base, Instant due, FrameNumber frame) {
+    OTTLA_ASSERT(segments_.empty() || (segments_.back().base < base && segments_.back().frame <= frame), base, frame);
+    segments_.push_back({.base = base, .due = due, .frame = frame});
+  }
+  // The frames up to this one are durable. Returns whether that matters to a segment.
+  bool confirm(FrameNumber durable) {
+    const size_t before = confirmed_count_;
+    while (confirmed_count_ < segments_.size() && segments_[confirmed_count_].frame <= durable) ++confirmed_count_;
+    return confirmed_count_ > before;
+  }
   [[nodiscard]] size_t count() const { return segments_.size(); }
-  // Returns when the first segment may be unlinked, or never() if the queue is empty.
-  [[nodiscard]] Instant due() const { return segments_.empty() ? Instant::never() : segments_.front().due; }
-  // Whether a queued segment has a base in (after, end) that `except` does not list.
-  [[nodiscard]] bool any_between(Offset after, Offset end, const std::vector<Offset>& except) const;
+  // Returns when the first segment may be unlinked, or never() if that is not known.
+  [[nodiscard]] Instant due() const { return confirmed_count_ == 0 ? Instant::never() : segments_.front().due; }
 
-  // Moves the unsynced files to `files`, for a sync.
-  void take_unsynced(std::vector<FilePtr>& files);
-  // Closes the unsynced files, because no sync will come any more.
-  void close();
-
-  // A seal unlinks the segments that are due, or all of them. It takes them in the order of their removal from the log,
-  // because a compacted segment must be unlinked after the segments that it replaced.
-  struct ToUnlink {
+  // Returns the bases of the segments that may be unlinked at `now`, the oldest first.
+  [[nodiscard]] std::vector<Offset> due_at(Instant now) const {
     std::vector<Offset> bases;
-    std::vector<FilePtr> to_close;  // the unsynced files among them
-  };
-  ToUnlink begin_unlinking(Instant now, bool all);
-  void unlinked(const std::vector<Offset>& bases);
-  void unlinking_failed();
-
-  // A truncation removed the files from `base` on, and their names may be used again.
-  void remove_from(Offset base);
+    while (bases.size() < confirmed_count_ && segments_[bases.size()].due <= now)
+      bases.push_back(segments_[bases.size()].base);
+    return bases;
+  }
+  // The first `count` segments are gone.
+  void unlinked(size_t count) {
+    OTTLA_ASSERT(count <= confirmed_count_, count, confirmed_count_);
+    segments_.erase(segments_.begin(), segments_.begin() + static_cast<ptrdiff_t>(count));
+    confirmed_count_ -= count;
+  }
 
  private:
   struct Entry {
     Offset base;
     Instant due;
-    FilePtr unsynced;
-    std::weak_ptr<File> unlinking;  // the same file, once a seal has it
+    FrameNumber frame;
   };
-  std::vector<Entry> segments_;  // in the order in which they left
+  std::vector<Entry> segments_;
+  size_t confirmed_count_ = 0;
 };
 
 }  // namespace ottla

@@ -9,7 +9,10 @@ Job::Step SealJob::step() {
   const auto more = next();
   if (!more.ok()) {
     error_ = more.error();
-    return Step::done;
+    // Retention has to free a full disk. It needs only the journal's record for that.
+    const bool goes_on = more.error() == IoError::no_space && phase_ != Phase::unlinking && unlinks();
+    phase_ = Phase::unlinking;
+    return goes_on ? Step::more : Step::done;
   }
   return *more ? Step::more : Step::done;
 }
@@ -41,7 +44,7 @@ IoResult<bool> SealJob::next() {
       return true;
     case Phase::epochs:
       phase_ = Phase::side_file;
-      if (input_.epochs.has_value()) OTTLA_TRY_DONE(replace_file(disk, path_of(kLeaderEpochFile), *input_.epochs));
+      OTTLA_TRY_DONE(replace_file(disk, path_of(kLeaderEpochFile), input_.epochs));
       return true;
     case Phase::side_file:
       phase_ = Phase::unlinking;
@@ -49,15 +52,12 @@ IoResult<bool> SealJob::next() {
       return true;
     case Phase::unlinking:
       if (unlinked_ < input_.to_unlink.size()) {
-        OTTLA_TRY_DONE(unlink_segment(disk, input_.directory, input_.to_unlink[unlinked_++]));
-        OTTLA_TRY_DONE(disk.sync_directory(input_.directory));
+        OTTLA_TRY_DONE(unlink_segment(disk, input_.directory, input_.to_unlink[unlinked_]));
+        ++unlinked_;
         return true;
       }
-      // The side file now says what these replacement notes say, and no originals are left.
-      for (const Offset base : input_.notes_to_unlink) {
-        OTTLA_TRY_DONE(unlink_if_exists(disk, segment_file_path(input_.directory, base, kReplacementNoteSuffix)));
-      }
-      input_.to_close.clear();
+      // An import would find a gap if a crash brought back only some of them.
+      if (unlinks()) OTTLA_TRY_DONE(disk.sync_directory(input_.directory));
       return false;
   }
   return false;
@@ -71,13 +71,13 @@ IoResult<> SealJob::write_all() {
     OTTLA_TRY_DONE(write_indexes(disk, input_.directory, base, indexes, false));
   }
   if (input_.snapshot.has_value()) OTTLA_TRY_DONE(write_replacement(disk, snapshot_path(), input_.snapshot->second));
-  if (input_.epochs.has_value()) OTTLA_TRY_DONE(write_replacement(disk, path_of(kLeaderEpochFile), *input_.epochs));
+  OTTLA_TRY_DONE(write_replacement(disk, path_of(kLeaderEpochFile), input_.epochs));
   return write_replacement(disk, path_of(kSideFile), side_file());
 }
 
 IoResult<> SealJob::rename_auxiliary_files() {
   if (input_.snapshot.has_value()) OTTLA_TRY_DONE(commit_replacement(*input_.disk, snapshot_path()));
-  if (input_.epochs.has_value()) OTTLA_TRY_DONE(commit_replacement(*input_.disk, path_of(kLeaderEpochFile)));
+  OTTLA_TRY_DONE(commit_replacement(*input_.disk, path_of(kLeaderEpochFile)));
   return {};
 }
 
@@ -86,8 +86,10 @@ IoResult<> SealJob::rename_side_file() { return commit_replacement(*input_.disk,
 Job::Step SealAllJob::step() {
   if (at_ < seals_.size()) {
     SealJob& seal = *seals_[at_].job;
-    // A seal that failed is skipped. Its log does not need it.
-    if (seal.error().has_value() || step_of(seal) == Step::done) ++at_;
+    // A seal that failed is skipped, but a full disk does not keep it from unlinking.
+    const bool may_unlink = phase_ >= Phase::rest && seal.error().has_value() && *seal.error() == IoError::no_space;
+    if (may_unlink) seal.skip_to_unlinking();
+    if ((seal.error().has_value() && !may_unlink) || step_of(seal) == Step::done) ++at_;
     return Step::more;
   }
   at_ = 0;

@@ -20,7 +20,7 @@
 #include "core/io/job.h"
 #include "core/log/files/checksums.h"
 #include "core/log/files/segment_files.h"
-#include "core/log/log_host.h"
+#include "core/log/log_number.h"
 
 namespace ottla {
 
@@ -34,14 +34,11 @@ class SealJob final : public Job {
     uint64_t generation = 0;
     std::vector<std::pair<Offset, EncodedIndexes>> indexes;  // of the segments in `segments`
     std::optional<std::pair<Offset, Bytes>> snapshot;
-    std::optional<Bytes> epochs;
-    Offset epochs_end;                    // `epochs` has every line that starts below
-    SideFileContent side;                 // the new content
-    bool durable = false;                 // sync the index files too: at a shutdown
-    std::vector<Offset> segments;         // that this seals
-    std::vector<Offset> notes_to_unlink;  // compaction's, of segments that the side file lists now
-    std::vector<Offset> to_unlink;        // segments that left the log, after the side file stopped listing them
-    std::vector<FilePtr> to_close;        // some of their files, after they were unlinked
+    Bytes epochs;
+    SideFileContent side;           // the new content
+    bool durable = false;           // sync the index files too: at a shutdown
+    std::vector<Offset> segments;   // that this seals
+    std::vector<Offset> to_unlink;  // segments that the journal has released
   };
   explicit SealJob(Input input) : Job(JobPriority::background), input_(std::move(input)) {}
 
@@ -51,6 +48,8 @@ class SealJob final : public Job {
   [[nodiscard]] const Input& input() const { return input_; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
 
+  [[nodiscard]] size_t unlinked_count() const { return unlinked_; }  // also after an error
+
   // --- For SealAllJob: the same in parts, without syncs
   static constexpr size_t kSyncCount = 8;  // the approximate number of syncs in one seal
   IoResult<> write_all();
@@ -58,7 +57,7 @@ class SealJob final : public Job {
   IoResult<> rename_side_file();
   // After this call step() only unlinks files. Few logs have files to unlink.
   void skip_to_unlinking() { phase_ = Phase::unlinking; }
-  [[nodiscard]] bool unlinks() const { return !input_.to_unlink.empty() || !input_.notes_to_unlink.empty(); }
+  [[nodiscard]] bool unlinks() const { return !input_.to_unlink.empty(); }
   void fail(IoError error) { error_ = error; }
 
  private:

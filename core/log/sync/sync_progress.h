@@ -1,84 +1,36 @@
-// How much of a log is durable: the synced end, what no sync round has taken yet, and the batches that memory keeps in
-// case a sync fails. Each Segment knows itself whether its file has unsynced bytes (segment.h).
+// How much of a log is durable, what no sync has taken yet, and the batches that memory keeps until they are durable.
+// Each Segment knows itself whether its file has unsynced bytes (segment.h).
 //
-// A round takes what is dirty (begin) and reports how it went (ended, then succeeded). One runs at a time, and what
-// becomes dirty meanwhile waits for the next.
-//
-// A new partition directory and its metadata file are synced by the first round. Until then the log should not begin a
-// second segment: if a power loss lost the first one's name and kept the second's, recovery would mistake the second's
-// base for the log start, and would not notice the loss.
+// A batch becomes durable in one of two ways: the journal takes a copy, or a round syncs the log's files. With a copy
+// the files stay dirty until the next checkpoint. One sync of a log runs at a time, and copies go on beside it.
 #pragma once
 
 #include <cstdint>
-#include <utility>
 
-#include "core/log/log_types.h"
-#include "core/log/segment/file_pool.h"
 #include "core/log/sync/unsynced_batches.h"
 
 namespace ottla {
 
-class SyncProgress {
- public:
-  explicit SyncProgress(Offset end) : end_(end) {}
+struct SyncProgress {
+  Offset end;        // all offsets below it are durable
+  Offset log_start;  // that a crash cannot lower
+  UnsyncedBatches batches{};
 
-  // Returns the synced end. All offsets below it are on the disk.
-  [[nodiscard]] Offset end() const { return end_; }
-  // Nothing is dirty, and the disk has everything up to `end`: a load has synced it. The batches in memory stay until
-  // they are written again or dropped.
-  void set_end(Offset end);
+  // What the next sync has to take
+  bool bytes_dirty = false;
+  bool names_dirty = false;
+  uint64_t sync_all_failures = 0;  // as in ClosedFiles, before the first dirty byte
+  bool is_running = false;
+  bool is_background = false;  // no producer waits for the sync that runs
+  uint32_t failure_count = 0;  // in a row
 
-  // --- What the next round has to take
-  [[nodiscard]] bool dirty() const { return bytes_dirty_ || names_dirty_; }
-  [[nodiscard]] bool bytes_dirty() const { return bytes_dirty_; }
-  [[nodiscard]] bool names_dirty() const { return names_dirty_; }
-  // `sync_all_failures`: as in ClosedFiles.
-  void bytes_changed(uint64_t sync_all_failures) {
-    if (!bytes_dirty_ && directory_ != DirectoryState::created) sync_all_failures_ = sync_all_failures;
-    bytes_dirty_ = true;
-  }
-  [[nodiscard]] uint64_t sync_all_failures() const { return sync_all_failures_; }
-  // Notes that a flush is requested. Returns false if one was requested since the last round over all bytes began.
-  bool take_flush() { return !std::exchange(flush_requested_, true); }
-  void names_changed() { names_dirty_ = true; }
-  // Keeps the metadata file open if `may_pin`.
-  void on_directory_created(FilePool& files, const FilePtr& metadata, bool may_pin, uint64_t sync_all_failures);
-  [[nodiscard]] bool directory_is_durable() const { return directory_ == DirectoryState::durable; }
+  // Each of these says that a queue of the host names the log, so that it is not added again.
+  bool is_flush_requested = false;
+  bool is_queued_for_round = false;
+  bool is_queued_as_dirty = false;
+  bool is_status_deferred = false;
 
-  // --- Rounds
-  [[nodiscard]] bool is_running() const { return running_; }
-  // Adds names and the metadata file to `item`. `all`: the round takes every dirty byte, not a part of them.
-  void begin(FilePool& files, bool all, SyncItem& item);
-  void ended() {
-    running_ = false;
-    metadata_.close();
-  }
-  // The item's syncs succeeded, and the log was not truncated since. True when the synced end moved.
-  bool succeeded(const SyncItem& item);
-  // Whether the unsynced batches can be written again after a failed sync. `persisted`: the log keeps them.
-  [[nodiscard]] bool can_rewrite(bool persisted) const { return persisted && batches_.complete(); }
-  // Counts a failure. True when there were so many in a row that the disk counts as failed.
-  bool record_failure() { return ++failures_ > kFailuresMax; }
-  // Closes the metadata file, because no round will come any more.
-  void abandon();
-
-  [[nodiscard]] UnsyncedBatches& batches() { return batches_; }
-
- private:
-  static constexpr uint32_t kFailuresMax = 3;
-
-  enum class DirectoryState : uint8_t { created, syncing, durable };
-
-  Offset end_;
-  bool bytes_dirty_ = false;
-  bool names_dirty_ = false;
-  bool running_ = false;
-  DirectoryState directory_ = DirectoryState::durable;
-  bool flush_requested_ = false;
-  PooledFile metadata_;  // pinned while it is unsynced, if it could be
-  uint64_t sync_all_failures_ = 0;
-  uint32_t failures_ = 0;  // in a row
-  UnsyncedBatches batches_;
+  [[nodiscard]] bool dirty() const { return bytes_dirty || names_dirty; }
 };
 
 }  // namespace ottla

@@ -1,6 +1,6 @@
-// The batches that a persisted log has written and not synced yet. If the sync fails, the page cache is not trusted,
-// and these are written again to a new file. They refer to the clients' bytes, and have a copy of the patched header.
-// Nothing is allocated once the ring has grown to what gathers during a sync round.
+// The batches of a persisted log that are not durable yet. The journal's copies are made from these. If a sync fails, the
+// page cache is not trusted, and they are written again to a new file. They refer to the clients' bytes, and have a copy
+// of the patched header. Nothing is allocated once the ring has grown to what gathers during a sync round.
 #pragma once
 
 #include <array>
@@ -47,6 +47,7 @@ class UnsyncedBatches {
   // limits::kUnsyncedRetainedMax, or than LogHost::unsynced_size_max in all logs.
   [[nodiscard]] bool complete() const { return !missing_end_.has_value(); }
   [[nodiscard]] size_t count() const { return count_; }
+  [[nodiscard]] const UnsyncedBatch& operator[](size_t index) const { return ring_[(first_ + index) % ring_.size()]; }
   [[nodiscard]] size_t size() const { return memory_.size(); }
 
  private:

@@ -150,6 +150,10 @@ TEST(KafkaDirectory, holds_batches_of_every_kind) {
   EXPECT_GT(world.read(world.ready("compacted")).values.size(), 40U);
   const auto values = world.read(world.ready("written")).values;
   ASSERT_EQ(values.size(), 2 * 5 + 2 * 3 * 8 + 2 * 8 + 1U);
+  // Kafka's checkpoints exist only while the directory is stopped.
+  world.directory().stop();
+  world.run_jobs();
+  ASSERT_TRUE(world.directory().stopped());
 
   TemporaryDirectory scratch;
   const char* keep = std::getenv("OTTLA_KEEP_DIRECTORY");
@@ -167,7 +171,8 @@ TEST(KafkaDirectory, holds_batches_of_every_kind) {
   EXPECT_EQ(count_files(directory, "leader-epoch-checkpoint"), 1U);
   EXPECT_EQ(count_files(directory, "partition.metadata"), 1U);
   EXPECT_EQ(count_files(directory, "ottla.sums"), 1U);
-  EXPECT_EQ(count_files(path, "ottla.checkpoint"), 1U);
+  EXPECT_EQ(count_files(path, kRecoveryPointFile), 1U);
+  EXPECT_EQ(count_files(path, kLogStartFile), 1U);
   EXPECT_GT(count_files(path + "/compacted-0", ".log"), 1U);
 }
 

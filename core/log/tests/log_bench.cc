@@ -1,7 +1,7 @@
 // Compares a log with a program that only does the same system calls and checksums.
 //
 //   append     batches of 64 KiB and 1 MiB against a bare pwrite of the same bytes with a CRC32C of each
-//   recovery   1 GiB without a checkpoint against reading the file with a CRC32C
+//   recovery   1 GiB without a side file against reading the file with a CRC32C
 //   start      10,000 empty partitions after a clean shutdown
 #include <chrono>
 #include <cstdio>
@@ -148,8 +148,7 @@ void start_bench() {
   constexpr int kPartitions = 10'000;
   Host host(*disk);
   for (int i = 0; i < kPartitions; ++i) host.create(i);
-  host.logs->write_checkpoints();
-  host.run_jobs();
+  for (host.logs->stop(); !host.logs->stopped(); host.run_jobs()) host.logs->tick(Instant(), Timestamp::from_ms(1));
   const double seconds = seconds_of([&] { host.start(); });
   OTTLA_ASSERT(host.logs->partition_count() == kPartitions);
   std::printf("start of %d partitions: %.3f s; a dormant log is %zu bytes\n", kPartitions, seconds, sizeof(Log));

@@ -20,7 +20,7 @@ struct Model {
 
 class CrashRun {
  public:
-  explicit CrashRun(uint64_t seed) : prng_(seed), world_(prng_.next(), draw_settings(prng_)) {
+  explicit CrashRun(uint64_t seed) : prng_(seed), world_(seed, draw_settings(prng_), options_of(seed)) {
     world_.create();
     world_.run_until_idle();
   }
@@ -38,6 +38,13 @@ class CrashRun {
     settings.index_interval = prng.between(0, 300);
     settings.file_delete_delay = Duration();
     return settings;
+  }
+
+  // In some runs the journal copies all batches, in others few or none.
+  static LogDirectoryOptions options_of(uint64_t seed) {
+    LogDirectoryOptions options;
+    if (seed % 3 != 0) options.copy_size_max = seed % 3 == 1 ? 0 : 200;
+    return options;
   }
 
   Log& log() { return *world_.directory().find({"t", PartitionIndex(0)}); }
@@ -101,9 +108,10 @@ class CrashRun {
     ASSERT_TRUE(log().truncate_to(Offset(end)).ok());
     world_.run_jobs();
     for (int i = 0; i < 20 && log().state() == LogState::loading; ++i) {
-      // A checkpoint or a seal failed, and is tried again.
+      // A frame of the journal failed, and is written again.
       world_.now = world_.now + Duration::from_s(2);
       world_.directory().tick(world_.now, world_.wall);
+      world_.directory().sync_due();
       world_.run_jobs();
     }
     if (log().state() != LogState::ready) {

@@ -10,21 +10,20 @@ namespace {
 
 using Values = std::map<int64_t, std::string>;
 
-TEST(LogDirectory, starts_ten_thousand_partitions_from_one_file_and_opens_nothing_else) {
+TEST(LogDirectory, starts_ten_thousand_partitions_from_the_journal_and_opens_nothing_else) {
   LogWorld world(3);
   for (int i = 0; i < 10'000; ++i) world.append(world.create("t", i), {"a"});
-  world.restart();
-  EXPECT_EQ(world.directory().partition_count(), 10'000U);
-  const auto counters = [&](IoOperation operation) {
-    return world.disk.counters().operations[static_cast<size_t>(operation)];
-  };
-  const uint64_t opened = counters(IoOperation::open);
-  const uint64_t listed = counters(IoOperation::list);
-  world.kill();
-  // Nothing changed since the clean shutdown, so this startup finds what that stop wrote.
-  EXPECT_LE(counters(IoOperation::open) - opened, 1U);
-  EXPECT_EQ(counters(IoOperation::list) - listed, 1U);
-  EXPECT_EQ(world.directory().partition_count(), 10'000U);
+  world.directory().stop();
+  for (; !world.directory().stopped(); world.run_jobs()) world.directory().tick(world.now, world.wall);
+  for (const bool is_clean : {true, false}) {
+    const sim::SimCounters before = world.disk.counters();
+    world.kill();
+    EXPECT_EQ(world.directory().started_clean, is_clean);
+    // After an unclean stop the journal is opened once more, to make its last frame durable.
+    EXPECT_EQ(world.disk.counters().of(IoOperation::open) - before.of(IoOperation::open), is_clean ? 1U : 2U);
+    EXPECT_EQ(world.disk.counters().of(IoOperation::list) - before.of(IoOperation::list), 1U);
+    EXPECT_EQ(world.directory().partition_count(), 10'000U);
+  }
   EXPECT_EQ(world.read(world.ready("t", 4711)).values, (Values{{0, "a"}}));
 }
 
@@ -52,7 +51,8 @@ TEST(LogDirectory, a_sync_round_covers_everything_that_was_dirty_when_it_began) 
   world.directory().sync();
   EXPECT_TRUE(world.directory().syncing());
   world.append(a, {"2"});
-  world.directory().sync();  // one at a time
+  world.directory().sync_due();
+  ASSERT_EQ(world.jobs.count(), 1U) << "one round at a time";
   world.run_jobs();
   EXPECT_EQ(a.durable_end(), Offset(1));
   EXPECT_EQ(b.durable_end(), Offset(1));
@@ -93,10 +93,10 @@ TEST(LogDirectory, closed_segments_of_lazy_logs_have_sync_rounds_of_their_own) {
   world.append(log, {"b"});
   world.append(persisted, {"1"});
   world.directory().sync_due();
-  EXPECT_EQ(world.jobs.count(), 2U) << "the round over persisted logs, with the new name";
+  EXPECT_EQ(world.jobs.count(), 1U) << "the frame with the batch of the persisted log";
   world.run_jobs();
   EXPECT_EQ(persisted.durable_end(), Offset(1));
-  EXPECT_FALSE(log.has_unsynced(Log::SyncScope::names));
+  EXPECT_TRUE(log.has_unsynced(Log::SyncScope::closed));
 
   // Some time later. A producer that always has a batch waiting keeps a round over persisted logs running, and the
   // closed segment still has its turn.
@@ -131,14 +131,21 @@ TEST(LogDirectory, closed_segments_of_lazy_logs_have_sync_rounds_of_their_own) {
   EXPECT_EQ(log.durable_end(), Offset(3));
 }
 
+// Persisted logs sync their own files, however few bytes they have.
+LogDirectoryOptions options_that_copy_nothing() {
+  LogDirectoryOptions options;
+  options.copy_size_max = 0;
+  return options;
+}
+
 TEST(LogDirectory, a_failed_sync_is_repaired_from_memory) {
-  LogWorld world(3);
+  LogWorld world(3, {}, options_that_copy_nothing());
   Log& log = world.create();
   world.append(log, {"a"});
   world.run_until_idle();
   world.append(log, {"b"});
   world.append(log, {"c"});
-  world.disk.faults().add({.operation = IoOperation::sync});
+  world.disk.faults().add({.operation = IoOperation::sync, .path_contains = ".log"});
   world.run_until_idle();
   EXPECT_EQ(world.marks.count(Mark::failed_sync_rescued), 1U);
   EXPECT_EQ(log.durable_end(), Offset(3));
@@ -146,8 +153,23 @@ TEST(LogDirectory, a_failed_sync_is_repaired_from_memory) {
   EXPECT_EQ(world.read(world.ready()).values, (Values{{0, "a"}, {1, "b"}, {2, "c"}}));
 }
 
-TEST(LogDirectory, a_sync_that_keeps_failing_takes_the_partition_offline) {
+TEST(LogDirectory, a_failed_sync_is_repaired_from_the_copies_in_the_journal) {
   LogWorld world(3);
+  Log& log = world.create();
+  world.append(log, {"a"});
+  world.append(log, {"b"});
+  world.run_until_idle();
+  ASSERT_EQ(log.durable_end(), Offset(2));
+  world.disk.faults().add({.operation = IoOperation::sync, .path_contains = ".log"});
+  world.sync_files();
+  EXPECT_EQ(world.marks.count(Mark::failed_sync_rescued), 1U);
+  EXPECT_TRUE(log.manifest().copies.empty());
+  world.crash();
+  EXPECT_EQ(world.read(world.ready()).values, (Values{{0, "a"}, {1, "b"}}));
+}
+
+TEST(LogDirectory, a_sync_that_keeps_failing_takes_the_partition_offline) {
+  LogWorld world(3, {}, options_that_copy_nothing());
   Log& log = world.create();
   Log& other = world.create("other");
   world.run_until_idle();
@@ -167,6 +189,7 @@ TEST(LogDirectory, a_deleted_partition_can_be_created_again) {
   world.run_until_idle();
   ASSERT_TRUE(world.directory().remove({"t", PartitionIndex(0)}).ok());
   EXPECT_EQ(world.directory().find({"t", PartitionIndex(0)}), nullptr);
+  world.run_until_idle();  // the name is in use until the journal has the removal
   Log& again = world.create();
   EXPECT_EQ(again.log_end(), Offset(0));
   world.run_until_idle();
@@ -176,9 +199,9 @@ TEST(LogDirectory, a_deleted_partition_can_be_created_again) {
   EXPECT_EQ(directories, 1U);
 }
 
-// A replica is reassigned away and back. If the checkpoint still held the first replica's end offset, recovery
+// A replica is reassigned away and back. If the journal still held the first replica's end offset, recovery
 // after a crash would mistake the second one for damaged.
-TEST(LogDirectory, a_recreated_replica_is_not_checked_against_the_old_checkpoint) {
+TEST(LogDirectory, a_recreated_replica_is_not_checked_against_the_old_manifest) {
   LogWorld world(3);
   const TopicPartition partition{"t", PartitionIndex(0)};
   const auto create = [&] { return world.directory().create(partition, LogWorld::topic_id("t"), world.settings()); };
@@ -187,11 +210,10 @@ TEST(LogDirectory, a_recreated_replica_is_not_checked_against_the_old_checkpoint
     world.now = world.now + Duration::from_s(61);
     world.directory().tick(world.now, world.wall);  // seals the log
     world.run_until_idle();
-    world.directory().write_checkpoints();
+    world.directory().checkpoint();
     world.run_until_idle();
   };
   const auto crash_with_one_record = [&] {
-    EXPECT_EQ(create().error(), LogError::not_ready);
     world.run_until_idle();
     world.append(world.create(), {"a"});
     world.run_until_idle();
@@ -201,13 +223,13 @@ TEST(LogDirectory, a_recreated_replica_is_not_checked_against_the_old_checkpoint
   world.append(world.create(), {"a", "b", "c"});
   checkpoint();
   ASSERT_TRUE(world.directory().remove(partition).ok());
+  EXPECT_EQ(create().error(), LogError::not_ready) << "the journal does not have the removal yet";
   crash_with_one_record();
 
-  // The same, but the partition directory is deleted before the crash and the checkpoint is not written.
+  // The same, but the partition directory is renamed before a crash, and the journal never gets the removal.
   world.append(world.ready(), {"b", "c"});
   checkpoint();
   ASSERT_TRUE(world.directory().remove(partition).ok());
-  world.run_until_idle();
   ASSERT_TRUE(world.disk.sync_directory("").ok());
   world.crash();
   ASSERT_EQ(world.directory().find(partition), nullptr);
@@ -217,7 +239,7 @@ TEST(LogDirectory, a_recreated_replica_is_not_checked_against_the_old_checkpoint
 TEST(LogDirectory, finishes_a_deletion_that_a_crash_interrupted) {
   LogWorld world(3);
   world.append(world.create(), {"a"});
-  world.run_until_idle();
+  world.sync_files();
   ASSERT_TRUE(world.directory().remove({"t", PartitionIndex(0)}).ok());
   ASSERT_TRUE(world.disk.sync_directory("").ok());
   world.crash();
@@ -227,12 +249,24 @@ TEST(LogDirectory, finishes_a_deletion_that_a_crash_interrupted) {
   for (const DirectoryEntry& entry : *entries) EXPECT_FALSE(entry.is_directory) << entry.name;
 }
 
+// Recovery cannot tell this from a partition directory whose name never reached the disk.
+TEST(LogDirectory, a_log_whose_files_were_never_synced_comes_back_whole_if_the_journal_lacks_its_removal) {
+  LogWorld world(3);
+  world.append(world.create(), {"a"});
+  world.run_until_idle();
+  ASSERT_TRUE(world.directory().remove({"t", PartitionIndex(0)}).ok());
+  ASSERT_TRUE(world.disk.sync_directory("").ok());
+  world.crash();
+  EXPECT_EQ(world.read(world.ready()).values, (Values{{0, "a"}}));
+  EXPECT_EQ(std::ranges::count_if(world.disk.list("").value(), &DirectoryEntry::is_directory), 1);
+}
+
 TEST(LogDirectory, a_half_deleted_folder_never_becomes_the_partition_again) {
   uint64_t came_back = 0;
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     LogWorld world(seed);
     world.append(world.create(), {"a"});
-    world.run_until_idle();
+    seed % 16 < 8 ? world.run_until_idle() : world.sync_files();
     world.disk.cut_power_after(seed % 8);
     if (world.directory().remove({"t", PartitionIndex(0)}).ok()) world.run_jobs();
     world.crash();

@@ -4,7 +4,9 @@
 //
 // A file that is accepted must be written again as it was read: with the same bytes if its content has only one
 // encoding, and otherwise with the same meaning.
+#include <algorithm>
 #include <cstdint>
+#include <optional>
 
 #include "core/base/crc32c.h"
 #include "core/base/endian.h"
@@ -13,8 +15,8 @@
 #include "core/log/files/checksums.h"
 #include "core/log/files/leader_epochs.h"
 #include "core/log/files/offset_index.h"
-#include "core/log/files/replacement_note.h"
 #include "core/log/files/time_index.h"
+#include "core/log/journal/journal_file.h"
 #include "core/log/producer_state.h"
 
 namespace ottla {
@@ -97,14 +99,79 @@ void partition_metadata(BytesView bytes) {
   expect_written(bytes, [&](BytesBuffer& out) { encode_partition_metadata(*id, out); });
 }
 
-void directory_checkpoint(BytesView bytes) {
-  const auto checkpoint = decode_directory_checkpoint(bytes);
-  if (checkpoint.ok()) expect_written(bytes, [&](BytesBuffer& out) { encode_directory_checkpoint(*checkpoint, out); });
+// A manifest that has taken its records must be one that a checkpoint can write, and that reads back the same.
+void expect_round_trip(const LogManifest& manifest) {
+  BytesBuffer out;
+  encode_record(RecordKind::manifest, manifest, out);
+  ByteReader in(out.view());
+  JournalRecord again;
+  OTTLA_ASSERT(decode_record(in, again) && in.done());
+  expect_written(out.view(), [&](BytesBuffer& second) { encode_record(again.kind, again.manifest, second); });
 }
 
-void replacement_note(BytesView bytes) {
-  const auto note = decode_replacement_note(bytes);
-  if (note.ok()) expect_written(bytes, [&](BytesBuffer& out) { encode_replacement_note(*note, out); });
+// The body of a frame. Its records are applied to the last whole manifest, as recovery does.
+void journal_records(BytesView bytes) {
+  std::optional<LogManifest> manifest;
+  JournalRecord record;
+  for (ByteReader in(bytes); in.left() > 0;) {
+    const size_t start = bytes.size() - in.left();
+    if (!decode_record(in, record)) return;
+    const size_t end = bytes.size() - in.left();
+    if (has_manifest(record.kind)) {
+      manifest = record.manifest;
+    } else {
+      expect_written(bytes.slice(start, end - start), [&](BytesBuffer& out) { encode_record(record, out); });
+      if (!manifest.has_value() || record.id != manifest->id || record.kind >= RecordKind::remove) continue;
+      if (!apply(record, {.file = 1, .position = static_cast<uint32_t>(end)}, *manifest))
+        manifest->begin_import(Offset(0));
+    }
+    expect_round_trip(*manifest);
+  }
+}
+
+class FileOfBytes final : public File {
+ public:
+  explicit FileOfBytes(BytesView bytes) : bytes_(bytes) {}
+
+  IoResult<size_t> read(int64_t position, std::span<uint8_t> out) const override {
+    const BytesView rest = bytes_.from(static_cast<size_t>(position));
+    const size_t count = std::min(rest.size(), out.size());
+    std::copy_n(rest.begin(), count, out.begin());
+    return count;
+  }
+  IoResult<size_t> read_cached(int64_t position, std::span<uint8_t> out) const override { return read(position, out); }
+  IoResult<> write(int64_t, std::span<const BytesView>) override { OTTLA_UNREACHABLE("a reader writes"); }
+  IoResult<> truncate(int64_t) override { OTTLA_UNREACHABLE("a reader truncates"); }
+  IoResult<> preallocate(int64_t) override { OTTLA_UNREACHABLE("a reader preallocates"); }
+  IoResult<> sync() override { return {}; }
+  IoResult<int64_t> size() const override { return std::ssize(bytes_); }
+  std::string_view path() const override { return "bytes"; }
+
+ private:
+  BytesView bytes_;
+};
+
+// A file of the journal, with the salt of its first frame.
+void journal_frames(BytesView bytes) {
+  constexpr size_t kSaltAt = 10;
+  if (bytes.size() < kSaltAt + sizeof(uint64_t)) return;
+  const FileOfBytes file(bytes);
+  FrameReader reader(file, std::ssize(bytes), load_be<uint64_t>(bytes.data() + kSaltAt));
+  for (int64_t position_min = 0;;) {
+    const auto next = reader.next();
+    OTTLA_ASSERT(next.ok() || next.error() == IoError::unsupported);
+    if (!next.ok() || !next->has_value()) return;
+    const FrameReader::Frame& frame = **next;
+    OTTLA_ASSERT(frame.position >= position_min && frame.position % kFrameAlignment == 0, frame.position);
+    position_min = frame.position + kFrameAlignment;
+    if (frame.condition != FrameReader::Condition::intact) continue;
+    position_min = frame.position + frame_size(frame.body.size());
+    const BytesView stored = bytes.from(static_cast<size_t>(frame.position));
+    OTTLA_ASSERT(frame.body == stored.slice(kFrameHeaderSize, frame.header.body_size));
+    if (frame.header.number > 0)
+      expect_written(stored.first(kFrameHeaderSize), [&](BytesBuffer& out) { encode_frame_header(frame.header, out); });
+    journal_records(frame.body);
+  }
 }
 
 void cleaner_sum(BytesView bytes) {
@@ -116,9 +183,8 @@ void side_file(BytesView bytes) {
   if (!content.ok()) return;
   expect_written(bytes, [&](BytesBuffer& out) { encode_side_file(*content, out); });
   for (const SegmentSummary& segment : content->segments) {
-    ChunkChecksums checksums = ChunkChecksums::of(segment.chunks);
+    const ChunkChecksums checksums = ChunkChecksums::of(segment.chunks);
     OTTLA_ASSERT(checksums.all() == segment.chunks && checksums.covered_end() <= segment.size);
-    OTTLA_ASSERT(checksums.truncate(segment.size / 2) <= segment.size / 2);
   }
 }
 
@@ -177,28 +243,20 @@ void producer_batch(BytesView bytes) {
   OTTLA_ASSERT(ProducerState::decode_snapshot(state.map_end(), out.view()).ok());
 }
 
-constexpr void (*kReaders[])(BytesView) = {offset_index,
-                                           time_index,
-                                           aborted_index,
-                                           leader_epochs,
-                                           offset_checkpoint,
-                                           partition_metadata,
-                                           directory_checkpoint,
-                                           side_file,
-                                           producer_snapshot,
-                                           producer_windows,
-                                           names,
-                                           producer_batch,
-                                           replacement_note,
-                                           cleaner_sum};
+constexpr void (*kReaders[])(BytesView) = {offset_index,      time_index,         aborted_index,   leader_epochs,
+                                           offset_checkpoint, partition_metadata, journal_records, side_file,
+                                           producer_snapshot, producer_windows,   names,           producer_batch,
+                                           journal_frames,    cleaner_sum};
 
-// The positions of a file's checksum and of the first byte that it covers.
+// The positions of a file's checksum, of the first byte that it covers, and of the end of those bytes.
 struct Checksum {
   size_t at;
   size_t from;
+  size_t end = SIZE_MAX;
 };
 constexpr Checksum checksum_of(size_t kind) {
-  if (kind == 6 || kind == 7 || kind == 12 || kind == 13) return {4, 8};
+  if (kind == 7 || kind == 13) return {4, 8};
+  if (kind == 12) return {4, 8, kFrameHeaderSize};
   if (kind == 8) return {2, 6};
   return {0, 0};
 }
@@ -214,7 +272,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   bytes.append(BytesView(data + 2, size - 2));
   const Checksum checksum = checksum_of(kind);
   if (checksum.from != 0 && bytes.size() >= checksum.from && data[1] % 2 == 0) {
-    store_be(bytes.data() + checksum.at, crc32c(bytes.view().from(checksum.from)));
+    store_be(bytes.data() + checksum.at,
+             crc32c(bytes.view().first(std::min(bytes.size(), checksum.end)).from(checksum.from)));
   }
   kReaders[kind](bytes.view());
   return 0;

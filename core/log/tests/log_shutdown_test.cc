@@ -34,11 +34,11 @@ TEST(LogShutdown, appends_and_truncations_are_rejected_during_a_shutdown) {
     ASSERT_TRUE(world.directory().stopped());
     world.kill();
     EXPECT_EQ(world.read(world.ready()).values, (Values{{0, "a"}, {1, "b"}}));
-    EXPECT_TRUE(world.directory().started_clean());
+    EXPECT_TRUE(world.directory().started_clean);
   }
 }
 
-// The checkpoints were written, so the shutdown was clean and the log's length is known. But the side file is still the
+// The checkpoint was written, so the shutdown was clean and the log's length is known. But the side file is still the
 // one of the shutdown before, with a shorter active segment. Recovery must not trust it.
 TEST(LogShutdown, an_old_side_file_is_not_trusted_after_a_seal_failed) {
   for (const IoOperation operation :
@@ -56,7 +56,7 @@ TEST(LogShutdown, an_old_side_file_is_not_trusted_after_a_seal_failed) {
               log, {expected[at]},
               {.id = ProducerId(1), .epoch = ProducerEpoch(0), .sequence = Sequence(static_cast<int32_t>(at))});
         }
-        world.run_until_idle();
+        world.sync_files();
       };
       put(5);
       world.restart();
@@ -68,7 +68,7 @@ TEST(LogShutdown, an_old_side_file_is_not_trusted_after_a_seal_failed) {
       const bool failed = world.disk.faults().hit_count() > 0;
       world.disk.faults().clear();
       world.kill();
-      EXPECT_TRUE(world.directory().started_clean());
+      EXPECT_TRUE(world.directory().started_clean);
       EXPECT_EQ(world.read(world.ready()).values, expected);
       if (failed && operation != IoOperation::create) {
         EXPECT_GT(world.marks.count(Mark::side_file_stale), 0U);
@@ -100,7 +100,7 @@ TEST(LogShutdown, a_shutdown_does_not_record_the_end_of_an_offline_log) {
     ASSERT_EQ(text(log.state()), "offline");
     world.disk.faults().clear();
     world.restart();
-    EXPECT_TRUE(world.directory().started_clean());
+    EXPECT_TRUE(world.directory().started_clean);
     Log& again = world.ready();
     world.append(again, {"acknowledged"});
     world.run_until_idle();

@@ -99,7 +99,7 @@ TEST(Log, rolls_by_time_of_its_batches) {
 
 // Otherwise a power loss could keep the second segment's name and lose the first one's, and nothing would seem to be
 // missing.
-TEST(Log, does_not_roll_before_the_first_segments_name_is_durable) {
+TEST(Log, does_not_roll_before_the_journal_knows_it) {
   LogSettings settings;
   settings.segment_size_max = 300;
   settings.persisted = false;

@@ -83,6 +83,12 @@ void LogWorld::run_until_idle() {
   FAIL() << "does not become idle";
 }
 
+void LogWorld::sync_files() {
+  run_until_idle();
+  directory_->sync_files();
+  run_until_idle();
+}
+
 TopicId LogWorld::topic_id(const std::string& topic) {
   TopicId id;
   for (size_t index = 0; index < id.bytes.size(); ++index) {

@@ -79,8 +79,10 @@ class LogWorld {
   void kill();
   // Cuts the power: everything that was not synced may be lost.
   void crash();
-  // Runs jobs and sync rounds until nothing is dirty.
+  // Runs jobs and sync rounds until everything is durable. Batches of persisted logs may be so only in the journal.
   void run_until_idle();
+  // The same, and also syncs the segments that the journal has copies of.
+  void sync_files();
   // Runs jobs, and begins no sync round.
   void run_jobs();
   // Another owner of jobs here (a compactor). It is called first, and returns whether the job was its own.

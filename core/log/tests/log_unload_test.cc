@@ -18,7 +18,7 @@ LogSettings unload_settings() {
 
 // Unloads a log that has no reason to stay loaded.
 void unload_log(LogWorld& world, Log& log) {
-  world.run_until_idle();
+  world.sync_files();
   if (!log.unload(world.now)) {
     world.run_jobs();
     ASSERT_TRUE(log.unload(world.now));
@@ -52,6 +52,20 @@ TEST(LogUnload, an_unloaded_log_holds_no_files_and_knows_its_ends) {
   EXPECT_EQ(world.read(log).values, expected);
 }
 
+TEST(LogUnload, a_log_with_copies_in_the_journal_has_its_files_synced_first) {
+  LogWorld world(3);
+  Log& log = world.create();
+  world.append(log, {"a"});
+  world.run_until_idle();
+  ASSERT_FALSE(log.manifest().copies.empty());
+  EXPECT_FALSE(log.unload(world.now));
+  world.run_until_idle();
+  EXPECT_TRUE(log.manifest().copies.empty());
+  EXPECT_FALSE(log.unload(world.now)) << "it is sealed next";
+  world.run_jobs();
+  EXPECT_TRUE(log.unload(world.now));
+}
+
 TEST(LogUnload, reloading_reads_no_batches) {
   LogWorld world(3);
   Log& log = world.create();
@@ -74,6 +88,8 @@ TEST(LogUnload, a_log_stays_loaded_while_something_is_under_way) {
   world.run_jobs();
   ASSERT_GT(apply_retention(log, log.log_end(), world.wall, world.now, world.marks).value(), 0U);
   EXPECT_FALSE(log.unload(world.now)) << "files wait to be unlinked";
+  world.sync_files();
+  EXPECT_FALSE(log.unload(world.now)) << "the journal has their release, but they are not due";
   world.now = world.now + settings.file_delete_delay + Duration::from_s(1);
   world.directory().tick(world.now, world.wall);
   unload_log(world, log);
@@ -220,7 +236,7 @@ TEST(LogUnload, a_shutdown_is_short_when_all_partitions_are_unloaded) {
   ASSERT_TRUE(world.directory().stopped());
   EXPECT_LE(operations(world, IoOperation::sync) + operations(world, IoOperation::sync_directory) - syncs, 10U);
   world.kill();
-  EXPECT_TRUE(world.directory().started_clean());
+  EXPECT_TRUE(world.directory().started_clean);
   EXPECT_EQ(world.read(world.ready("used", 42)).values, (Values{{0, "v"}}));
   EXPECT_EQ(world.ready("blank", 42).log_end(), Offset(0));
 }

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "core/log/directory_jobs.h"
+#include "core/log/journal/frame_job.h"
 #include "core/log/load/load_job.h"
 #include "core/log/sync/seal_job.h"
 #include "core/log/tests/log_testing.h"
@@ -96,6 +97,7 @@ TEST(ManyLogs, a_truncation_syncs_what_stays_in_a_closed_file) {
   ASSERT_FALSE(log.active().file.is_pinned());
   world.disk.faults().add({.operation = IoOperation::sync_all});
   ASSERT_TRUE(log.truncate_to(Offset(1)).ok());
+  world.directory().flush_journal(log);
   world.run_jobs();
   EXPECT_EQ(log.state(), LogState::offline);
 }
@@ -110,7 +112,13 @@ TEST(ManyLogs, the_metadata_log_and_a_producer_have_syncs_of_their_own) {
   for (int32_t index = 1; index < kManyLogs; ++index) world.append(world.at(index), {"b"});
   for (int32_t index = 0; index < kManyLogs; ++index) world.create_unsynced("new", index);
   world.directory().sync();
+  // Producers share the journal's frames with the new logs. They do not wait for the background round.
+  ASSERT_EQ(world.jobs.name_of(0), FrameJob::kName);
+  auto frame = world.jobs.step();
+  while (!frame.has_value()) frame = world.jobs.step();
+  world.directory().completed(frame->first, std::move(frame->second));
   const size_t busy = world.jobs.count();
+  ASSERT_GT(busy, 0U);
   const uint64_t whole_syncs = world.count_of(IoOperation::sync_all);
 
   world.append(metadata, {"m"});
@@ -139,7 +147,7 @@ TEST(ManyLogs, checkpoints_deletions_and_a_stop_take_few_jobs_and_short_turns) {
   world.settle();
   EXPECT_EQ(std::ranges::count_if(world.disk.list("").value(), &DirectoryEntry::is_directory), 100);
   world.stop_and_start();
-  EXPECT_TRUE(world.directory().started_clean());
+  EXPECT_TRUE(world.directory().started_clean);
   EXPECT_TRUE(world.at(99).ends_known());
   EXPECT_LE(world.most_jobs, 8U);
   EXPECT_LE(world.most_work, 4 * 80);
@@ -149,7 +157,12 @@ TEST(ManyLogs, checkpoints_deletions_and_a_stop_take_few_jobs_and_short_turns) {
 TEST(ManyLogs, a_load_that_a_request_waits_for_passes_the_others) {
   CrowdedWorld world;
   world.kill();
-  const uint64_t syncs = world.count_of(IoOperation::sync) + world.count_of(IoOperation::sync_directory);
+  // Frames do not count here. Each takes the results of all loads that have ended during the one before.
+  const auto count_syncs = [&] {
+    return world.count_of(IoOperation::sync) + world.count_of(IoOperation::sync_directory) -
+           world.directory().journal.metrics().frame_count;
+  };
+  const uint64_t syncs = count_syncs();
   for (int32_t index = 0; index < kManyLogs; ++index) world.at(index).load(JobPriority::background);
   ASSERT_EQ(world.jobs.count(), 1U);
   EXPECT_EQ(world.jobs.name_of(0), SyncDiskJob::kName);
@@ -157,8 +170,8 @@ TEST(ManyLogs, a_load_that_a_request_waits_for_passes_the_others) {
   ASSERT_EQ(world.jobs.count(), 2U);
   EXPECT_EQ(world.jobs.name_of(1), LoadJob::kName);
   world.settle();
-  EXPECT_LE(world.most_jobs, 3U);
-  EXPECT_LE(world.count_of(IoOperation::sync) + world.count_of(IoOperation::sync_directory) - syncs, 4U);
+  EXPECT_LE(world.most_jobs, 4U) << "three loads and a frame";
+  EXPECT_LE(count_syncs() - syncs, 5U) << "four for the request's load, and one for the journal's name";
   for (int32_t index = 0; index < kManyLogs; ++index) ASSERT_EQ(world.at(index).synced_end(), Offset(1));
   world.crash();
   for (int32_t index = 0; index < kManyLogs; ++index) ASSERT_EQ(world.ready("t", index).log_end(), Offset(1));
@@ -211,7 +224,7 @@ TEST(ManyLogs, readers_keep_few_files_open_and_get_their_records) {
     ASSERT_TRUE(world.at(index).start_offset_for_time(Timestamp::from_ms(0), Offset(1)).ok());
     ASSERT_TRUE(world.at(index).start_scrub(0).ok());
   }
-  EXPECT_LE(world.disk.files_open_count(), 16U);
+  EXPECT_LE(world.disk.files_open_count(), 17U) << "the pool and the journal";
   world.run_jobs();
   EXPECT_EQ(world.lines.text(), "");
   for (const FileSlice& slice : slices) ASSERT_EQ(LogWorld::values_of(slice).size(), 1U);

@@ -18,7 +18,9 @@ TEST(OffsetJump, survives_the_rewrite_after_a_failed_sync) {
     SCOPED_TRACE(interval);
     LogSettings settings;
     settings.index_interval = interval;
-    LogWorld world(1, settings);
+    LogDirectoryOptions options;
+    options.copy_size_max = 0;  // so that only memory has the batches
+    LogWorld world(1, settings, options);
     Log& log = world.create();
     world.run_until_idle();
     ASSERT_TRUE(replicate(world, log, "a", Offset(0)).ok());
@@ -50,8 +52,8 @@ TEST(OffsetJump, is_undone_if_its_batch_cannot_be_written) {
     world.disk.faults().clear();
     EXPECT_LE(log.active().base(), log.log_end());
     world.run_until_idle();
-    world.directory().write_checkpoints();
-    world.run_jobs();
+    world.directory().checkpoint();
+    world.run_until_idle();
     // Nearer batches can follow, and then the far one.
     ASSERT_TRUE(replicate(world, log, "b", Offset(1)).ok());
     ASSERT_TRUE(replicate(world, log, "c", kFar).ok());

@@ -24,7 +24,7 @@ void advance_time(LogWorld& world, Duration time) {
   world.run_jobs();
 }
 
-// Makes a log of `count` segments with one record each, and an empty one. Their names are durable, their bytes are not.
+// Makes a log of `count` segments with one record each, and an empty one. None of them is synced.
 Log& fill_segments(LogWorld& world, int count) {
   Log& log = world.create();
   for (int i = 0; i < count; ++i) {
@@ -40,6 +40,7 @@ TEST(Release, files_are_unlinked_when_they_are_due_and_not_at_the_next_checkpoin
   Log& log = fill_segments(world, 3);
   ASSERT_TRUE(log.raise_log_start(Offset(2)).ok());
   ASSERT_EQ(log.release_below_log_start(world.now), 2U);
+  advance_time(world, Duration());  // the journal records the release
   EXPECT_EQ(world.directory().next_deadline(), world.now + Duration::from_ms(50));
   advance_time(world, Duration::from_ms(49));
   EXPECT_TRUE(has_file(world, 0) && has_file(world, 1));
@@ -50,6 +51,22 @@ TEST(Release, files_are_unlinked_when_they_are_due_and_not_at_the_next_checkpoin
   // There is no further look, because nothing is left to unlink.
   advance_time(world, Duration::from_s(2));
   EXPECT_GT(world.directory().next_deadline(), world.now + Duration::from_s(5));
+}
+
+TEST(Release, files_stay_until_the_journal_has_the_release) {
+  LogWorld world(1, lazy_settings());
+  Log& log = fill_segments(world, 3);
+  world.disk.faults().add({.operation = IoOperation::write,
+                           .code = IoError::no_space,
+                           .permanent = true,
+                           .path_contains = "ottla.journal"});
+  ASSERT_TRUE(log.raise_log_start(Offset(2)).ok());
+  ASSERT_EQ(log.release_below_log_start(world.now), 2U);
+  for (int turn = 0; turn < 3; ++turn) advance_time(world, Duration::from_s(61));
+  EXPECT_TRUE(has_file(world, 0) && has_file(world, 1));
+  world.disk.faults().clear();
+  for (int turn = 0; turn < 2; ++turn) advance_time(world, Duration::from_s(2));
+  EXPECT_FALSE(has_file(world, 0) || has_file(world, 1));
 }
 
 TEST(Release, lazy_logs_do_not_sync_segments_that_are_deleted_soon) {
@@ -66,7 +83,7 @@ TEST(Release, lazy_logs_do_not_sync_segments_that_are_deleted_soon) {
   EXPECT_EQ(log.synced_end(), Offset(3));
 }
 
-TEST(Release, persisted_logs_sync_a_segment_before_it_is_deleted) {
+TEST(Release, persisted_logs_release_a_segment_only_when_it_is_durable) {
   LogSettings settings = lazy_settings();
   settings.persisted = true;
   LogWorld world(1, settings);
@@ -102,7 +119,7 @@ TEST(Release, a_power_loss_at_any_change_leaves_a_valid_log) {
         released += log.release_below_log_start(world.now);
       }
       if (i % 11 == 10) world.run_until_idle();
-      if (i % 13 == 12) world.directory().write_checkpoints();
+      if (i % 13 == 12) world.directory().checkpoint();
       if (world.disk.has_power()) acked = log.synced_end();
     }
     if (world.disk.has_power()) ++done;

@@ -24,7 +24,7 @@ LogSettings seal_settings() {
 
 std::string topic_of(int log) { return "t" + std::to_string(log); }
 
-// Fills some logs with one segment and some with more, with producers, and syncs everything.
+// Fills some logs with one segment and some with more, with producers, and makes everything durable.
 std::map<int, Values> fill_logs(LogWorld& world, int logs) {
   std::map<int, Values> expected;
   for (int i = 0; i < logs; ++i) {
@@ -52,14 +52,19 @@ uint64_t syncs(const LogWorld& world) {
 
 TEST(SealAll, hundreds_of_logs_take_a_few_syncs) {
   LogWorld world(1, seal_settings());
-  const auto expected = fill_logs(world, 300);
+  auto expected = fill_logs(world, 300);
+  for (auto& [log, values] : expected) {
+    const int64_t at = world.append(world.ready(topic_of(log)), {"last"}).first_offset.value();
+    values[at] = "last";
+  }
   const uint64_t before = syncs(world);
   world.directory().stop();
   world.run_jobs();
   ASSERT_TRUE(world.directory().stopped());
-  EXPECT_LE(syncs(world) - before, 15U) << "three for the logs, the rest for the directory's checkpoints";
+  EXPECT_LE(syncs(world) - before, 17U)
+      << "one for the batches, three for each of two seal jobs, four for the journal, six for Kafka's files";
   world.kill();
-  EXPECT_TRUE(world.directory().started_clean());
+  EXPECT_TRUE(world.directory().started_clean);
   const uint64_t bytes = world.disk.counters().bytes_read;
   world.ready(topic_of(6));
   EXPECT_LT(world.disk.counters().bytes_read - bytes, 2'000U) << "the auxiliary files were enough";
@@ -96,7 +101,7 @@ TEST(SealAll, a_power_loss_at_any_step_loses_nothing) {
       if (auto done = world.jobs.step()) world.directory().completed(done->first, std::move(done->second));
     }
     world.crash();
-    clean += world.directory().started_clean() ? 1 : 0;
+    clean += world.directory().started_clean ? 1 : 0;
     expect_all(world, expected);
     world.restart();
     expect_all(world, expected);
@@ -147,7 +152,7 @@ TEST(SealAll, logs_are_sealed_one_by_one_if_sync_all_does_not_work) {
       EXPECT_EQ(world.lines.count_of("cannot write the index and checkpoint files of a log"), 0U);
       world.disk.faults().clear();
       world.crash();
-      EXPECT_TRUE(world.directory().started_clean());
+      EXPECT_TRUE(world.directory().started_clean);
       expect_all(world, expected);
     }
   }

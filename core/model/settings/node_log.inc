@@ -62,7 +62,8 @@ node("log.flush.interval.ms", int64, nullptr, "Time after which new records of a
 node("log.flush.scheduler.interval.ms", int64, kNever,
      "Time after which new records are synced, where log.flush.interval.ms is not set.")
     .at_least(0),
-node("log.flush.offset.checkpoint.interval.ms", int32, "60000", "Time between checkpoints of the recovery points.")
+node("log.flush.offset.checkpoint.interval.ms", int32, "60000", 
+     "Time after which a data directory syncs all its segments, and writes the files beside them.")
     .at_least(0),
 node("log.flush.start.offset.checkpoint.interval.ms", int32, "60000", "Time between checkpoints of the log starts.")
     .at_least(0)

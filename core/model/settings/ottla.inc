@@ -52,6 +52,10 @@ node("ottla.join", list, "",
     .follows(setting_validators::kEndpoints),
 node("ottla.log.format", string, "logfmt", "Format of the program's log lines.")
     .one_of("logfmt json"),
+node("ottla.journal.file.bytes", int64, "67108864",
+     "Size at which a file of a data directory's journal is full, up to a 64th of its disk. The journal has two files. "
+     "Larger ones mean fewer checkpoints, and a longer start after a crash.")
+    .between(16384, 1073741824),
 node("ottla.log.idle.ms", int64, "300000",
      "Time without use after which a partition's memory and file descriptors are freed. The next use loads it again.")
     .at_least(1),

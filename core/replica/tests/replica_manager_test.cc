@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "core/io/whole_file.h"
+#include "core/log/journal/journal_recovery.h"
 #include "core/replica/tests/replica_testing.h"
 
 namespace ottla {
@@ -102,17 +103,16 @@ TEST(ReplicaManager, sets_aside_partitions_that_the_metadata_does_not_know) {
 }
 
 TEST(ReplicaManager, sets_aside_a_log_of_another_topic_of_the_same_name) {
-  for (const bool checkpoint_lost : {false, true}) {
+  for (const bool journal_lost : {false, true}) {
     ReplicaWorld world(6);
     const ImagePtr nothing = world.image;
     world.create_topic("t", 1);
     ASSERT_TRUE(world.append("t", 0, {"old"}).ok());
     world.restart();
     world.end_process();
-    if (checkpoint_lost) {
-      for (const char* file : {"ottla.checkpoint", "recovery-point-offset-checkpoint"}) {
-        ASSERT_TRUE(world.disk().unlink(file).ok());
-      }
+    if (journal_lost) {
+      for (const JournalFile& file : find_journal_files(world.disk().list("").value()))
+        ASSERT_TRUE(world.disk().unlink(file.name()).ok());
     }
     world.image = nothing;
     world.create_topic("t", 1);
@@ -140,12 +140,12 @@ TEST(ReplicaManager, sets_aside_an_old_log_that_could_not_be_deleted) {
 }
 
 // The topic was deleted, created again and written to since the last checkpoint, which still has the old topic's id.
-TEST(ReplicaManager, trusts_a_partitions_own_file_over_an_old_checkpoint) {
+TEST(ReplicaManager, knows_a_topic_that_was_created_again_after_a_crash) {
   ReplicaWorld world(25);
   world.create_topic("t", 1);
   for (int i = 0; i < 20; ++i) ASSERT_TRUE(world.append("t", 0, {"old"}).ok());
   world.settle();
-  world.directory().write_checkpoints();
+  world.directory().checkpoint();
   world.settle();
   world.delete_topic("t");
   world.create_topic("t", 1);

@@ -35,11 +35,18 @@ constexpr FileKind kKinds[] = {
     {"leader-epoch-checkpoint", "t-0/", kLeaderEpochFile},
     {"partition.metadata", "t-0/", kPartitionMetadataFile, Loss::either},
     {"ottla.sums", "t-0/", kSideFile},
-    {"ottla.checkpoint", "", kDirectoryCheckpointFile},
     {"recovery-point-offset-checkpoint", "", kRecoveryPointFile},
     {"log-start-offset-checkpoint", "", kLogStartFile},
     {".kafka_cleanshutdown", "", kCleanShutdownFile},
 };
+
+constexpr std::string_view kJournalPrefix = "ottla.journal.";
+
+// Replaces the journal of `image` by that of `past`.
+void restore_journal(DiskImage& image, const DiskImage& past) {
+  for (const std::string& path : image.paths(kJournalPrefix, "")) image.files.erase(path);
+  for (const std::string& path : past.paths(kJournalPrefix, "")) image.files[path] = past.files.at(path);
+}
 
 class FaultFiles : public ::testing::Test {
  protected:
@@ -82,7 +89,8 @@ class FaultFiles : public ::testing::Test {
     for (const FileKind& kind : kKinds) {
       const auto paths = image.paths(kind.prefix, kind.suffix);
       if (paths.empty()) {
-        EXPECT_EQ(kind.suffix, kCleanShutdownFile) << kind.name;
+        // Only a clean shutdown writes the files beside the partition directories.
+        EXPECT_TRUE(kind.prefix.empty() && !image.files.contains(std::string(kCleanShutdownFile))) << kind.name;
         continue;
       }
       counts_ = {};
@@ -103,12 +111,36 @@ class FaultFiles : public ::testing::Test {
                   counts_.served + counts_.quarantined, counts_.served, counts_.quarantined);
       total_ += counts_.served + counts_.quarantined;
     }
+    damage_journal(image);
     std::printf("%d cases\n", total_);
   }
 
  private:
   using Damage = std::function<void(DiskImage&, const std::string&)>;
 
+  // The segments are synced, so the log is imported without a loss. A journal is mostly zeros, which mean nothing.
+  void damage_journal(const DiskImage& image) {
+    const FileKind kind{"journal", kJournalPrefix, ""};
+    const auto paths = image.paths(kind.prefix, kind.suffix);
+    ASSERT_FALSE(paths.empty());
+    counts_ = {};
+    for (const std::string& path : paths) {
+      const std::string& bytes = image.files.at(path);
+      for (size_t at = 0; at < bytes.size(); at += 3) {
+        if (bytes[at] == '\0') continue;
+        check_recovery(image, kind, path, "flipped at " + std::to_string(at),
+                       [&](DiskImage& damaged, const std::string& file) {
+                         damaged.files[file][at] = static_cast<char>(bytes[at] ^ (1 << at % 8));
+                       });
+        check_recovery(image, kind, path, "truncated to " + std::to_string(at),
+                       [&](DiskImage& damaged, const std::string& file) { damaged.files[file].resize(at); });
+      }
+      zero_pages(image, kind, path);
+      check_recovery(image, kind, path, "deleted",
+                     [](DiskImage& damaged, const std::string& file) { damaged.files.erase(file); });
+    }
+    total_ += counts_.served;
+  }
   void flip_bits(const DiskImage& image, const FileKind& kind, const std::string& path) {
     const size_t size = image.files.at(path).size();
     for (size_t at = 0; at < size; ++at) {
@@ -160,10 +192,7 @@ class FaultFiles : public ::testing::Test {
       EXPECT_EQ(found.log_end, scenario.log_end());
       ++counts_.served;
     } else {
-      // If a segment is gone, the failure reason may name the one before it.
-      const bool gone = !damaged.files.contains(path);
-      EXPECT_NE(found.failure_reason.find(gone ? std::string(kLogSuffix) : path), std::string::npos)
-          << found.failure_reason;
+      EXPECT_NE(found.failure_reason.find(path), std::string::npos) << found.failure_reason;
       ++counts_.quarantined;
     }
   }
@@ -234,7 +263,12 @@ class OldFiles : public FaultFiles {
         }
         expect_whole(with_old_kind, std::string(kind.name) + " of moment " + std::to_string(age));
       }
+      expect_whole(all, "all files but the journal of moment " + std::to_string(age));
+      restore_journal(all, past_[age]);
       expect_whole(all, "all files of moment " + std::to_string(age));
+      DiskImage with_old_journal = image;
+      restore_journal(with_old_journal, past_[age]);
+      expect_whole(with_old_journal, "the journal of moment " + std::to_string(age));
     }
   }
   void expect_whole(const DiskImage& image, const std::string& what) {
@@ -261,34 +295,37 @@ TEST_F(OldFiles, and_what_recovery_truncates_are_logged) {
   scenario.stop();
   DiskImage image = scenario.image();
   EXPECT_EQ(scenario.start_on(image).lines.find("recover"), std::string::npos);
-  const std::string checkpoint(kDirectoryCheckpointFile);
-  image.files[checkpoint] = past_.back().files.at(checkpoint);
+  restore_journal(image, past_.back());
   image.files[image.paths("t-0/", kLogSuffix).back()] += "torn";
   const Found found = scenario.start_on(image);
   EXPECT_EQ(found.log_end, scenario.log_end());
-  EXPECT_NE(found.lines.find("extends beyond the checkpoint"), std::string::npos) << found.lines;
+  EXPECT_NE(found.lines.find("extends beyond the end that it had"), std::string::npos) << found.lines;
   const std::string truncation_line =
       "recovery truncated a log partition=t-0 offset=" + std::to_string(scenario.log_end().value()) + " bytes=4";
   EXPECT_NE(found.lines.find(truncation_line), std::string::npos) << found.lines;
   EXPECT_NE(found.lines.find("the file ends inside a batch"), std::string::npos) << found.lines;
 }
 
-// A segment that the old files list has been deleted since. It may as well be lost, so an operator decides.
-TEST_F(OldFiles, that_contradict_the_segments_quarantine_the_log_until_the_side_file_is_deleted) {
+// A segment that the old files list has been deleted since. The journal or the side file alone can tell that. If both
+// are old, the segment may as well be lost, so an operator decides.
+TEST_F(OldFiles, that_contradict_the_segments_quarantine_the_log_until_the_journal_is_deleted) {
   ASSERT_TRUE(scenario.log().raise_log_start(Offset(20)).ok());
   ASSERT_GT(scenario.log().release_below_log_start(scenario.world.now), 0U);
   scenario.reset_baseline();
   scenario.stop();
   DiskImage image = scenario.image();
   const std::string side_file = "t-0/" + std::string(kSideFile);
-  for (const std::string& path : {side_file, std::string(kDirectoryCheckpointFile)}) {
-    image.files[path] = past_.back().files.at(path);
-  }
+  DiskImage with_old_journal = image;
+  restore_journal(with_old_journal, past_.back());
+  expect_whole(with_old_journal, "an old journal");
+  image.files[side_file] = past_.back().files.at(side_file);
+  expect_whole(image, "an old side file");
+  restore_journal(image, past_.back());
   const Found found = scenario.start_on(image);
   EXPECT_EQ(found.result, Found::quarantined);
   EXPECT_NE(found.failure_reason.find(".log is missing"), std::string::npos) << found.failure_reason;
-  image.files.erase(side_file);
-  LogWorld again(7, settings());
+  restore_journal(image, {});
+  LogWorld again(8, settings());
   image.write_to(again.disk);
   ASSERT_TRUE(again.start().ok());
   EXPECT_EQ(again.ready().log_end(), scenario.log_end());
@@ -298,16 +335,15 @@ TEST_F(OldFiles, that_contradict_the_segments_quarantine_the_log_until_the_side_
 TEST_F(OldFiles, do_not_count_after_kafka_has_used_the_directory) {
   scenario.stop();
   DiskImage image = scenario.image();
-  for (const std::string_view name : {kDirectoryCheckpointFile, kSideFile}) {
-    for (const std::string& path : past_[1].paths("", name)) image.files[path] = past_[1].files.at(path);
-  }
+  restore_journal(image, past_[1]);
+  for (const std::string& path : past_[1].paths("", kSideFile)) image.files[path] = past_[1].files.at(path);
   const std::vector<std::string> segments = image.paths("t-0/", kLogSuffix);
   for (const std::string& path : {segments[1], segments[segments.size() - 2]}) {
     const std::vector<size_t> bounds = batch_bounds(image.files[path]);
     image.files[path].resize(bounds[bounds.size() - 2]);
   }
   image.files["replication-offset-checkpoint"] = "0\n0\n";
-  LogWorld again(7, settings());
+  LogWorld again(8, settings());
   image.write_to(again.disk);
   ASSERT_TRUE(again.start().ok());
   EXPECT_EQ(again.ready().log_end(), scenario.log_end());

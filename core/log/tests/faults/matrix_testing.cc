@@ -7,6 +7,7 @@
 #include "core/base/hex.h"
 #include "core/io/whole_file.h"
 #include "core/log/read/offset_for_time.h"
+#include "core/log/tests/load/recovery_testing.h"
 
 namespace ottla::log_testing {
 
@@ -21,6 +22,7 @@ void add_files(Disk& disk, const std::string& directory, DiskImage& image) {
       add_files(disk, path, image);
       continue;
     }
+    if (path == kSpareJournalFile) continue;
     const auto bytes = read_whole_file(disk, path, size_t{1} << 24);
     ASSERT_TRUE(bytes.ok()) << path;
     image.files[path] = std::string(bytes->view().text());
@@ -139,7 +141,8 @@ std::string describe(const LogView& view) {
 
 // --- Writing
 
-RecordedLog::RecordedLog(const LogSettings& settings, uint64_t seed) : world(seed, settings), settings_(settings) {
+RecordedLog::RecordedLog(const LogSettings& settings, uint64_t seed)
+    : world(seed, settings, recovery_testing::small_journal()), settings_(settings) {
   Log& healthy = world.create("sound");
   for (int i = 0; i < 3; ++i) world.append(healthy, {"sound " + std::to_string(i)});
   world.create();
@@ -185,20 +188,20 @@ void RecordedLog::truncate(Offset end) {
 }
 
 void RecordedLog::checkpoint() {
-  world.now = world.now + Duration::from_s(61);
-  world.directory().tick(world.now, world.wall);
-  world.run_until_idle();
-  world.directory().write_checkpoints();
+  recovery_testing::checkpoint(world);
+  acknowledged_end_ = log().log_end();
+}
+
+void RecordedLog::sync() {
+  world.directory().sync();
   world.run_jobs();
+  ASSERT_EQ(log().durable_end(), log().log_end());
   acknowledged_end_ = log().log_end();
 }
 
 void RecordedLog::stop() {
-  world.run_until_idle();
+  recovery_testing::stop(world);
   acknowledged_end_ = log().log_end();
-  world.directory().stop();
-  for (int turn = 0; turn < 100 && !world.directory().stopped(); ++turn) world.run_jobs();
-  ASSERT_TRUE(world.directory().stopped());
 }
 
 void RecordedLog::reset_baseline() {
@@ -261,7 +264,8 @@ void RecordedLog::expect_healthy(LogWorld& again) const {
 }
 
 Found RecordedLog::start_on(const DiskImage& image) {
-  LogWorld again(7, settings_);
+  // With the seed of `world`, its journal would use the same salts again.
+  LogWorld again(1007, settings_, recovery_testing::small_journal());
   image.write_to(again.disk);
   again.wall = world.wall;
   again.epoch = world.epoch;

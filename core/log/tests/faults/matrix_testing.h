@@ -19,7 +19,7 @@
 
 namespace ottla::log_testing {
 
-// The files of a data directory, by path.
+// The files of a data directory, by path, without the journal's spare file.
 struct DiskImage {
   std::map<std::string, std::string> files;
 
@@ -73,8 +73,10 @@ class RecordedLog {
   void produce(int64_t id, const std::vector<std::string>& values, bool transactional = false);
   void end_transaction(int64_t id, bool commit);
   void truncate(Offset end);
-  // Syncs and seals everything so far, and writes the checkpoints that say so.
+  // Syncs and seals everything so far, and checkpoints the journal.
   void checkpoint();
+  // Makes everything so far durable through copies in the journal.
+  void sync();
   // Does checkpoint(), then shuts down cleanly.
   void stop();
   // Does checkpoint(). From here on only what is in the log now counts: for use after compaction or retention.

@@ -157,7 +157,7 @@ void ScriptedRun::truncate(const std::string& topic, int64_t end) {
   ASSERT_TRUE(log->truncate_to(Offset(end)).ok());
   for (int i = 0; i < 20 && log->state() == LogState::loading; ++i) {
     world_.run_jobs();
-    world_.now = world_.now + Duration::from_s(2);  // time for failed checkpoints to be written again
+    world_.now = world_.now + Duration::from_s(2);  // time for failed frames to be written again
     world_.directory().tick(world_.now, world_.wall);
   }
   if (log->state() == LogState::ready) {

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "core/cleanup/compactor.h"
-#include "core/log/tests/log_testing.h"
+#include "core/log/tests/load/recovery_testing.h"
 
 namespace ottla::log_testing {
 
@@ -54,7 +54,7 @@ class ScriptedRun {
  private:
   static LogSettings settings();
   static LogDirectoryOptions options(size_t sync_all_above) {
-    LogDirectoryOptions options;
+    LogDirectoryOptions options = recovery_testing::small_journal();
     options.sync_all_above = sync_all_above;
     return options;
   }

@@ -126,7 +126,7 @@ TEST_F(TornTail, after_a_crash_before_the_sync) {
   EXPECT_EQ(quarantined, 0);
 }
 
-TEST_F(TornTail, after_a_crash_with_the_recovery_point_among_the_last_batches) {
+TEST_F(TornTail, after_a_crash_with_the_synced_end_among_the_last_batches) {
   RecordedLog scenario(settings_of(600));
   write_history(scenario);
   scenario.produce(2, {"a", "b"});
@@ -138,6 +138,26 @@ TEST_F(TornTail, after_a_crash_with_the_recovery_point_among_the_last_batches) {
   EXPECT_GT(truncated_count, 0);
 }
 
+TEST_F(TornTail, is_written_again_from_the_copies_in_the_journal) {
+  RecordedLog scenario(settings_of(600));
+  write_history(scenario);
+  ASSERT_TRUE(scenario.log().roll().ok());
+  scenario.checkpoint();
+  for (int i = 0; i < 3; ++i) scenario.produce(2, {"a", "b"});
+  scenario.sync();
+  ASSERT_FALSE(scenario.log().manifest().copies.empty());
+  const DiskImage image = scenario.image();
+  const std::string path = active_path(scenario);
+  for (size_t at = 0; at < image.files.at(path).size() && !HasFailure(); ++at) {
+    SCOPED_TRACE(at);
+    DiskImage damaged = image;
+    tear(damaged, path, at, kTailContents[at % std::size(kTailContents)]);
+    const Found found = scenario.start_on(damaged);
+    EXPECT_EQ(found.result, Found::served) << found.failure_reason;
+    EXPECT_EQ(found.log_end, scenario.log_end());
+  }
+}
+
 TEST_F(TornTail, across_rolls_before_the_sync) {
   RecordedLog scenario(settings_of(150));  // a segment holds one batch
   write_history(scenario);
@@ -147,11 +167,11 @@ TEST_F(TornTail, across_rolls_before_the_sync) {
   EXPECT_EQ(quarantined, 0);
 }
 
-TEST_F(TornTail, across_rolls_with_sealed_segments_before_the_checkpoint) {
+TEST_F(TornTail, across_rolls_with_a_seal_before_the_sync) {
   RecordedLog scenario(settings_of(150));
   write_history(scenario);
   for (int i = 0; i < 3; ++i) scenario.produce(1, {"after " + std::to_string(i), "that"});
-  // Writes indexes, snapshots and the side file for segments above the recovery point.
+  // Writes a snapshot and the side file, which know batches that are not synced.
   scenario.log().seal(scenario.world.now, false);
   scenario.world.run_jobs();
   tear_everywhere(scenario, scenario.image(), active_path(scenario));

@@ -90,25 +90,17 @@ TEST(ChunkSums, go_on_after_they_were_written_down) {
   EXPECT_EQ(ChunkChecksums::of({}), ChunkChecksums());
 }
 
-TEST(ChunkSums, keep_whole_chunks_when_truncated_anywhere) {
+TEST(ChunkSums, add_up_to_the_checksum_of_all_bytes) {
+  EXPECT_EQ(ChunkChecksums().crc(), crc32c(BytesView()));
   EXPECT_TRUE(rc::check([] {
     Prng prng(*rc::gen::arbitrary<uint64_t>());
     ChecksummedSegment segment;
-    for (int i = 0; i < 12; ++i) segment.add(prng, 61 + prng.below(200'000));
-    ChunkChecksums checksums = segment.appended;
-    const auto position = prng.chance(1, 2) ? prng.pick(std::span(segment.ends))
-                                            : static_cast<int64_t>(prng.below(segment.bytes.size() + 100));
-    const int64_t kept = checksums.truncate(position);
-    RC_ASSERT(kept <= position);
-    RC_ASSERT(kept == checksums.covered_end());
-    if (kept != static_cast<int64_t>(segment.bytes.size())) RC_ASSERT(segment.appended.chunk_at(kept)->end > position);
-    for (size_t i = 0; i < segment.ends.size(); ++i) {
-      const int64_t start = i == 0 ? 0 : segment.ends[i - 1];
-      if (start < kept) continue;
-      checksums.append_bytes(
-          BytesView::of(segment.bytes).slice(static_cast<size_t>(start), static_cast<size_t>(segment.ends[i] - start)));
+    for (int i = 0; i < 6; ++i) {
+      segment.add(prng, 61 + prng.below(200'000));
+      const uint32_t crc = crc32c(BytesView::of(segment.bytes));
+      RC_ASSERT(segment.appended.crc() == crc);
+      RC_ASSERT(ChunkChecksums::of(segment.appended.all()).crc() == crc);
     }
-    RC_ASSERT(checksums == segment.appended);
   }));
 }
 
@@ -119,7 +111,9 @@ std::string side_file_bytes(const SideFileContent& content) {
 SideFileContent sample() {
   SideFileContent content;
   content.topic_id.bytes = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16};
-  content.leader_epochs_crc = 0x11223344;
+  content.change_count = 3;
+  content.log_start = Offset(105);
+  content.synced_end = Offset(150);
   SegmentSummary segment;
   segment.base = Offset(100);
   segment.end = Offset(150);
@@ -131,7 +125,8 @@ SideFileContent sample() {
   segment.time_index = {12, 0xbbbbbbbb};
   segment.chunks = {{262'200, 0xdeadbeef}, {300'000, 0xcafef00d}};
   content.segments = {segment};
-  content.windows_offset = Offset(150);
+  content.snapshot_offset = Offset(150);
+  content.snapshot_crc = 0x11223344;
   content.windows = Bytes::copy_of(BytesView::of("windows"));
   return content;
 }
@@ -141,10 +136,12 @@ TEST(SideFile, has_the_bytes_of_its_format) {
   const std::string bytes = side_file_bytes(sample());
   EXPECT_EQ(hex_encode(BytesView::of(bytes)),
             "6f74736d"
-            "adcccb49"
-            "0001"
+            "24e24b20"
+            "0002"
             "0102030405060708090a0b0c0d0e0f10"
-            "11223344"
+            "00000003"
+            "0000000000000069"
+            "0000000000000096"
             "00000001"
             "0000000000000064"
             "0000000000000096"
@@ -159,6 +156,7 @@ TEST(SideFile, has_the_bytes_of_its_format) {
             "00040038deadbeef"
             "000493e0cafef00d"
             "0000000000000096"
+            "11223344"
             "00000007"
             "77696e646f7773");
   EXPECT_EQ(*decode_side_file(BytesView::of(bytes)), sample());
@@ -170,7 +168,9 @@ TEST(SideFile, survives_a_round_trip) {
     Prng prng(*rc::gen::arbitrary<uint64_t>());
     SideFileContent content;
     prng.fill(content.topic_id.bytes);
-    content.leader_epochs_crc = static_cast<uint32_t>(prng.next());
+    content.change_count = static_cast<uint32_t>(prng.next());
+    content.log_start = Offset(prng.between(0, INT64_MAX));
+    content.synced_end = Offset(prng.between(0, INT64_MAX));
     Offset base(prng.between(0, 1000));
     for (uint64_t i = prng.below(6); i > 0; --i) {
       SegmentSummary segment;
@@ -189,7 +189,8 @@ TEST(SideFile, survives_a_round_trip) {
       }
       content.segments.push_back(segment);
     }
-    content.windows_offset = Offset(prng.between(-1, INT64_MAX));
+    content.snapshot_crc = static_cast<uint32_t>(prng.next());
+    content.snapshot_offset = Offset(prng.between(-1, INT64_MAX));
     content.windows = Bytes::copy_of(BytesView::of(std::string(prng.below(100), 'w')));
     const auto again = decode_side_file(BytesView::of(side_file_bytes(content)));
     RC_ASSERT(again.ok());
@@ -209,7 +210,7 @@ TEST(SideFile, is_rejected_when_it_is_impossible_though_its_checksum_is_right) {
   two.segments[1].base = Offset(150);
   two.segments[1].end = Offset(160);
   const std::string good = side_file_bytes(two);
-  constexpr size_t kFirst = 34;
+  constexpr size_t kFirst = 50;
   constexpr size_t kSecond = kFirst + 76 + 16;
   const auto with = [&](size_t at, char value) {
     BytesBuffer bytes;
@@ -218,8 +219,11 @@ TEST(SideFile, is_rejected_when_it_is_impossible_though_its_checksum_is_right) {
     store_be(bytes.data() + 4, crc32c(bytes.view().from(8)));
     return error_of(decode_side_file(bytes.view()));
   };
-  EXPECT_EQ(with(9, 1), "accepted");
-  EXPECT_EQ(with(9, 2), text(FormatError::bad_version));
+  EXPECT_EQ(with(9, 2), "accepted");
+  EXPECT_EQ(with(9, 1), text(FormatError::bad_version));
+  EXPECT_EQ(with(9, 3), text(FormatError::bad_version));
+  EXPECT_EQ(with(30, '\x80'), text(FormatError::bad_number)) << "a negative log start";
+  EXPECT_EQ(with(38, '\x80'), text(FormatError::bad_number)) << "a negative synced end";
   EXPECT_EQ(with(kFirst - 1, 1), text(FormatError::size_mismatch));
   EXPECT_EQ(with(kFirst - 4, '\xff'), text(FormatError::size_mismatch)) << "a count beyond the bytes allocates nothing";
   EXPECT_EQ(with(kFirst, '\x80'), text(FormatError::bad_number));

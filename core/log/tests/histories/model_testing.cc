@@ -27,7 +27,7 @@ void LogModel::restart(Offset start) {
   batches.clear();
   released.clear();
   indeterminate.clear();
-  log_start = log_end = acknowledged = highest_log_start = start;
+  log_start = durable_log_start = log_end = acknowledged = highest_log_start = start;
   rebuild_producers();
 }
 

@@ -79,6 +79,7 @@ class LogModel {
   Offset log_start;
   // A crash may lower the log start again. Epochs below the highest one stay forgotten.
   Offset highest_log_start;
+  Offset durable_log_start;  // was reported as durable
   Offset log_end;
   Offset acknowledged;     // everything below was reported as durable
   Offset compacted_below;  // compaction may have been at work up to here

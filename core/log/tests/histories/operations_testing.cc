@@ -48,7 +48,7 @@ void HistoryRun::apply(const Operation& operation) {
                      : int64_t{1} << 40);
       return;
     case OperationKind::sync: return directory_->sync();
-    case OperationKind::checkpoint: return directory_->write_checkpoints();
+    case OperationKind::checkpoint: return a % 2 == 0 ? directory_->checkpoint() : directory_->sync_files();
     default: break;
   }
   if (operation.kind == OperationKind::truncate && log() != nullptr && log()->state() == LogState::dormant &&
@@ -93,7 +93,6 @@ void HistoryRun::apply(const Operation& operation) {
     case OperationKind::restart_at:
       ++outcome_.truncations;
       model_.restarting = model_.log_end + static_cast<int64_t>(a % 10);
-      model_.acknowledged = std::min(model_.acknowledged, model_.log_start);
       if (!log.restart_at(*model_.restarting).ok()) violate("a restart is refused");
       break;
     case OperationKind::raise_log_start: {
@@ -157,7 +156,7 @@ void HistoryRun::compact(const Operation& operation) {
     Log* log = ready_log();
     if (log == nullptr || over()) return;
     if (!log->roll().ok() && !had_fault()) return violate("rolling fails");
-    directory_->sync();
+    directory_->sync_files();
     run_while([this] { return directory_->syncing(); }, 100);
   }
   if (operation.b % 8 == 1) disk_.cut_power_after(operation.b / 8 % 60);
@@ -174,7 +173,7 @@ void HistoryRun::compact(const Operation& operation) {
     const uint64_t passes = cleaner_->passes_count();
     cleaner_->tick({&candidate, 1}, now(), clock_.now());
     if (!blocking) return;
-    run_while([this] { return cleaner_->compacting(); }, events_max);
+    run_while([&] { return cleaner_->is_compacting(*log); }, events_max);
     if (cleaner_->passes_count() > passes) return;
   }
 }

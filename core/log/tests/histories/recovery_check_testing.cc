@@ -10,7 +10,7 @@ namespace ottla::log_testing {
 bool HistoryRun::adopt(Log& log) {
   const Offset start = log.log_start();
   const Offset end = log.log_end();
-  // The log start is durable only with the next checkpoint, so released batches may be back.
+  // The log start is durable only with the next frame, so released batches may be back.
   model_.batches.insert(model_.batches.begin(), model_.released.begin(), model_.released.end());
   model_.released.clear();
   Offset needed = kept_end_.value_or(model_.acknowledged);
@@ -52,13 +52,15 @@ bool HistoryRun::adopt(Log& log) {
 
 bool HistoryRun::check_recovered_offsets(Offset start, Offset end, Offset needed) {
   if (start > end) return violate("the log start is above the log end"), false;
-  if (model_.restarting.has_value()) return true;
+  // A full truncation has happened or not. Nothing lies in between.
+  if (model_.restarting == start && start == end) return true;
+  if (start < model_.durable_log_start)
+    return violate("the log start has fallen from " + number(model_.durable_log_start) + " to " + number(start)), false;
   if (end < needed) {
     violate((kept_end_.has_value() ? "written below " : "acknowledged below ") + number(needed) +
             ", there is only what is below " + number(end));
     return false;
   }
-  // (If nothing of a partition was ever synced, any of its names may have survived.)
   if (start > std::max(model_.log_start, model_.highest_log_start) && directory_durable_) {
     violate("the log starts at " + number(start) + ", above where it was raised to");
     return false;

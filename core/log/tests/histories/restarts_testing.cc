@@ -10,7 +10,7 @@ void HistoryRun::make_log() {
   TopicId topic;
   topic.bytes.fill(7);
   auto created = directory_->create(partition_, topic, options_.settings);
-  // A checkpoint on the disk may still list the log that was lost.
+  // The journal may still list the log that was lost.
   step_until(
       [&] {
         if (!created.ok() && created.error() == LogError::not_ready) {
@@ -63,13 +63,14 @@ void HistoryRun::end_process(Shutdown shutdown, std::optional<Damage> damage) {
   read_held(true);
   held_.clear();
   searches_.clear();
+  if (directory_ != nullptr) journal_size_ = directory_->journal.metrics().size;
   drop_all();
   // After a failed sync the page cache shows bytes that the disk does not have, and a process that starts then cannot
   // know it. So the whole machine restarts here.
   const bool power_lost = shutdown == Shutdown::power || (sync_failed_ && !exact);
   if (power_lost) {
     disk_.crash();
-  } else if (!model_.restarting.has_value() && !damage.has_value()) {
+  } else if (!damage.has_value()) {
     kept_end_ = model_.log_end;
   }
   disk_.faults().clear();
@@ -78,11 +79,13 @@ void HistoryRun::end_process(Shutdown shutdown, std::optional<Damage> damage) {
   // An error that no process has seen yet is still reported to the next one.
   if (power_lost) sync_failed_ = false;
   hits_at_start_ = disk_.faults().hit_count();
-  // Recovery takes damaged batches above the recovery point for torn ones.
-  if (damage.has_value() && (exact || !damage->log)) damage_files(*damage);
+  // Recovery takes damaged batches behind the manifest's end for torn ones.
+  if (damage.has_value() && (exact || !damage->log)) damage_files(*damage, exact);
+  save_caches();
   recover(exact && !damage.has_value());
   if (damage.has_value()) find_every_batch();
   kept_end_.reset();
+  is_journal_damaged_ = false;
 }
 
 // True when the whole shutdown succeeded, so that the next startup knows everything.
@@ -127,7 +130,7 @@ bool HistoryRun::start_and_load(bool exact) {
     return disk_.has_power();
   }
   Log& log = *found;
-  if (exact && (!directory_->started_clean() || !log.ends_known() || log.log_end() != model_.log_end)) {
+  if (exact && (!directory_->started_clean || !log.ends_known() || log.log_end() != model_.log_end)) {
     violate("the log end is not known after a clean shutdown");
     return true;
   }
@@ -135,7 +138,9 @@ bool HistoryRun::start_and_load(bool exact) {
   (void)step_until([&] { return log.state() != LogState::loading; });
   if (!disk_.has_power()) return false;
   if (over()) return true;
-  if (log.state() == LogState::quarantined && quarantine_allowed_) {
+  // With a part of the journal, acknowledged batches may be gone. The log has to say so.
+  const bool admits_loss = is_journal_damaged_ && (log.may_lack_records() || log.state() == LogState::quarantined);
+  if (admits_loss || (log.state() == LogState::quarantined && quarantine_allowed_)) {
     outcome_.quarantined = 1;
     return true;
   }
@@ -143,6 +148,7 @@ bool HistoryRun::start_and_load(bool exact) {
     violate("the log is " + std::string(text(log.state())) + " after a restart: " + log.failure_reason());
     return true;
   }
+  log.set_complete();
   if (exact && log.log_end() != model_.log_end) violate("a clean shutdown lost batches");
   if (exact && log.log_start() != model_.log_start) violate("a clean shutdown lost the start");
   const std::vector<std::pair<ProducerId, size_t>> sure = [&] {
@@ -207,8 +213,26 @@ void HistoryRun::find_every_batch() {
 
 // --- Damage
 
-void HistoryRun::damage_files(const Damage& damage) {
+// Keeps some versions of the files beside the segments, to put them back later.
+void HistoryRun::save_caches() {
+  const auto entries = disk_.list(partition_.text());
+  for (const DirectoryEntry& entry : entries.ok() ? *entries : std::vector<DirectoryEntry>()) {
+    const auto name = parse_offset_file_name(entry.name);
+    if (name.has_value() && (name->suffix == kLogSuffix || !name->state.empty())) continue;
+    const std::string path = partition_.text() + "/" + entry.name;
+    if (saved_caches_.contains(path) && prng_.chance(2, 3)) continue;
+    if (auto bytes = read_whole_file(disk_, path, 1 << 20); bytes.ok()) saved_caches_[path] = std::move(*bytes);
+  }
+}
+
+void HistoryRun::damage_files(const Damage& damage, bool was_stopped) {
   disk_.cut_power_after(uint64_t{1} << 60);  // not during this
+  if (!damage.log && damage.b / 16'384 % 4 == 0) {
+    for (const auto& [path, bytes] : saved_caches_) {
+      if (prng_.chance(1, 2) && replace_file(disk_, path, bytes).ok()) ++outcome_.damaged_files;
+    }
+    return;
+  }
   std::vector<std::string> paths;
   const std::string directory = partition_.text();
   for (const std::string& in : {std::string(), directory}) {
@@ -234,8 +258,13 @@ void HistoryRun::damage_files(const Damage& damage) {
   // Kafka's own files have no checksums, so nobody could notice a digit that became another one.
   const bool unchecked =
       path.ends_with(kPartitionMetadataFile) || path.ends_with(kRecoveryPointFile) || path.ends_with(kLogStartFile);
-  const int64_t at = status->size > 0 ? (damage.b >> 4) % status->size : 0;
-  switch (damage.b % 4) {
+  const bool is_journal = JournalFile::parse(path).has_value();
+  const int64_t size = is_journal ? std::min(status->size, journal_size_) : status->size;
+  int64_t at = size > 0 ? (damage.b >> 4) % size : 0;
+  if (is_journal) at -= at % kFrameAlignment - at % 256;  // most frames are short
+  // Without its last frames, a journal is that of an earlier crash. After a crash, nobody can notice that.
+  is_journal_damaged_ = is_journal && !was_stopped;
+  switch (is_journal_damaged_ ? 0 : damage.b % 4) {
     case 0:
       if (unchecked || !disk_.flip_bit(path, at, (damage.b >> 2) % 8)) return;
       break;
@@ -255,11 +284,6 @@ void HistoryRun::damage_files(const Damage& damage) {
   // Another program, like a backup, may have read the file since. Then the damage is in the cache, and no reader has to
   // wait for it.
   if (damage.b / 4'096 % 2 == 0) (void)read_whole_file(disk_, path, 1 << 20);
-  // The aborted transactions are in the aborted index, and can be found without it only from a snapshot. And only the
-  // replacement note tells a segment that compaction replaced from a damaged one.
-  for (const std::string_view suffix : {kSnapshotSuffix, kAbortedIndexSuffix, kReplacementNoteSuffix}) {
-    if (path.ends_with(suffix)) quarantine_allowed_ = true;
-  }
   if (damage.log) quarantine_allowed_ = true;
 }
 

@@ -53,6 +53,8 @@ HistoryRun::HistoryRun(const History& history, Marks& marks)
   sync_one_in_ = pick<uint32_t>(prng_, {1, 3, 10});
   options_.closed_sync_delay = Duration::from_ms(3 * sync_one_in_);
   if (!settings_.persisted) sync_one_in_ *= 10;  // no client waits for it
+  options_.journal_file_size_max = pick<int64_t>(prng_, {16 << 10, 16 << 10, 64 << 10, 256 << 10});
+  options_.copy_size_max = pick<int64_t>(prng_, {0, 400, 1 << 20, 1 << 20});
   lines_.set_min_level(LogLevel::warn);
   jobs_ = std::make_unique<sim::SimJobs>(clock_, prng_.next(),
                                          [this](JobId id, JobResult result) { completed(id, std::move(result)); });
@@ -193,6 +195,7 @@ void HistoryRun::observe() {
   const Offset reported = settings_.persisted ? log.durable_end() : log.synced_end();
   if (reported < model_.acknowledged) return violate("the durable end went back");
   model_.acknowledged = reported;
+  model_.durable_log_start = log.durable_log_start();
   if (log.synced_end() > Offset(0)) directory_durable_ = true;
 }
 

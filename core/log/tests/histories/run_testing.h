@@ -5,6 +5,7 @@
 
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -68,7 +69,8 @@ class HistoryRun {
   void drop_all();
   void make_log();
   bool run_to_stop();
-  void damage_files(const Damage& damage);
+  void save_caches();
+  void damage_files(const Damage& damage, bool was_stopped);
   bool step();
   bool step_until(const std::function<bool()>& done, int events_max = 4'000);
   void wait_for(JobId job);
@@ -155,6 +157,9 @@ class HistoryRun {
   bool disk_full_ = false;
   bool was_full_ = false;  // in this process
   bool quarantine_allowed_ = false;
+  bool is_journal_damaged_ = false;  // since a crash, and not recovered yet
+  int64_t journal_size_ = 0;
+  std::map<std::string, Bytes> saved_caches_;
   std::optional<Offset> kept_end_;  // after a kill, when the machine continued: everything written below this is there
   uint64_t hits_at_start_ = 0;
   uint64_t changes_ = 0;  // of the log's content, apart from appends

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "core/cleanup/tests/compacted_log_testing.h"
+#include "core/log/tests/load/recovery_testing.h"
 
 namespace ottla::log_testing {
 namespace {
@@ -22,31 +23,31 @@ Values fill_and_checkpoint(LogWorld& world, int count) {
     expected[i] = "record " + std::to_string(i);
     world.append(log, {expected[i]});
   }
-  world.run_until_idle();
-  world.now = world.now + Duration::from_s(61);
-  world.directory().tick(world.now, world.wall);
-  world.run_until_idle();
-  world.directory().write_checkpoints();
-  world.run_jobs();
+  recovery_testing::checkpoint(world);
   return expected;
 }
 
-// A new checkpoint says that the log starts at 20. Its name is in the page cache alone when the process is killed. The
-// next startup removes what lies below 20. A power loss then must not bring the old checkpoint back, which lists those
+// A frame says that the log starts at 20. It is in the page cache alone when the process is killed. The next startup
+// removes what lies below 20. A power loss then must not take the frame away, because the ones before list those
 // segments.
 TEST(RecoveryEdgeCases, a_log_start_is_durable_before_the_segments_below_it_are_deleted) {
+  int raised_count = 0;
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     SCOPED_TRACE(seed);
-    LogWorld world(seed, edge_case_settings());
+    LogWorld world(seed, edge_case_settings(), recovery_testing::small_journal());
     const Values expected = fill_and_checkpoint(world, 30);
     ASSERT_TRUE(world.ready().raise_log_start(Offset(20)).ok());
-    world.disk.faults().add({.operation = IoOperation::sync_directory, .nth = 1, .path_contains = ""});
-    world.directory().write_checkpoints();
+    ASSERT_GT(world.ready().release_below_log_start(world.now), 0U);
+    world.disk.faults().add({.operation = IoOperation::sync, .permanent = true, .path_contains = "ottla.journal"});
+    world.directory().sync();
     world.run_jobs();
     world.disk.faults().clear();
     world.kill();
-    world.jobs.drop_all();
-    world.directory().find({"t", PartitionIndex(0)})->load();
+    Log& found = *world.directory().find({"t", PartitionIndex(0)});
+    const Offset log_start = found.log_start();
+    ASSERT_TRUE(log_start == Offset(0) || log_start == Offset(20)) << log_start.value();
+    raised_count += log_start == Offset(20) ? 1 : 0;
+    found.load();
     for (uint64_t steps = seed; steps > 0 && world.jobs.count() > 0; --steps) {
       if (auto done = world.jobs.step()) world.directory().completed(done->first, std::move(done->second));
     }
@@ -54,31 +55,33 @@ TEST(RecoveryEdgeCases, a_log_start_is_durable_before_the_segments_below_it_are_
     Log& log = world.load();
     ASSERT_EQ(text(log.state()), "ready") << log.failure_reason();
     const Values there = world.read(log).values;
-    EXPECT_TRUE(log.log_start() == Offset(0) || log.log_start() == Offset(20)) << log.log_start().value();
+    EXPECT_EQ(log.log_start(), log_start) << "a crash undoes what a start has found";
     EXPECT_EQ(there, Values(expected.lower_bound(log.log_start().value()), expected.end()));
   }
+  EXPECT_GT(raised_count, 10) << "the page cache seldom keeps the frame";
 }
 
-// A truncation lowers the recovery point in our checkpoint, and fails to lower it in Kafka's file. The next process
-// repeats the truncation. Then our checkpoint is lost, and Kafka's file must not claim more than is there.
-TEST(RecoveryEdgeCases, a_truncation_lowers_the_recovery_point_in_all_files) {
-  LogWorld world(1, edge_case_settings());
-  Values expected = fill_and_checkpoint(world, 30);
-  world.disk.faults().add(
-      {.operation = IoOperation::rename, .nth = 1, .path_contains = std::string(kRecoveryPointFile)});
-  ASSERT_TRUE(world.ready().truncate_to(Offset(10)).ok());
-  world.run_jobs();
-  world.disk.faults().clear();
-  world.kill();
-  Log& log = world.ready();
-  world.truncate(log, Offset(10));
-  world.run_until_idle();
-  ASSERT_EQ(text(log.state()), "ready");
-  ASSERT_TRUE(world.disk.unlink(kDirectoryCheckpointFile).ok());
-  world.crash();
-  expected.erase(expected.lower_bound(10), expected.end());
-  EXPECT_EQ(text(world.load().state()), "ready") << world.load().failure_reason();
-  EXPECT_EQ(world.read(world.load()).values, expected);
+// The journal is lost after a truncation. Neither Kafka's recovery point nor the side file may then claim more than is
+// there. If the truncation cannot write the side file, the next seal does.
+TEST(RecoveryEdgeCases, a_truncation_lowers_the_synced_end_in_all_files) {
+  for (const bool write_fails : {false, true}) {
+    SCOPED_TRACE(write_fails);
+    LogWorld world(1, edge_case_settings());
+    Values expected = fill_and_checkpoint(world, 30);
+    world.restart();
+    if (write_fails)
+      world.disk.faults().add({.operation = IoOperation::rename, .path_contains = std::string(kSideFile)});
+    world.truncate(world.ready(), Offset(10));
+    ASSERT_EQ(world.marks.count(Mark::change_not_noted), write_fails ? 1U : 0U);
+    world.kill();
+    ASSERT_EQ(world.ready().log_end(), Offset(10));
+    if (write_fails) recovery_testing::checkpoint(world);
+    recovery_testing::unlink_journal(world.disk);
+    world.crash();
+    expected.erase(expected.lower_bound(10), expected.end());
+    ASSERT_EQ(text(world.load().state()), "ready") << world.load().failure_reason();
+    EXPECT_EQ(world.read(world.load()).values, expected);
+  }
 }
 
 // The truncation has begun when the power fails. Either a leader has asked for it, or a sync has failed.
@@ -95,10 +98,12 @@ TEST(RecoveryEdgeCases, old_damage_is_no_torn_tail_after_a_truncation) {
     if (sync_fails) {
       world.disk.faults().add({.operation = IoOperation::sync, .nth = 1, .path_contains = ".log"});
       world.append(log, {"unsynced"});
+      world.directory().sync_files();
     } else {
       ASSERT_TRUE(log.truncate_to(Offset(290)).ok());
     }
     world.run_until_idle();
+    ASSERT_EQ(world.disk.faults().hit_count(), sync_fails ? 1U : 0U);
     world.crash();
     EXPECT_EQ(text(world.load().state()), "quarantined") << "synced records are dropped as a torn tail";
   }
@@ -114,8 +119,7 @@ TEST(RecoveryEdgeCases, old_damage_is_no_torn_tail_after_the_log_start_rose) {
     const std::string path = "t-0/" + world.ready().active().file_name();
     for (int crash = 0; crash <= crash_count; ++crash) {
       ASSERT_EQ(world.ready().epochs().lines().front().start_offset, Offset(1));
-      world.directory().write_checkpoints();
-      world.run_jobs();
+      world.run_until_idle();
       if (crash == crash_count) {
         ASSERT_TRUE(world.disk.flip_bit(path, world.ready().active().size() - 1, 0));
       }
@@ -125,7 +129,7 @@ TEST(RecoveryEdgeCases, old_damage_is_no_torn_tail_after_the_log_start_rose) {
   }
 }
 
-// The epochs' file has the new log start, and the checkpoint does not. A follower without epochs would drop its log.
+// The epochs' file has the new log start, and the journal does not. A follower without epochs would drop its log.
 TEST(RecoveryEdgeCases, records_whose_deletion_a_crash_undoes_have_their_epochs) {
   for (const auto& [start, compacts] : {std::pair(20, false), std::pair(30, false), std::pair(30, true)}) {
     SCOPED_TRACE(start);
@@ -137,7 +141,7 @@ TEST(RecoveryEdgeCases, records_whose_deletion_a_crash_undoes_have_their_epochs)
     ASSERT_TRUE(log.roll().ok());
     world.run_until_idle();
     ASSERT_TRUE(log.raise_log_start(Offset(start)).ok());
-    log.seal(world.now, false);
+    ASSERT_TRUE(log.seal(world.now, false).has_value());
     world.run_jobs();
     world.kill();
     ASSERT_EQ(world.ready().log_start(), Offset(0));
@@ -165,7 +169,7 @@ TEST(RecoveryEdgeCases, a_truncation_in_the_active_segment_survives_a_power_loss
       LogSettings settings;
       settings.persisted = true;
       settings.index_interval = 100;
-      LogWorld world(changes + 1, settings);
+      LogWorld world(changes + 1, settings, recovery_testing::small_journal());
       Log& log = world.create();
       for (int batch = 0; batch < 6; ++batch) world.append(log, {"a", "b", "c"});
       world.run_until_idle();
@@ -194,7 +198,7 @@ TEST(RecoveryEdgeCases, a_full_truncation_at_the_log_end_keeps_that_end_in_a_pow
   for (uint64_t seed = 1; seed <= 8; ++seed) {
     for (uint64_t changes = 0;; ++changes) {
       SCOPED_TRACE(std::to_string(seed) + " after " + std::to_string(changes));
-      LogWorld world(seed, edge_case_settings());
+      LogWorld world(seed, edge_case_settings(), recovery_testing::small_journal());
       const int count = seed <= 4 ? 3 : 14;
       fill_and_checkpoint(world, count);
       ASSERT_TRUE(seed % 2 == 0 || world.ready().roll().ok());
@@ -221,9 +225,11 @@ TEST(RecoveryEdgeCases, an_empty_swap_takes_the_place_of_one_segment) {
   const std::string first = "t-0/" + world.ready().segment(0).file_name();
   const Offset second = world.ready().segment(1).base();
   const size_t segment_count = world.ready().segment_count();
-  world.kill();
-  ASSERT_TRUE(world.disk.unlink("t-0/" + std::string(kSideFile)).ok());  // Kafka has none
+  recovery_testing::stop(world);
+  recovery_testing::mark_used_by_kafka(world.disk);
+  ASSERT_TRUE(world.disk.unlink(kCleanShutdownFile).ok());
   ASSERT_TRUE(world.disk.create(first + std::string(kSwapSuffix)).ok());
+  world.kill();
   expected.erase(expected.begin(), expected.lower_bound(second.value()));
   for (int start = 0; start < 3; ++start) {
     SCOPED_TRACE(start);
@@ -236,35 +242,8 @@ TEST(RecoveryEdgeCases, an_empty_swap_takes_the_place_of_one_segment) {
   }
 }
 
-// A crash has left compaction's file and some of its originals, and the replacement note cannot be read. So it is
-// unknown which batches count, with the side file or without it.
-TEST(RecoveryEdgeCases, a_damaged_replacement_note_beside_originals_is_damage) {
-  for (const bool has_side_file : {true, false}) {
-    for (const int64_t size : {0, 3, 20, 46}) {
-      SCOPED_TRACE(std::to_string(size) + (has_side_file ? " with" : " without"));
-      LogSettings settings = CompactedLog::settings();
-      settings.file_delete_delay = Duration::from_s(90);
-      CompactedLog compacted(1, settings);
-      for (int i = 0; i < 60; ++i) compacted.put({"k" + std::to_string(i / 10) + "=" + std::to_string(i)});
-      ASSERT_TRUE(compacted.log().roll().ok());
-      compacted.world.run_until_idle();
-      compacted.merge_up_to(100'000);
-      compacted.advance_one_minute();
-      compacted.compact();
-      ASSERT_GT(compacted.log().pending_deletion_count(), 0U);
-      compacted.world.kill();
-      const std::string note = "t-0/" + offset_file_name(Offset(0), kReplacementNoteSuffix);
-      ASSERT_TRUE(compacted.world.disk.open(note, Access::read_write).value()->truncate(size).ok());
-      if (!has_side_file) {
-        ASSERT_TRUE(compacted.world.disk.unlink("t-0/" + std::string(kSideFile)).ok());
-      }
-      EXPECT_EQ(text(compacted.world.load().state()), "quarantined");
-    }
-  }
-}
-
-// A checkpoint knows at which byte of the active segment the recovery point stood. Since then the segment was closed
-// and compacted, which made it shorter, and a truncation made it the active one again.
+// A checkpoint of the journal has the size of the active segment. Since then the segment was closed and compacted,
+// which made it shorter, and a truncation made it the active one again.
 TEST(RecoveryEdgeCases, a_compacted_segment_that_is_active_again_does_not_contradict_an_older_checkpoint) {
   int power_losses = 0;
   for (uint64_t changes = 0;; ++changes) {
@@ -273,9 +252,7 @@ TEST(RecoveryEdgeCases, a_compacted_segment_that_is_active_again_does_not_contra
     settings.segment_size_max = 4'000;
     CompactedLog compacted(changes + 1, settings);
     for (int i = 0; i < 12; ++i) compacted.put({"k=" + std::to_string(i)});
-    compacted.world.run_until_idle();
-    compacted.world.directory().write_checkpoints();
-    compacted.world.run_jobs();
+    recovery_testing::checkpoint(compacted.world);
     const int64_t size = compacted.log().active().size();
     ASSERT_TRUE(compacted.log().roll().ok());
     compacted.put({"k=last"});
@@ -289,7 +266,7 @@ TEST(RecoveryEdgeCases, a_compacted_segment_that_is_active_again_does_not_contra
     if (compacted.log().truncate_to(Offset(12)).ok()) compacted.world.run_until_idle();
     if (compacted.world.disk.has_power()) (void)compacted.world.try_append(compacted.log(), {"k=after the cut"}).ok();
     compacted.world.run_until_idle();
-    if (compacted.world.disk.has_power()) compacted.world.directory().write_checkpoints();
+    if (compacted.world.disk.has_power()) compacted.world.directory().checkpoint();
     compacted.world.run_jobs();
     const bool done = compacted.world.disk.has_power();
     for (int crash = 0; crash < 2; ++crash) {
@@ -322,7 +299,7 @@ TEST(RecoveryEdgeCases, a_slice_outlives_a_truncation_an_unload_and_another_trun
   world.truncate(log, Offset(20));
   world.append(log, {"in a new file"});
   world.run_until_idle();
-  for (int attempt = 0; attempt < 3 && !log.unload(world.now); ++attempt) world.run_jobs();
+  for (int attempt = 0; attempt < 3 && !log.unload(world.now); ++attempt) world.run_until_idle();
   ASSERT_EQ(text(log.state()), "dormant");
   world.ready();
   world.truncate(log, Offset(20));

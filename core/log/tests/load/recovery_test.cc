@@ -2,8 +2,10 @@
 // what its log is afterwards.
 #include <gtest/gtest.h>
 
+#include "core/base/hex.h"
 #include "core/io/whole_file.h"
-#include "core/log/tests/log_testing.h"
+#include "core/log/files/framed_file.h"
+#include "core/log/tests/load/recovery_testing.h"
 
 namespace ottla::log_testing {
 namespace {
@@ -20,25 +22,17 @@ LogSettings small_segments() {
 
 class Recovery : public ::testing::Test {
  protected:
-  Recovery() : world(7, small_segments()) {}
+  Recovery() : world(7, small_segments(), recovery_testing::small_journal()) {}
 
-  // Writes records in several segments. All are synced, the closed segments are sealed, and the checkpoints know it.
+  // Writes records in several segments. All are synced, the closed segments are sealed, and the journal lists them.
   Values fill(int count = 30) {
     Log& log = world.create();
     for (int i = 0; i < count; ++i) {
       expected[i] = "record " + std::to_string(i);
       world.append(log, {expected[i]}, {.id = ProducerId(1), .epoch = ProducerEpoch(0), .sequence = Sequence(i)});
     }
-    world.run_until_idle();
-    checkpoint();
+    recovery_testing::checkpoint(world);
     return expected;
-  }
-  void checkpoint() {
-    world.now = world.now + Duration::from_s(61);
-    world.directory().tick(world.now, world.wall);
-    world.run_until_idle();
-    world.directory().write_checkpoints();
-    world.run_jobs();
   }
   Log& log() { return *world.directory().find({"t", PartitionIndex(0)}); }
   std::vector<std::string> names(std::string_view suffix) {
@@ -59,7 +53,7 @@ class Recovery : public ::testing::Test {
     EXPECT_EQ(world.read(found).values, expected);
     EXPECT_EQ(found.state(), LogState::ready) << found.failure_reason();
     // The log recognizes the last batch when its producer repeats it.
-    const auto last = static_cast<int32_t>(expected.size()) - 1;
+    const auto last = static_cast<int32_t>(expected.rbegin()->first);
     EXPECT_TRUE(
         world.append(found, {"again"}, {.id = ProducerId(1), .epoch = ProducerEpoch(0), .sequence = Sequence(last)})
             .duplicate);
@@ -79,7 +73,7 @@ class Recovery : public ::testing::Test {
 TEST_F(Recovery, a_clean_shutdown_reads_no_batches_at_the_next_startup) {
   fill();
   world.restart();
-  EXPECT_TRUE(world.directory().started_clean());
+  EXPECT_TRUE(world.directory().started_clean);
   EXPECT_TRUE(log().ends_known());
   EXPECT_EQ(log().log_end(), Offset(30));
   const uint64_t read_before = world.disk.counters().bytes_read;
@@ -109,7 +103,8 @@ TEST_F(Recovery, a_torn_tail_is_truncated) {
     ASSERT_TRUE(file->truncate(size - 1).ok());
   }
   expect_all();
-  EXPECT_EQ(count(Mark::torn_tail), 1U);
+  EXPECT_EQ(count(Mark::short_tail), 1U);
+  EXPECT_FALSE(log().may_lack_records());
   EXPECT_EQ(log().active().size(), world.disk.status(path)->size);
 }
 
@@ -127,16 +122,30 @@ TEST_F(Recovery, a_tail_of_zeros_is_truncated) {
   EXPECT_EQ(count(Mark::zero_tail), 1U);
 }
 
+// The batch is whole and its checksum is right, because that leaves the epoch out.
+TEST_F(Recovery, a_tail_whose_epoch_decreases_is_truncated) {
+  world.epoch = LeaderEpoch(4);
+  fill();
+  const std::string path = log().directory() + "/" + log().active().file_name();
+  const int64_t size = log().active().size();
+  const Bytes older = world.batch({"of a leader that was deposed"}, {}, log().log_end(), LeaderEpoch(3));
+  world.kill();
+  ASSERT_TRUE(world.disk.open(path, Access::read_write).value()->write(size, older).ok());
+  expect_all();
+  EXPECT_EQ(count(Mark::torn_tail), 1U);
+  EXPECT_TRUE(log().may_lack_records());
+}
+
 TEST_F(Recovery, damage_in_a_synced_batch_is_never_truncated) {
   fill();
   world.kill();
   flip(names(".log").back(), 70);
   expect_quarantined();
-  EXPECT_EQ(count(Mark::damage_below_recovery_point), 1U);
+  EXPECT_EQ(count(Mark::differs_from_journal), 1U);
 }
 
-// The checkpoint of a log with unsynced batches does not say where the recovery point lies in the file.
-TEST(DamagedOffset, that_jumps_over_the_recovery_point_is_no_torn_tail) {
+// A batch's checksum leaves its offset out.
+TEST(DamagedOffset, that_jumps_over_the_synced_end_is_no_torn_tail) {
   for (const int damaged : {1, 3}) {
     for (const bool keeps_tail : {false, true}) {
       SCOPED_TRACE(testing::Message() << "batch " << damaged << ", the tail is kept: " << keeps_tail);
@@ -144,14 +153,9 @@ TEST(DamagedOffset, that_jumps_over_the_recovery_point_is_no_torn_tail) {
       Log& log = world.create();
       for (int i = 0; i < 4; ++i) world.append(log, {"synced"});
       const int64_t batch_size = log.size() / 4;
-      world.run_until_idle();
-      world.now = world.now + Duration::from_s(61);
-      world.directory().tick(world.now, world.wall);
-      world.run_until_idle();
+      recovery_testing::checkpoint(world);
       world.append(log, {"unsynced"});
-      ASSERT_EQ(log.checkpoint().recovery_point, Offset(4));
-      world.directory().write_checkpoints();
-      world.run_jobs();
+      ASSERT_EQ(log.manifest().end(), Offset(4));
       world.kill();
       const std::string path = "t-0/" + offset_file_name(Offset(0), kLogSuffix);
       if (!keeps_tail) {
@@ -195,7 +199,7 @@ TEST_F(Recovery, a_missing_segment_is_damage) {
   world.restart();
   ASSERT_TRUE(world.disk.unlink(names(".log")[1]).ok());
   expect_quarantined();
-  EXPECT_EQ(count(Mark::gap_below_recovery_point), 1U);
+  EXPECT_EQ(count(Mark::listed_segment_short), 1U);
 }
 
 TEST_F(Recovery, a_shortened_segment_is_damage) {
@@ -206,6 +210,15 @@ TEST_F(Recovery, a_shortened_segment_is_damage) {
     ASSERT_TRUE(file->truncate(10).ok());
   }
   expect_quarantined();
+  EXPECT_EQ(count(Mark::listed_segment_short), 1U);
+}
+
+TEST_F(Recovery, an_emptied_last_segment_is_damage) {
+  fill();
+  world.kill();
+  ASSERT_TRUE(world.disk.open(names(".log").back(), Access::read_write).value()->truncate(0).ok());
+  expect_quarantined();
+  EXPECT_EQ(count(Mark::listed_segment_short), 1U);
 }
 
 TEST_F(Recovery, every_segment_gone_is_damage) {
@@ -214,7 +227,7 @@ TEST_F(Recovery, every_segment_gone_is_damage) {
   for (const std::string& name : names(".log")) ASSERT_TRUE(world.disk.unlink(name).ok());
   ASSERT_TRUE(world.disk.unlink("t-0/" + std::string(kSideFile)).ok());
   expect_quarantined();
-  EXPECT_EQ(count(Mark::missing_segment_at_recovery_point), 1U);
+  EXPECT_EQ(count(Mark::listed_segment_short), 1U);
 }
 
 TEST_F(Recovery, indexes_are_rebuilt_when_they_are_missing_or_wrong) {
@@ -242,17 +255,23 @@ TEST_F(Recovery, indexes_are_rebuilt_when_they_are_missing_or_wrong) {
 
 TEST_F(Recovery, snapshots_may_be_missing_or_damaged) {
   fill();
+  // A log that begins at offset 0 needs no snapshot.
+  const Offset start = log().segment(1).base();
+  ASSERT_TRUE(log().raise_log_start(start).ok());
+  ASSERT_EQ(log().release_below_log_start(world.now), 1U);
+  expected.erase(expected.begin(), expected.find(start.value()));
   world.restart();
   for (const std::string& name : names(kSnapshotSuffix)) flip(name, 3);
   expect_all();
   EXPECT_GT(count(Mark::snapshot_damaged), 0U);
+  const uint64_t missing_before = count(Mark::snapshot_missing);
   world.restart();
   for (const std::string& name : names(kSnapshotSuffix)) ASSERT_TRUE(world.disk.unlink(name).ok());
   expect_all();
-  EXPECT_GT(count(Mark::snapshot_missing), 0U);
+  EXPECT_GT(count(Mark::snapshot_missing), missing_before);
 }
 
-TEST_F(Recovery, a_snapshot_above_the_recovery_point_is_not_trusted) {
+TEST_F(Recovery, a_snapshot_above_the_log_end_is_not_trusted) {
   fill();
   ASSERT_TRUE(replace_file(world.disk, "t-0/00000000000000000031.snapshot", BytesView::of("nonsense")).ok());
   world.kill();
@@ -260,7 +279,7 @@ TEST_F(Recovery, a_snapshot_above_the_recovery_point_is_not_trusted) {
   EXPECT_EQ(count(Mark::snapshot_ahead), 1U);
 }
 
-TEST_F(Recovery, epoch_entries_are_rebuilt_from_batches) {
+TEST_F(Recovery, epochs_do_not_depend_on_their_file) {
   Log& log = world.create();
   for (int i = 0; i < 20; ++i) {
     world.epoch = LeaderEpoch(i / 5);
@@ -273,11 +292,14 @@ TEST_F(Recovery, epoch_entries_are_rebuilt_from_batches) {
   world.restart();
   flip("t-0/" + std::string(kLeaderEpochFile), 9);
   EXPECT_EQ(world.ready().epochs(), before);
-  EXPECT_EQ(count(Mark::epoch_checkpoint_damaged), 1U);
   world.restart();
   ASSERT_TRUE(world.disk.unlink("t-0/" + std::string(kLeaderEpochFile)).ok());
   EXPECT_EQ(world.ready().epochs(), before);
-  EXPECT_EQ(count(Mark::epoch_checkpoint_missing), 1U);
+  // An import takes them from the batches.
+  recovery_testing::unlink_journal(world.disk);
+  world.kill();
+  EXPECT_EQ(world.ready().epochs(), before);
+  EXPECT_EQ(count(Mark::imported), 1U);
 }
 
 TEST_F(Recovery, the_side_file_may_be_missing_or_damaged) {
@@ -292,21 +314,66 @@ TEST_F(Recovery, the_side_file_may_be_missing_or_damaged) {
   EXPECT_GT(count(Mark::side_file_missing), 0U);
 }
 
-TEST_F(Recovery, checkpoints_may_be_missing_or_damaged) {
+// Only an import reads them.
+TEST_F(Recovery, kafkas_checkpoints_may_be_missing_or_damaged) {
   fill();
-  for (const std::string_view file : {kDirectoryCheckpointFile, kRecoveryPointFile, kLogStartFile}) {
-    world.restart();
-    const Bytes bytes = read_whole_file(world.disk, file, 1 << 20).value();
-    ASSERT_TRUE(replace_file(world.disk, file, bytes.view().first(bytes.size() / 2)).ok());
-    world.kill();
-    expect_all();
-    world.restart();
-    ASSERT_TRUE(world.disk.unlink(file).ok());
-    world.kill();
-    expect_all();
+  for (const bool has_journal : {true, false}) {
+    for (const std::string_view file : {kRecoveryPointFile, kLogStartFile}) {
+      for (const bool is_missing : {false, true}) {
+        recovery_testing::stop(world);
+        const Bytes bytes = read_whole_file(world.disk, file, 1 << 20).value();
+        ASSERT_TRUE(replace_file(world.disk, file, bytes.view().first(bytes.size() / 2)).ok());
+        ASSERT_TRUE(!is_missing || world.disk.unlink(file).ok());
+        if (!has_journal) recovery_testing::unlink_journal(world.disk);
+        world.kill();
+        expect_all();
+      }
+    }
+    EXPECT_EQ(count(Mark::checkpoint_damaged), has_journal ? 0U : 2U);
+    EXPECT_EQ(count(Mark::imported), has_journal ? 0U : 4U);
   }
-  EXPECT_GT(count(Mark::checkpoint_damaged), 0U);
-  EXPECT_GT(count(Mark::checkpoint_missing), 0U);
+}
+
+// The format without a journal has "ottla.checkpoint", and a note beside a segment that compaction has replaced.
+TEST_F(Recovery, an_import_reads_the_checkpoint_and_the_replacement_note_of_the_format_without_a_journal) {
+  fill();
+  const std::string first = names(kLogSuffix)[0];
+  const std::string second = names(kLogSuffix)[1];
+  const Offset merged_end = log().segment(2).base();
+  recovery_testing::unlink_journal(world.disk);
+  ASSERT_TRUE(world.disk.unlink("t-0/" + std::string(kSideFile)).ok());
+
+  BytesBuffer merged;
+  for (const std::string& path : {first, second}) merged.append(read_whole_file(world.disk, path, 1 << 20).value());
+  ASSERT_TRUE(replace_file(world.disk, first, merged.view()).ok());
+  BytesBuffer note;
+  FramedFileWriter note_file("otrm", 1, note);
+  append_be(note, uint32_t{1});
+  append_be(note, merged_end.value());
+  append_be(note, static_cast<int64_t>(merged.size()));
+  append_be(note, uint32_t{0});
+  note_file.finish();
+  ASSERT_TRUE(replace_file(world.disk, "t-0/00000000000000000000.index.swap", note.view()).ok());
+
+  BytesBuffer checkpoint;
+  FramedFileWriter checkpoint_file("otck", 3, checkpoint);
+  checkpoint.append(*hex_decode("00000000000100017400000000"));  // no flags, and one partition: t-0
+  const TopicId topic_id = LogWorld::topic_id("t");
+  checkpoint.append(BytesView(topic_id.bytes));
+  // The log start is the first field, and the high watermark the fifth.
+  for (const int64_t field : {2, 30, 0, 30, 25, 0, 0, -1, 0, -1}) append_be(checkpoint, field);
+  checkpoint_file.finish();
+  ASSERT_TRUE(replace_file(world.disk, "ottla.checkpoint", checkpoint.view()).ok());
+
+  expected.erase(expected.begin(), expected.lower_bound(2));
+  for (int start = 0; start < 2; ++start) {
+    world.crash();
+    EXPECT_EQ(world.read(world.ready()).values, expected);
+    EXPECT_EQ(log().last_high_watermark(), Offset(25));
+    EXPECT_FALSE(world.disk.status(second).ok());
+    EXPECT_FALSE(world.disk.status("ottla.checkpoint").ok());
+    EXPECT_TRUE(names(kSwapSuffix).empty());
+  }
 }
 
 TEST_F(Recovery, the_folder_of_another_topic_is_not_served) {

@@ -188,22 +188,18 @@ Invariants::Content Invariants::observe(const CompletedFetch& fetched) {
   return content;
 }
 
-void Invariants::process_was_killed(Instant now, const PartitionFilter& affected) {
+void Invariants::process_was_killed(const PartitionFilter& affected) {
   for (auto& [name, state] : partitions_) {
-    if (!affected(name)) continue;
-    ++state.kills;
-    std::erase_if(state.reported_log_start_offsets,
-                  [&](const auto& reported) { return reported.first + kDeleteRecordsDurableAfter > now; });
+    if (affected(name)) ++state.kills;
   }
 }
 
-void Invariants::power_was_cut(Instant now, const PartitionFilter& affected) {
-  process_was_killed(now, affected);
+void Invariants::power_was_cut(const PartitionFilter& affected) {
+  process_was_killed(affected);
   for (auto& [name, state] : partitions_) {
     if (!affected(name)) continue;
     state.had_power_cut = true;
     if (state.policy.persisted) continue;
-    state.reported_log_start_offsets.clear();  // the record of a deletion may be lost too
     // A record that was read but not acknowledged may be lost, and stored at another offset when its producer retries.
     auto& before = state.at_risk.emplace_back();
     for (const auto& [offset, number] : state.observed) {
@@ -221,8 +217,9 @@ void Invariants::delete_requested(const TopicPartition& name, Offset end) {
   state.delete_records_offset = std::max(state.delete_records_offset, end);
 }
 
-void Invariants::log_start_reported(const TopicPartition& name, Offset start, Instant now) {
-  partition(name).reported_log_start_offsets.emplace_back(now, start);
+void Invariants::log_start_reported(const TopicPartition& name, Offset start) {
+  Partition& state = partition(name);
+  state.reported_log_start = std::max(state.reported_log_start, start);
 }
 
 Offset Invariants::observed_end_offset(const TopicPartition& name) const {
@@ -265,10 +262,9 @@ void Invariants::check_log_start(const Partition& state, Offset start) {
   if (start > state.delete_records_offset && !state.policy.expires)
     report_violation(state.name.text() + ": the log starts at " + std::to_string(start.value()) +
                      ", though nobody requested that");
-  for (const auto& [when, reported] : state.reported_log_start_offsets) {
-    if (start < reported)
-      report_violation(state.name.text() + ": the log starts at " + std::to_string(start.value()) +
-                       ", though everything below " + std::to_string(reported.value()) + " was deleted");
+  if (start < state.reported_log_start) {
+    report_violation(state.name.text() + ": the log starts at " + std::to_string(start.value()) +
+                     ", though everything below " + std::to_string(state.reported_log_start.value()) + " was deleted");
   }
 }
 

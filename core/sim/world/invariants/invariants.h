@@ -15,9 +15,8 @@
 // nothing from `persisted` partitions.
 //
 // A log starts at most at the offset up to which a client requested a deletion; if it expires, anywhere. Nothing
-// below its start is served, and everything above is there. If the process ends, it may undo an acknowledged deletion
-// that is younger than kDeleteRecordsDurableAfter. A compacted partition has the newest record of each key, and lacks a
-// record only if there is a newer one of its key.
+// below its start is served, and everything above is there. No crash undoes an acknowledged deletion. A compacted
+// partition has the newest record of each key, and lacks a record only if there is a newer one of its key.
 //
 // Only the first violation is kept, because later ones may be its consequences.
 #pragma once
@@ -69,14 +68,13 @@ class Invariants {
   Content observe(const CompletedFetch& fetched);
   // What happened to a machine concerns the partitions that are on it.
   using PartitionFilter = std::function<bool(const TopicPartition&)>;
-  void process_was_killed(Instant now, const PartitionFilter& affected = all_partitions);
-  void power_was_cut(Instant now, const PartitionFilter& affected = all_partitions);
+  void process_was_killed(const PartitionFilter& affected = all_partitions);
+  void power_was_cut(const PartitionFilter& affected = all_partitions);
   // How often the process of this partition was killed; power cuts are included.
   [[nodiscard]] uint64_t kill_count(const TopicPartition& partition) const;
   // A client requests the deletion of all records below `end`; the response reports that the log starts at `start`.
-  static constexpr Duration kDeleteRecordsDurableAfter = Duration::from_s(5);
   void delete_requested(const TopicPartition& partition, Offset end);
-  void log_start_reported(const TopicPartition& partition, Offset start, Instant now);
+  void log_start_reported(const TopicPartition& partition, Offset start);
   // The end of the last record that is known to be there. A deletion up to here must not be refused.
   [[nodiscard]] Offset observed_end_offset(const TopicPartition& partition) const;
   // How many power cuts may have taken records that were there.
@@ -120,8 +118,7 @@ class Invariants {
     std::vector<std::map<Offset, PreCrashRecord>> at_risk;  // for each power cut, what was observed before it
     Offset fetched_log_start{0};                            // the highest that a fetch has reported
     Offset delete_records_offset{0};                        // the highest offset up to which a deletion was requested
-    std::vector<std::pair<Instant, Offset>>
-        reported_log_start_offsets;  // the log starts that responses reported, and when
+    Offset reported_log_start{0};                           // the highest that a response to a deletion has reported
   };
 
   Partition& partition(const TopicPartition& name);

@@ -5,6 +5,7 @@
 #include "core/base/crc32c.h"
 #include "core/io/whole_file.h"
 #include "core/log/files/checkpoints.h"
+#include "core/log/journal/journal_recovery.h"
 
 namespace ottla::sim {
 
@@ -46,6 +47,18 @@ void for_each_stored_batch(SimMachine& machine, const std::string& folder, const
       read_segment(bytes->view(), next == segments.end() ? Offset(INT64_MAX) : next->first, place, visit);
     }
   }
+}
+
+std::optional<LogManifest> read_stored_manifest(Disk& disk, const TopicPartition& partition) {
+  Marks marks;
+  const auto entries = disk.list("");
+  if (!entries.ok()) return std::nullopt;
+  auto journal = read_journal(disk, marks, find_journal_files(*entries), false);
+  if (!journal.ok()) return std::nullopt;
+  for (RecoveredLog& log : journal->logs) {
+    if (log.manifest.partition == partition) return std::move(log.manifest);
+  }
+  return std::nullopt;
 }
 
 StoredReplica read_stored_replica(SimMachine& machine, const TopicPartition& partition) {

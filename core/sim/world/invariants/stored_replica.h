@@ -5,9 +5,11 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "core/log/journal/log_manifest.h"
 #include "core/model/ids.h"
 #include "core/record/batch_view.h"
 #include "core/sim/world/machine/sim_machine.h"
@@ -24,6 +26,9 @@ using BatchVisitor = std::function<void(const BatchView&, const BatchPlace&)>;
 // Calls visit for each batch of the replica, in order. The view is valid during the call.
 void for_each_stored_batch(SimMachine& machine, const TopicPartition& partition, const BatchVisitor& visit);
 void for_each_stored_batch(SimMachine& machine, const std::string& folder, const BatchVisitor& visit);
+
+// What a start would find in the journal of this disk; nothing if that does not know the partition.
+std::optional<LogManifest> read_stored_manifest(Disk& disk, const TopicPartition& partition);
 
 // The checksums of the batches by their first offsets.
 using StoredReplica = std::map<Offset, uint32_t>;

@@ -10,8 +10,6 @@ const TopicPartition kPersistedPartition{"kept", PartitionIndex(0)};    // persi
 const TopicPartition kReplicatedPartition{"loose", PartitionIndex(0)};  // replicated
 const TopicPartition kExpiringPartition{"short", PartitionIndex(0)};    // expires
 const TopicPartition kKeyed{"keyed", PartitionIndex(0)};                // compacted
-constexpr Instant kEarly = Instant::from_ns(0);
-constexpr Instant kLate = kEarly + Invariants::kDeleteRecordsDurableAfter;
 
 class InvariantsTest : public testing::Test {
  protected:
@@ -71,7 +69,7 @@ TEST_F(InvariantsTest, accept_a_log_that_has_everything) {
   acknowledge(a, 0);
   acknowledge(b, 1);
   invariants_.observe(fetched(kPersistedPartition, 0, {a, b}));
-  invariants_.power_was_cut(Instant());
+  invariants_.power_was_cut();
   EXPECT_EQ(end(kPersistedPartition, {{Offset(0), a.number}, {Offset(1), b.number}}), "");
   EXPECT_EQ(invariants_.acknowledged_count(), 2U);
   EXPECT_EQ(invariants_.seen_count(), 2U);
@@ -86,7 +84,7 @@ TEST_F(InvariantsTest, notice_a_lost_record_that_was_acknowledged) {
 TEST_F(InvariantsTest, notice_a_lost_record_that_was_read) {
   const Written a = write(kPersistedPartition);
   invariants_.observe(fetched(kPersistedPartition, 0, {a}));
-  invariants_.power_was_cut(Instant());
+  invariants_.power_was_cut();
   EXPECT_NE(end(kPersistedPartition, {}).find("is lost"), std::string::npos);
 }
 
@@ -161,7 +159,7 @@ TEST_F(InvariantsTest, allow_a_power_cut_to_take_the_last_unsynced_records) {
   const Written c = write(kReplicatedPartition);
   acknowledge(a, 0);
   acknowledge(b, 1);
-  invariants_.power_was_cut(Instant());
+  invariants_.power_was_cut();
   acknowledge(c, 1);
   EXPECT_EQ(end(kReplicatedPartition, {{Offset(0), a.number}, {Offset(1), c.number}}), "");
 }
@@ -172,7 +170,7 @@ TEST_F(InvariantsTest, notice_a_power_cut_that_took_records_from_the_middle) {
   const Written c = write(kReplicatedPartition, 1);
   acknowledge(a, 0);
   acknowledge(b, 1);
-  invariants_.power_was_cut(Instant());
+  invariants_.power_was_cut();
   EXPECT_NE(end(kReplicatedPartition, {{Offset(0), c.number}, {Offset(1), b.number}}).find("one before it is lost"),
             std::string::npos);
 }
@@ -195,7 +193,7 @@ TEST_F(InvariantsTest, allow_a_broker_to_forget_a_producer_whose_batches_were_de
     acknowledge(write(partition), 0);
     const Written lost = write(partition);
     if (partition == kPersistedPartition) invariants_.delete_requested(kPersistedPartition, Offset(2));
-    invariants_.process_was_killed(kEarly);
+    invariants_.process_was_killed();
     invariants_.delivered({.token = lost.number, .error = ErrorCode::out_of_order_sequence_number});
     EXPECT_EQ(invariants_.violation(), "") << partition.text();
   }
@@ -205,7 +203,7 @@ TEST_F(InvariantsTest, notice_a_forgotten_producer_whose_last_batches_are_there)
   acknowledge(write(kPersistedPartition), 0);
   const Written refused = write(kPersistedPartition);
   invariants_.delete_requested(kPersistedPartition, Offset(1));
-  invariants_.process_was_killed(kEarly);
+  invariants_.process_was_killed();
   invariants_.delivered({.token = refused.number, .error = ErrorCode::out_of_order_sequence_number});
   EXPECT_NE(invariants_.violation().find("OUT_OF_ORDER"), std::string::npos);
 }
@@ -224,18 +222,9 @@ TEST_F(InvariantsTest, notice_deleted_records_that_are_back) {
   const Written a = write(kPersistedPartition);
   acknowledge(a, 0);
   invariants_.delete_requested(kPersistedPartition, Offset(1));
-  invariants_.log_start_reported(kPersistedPartition, Offset(1), kEarly);
-  invariants_.process_was_killed(kLate);
+  invariants_.log_start_reported(kPersistedPartition, Offset(1));
+  invariants_.process_was_killed();
   EXPECT_NE(end(kPersistedPartition, 0, {{Offset(0), a.number}}).find("was deleted"), std::string::npos);
-}
-
-TEST_F(InvariantsTest, allow_a_kill_to_undo_a_young_deletion) {
-  const Written a = write(kPersistedPartition);
-  acknowledge(a, 0);
-  invariants_.delete_requested(kPersistedPartition, Offset(1));
-  invariants_.log_start_reported(kPersistedPartition, Offset(1), kEarly + Duration::from_ns(1));
-  invariants_.process_was_killed(kLate);
-  EXPECT_EQ(end(kPersistedPartition, 0, {{Offset(0), a.number}}), "");
 }
 
 TEST_F(InvariantsTest, notice_records_served_below_the_log_start) {

@@ -6,6 +6,7 @@
 
 #include "core/io/whole_file.h"
 #include "core/log/files/checkpoints.h"
+#include "core/log/journal/journal_recovery.h"
 #include "core/log/salvage.h"
 #include "core/replica/replica.h"
 #include "core/sim/world/invariants/stored_replica.h"
@@ -48,6 +49,12 @@ class Repair : public testing::Test {
     client.wakeup();
     ASSERT_TRUE(until([&] { return result.has_value(); }));
     ASSERT_EQ(result, ErrorCode::none);
+    first_journals_.assign(shape.node_count, {});
+    for (size_t node = 0; node < shape.node_count; ++node) {
+      Disk& disk = machine(node).disk();
+      for (const JournalFile& file : find_journal_files(disk.list("").value()))
+        first_journals_[node][file.name()] = read_whole_file(disk, file.name(), limits::kMiB).value();
+    }
     partitions_.clear();
     for (int32_t index = 0; index < shape.partition_count; ++index) partitions_.push_back({"t", PartitionIndex(index)});
     producer_.emplace(*world_, *invariants_, 1, partitions_, ProducerOptions(), Duration::from_ms(10));
@@ -92,6 +99,13 @@ class Repair : public testing::Test {
   void write_some_pages() {
     ASSERT_TRUE(until([&] { return machine(leader()).disk().status(kSegment)->size > 6 * kPageSize; }, 60));
     ASSERT_TRUE(keeps_writing());
+    for (size_t node = 0; node < world_->machine_count(); ++node) ASSERT_TRUE(machine(node).disk().sync_all().ok());
+  }
+  // The node is down. It gets a journal from before all records, so its recovery takes the damage for a torn write.
+  void damage_unlisted_records(size_t node, int64_t page = 2) {
+    Disk& disk = machine(node).disk();
+    for (const auto& [name, bytes] : first_journals_[node]) ASSERT_TRUE(replace_file(disk, name, bytes).ok());
+    damage_records(node, page);
   }
   void damage(size_t node, int64_t position, unsigned bit = 0) {
     ASSERT_TRUE(machine(node).disk().flip_bit(kSegment, position, bit));
@@ -139,6 +153,7 @@ class Repair : public testing::Test {
   std::unique_ptr<Invariants> invariants_;
   std::unique_ptr<World> world_;
   std::vector<TopicPartition> partitions_;
+  std::vector<std::map<std::string, Bytes>> first_journals_;  // by node and file
   std::optional<VerifiableProducer> producer_;
 };
 
@@ -167,7 +182,7 @@ TEST_F(Repair, heals_two_damaged_replicas_without_a_reader) {
   }
 }
 
-TEST_F(Repair, stores_a_missed_deletion_without_delay) {
+TEST_F(Repair, stores_a_missed_deletion_before_it_joins_the_isr) {
   ASSERT_NO_FATAL_FAILURE(begin(1, {.settings = {{"ottla.default.durability", "persisted"}}}));
   SimMachine& late = machine((leader() + 1) % 3);
   late.kill();
@@ -181,18 +196,11 @@ TEST_F(Repair, stores_a_missed_deletion_without_delay) {
   ASSERT_EQ(result, ErrorCode::none);
   ASSERT_TRUE(late.start());
   ASSERT_TRUE(until([&] { return late.ready() && is_in_sync(); }));
-  world_->run(Duration::from_ms(200));
-  late.cut_power();
-  ASSERT_TRUE(late.start());
-  const auto file = read_whole_file(late.disk(), kDirectoryCheckpointFile, 1 << 20);
-  ASSERT_TRUE(file.ok()) << "deleted records are back";
-  const auto stored = decode_directory_checkpoint(file->view()).value().partitions;
-  EXPECT_TRUE(std::ranges::any_of(stored, [&](const PartitionCheckpoint& checkpoint) {
-    return checkpoint.partition == partitions_[0] && checkpoint.log_start == Offset(10);
-  })) << "deleted records are back";
+  const std::optional<LogManifest> stored = read_stored_manifest(late.disk(), partitions_[0]);
+  ASSERT_TRUE(stored.has_value());
+  EXPECT_EQ(stored->status.log_start, Offset(10)) << "deleted records are back";
 }
 
-// No checkpoint has these records yet, so the recovery takes the damage for a torn write.
 TEST_F(Repair, lets_no_replica_lead_that_a_recovery_has_truncated_at_damage) {
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     SCOPED_TRACE(seed);
@@ -202,7 +210,7 @@ TEST_F(Repair, lets_no_replica_lead_that_a_recovery_has_truncated_at_damage) {
     for (size_t node = 0; node < 3; ++node) {
       if (node == damaged || seed > 2) seed % 2 == 0 ? machine(node).kill() : machine(node).cut_power();
     }
-    damage_records(damaged);
+    damage_unlisted_records(damaged);
     for (size_t step = 0; step < 3; ++step) {
       SimMachine& next = machine((damaged + step) % 3);
       ASSERT_TRUE(next.running() || next.start());
@@ -224,8 +232,8 @@ TEST_F(Repair, lets_a_truncated_leader_hand_over_to_the_longest_log) {
     write_some_pages();
     const size_t first = leader();
     for (size_t node = 0; node < 3; ++node) seed % 2 == 0 ? machine(node).kill() : machine(node).cut_power();
-    damage_records(first, static_cast<int64_t>(seed % 3) * 2);
-    damage_records((first + 1) % 3, 1);
+    damage_unlisted_records(first, static_cast<int64_t>(seed % 3) * 2);
+    damage_unlisted_records((first + 1) % 3, 1);
     for (size_t step = 0; step < 3; ++step) {
       ASSERT_TRUE(machine((first + step) % 3).start());
       world_->run(Duration::from_s(5));
@@ -246,7 +254,7 @@ TEST_F(Repair, keeps_a_damaged_folder_that_has_records_which_the_truncated_leade
   const size_t quarantined = leader();
   const size_t truncated = static_cast<size_t>(partition().replicas()[1].value()) - 1;
   machine(truncated).kill();
-  damage_records(truncated);
+  damage_unlisted_records(truncated);
   damage_records(quarantined, 0);
   ASSERT_TRUE(until([&] { return logged("quarantined a partition") > 0; }));
   ASSERT_TRUE(machine(truncated).start());
@@ -267,7 +275,7 @@ TEST_F(Repair, lets_a_truncated_replica_wait_for_the_elr_unless_unclean_election
     const size_t damaged = leader();
     const size_t other = static_cast<size_t>(partition().replicas()[1].value()) - 1;
     for (const size_t node : {other, damaged}) machine(node).kill();
-    damage_records(damaged);
+    damage_unlisted_records(damaged);
     ASSERT_TRUE(machine(damaged).start());
     const auto leads = [&] {
       if (!machine(damaged).ready()) return false;
@@ -287,7 +295,7 @@ TEST_F(Repair, loses_nothing_if_all_replicas_are_damaged_in_different_places) {
     SCOPED_TRACE(seed);
     ASSERT_NO_FATAL_FAILURE(begin(seed, {.settings = {{"log.flush.offset.checkpoint.interval.ms", "100"}}}));
     write_some_pages();
-    world_->run(Duration::from_ms(500));  // a load takes damage above the recovery point for a torn tail
+    world_->run(Duration::from_ms(500));  // until then the journal has copies, which would repair the damage
     Prng prng(seed);
     // Half of the runs hit the first batch's offset, length or epoch, which its checksum leaves out.
     for (size_t node = 0; node < 3; ++node)
@@ -326,9 +334,10 @@ TEST_F(Repair, elects_and_mends_a_damaged_replica_if_a_power_cut_has_left_no_oth
 TEST_F(Repair, reports_the_loss_and_serves_the_rest_if_all_replicas_are_damaged_in_the_same_batch) {
   for (uint64_t seed = 1; seed <= 4; ++seed) {
     SCOPED_TRACE(seed);
-    ASSERT_NO_FATAL_FAILURE(begin(seed, {}));
+    ASSERT_NO_FATAL_FAILURE(begin(seed, {.settings = {{"log.flush.offset.checkpoint.interval.ms", "100"}}}));
     write_some_pages();
     stop_writing();
+    world_->run(Duration::from_ms(500));  // until then the journal has copies, which would repair the damage
     const PartitionContents before = read(partitions_[0]);
     const StoredReplica batches = read_stored_replica(machine(0), partitions_[0]);
     // The last batch, whose offsets must not be used again, or an earlier one.
@@ -349,10 +358,11 @@ TEST_F(Repair, reports_the_loss_and_serves_the_rest_if_all_replicas_are_damaged_
 }
 
 TEST_F(Repair, waits_for_a_node_that_may_have_the_damaged_records) {
-  ASSERT_NO_FATAL_FAILURE(begin(1, {}));
+  ASSERT_NO_FATAL_FAILURE(begin(1, {.settings = {{"log.flush.offset.checkpoint.interval.ms", "100"}}}));
   write_some_pages();
   machine(2).kill();
   ASSERT_TRUE(keeps_writing());
+  world_->run(Duration::from_ms(500));  // until then the journal has copies, which would repair the damage
   for (size_t node = 0; node < 2; ++node) damage(node, kPageSize);
   ASSERT_TRUE(until([&] { return logged("node 3 does not answer") > 0; }, 60)) << "it does not wait";
   ASSERT_TRUE(machine(2).start());

@@ -250,7 +250,7 @@ TEST_F(ThreeReplicas, of_a_replicated_topic_go_on_with_what_is_left_when_all_hav
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     begin(seed, "replicated");
     for (size_t node = 0; node < 3; ++node) machine(node).cut_power();
-    invariants_->power_was_cut(world_->clock().now(), [](const TopicPartition&) { return true; });
+    invariants_->power_was_cut([](const TopicPartition&) { return true; });
     for (size_t node = 0; node < 3; ++node) ASSERT_TRUE(machine(node).start());
     EXPECT_TRUE(keeps_writing(100, Duration::from_s(20))) << "seed " << seed;
     size_t logged = 0;

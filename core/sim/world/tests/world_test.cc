@@ -85,7 +85,7 @@ TEST_F(OneBroker, persisted_records_survive_a_power_cut) {
     ASSERT_TRUE(until([&] { return producer.idle(); }));
     for (const ErrorCode error : delivery_errors(producer)) ASSERT_EQ(error, ErrorCode::none);
     machine().cut_power();
-    invariants_->power_was_cut(world_->clock().now());
+    invariants_->power_was_cut();
     ASSERT_TRUE(machine().start()) << machine().start_error();
     check({"t", PartitionIndex(0)});
   }
@@ -163,7 +163,7 @@ TEST_F(OneBroker, a_full_disk_loses_nothing_and_works_again_when_it_has_space) {
     for (const ErrorCode error : delivery_errors(producer)) EXPECT_EQ(error, ErrorCode::none) << error_name(error);
     check(partition);
     machine().cut_power();
-    invariants_->power_was_cut(world_->clock().now());
+    invariants_->power_was_cut();
     ASSERT_TRUE(machine().start()) << machine().start_error();
     check(partition);
     ASSERT_FALSE(HasFailure()) << "seed " << seed;

@@ -246,8 +246,7 @@ void DeleteRecordsClient::on_response(const TopicPartition& partition, Offset ta
       invariants_.report_violation(partition.text() + ": fewer records were deleted than requested");
     // The process that responded may have ended already, and the deletion with it.
     const bool of_this_process = kills_at_request_ == invariants_.kill_count(partition);
-    if (reliable_disk_ && of_this_process)
-      invariants_.log_start_reported(partition, outcome.offset, world_.clock().now());
+    if (reliable_disk_ && of_this_process) invariants_.log_start_reported(partition, outcome.offset);
     return;
   }
   // A power cut may have taken the last records since, and other records may have come before this response.

@@ -128,11 +128,8 @@ void RecordWorkload::quiesce() {
                (!reassigner_.has_value() || reassigner_->idle());
       },
       "some requests get no response");
-  // In some runs log cleanup finishes, and deletions become old enough to survive a kill.
-  if (log_cleanup_ && prng_.chance(1, 2) && !violated()) {
-    world_.run(prng_.chance(1, 2) ? Invariants::kDeleteRecordsDurableAfter + Duration::from_s(1)
-                                  : Duration::from_ms(300));
-  }
+  // In some runs log cleanup finishes.
+  if (log_cleanup_ && prng_.chance(1, 2) && !violated()) world_.run(Duration::from_ms(prng_.chance(1, 2) ? 6000 : 300));
 }
 
 RunOutcome run_record_workload(uint64_t seed, const RunOptions& options) { return RecordWorkload(seed, options).run(); }

@@ -5,7 +5,6 @@
 #include <set>
 
 #include "core/base/crc32c.h"
-#include "core/io/whole_file.h"
 #include "core/log/files/checkpoints.h"
 #include "core/replica/replica.h"
 #include "core/sim/world/invariants/stored_replica.h"
@@ -15,13 +14,12 @@ namespace {
 
 constexpr size_t kCopiesMin = 3;
 
-Offset recovery_point(SimDisk& disk, const TopicPartition& partition) {
-  const auto file = read_whole_file(disk, kDirectoryCheckpointFile, 1 << 20);
-  if (!file.ok()) return Offset(0);
-  const auto checkpoint = decode_directory_checkpoint(file->view());
-  if (!checkpoint.ok()) return Offset(0);
-  const auto found = std::ranges::find(checkpoint->partitions, partition, &PartitionCheckpoint::partition);
-  return found == checkpoint->partitions.end() ? Offset(0) : found->recovery_point;
+// Whether the journal lists the batch, and its file was synced. A flipped bit would not outlive a later write-back.
+bool is_synced_and_listed(const std::optional<LogManifest>& manifest, const BatchView& batch, const BatchPlace& place) {
+  if (!manifest.has_value() || batch.last_offset() >= manifest->end()) return false;
+  return std::ranges::none_of(manifest->copies, [&](const JournalCopy& copy) {
+    return place.path.ends_with(offset_file_name(copy.base, kLogSuffix)) && place.position >= copy.position;
+  });
 }
 
 }  // namespace
@@ -44,9 +42,9 @@ std::optional<ReplicaDamage::Flip> ReplicaDamage::inject(const TopicPartition& p
   const Offset end = safe_end(partition);
   if (end == Offset(0)) return std::nullopt;
   SimMachine& machine = machine_of(prng.pick(monitor_.find(partition)->isr()));
-  std::vector<Offset> ends;
+  std::vector<std::optional<LogManifest>> manifests;
   for (size_t disk = 0; disk < machine.disk_count(); ++disk)
-    ends.push_back(std::min(end, recovery_point(machine.disk(disk), partition)));
+    manifests.push_back(read_stored_manifest(machine.disk(disk), partition));
   struct Target {
     BatchPlace place;
     Offset base;
@@ -57,7 +55,8 @@ std::optional<ReplicaDamage::Flip> ReplicaDamage::inject(const TopicPartition& p
   std::string last_path;
   for_each_stored_batch(machine, partition, [&](const BatchView& batch, const BatchPlace& place) {
     last_path = place.path;
-    if (batch.last_offset() < ends[place.disk] && !damaged_.contains({partition, batch.base_offset()}))
+    if (batch.last_offset() < end && is_synced_and_listed(manifests[place.disk], batch, place) &&
+        !damaged_.contains({partition, batch.base_offset()}))
       targets.push_back({place, batch.base_offset(), static_cast<int64_t>(batch.size()), crc32c(batch.bytes())});
   });
   if (targets.empty()) {

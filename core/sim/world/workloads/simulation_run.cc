@@ -38,6 +38,7 @@ WorldOptions SimulationRun::world_options(Prng& prng) {
   // Followers then leave the ISR and join it again while their brokers keep their sessions.
   if (prng.chance(1, 2)) options.machine.settings["replica.lag.time.max.ms"] = std::to_string(prng.between(50, 500));
   options.machine.descriptors_max = options.machine.files_open_max;
+  options.machine.settings["ottla.journal.file.bytes"] = std::to_string(1 << prng.between(14, 20));
   return options;
 }
 
@@ -521,12 +522,10 @@ void SimulationRun::record_losses(size_t node) {
     return is_cluster() && monitor_.tolerates_losses(partition);
   };
   const Invariants::PartitionFilter is_on_node = on(node);
-  invariants_.process_was_killed(world_.clock().now(), [&](const TopicPartition& candidate) {
-    return is_on_node(candidate) && is_tolerated(candidate);
-  });
-  invariants_.power_was_cut(world_.clock().now(), [&](const TopicPartition& candidate) {
-    return is_on_node(candidate) && !is_tolerated(candidate);
-  });
+  invariants_.process_was_killed(
+      [&](const TopicPartition& candidate) { return is_on_node(candidate) && is_tolerated(candidate); });
+  invariants_.power_was_cut(
+      [&](const TopicPartition& candidate) { return is_on_node(candidate) && !is_tolerated(candidate); });
 }
 
 void SimulationRun::kill(size_t node) {
@@ -535,7 +534,7 @@ void SimulationRun::kill(size_t node) {
   if (syncs_failed(node)) return power_cut(node);
   ++outcome_.kills;
   world_.machine(node).kill();
-  invariants_.process_was_killed(world_.clock().now(), on(node));
+  invariants_.process_was_killed(on(node));
   restart(node);
 }
 

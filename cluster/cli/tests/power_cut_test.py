@@ -1,0 +1,182 @@
+"""Three real nodes lose their power at once, under load. Each has an ext4 file system of its own on a loop device.
+
+A file system that is shut down without a flush keeps only what had reached its device. `--count` sets the number of
+power cuts. The loop device keeps every write that it has got, so only the simulated disk tears and reorders writes.
+"""
+
+import contextlib
+import fcntl
+import itertools
+import os
+import random
+import shutil
+import signal
+import struct
+import subprocess
+import time
+
+import confluent_kafka
+import pytest
+import suite
+
+FS_IOC_SHUTDOWN, NOLOGFLUSH = 0x8004587D, 2
+TOPIC, PARTITIONS = "orders", 50
+PATIENCE_SECONDS = 60
+SETTINGS = {
+    "ottla.journal.file.bytes": 256 << 10,
+    "log.flush.offset.checkpoint.interval.ms": 1000,
+    "min.insync.replicas": 2,
+}
+
+
+class LoopDisk:
+    """A file system at `folder` that only the programs started with `enter` can see.
+
+    Another test's mount namespace would copy a mount that all can see, and keep it alive after `umount`.
+    """
+
+    def __init__(self, folder):
+        self.folder, self.image = folder, folder.with_suffix(".image")
+        folder.mkdir()
+        command = ["unshare", "--mount", "--propagation", "private", "sh", "-c", "echo ready && exec cat"]
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+        self.holder = subprocess.Popen(command, text=True, **pipes)
+        self.enter = ["nsenter", f"--target={self.holder.pid}", "--mount", "--root", "--wd"]
+
+    def create(self):
+        """Skips the test if this machine has no such disks."""
+        if (said := self.holder.stdout.readline().strip()) != "ready":
+            pytest.skip(f"this machine cannot make a mount namespace, which needs root: {said}")
+        if not shutil.which("mkfs.ext4"):
+            pytest.skip("this machine cannot make a file system: it has no mkfs.ext4")
+        self.run("truncate", "--size=2G", self.image)
+        self.run("mkfs.ext4", "-q", "-b", "4096", "-E", "lazy_journal_init=1", self.image)
+        try:
+            self.mount()
+            self.cut_power()
+        except OSError as error:
+            pytest.skip(f"this machine cannot mount and shut down a file system on a loop device: {error}")
+        self.remount()
+
+    def run(self, *command):
+        done = subprocess.run([*self.enter, *command], capture_output=True, text=True, timeout=PATIENCE_SECONDS)
+        if done.returncode != 0:
+            raise OSError(done.stderr.strip())
+
+    def mount(self):
+        self.run("mount", "-o", "loop,noinit_itable", self.image, self.folder)
+
+    def remount(self):
+        self.run("umount", self.folder)
+        self.mount()
+
+    def cut_power(self):
+        root = os.open(f"/proc/{self.holder.pid}/root{self.folder}", os.O_RDONLY)
+        try:
+            fcntl.ioctl(root, FS_IOC_SHUTDOWN, struct.pack("I", NOLOGFLUSH))
+        finally:
+            os.close(root)
+
+    def close(self):
+        """The mount and its loop device end with the last process of the namespace."""
+        self.holder.communicate()
+        self.image.unlink(missing_ok=True)
+
+
+@pytest.fixture
+def disks(tmp_path):
+    with contextlib.ExitStack() as stack:
+        made = [stack.enter_context(contextlib.closing(LoopDisk(tmp_path / f"disk{id}"))) for id in (1, 2, 3)]
+        for disk in made:
+            disk.create()
+        yield made
+
+
+class Writer:
+    """One idempotent producer, which outlives the power cuts and repeats what was not acknowledged."""
+
+    def __init__(self, address):
+        quick = {"reconnect.backoff.max.ms": 200, "retry.backoff.max.ms": 200, "log_level": 0}
+        settings = {"bootstrap.servers": address, "enable.idempotence": True, "acks": "all", "linger.ms": 1}
+        self.producer = confluent_kafka.Producer(settings | quick)
+        self.numbers = itertools.count()
+        self.acknowledged, self.errors = {}, []  # (partition, offset) by the record's number
+
+    def on_delivery(self, error, record):
+        if error:
+            self.errors.append(error)
+        else:
+            self.acknowledged[int(record.key())] = (record.partition(), record.offset())
+
+    def send(self, partition):
+        number = next(self.numbers)
+        self.producer.produce(TOPIC, value_of(number), str(number), partition, on_delivery=self.on_delivery)
+
+    def write(self, seconds):
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            for _ in range(5 if len(self.producer) < 500 else 0):
+                self.send(random.randrange(PARTITIONS))
+            self.producer.poll(0)
+            time.sleep(0.002)
+
+
+def value_of(number):
+    """A few are so large that their log syncs its own file, and the journal gets no copy."""
+    return b"%09d " % number * (30_000 if number % 2000 == 1999 else 1 + number % 50)
+
+
+def read_all(address):
+    """(partition, offset) by the record's number."""
+    settings = {"bootstrap.servers": address, "group.id": "unused", "enable.auto.commit": False, "log_level": 0}
+    settings |= {"enable.partition.eof": True, "check.crcs": True, "auto.offset.reset": "error"}
+    settings |= {"fetch.wait.max.ms": 10, "fetch.error.backoff.ms": 50, "fetch.queue.backoff.ms": 10}
+    found, ended, end = {}, set(), time.monotonic() + PATIENCE_SECONDS
+    with contextlib.closing(confluent_kafka.Consumer(settings)) as consumer:
+        consumer.assign([confluent_kafka.TopicPartition(TOPIC, partition, 0) for partition in range(PARTITIONS)])
+        while len(ended) < PARTITIONS:
+            assert time.monotonic() < end, f"only the partitions {ended} were read to their ends"
+            for record in consumer.consume(1000, 0.05):
+                if error := record.error():
+                    assert error.code() == error._PARTITION_EOF, error
+                    ended.add(record.partition())
+                    continue
+                number = int(record.key())
+                assert number not in found, f"record {number} is stored twice"
+                assert record.value() == value_of(number)
+                found[number] = (record.partition(), record.offset())
+    return found
+
+
+@pytest.mark.slow
+def test_a_power_cut_of_all_nodes_loses_no_acknowledged_record(disks, fleet):
+    nodes = fleet(SETTINGS)
+    for node, disk in zip(nodes, disks):
+        node.data, node.before = disk.folder / "data", disk.enter
+    nodes.start()
+    options = ["--partitions", str(PARTITIONS), "--replication-factor", "3", "--set", "ottla.durability=persisted"]
+    nodes.run("topic", "create", TOPIC, *options)
+    writer = Writer(nodes.address)
+
+    for cut in range(1, suite.count(2, 50) + 1):
+        end = time.monotonic() + PATIENCE_SECONDS
+        while not all(node.metrics()["ottla_journal_checkpoints_total"] > 0 for node in nodes):
+            assert time.monotonic() < end, "a journal has no checkpoint"
+            writer.write(0.1)
+        writer.write(random.uniform(0.05, 1.5))  # no seed could repeat the nodes' timing
+        for disk in random.sample(disks, len(disks)):
+            disk.cut_power()
+        for node in nodes:
+            node.stop(signal.SIGKILL)
+        for disk in disks:
+            disk.remount()
+        nodes.start()
+
+        # A new leader may hide records until its followers have confirmed them. An acknowledgement comes after that.
+        for partition in range(PARTITIONS):
+            writer.send(partition)
+        assert writer.producer.flush(PATIENCE_SECONDS) == 0 and writer.errors == [], f"after power cut {cut}"
+        found = read_all(nodes.address)
+        lost = {number: place for number, place in writer.acknowledged.items() if found.get(number) != place}
+        assert not lost, f"power cut {cut} has lost {len(lost)} of {len(writer.acknowledged)} acknowledged records"
+    print(f"{cut} power cuts have lost none of {len(writer.acknowledged)} acknowledged records")

@@ -1,0 +1,84 @@
+#include "core/log/directory/detached_folders.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/endian.h"
+#include "core/log/directory_jobs.h"
+
+namespace ottla {
+
+void DetachedFolders::add(std::string folder) {
+  if (is_deleted_directory(folder)) {
+    to_delete_.push_back(std::move(folder));
+  } else if (folder.ends_with(kStrayDirectorySuffix)) {
+    strays_.insert(std::move(folder));
+  }
+}
+
+void DetachedFolders::start_deletion() {
+  constexpr size_t kDeletionsPerJobMax = 256;
+  if (to_delete_.empty() || deletion_job_.has_value()) return;
+  const auto end = to_delete_.begin() + static_cast<ptrdiff_t>(std::min(to_delete_.size(), kDeletionsPerJobMax));
+  deletion_job_ = jobs_.start(std::make_unique<DeleteDirectoriesJob>(host_.disk, std::vector(to_delete_.begin(), end)));
+  to_delete_.erase(to_delete_.begin(), end);
+}
+
+bool DetachedFolders::completed(JobId id, const Job& job) {
+  if (deletion_job_ != id) return false;
+  deletion_job_.reset();
+  for (const std::string& error : finished<DeleteDirectoriesJob>(job).errors()) {
+    host_.sink.warn("cannot delete a partition directory", {{"error", error}});
+  }
+  start_deletion();
+  return true;
+}
+
+std::optional<std::string> DetachedFolders::find_damaged(const TopicPartition& partition,
+                                                         const TopicId& topic_id) const {
+  if (strays_.empty()) return std::nullopt;
+  std::string name = stray_directory_name(partition, topic_id);
+  return strays_.contains(name) ? std::optional(std::move(name)) : std::nullopt;
+}
+
+std::optional<std::string> DetachedFolders::keep_damaged(const TopicPartition& partition, const TopicId& topic_id,
+                                                         LeaderEpoch epoch) {
+  const std::optional<std::string> folder = find_damaged(partition, topic_id);
+  if (!folder.has_value()) return std::nullopt;
+  Uuid unique = topic_id;
+  store_be(unique.bytes.data(), epoch.value());
+  std::string kept = stray_directory_name(partition, unique);
+  if (!host_.disk.rename(*folder, kept).ok()) return std::nullopt;
+  strays_.erase(*folder);
+  strays_.insert(kept);
+  return kept;
+}
+
+std::vector<std::string> DetachedFolders::list_damaged(const TopicPartition& partition, const TopicId& topic_id) const {
+  constexpr size_t kEpochDigits = 8;
+  const std::string own = stray_directory_name(partition, topic_id);
+  const size_t id_start = own.rfind('.') + 1;
+  const std::string prefix = own.substr(0, id_start);
+  std::vector<std::string> folders;
+  for (auto at = strays_.lower_bound(prefix); at != strays_.end() && at->starts_with(prefix); ++at) {
+    if (*at != own && at->ends_with(own.substr(id_start + kEpochDigits))) folders.push_back(*at);
+  }
+  if (strays_.contains(own)) folders.push_back(own);
+  std::ranges::reverse(folders);
+  return folders;
+}
+
+void DetachedFolders::delete_damaged(const TopicPartition& partition, const TopicId& topic_id) {
+  const std::optional<std::string> name = find_damaged(partition, topic_id);
+  if (!name.has_value()) return;
+  const std::string renamed = deleted_directory_name(partition, Uuid::random(entropy_));
+  const auto done = host_.disk.rename(*name, renamed);
+  if (!done.ok() && done.error() != IoError::not_found)
+    host_.sink.warn("cannot delete a partition directory", {{"error", describe(done.error(), *name)}});
+  strays_.erase(*name);
+  if (!done.ok()) return;
+  to_delete_.push_back(renamed);
+  start_deletion();
+}
+
+}  // namespace ottla

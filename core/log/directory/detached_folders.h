@@ -1,0 +1,42 @@
+// The folders of a data directory that are no partitions any more: those that are being deleted, and those that were set
+// aside. A few are deleted at a time.
+#pragma once
+
+#include <deque>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/base/entropy.h"
+#include "core/log/log_host.h"
+
+namespace ottla {
+
+class DetachedFolders {
+ public:
+  DetachedFolders(LogHost& host, Jobs& jobs, Entropy& entropy) : host_(host), jobs_(jobs), entropy_(entropy) {}
+
+  // Takes over a folder that has its name already. Other names are ignored.
+  void add(std::string folder);
+  void start_deletion();
+  bool completed(JobId id, const Job& job);
+
+  // Returns the name of the folder that LogDirectory::set_aside_damaged() has made, if there is one.
+  [[nodiscard]] std::optional<std::string> find_damaged(const TopicPartition& partition, const TopicId& topic_id) const;
+  // Renames that folder, so that only an operator deletes it: the epoch replaces the start of the id in its name.
+  std::optional<std::string> keep_damaged(const TopicPartition& partition, const TopicId& topic_id, LeaderEpoch epoch);
+  // Lists the folders of both kinds, the newest first. An operator may have deleted some.
+  [[nodiscard]] std::vector<std::string> list_damaged(const TopicPartition& partition, const TopicId& topic_id) const;
+  void delete_damaged(const TopicPartition& partition, const TopicId& topic_id);
+
+ private:
+  LogHost& host_;
+  Jobs& jobs_;
+  Entropy& entropy_;
+  std::set<std::string> strays_;
+  std::deque<std::string> to_delete_;
+  std::optional<JobId> deletion_job_;
+};
+
+}  // namespace ottla
