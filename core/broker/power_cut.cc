@@ -1,6 +1,7 @@
 #include "core/broker/power_cut.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "core/broker/broker_parts.h"
@@ -39,14 +40,35 @@ IoResult<> replace_by_synced_part(Disk& disk, const std::string& path, Offset sy
   return commit_replacement(disk, path);
 }
 
+// Recovery would write the frame's copies into the segments again.
+IoResult<> erase_frame(Disk& disk, const JournalFile& name, FrameNumber number) {
+  const IoResult<FilePtr> file = disk.open(name.name(), Access::read_write);
+  if (!file.ok()) return file.error() == IoError::not_found ? IoResult<>() : Failure(file.error());
+  OTTLA_TRY(const int64_t size, (*file)->size());
+  for (FrameReader frames(**file, size, name.salt);;) {
+    OTTLA_TRY(const std::optional<FrameReader::Frame> frame, frames.next());
+    if (!frame.has_value()) return {};
+    if (frame->header.number != number) continue;
+    const std::array<uint8_t, kFrameHeaderSize> zeros{};
+    OTTLA_TRY_DONE((*file)->write(frame->position, BytesView(zeros)));
+    return (*file)->sync();
+  }
+}
+
 }  // namespace
 
 UnsyncedTails find_unsynced_tails(LogDirectory& logs) {
   UnsyncedTails found{std::string(logs.disk.name())};
+  // A frame that ends a checkpoint may have freed the older file already. So during a checkpoint the frame survives.
+  const std::vector<JournalFile>& journal = logs.journal.files();
+  const bool keeps_frame = journal.size() > 1;
   TopicPartition position{};
   logs.visit_from(position, [&](const Log& log) {
     if (log.state() != LogState::ready || log.is_metadata_log()) return true;
-    UnsyncedTail tail{log.partition(), log.manifest().end(), log.log_end()};
+    const Offset listed_end = log.manifest().end();
+    UnsyncedTail tail{log.partition(), keeps_frame ? listed_end : std::max(log.synced_end(), log.segment(0).base()),
+                      log.log_end()};
+    if (tail.start < listed_end) found.frame.emplace(journal.back(), logs.journal.durable_frame() + 1);
     for (size_t at = log.segment_count(); at > 0 && log.segment(at - 1).end() > tail.start; --at)
       tail.segments.push_back(log.segment(at - 1).base());
     if (!tail.segments.empty()) found.tails.push_back(std::move(tail));
@@ -59,6 +81,7 @@ IoResult<> cut_power(Disk& disk, const UnsyncedTails& unsynced) {
   OTTLA_TRY(const auto lock, disk.lock());
   // The machine's boot id stays the same. Without this file it does not count, also for a later process.
   OTTLA_TRY_DONE(unlink_if_exists(disk, std::string(kBootFile)));
+  if (unsynced.frame.has_value()) OTTLA_TRY_DONE(erase_frame(disk, unsynced.frame->first, unsynced.frame->second));
   for (const UnsyncedTail& tail : unsynced.tails) {
     for (const Offset base : tail.segments) {
       const std::string path = segment_file_path(tail.partition.text(), base, kLogSuffix);

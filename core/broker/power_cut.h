@@ -5,10 +5,13 @@
 // partition ends at its synced end. All names, all other files and the metadata log have reached the disk.
 #pragma once
 
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/io/disk.h"
+#include "core/log/journal/journal_file.h"
 #include "core/model/ids.h"
 #include "core/model/topic_name.h"
 
@@ -28,6 +31,8 @@ struct UnsyncedTail {
 struct UnsyncedTails {
   std::string directory;
   std::vector<UnsyncedTail> tails{};
+  // The journal's frame with this number is being written, and has copies of some tails.
+  std::optional<std::pair<JournalFile, FrameNumber>> frame{};
 };
 
 // Visits every log. A log that is not ready has no unsynced tail, because a load syncs what it finds.

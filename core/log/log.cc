@@ -119,9 +119,26 @@ LogResult<> Log::check_open() const {
   return check_ready();
 }
 
+// The ends are ordered as: durable, listed in the manifest, written. This takes constant time.
+void Log::assert_invariants() const {
+  OTTLA_ASSERT(state_ == LogState::ready && !segments_.empty() && !manifest_.needs_import(), text(state_));
+  OTTLA_ASSERT(manifest_.status.intent != Intent::truncate);
+  OTTLA_ASSERT(manifest_.status.intent == Intent::none || is_replacing());
+  OTTLA_ASSERT(sync_.log_start <= manifest_.status.log_start, sync_.log_start, manifest_.status.log_start);
+  OTTLA_ASSERT(manifest_.status.log_start == log_start_, manifest_.status.log_start, log_start_);
+  OTTLA_ASSERT(segment(0).base() <= log_start_ && log_start_ <= log_end_, segment(0).base(), log_start_, log_end_);
+  OTTLA_ASSERT(sync_.end <= manifest_.end() && manifest_.end() <= log_end_, sync_.end, manifest_.end(), log_end_);
+  OTTLA_ASSERT(active().end() == log_end_ && producers_.map_end() == log_end_, active().end(), producers_.map_end());
+  OTTLA_ASSERT(manifest_.segments.front().base == segment(0).base(), manifest_.segments.front().base);
+  OTTLA_ASSERT(manifest_.segments.back().base <= active().base(), manifest_.segments.back().base, active().base());
+  OTTLA_ASSERT(manifest_.copies.empty() || dirty() || syncing());  // a sync will free them
+}
+
 void Log::set_state(LogState state) {
   if (has_failed()) --host_.failed_log_count;
+  OTTLA_ASSERT(!has_failed() || state == LogState::offline, text(state_), text(state));
   state_ = state;
+  if (state == LogState::ready) assert_invariants();
   if (has_failed()) ++host_.failed_log_count;
   host_.notify_changed(*this);
 }
@@ -246,6 +263,7 @@ LogResult<> Log::raise_log_start(Offset start) {
   if (epochs_.truncate_start(start)) pending_seal_.set_dirty(true);
   producers_.truncate_start(start);
   append_record(begin_record(RecordKind::status), Urgency::now);
+  assert_invariants();
   return {};
 }
 
@@ -266,7 +284,7 @@ size_t Log::release_below_log_start(Instant now) {
   JournalRecord& record = begin_record(RecordKind::release);
   record.segments.push_back(SegmentEntry::empty(segment(0).base(), segment(0).snapshot_crc));
   append_record(record, Urgency::now);
-  OTTLA_ASSERT(manifest_.segments.front().base == segment(0).base(), manifest_.segments.front().base);
+  assert_invariants();
   pending_seal_.set_dirty(true);
   return count;
 }

@@ -280,6 +280,7 @@ class Log {
   [[nodiscard]] LogResult<> check_ready() const;
   [[nodiscard]] LogResult<> check_open() const;  // for changes: ready, and no shutdown has begun
   [[nodiscard]] bool has_failed() const { return state_ == LogState::quarantined || state_ == LogState::offline; }
+  void assert_invariants() const;  // of a ready log
   void set_state(LogState state);
   void go_offline(std::string what);
   void enter_failed_state(LogState state, std::string why);

@@ -198,7 +198,9 @@ LogResult<> Log::append_as_follower(const Bytes& batches, Timestamp now) {
 
 void Log::apply_appended(const BatchHeader& header, const std::optional<ProducerBatch>& producer, Bytes body) {
   const StoredBatchHeader placed = StoredBatchHeader::of(BytesView(header));
+  OTTLA_ASSERT(placed.base_offset >= log_end_, placed.base_offset, log_end_);
   Segment& segment = active_segment();
+  OTTLA_ASSERT(segment.dirty && placed.last_offset - segment.base() <= INT32_MAX, segment.base(), placed.last_offset);
   segment.append(placed, settings_->index_interval);
   const LeaderEpoch epoch(load_be<int32_t>(header.data() + batch_format::kLeaderEpoch));
   if (epoch > epochs_.latest() && epochs_.assign(epoch, placed.base_offset)) pending_seal_.set_dirty(true);
@@ -221,6 +223,7 @@ void Log::apply_appended(const BatchHeader& header, const std::optional<Producer
 }
 
 LogResult<> Log::write(std::span<const BytesView> parts, int64_t size) {
+  OTTLA_ASSERT(manifest_.status.intent != Intent::truncate);  // a recovery would cut these bytes off
   Segment& segment = active_segment();
   const auto file = host_.files.use(segment.file, Access::read_write, [&] { return path_of(segment); });
   if (!file.ok()) {
@@ -370,6 +373,7 @@ bool Log::undo_offset_gap_roll() {
 // old one torn below the new one's base. Recovery truncates the old segment and drops the new one with it: a batch
 // counts only when every batch before it is there.
 LogResult<> Log::begin_segment(Offset base) {
+  OTTLA_ASSERT(base >= log_end_ && (segments_.empty() || base > active().base()), base, log_end_);
   auto segment = std::make_unique<Segment>(base);
   const std::string path = path_of(*segment);
   auto file = host_.files.create(path);

@@ -104,7 +104,7 @@ std::vector<TopicPartition> LogDirectory::partitions() const {
 LogResult<Log*> LogDirectory::create(const TopicPartition& partition, const TopicId& topic_id, LogSettingsPtr settings,
                                      Offset start) {
   OTTLA_ASSERT(find(partition) == nullptr && !stopping());
-  if (logs_.is_name_in_use(partition, journal)) return Failure(LogError::not_ready);
+  if (logs_.is_name_in_use(partition, topic_id, journal)) return Failure(LogError::not_ready);
   auto log = Log::create(*this, next_number(), partition, topic_id, std::move(settings), start);
   if (!log.ok()) {
     ++io_error_count;
@@ -282,6 +282,7 @@ JobId LogDirectory::start(LogNumber log, std::unique_ptr<Job> job) {
 }
 
 void LogDirectory::job_ended(JobId id) {
+  OTTLA_ASSERT(log_jobs_.find(id) != nullptr, id);
   const LogJob job = *log_jobs_.find(id);
   log_jobs_.erase(id);
   logs_.job_ended(job.log);
@@ -336,6 +337,12 @@ void LogDirectory::advance_shutdown() {
   };
   if (shutdown_phase_ == ShutdownPhase::syncing) {
     if (any_job_writes()) return;
+    // A truncation, or the rewrite after a failed sync, may wait for the end of a compaction pass.
+    bool is_loading = false;
+    if (!log_jobs_.empty())
+      logs_.for_each(
+          [&](const Log& log) { is_loading |= log.state() == LogState::loading && logs_.has_jobs(log.number()); });
+    if (is_loading) return;
     // This repeats while there are more logs than a round takes, and when batches were written again after a failed
     // sync.
     sync_files();

@@ -38,15 +38,15 @@ void Log::journaled(const JournalWaiter& durable) {
   if (deletions_.confirm(host_.journal.durable_frame())) host_.on_deletion_scheduled(*this, deletions_.due());
   // A log is ready only when the frames of its load are durable, so these values are not from before a truncation.
   if (state_ == LogState::ready) {
-    OTTLA_ASSERT(durable.log_start <= log_start_, durable.log_start, log_start_);
+    OTTLA_ASSERT(durable.log_start >= sync_.log_start, durable.log_start, sync_.log_start);
     if (std::exchange(sync_.log_start, durable.log_start) != durable.log_start) host_.notify_changed(*this);
     advance_synced_end(durable.end);
+    assert_invariants();
   }
   advance();
 }
 
 void Log::advance_synced_end(Offset end) {
-  OTTLA_ASSERT(end <= manifest_.end() && manifest_.end() <= log_end_, end, manifest_.end(), log_end_);
   if (end <= sync_.end) return;
   sync_.end = end;
   sync_.batches.release(end);
@@ -97,6 +97,7 @@ bool Log::is_settled() const {
 void Log::append_to_checkpoint(bool is_shutdown) {
   const bool is_closed = is_shutdown && (is_settled() || (state_ == LogState::dormant && is_exact_));
   if (is_closed && state_ == LogState::ready) manifest_ = live_manifest();
+  OTTLA_ASSERT(!is_closed || (manifest_.copies.empty() && manifest_.status.intent == Intent::none), directory());
   manifest_.status.is_closed = is_closed;
   host_.journal.append_to_checkpoint(manifest_);
   manifest_.status.is_closed = false;
@@ -121,10 +122,11 @@ int64_t Log::unlisted_size() const {
 void Log::add_epochs(JournalRecord& record) const {
   if (record.segments.empty()) return;
   const auto& lines = epochs_.lines();
-  for (auto line = std::ranges::lower_bound(lines, manifest_.end(), {}, &EpochStart::start_offset);
-       line != lines.end() && line->start_offset <= record.segments.back().end; ++line) {
+  // The epoch that holds the manifest's end comes first. A release or a higher log start may have removed it there.
+  auto line = std::ranges::upper_bound(lines, manifest_.end(), {}, &EpochStart::start_offset);
+  if (line != lines.begin()) --line;
+  for (; line != lines.end() && line->start_offset <= record.segments.back().end; ++line)
     record.epochs.push_back(*line);
-  }
 }
 
 void Log::copy_to_journal() {
@@ -143,6 +145,7 @@ void Log::copy_to_journal() {
     host_.journal.append(record, manifest_, Urgency::now);  // it checks that the bytes continue the manifest
   }
   OTTLA_ASSERT(next == batches.count() && manifest_.end() == log_end_, next, manifest_.end(), log_end_);
+  assert_invariants();
   await_frame();
   // The file may stay dirty for a minute. Logs that sync their own files need the pins more.
   if (host_.files.pinned_count() > host_.files.open_max() / 2) host_.files.unpin(active_segment().file);
@@ -208,6 +211,7 @@ void Log::synced(const SyncItem& item, bool succeeded) {
     if (std::exchange(segment->syncing, false) && succeeded && !segment->dirty) host_.files.unpin(segment->file);
   }
   if (!succeeded) return sync_failed(std::nullopt);
+  OTTLA_ASSERT(state_ == LogState::ready && !item.segments.empty(), text(state_));
   sync_.failure_count = 0;
 
   const SegmentEntry& last = item.segments.back();
@@ -226,6 +230,7 @@ void Log::synced(const SyncItem& item, bool succeeded) {
   const bool waits = last.end > synced_end() && !host_.journal.is_durable(awaited_frame_) && !is_metadata_log();
   append_record(record, waits ? Urgency::now : lazy_urgency());
   if (!waits) advance_synced_end(last.end);
+  assert_invariants();
   request_round();
 
   if (suspected_ == nullptr || last.end < suspected_->end) return;

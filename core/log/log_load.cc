@@ -54,6 +54,7 @@ LogResult<> Log::restart_at(Offset start) {
 }
 
 void Log::begin_load(std::optional<Offset> truncate_to) {
+  OTTLA_ASSERT(!has_failed() && (!truncate_to.has_value() || !segments_.empty()), text(state_));
   // Results of syncs and reads that run are of the old generation. (A dormant log has none running, and loading it
   // changes nothing.)
   if (state_ != LogState::dormant || load_.restart_at.has_value()) ++generation_;
@@ -99,6 +100,8 @@ void Log::start_job(std::unique_ptr<Job> job) {
 }
 
 void Log::announce_truncation() {
+  OTTLA_ASSERT(state_ == LogState::loading && manifest_.status.intent == Intent::none, text(state_));
+  OTTLA_ASSERT(!has_running_jobs() && !is_replacing() && compaction_cancelled_ == nullptr);
   manifest_.copies.clear();
   manifest_.status.intent = Intent::truncate;
   ++manifest_.status.change_count;
@@ -119,6 +122,7 @@ void Log::announce_restart() {
 }
 
 void Log::start_load_job() {
+  OTTLA_ASSERT(state_ == LogState::loading && !syncing() && !seal_job_.has_value() && !load_.needs_redo);
   LoadJob::Input input;
   input.disk = &host_.disk;
   input.marks = &host_.marks;
@@ -154,10 +158,12 @@ void Log::redone(const RedoJob& job) {
   JournalRecord& record = begin_record(RecordKind::synced);
   record.synced_base = kNoOffsetMax;
   append_record(record, Urgency::later);
+  OTTLA_ASSERT(manifest_.copies.empty(), manifest_.copies.size());
 }
 
 void Log::changed(const ChangeJob& job) {
   if (job.error().has_value()) return load_failed(*job.error());
+  OTTLA_ASSERT(manifest_.status.intent != Intent::none);
   if (manifest_.status.intent == Intent::truncate) deletions_ = {};  // their files are gone, too
   if (is_replacing()) replacements_.front().is_done = true;
   load_.repeats_intent = false;
@@ -178,6 +184,8 @@ void Log::loaded(LoadJob& job) {
   load_.reads = false;
   load_.result = std::make_unique<LoadedLog>(job.take_log());
   LoadedLog& log = *load_.result;
+  OTTLA_ASSERT(log.manifest.id == manifest_.id, log.manifest.id, manifest_.id);
+  OTTLA_ASSERT(log.manifest.status.change_count >= manifest_.status.change_count, log.manifest.status.change_count);
   report_load(log);
   has_auxiliary_files_ = log.has_auxiliary_files;
   if (log.needs_truncation) {
@@ -255,7 +263,7 @@ void Log::finish_load() {
   epochs_ = manifest_.epochs;
   // No file has what producers sent before their last batches. So after a rewrite the old state is the better one.
   ProducerState before = std::exchange(producers_, std::move(log.producers));
-  pending_seal_ = PendingSeal(std::move(log.snapshot), !log.is_side_file_current);
+  pending_seal_ = PendingSeal(log.snapshot, !log.is_side_file_current);
   is_exact_ = was_served_ = false;
   sync_.bytes_dirty = sync_.names_dirty = sync_.is_flush_requested = false;
   plan.rewrites ? rewrite_unsynced() : sync_.batches.clear();
@@ -264,6 +272,11 @@ void Log::finish_load() {
     producers_ = std::move(before);
   } else if (plan.truncate_to.has_value()) {
     producers_.merge_windows(before);
+  }
+  // No later snapshot at this offset would give these windows to the side file.
+  if (plan.truncate_to.has_value() && log.snapshot.has_value() && log.snapshot->offset == log_end_) {
+    log.snapshot->windows = PendingSeal::Snapshot::of(producers_, log_end_).windows;
+    pending_seal_ = PendingSeal(std::move(log.snapshot), true);
   }
   // The batch that holds the log start is gone. A log must not continue from an end below its start.
   if (log_end_ < log_start_) {
@@ -326,6 +339,7 @@ std::optional<ProducerBatch> producer_of(const UnsyncedBatch& batch) {
 void Log::rewrite_unsynced() {
   for (const UnsyncedBatch& batch : sync_.batches.take()) {
     const StoredBatchHeader placed = StoredBatchHeader::of(BytesView(batch.header));
+    OTTLA_ASSERT(batch.base_offset >= log_end_ || placed.last_offset < log_end_, batch.base_offset, log_end_);
     if (batch.base_offset < log_end_) continue;  // it is in the log
     const BytesView parts[] = {BytesView(batch.header), batch.body};
     auto written = roll_for_offset_gap(batch.base_offset, placed.last_offset);
@@ -395,6 +409,7 @@ LogResult<> Log::replace_segments(uint64_t generation, Offset end, LoadedSegment
 void Log::advance_replacement() {
   Replacement& next = replacements_.front();
   if (next.is_done) {
+    OTTLA_ASSERT(manifest_.status.intent == Intent::none && next.segment == nullptr);
     replacements_.erase(replacements_.begin());
     host_.notify_changed(*this);
     return advance();
@@ -409,6 +424,7 @@ void Log::advance_replacement() {
     append_record(record, Urgency::now);
     return host_.flush_journal(*this);
   }
+  OTTLA_ASSERT(manifest_.status.intent == Intent::replace && manifest_.status.replaced == base, base);
   if (!admit_job()) return;
   const std::string path = path_of(*next.segment);
   if (const auto renamed = host_.disk.rename(path + std::string(kCleanedSuffix), path); !renamed.ok())

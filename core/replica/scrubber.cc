@@ -122,6 +122,8 @@ void Scrubber::job_ended(JobId id, const Job& result, Instant now) {
   }
   checked_size_ += std::min(cursor_->piece_size, read.summary().size - cursor_->position);
   cursor_->failure_count = 0;
+  // The log is quarantined for damage in an unsynced segment only after a sync. The scrub must not end before that.
+  if (read.damage().has_value()) return;
   // What was appended since is left to the next scrub.
   cursor_->position = cursor_->position + cursor_->piece_size >= read.summary().size
                           ? INT64_MAX

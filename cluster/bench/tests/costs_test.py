@@ -32,7 +32,8 @@ REQUEST_KINDS = {
 }
 SYSTEM_CALLS = {
     "produce": 4,  # epoll_wait, recvfrom, pwritev, sendmsg
-    "persisted produce": 8,  # and fdatasync on another thread, which wakes the loop: write, epoll_wait, read
+    # And the journal's pwritev and fdatasync on another thread, which wakes the loop: write, epoll_wait, read.
+    "persisted produce": 9,
     # The leader's four, and for each follower: sendmsg, epoll_wait, recvfrom, pwritev, sendmsg, epoll_wait, recvfrom.
     "replicated produce": 18,
     "fetch": 6,  # epoll_wait, recvfrom, preadv2 to find the batches, and sendfile between two sendmsg
@@ -52,7 +53,7 @@ class WrappedNodes(peers.Ottla):
 
     def command(self, properties):
         file = self.files[int(properties.stem) - 1]
-        return [*(word.format(file) for word in self.before), *super().command(properties)]
+        return [str(word).format(file) for word in super().command(properties)]
 
 
 def during_requests(node, kind, read):

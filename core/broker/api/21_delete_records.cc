@@ -85,7 +85,10 @@ class RecordDeletion : public PartitionSteps<Request> {
     }
     Response response;
     response.topics = topics_;
-    const Duration timeout = Duration::from_ms(std::max(request_.timeout_ms, 0));
+    // As in Kafka, the client's timeout is for the followers, and not for this broker's own work.
+    const bool has_followers = std::ranges::any_of(probes_, &LeadershipProbe::number);
+    const Duration timeout =
+        std::max(Duration::from_ms(request_.timeout_ms), has_followers ? Duration() : kConfirmationWait);
     const ErrorCode timeout_error =
         timeout > kConfirmationWait ? ErrorCode::not_leader_or_follower : ErrorCode::request_timed_out;
     auto respond = [response, timeout_error, unconfirmed = std::move(unconfirmed_),

@@ -1,7 +1,7 @@
 // The logs of a data directory, by partition and by number, and the jobs that run for them.
 //
-// Jobs know a log's files by their paths. So the name of a log that was removed is not used again while they run. Nor is
-// it before the journal knows of the removal: recovery would take the new partition directory for the old one.
+// Jobs know a log's files by their paths. So the name of a log that was removed is not used again while they run. Nor may
+// the same topic use it before the journal knows of the removal: recovery would take the new directory for the old one.
 #pragma once
 
 #include <iterator>
@@ -55,13 +55,16 @@ class LogTable {
   }
   // `frame` has the record of the removal.
   void erase(const Log& log, FrameNumber frame) {
-    removed_.insert_or_assign(log.partition(), Removed{.log = log.number(), .frame = frame});
+    removed_.insert_or_assign(log.partition(),
+                              Removed{.log = log.number(), .topic_id = log.topic_id(), .frame = frame});
     by_number_.erase(log.number());
     logs_.erase(logs_.find(log.partition()));
   }
-  [[nodiscard]] bool is_name_in_use(const TopicPartition& partition, const Journal& journal) const {
+  [[nodiscard]] bool is_name_in_use(const TopicPartition& partition, const TopicId& topic_id,
+                                    const Journal& journal) const {
     const auto found = removed_.find(partition);
-    return found != removed_.end() && is_in_use(found->second, journal);
+    if (found == removed_.end()) return false;
+    return found->second.topic_id == topic_id ? is_in_use(found->second, journal) : has_jobs(found->second.log);
   }
   void forget_removed(const Journal& journal) {
     std::erase_if(removed_, [&](const auto& entry) { return !is_in_use(entry.second, journal); });
@@ -76,6 +79,7 @@ class LogTable {
  private:
   struct Removed {
     LogNumber log;
+    TopicId topic_id;
     FrameNumber frame;
   };
   [[nodiscard]] bool is_in_use(const Removed& removed, const Journal& journal) const {

@@ -10,6 +10,7 @@ namespace ottla {
 namespace {
 
 constexpr std::array<uint8_t, 16 * limits::kKiB> kJournalZeros{};
+constexpr size_t kZeroPartsInWrite = 8;
 
 BytesView journal_zeros(int64_t size) {
   return BytesView(kJournalZeros).first(std::min(static_cast<size_t>(size), kJournalZeros.size()));
@@ -91,9 +92,11 @@ IoResult<> FrameJob::write() {
 
 IoResult<> FrameJob::grow(int64_t size) {
   while (file_size < size) {
-    const BytesView zeros = journal_zeros(size - file_size);
-    OTTLA_TRY_DONE(file->write(file_size, zeros));
-    file_size += std::ssize(zeros);
+    std::array<BytesView, kZeroPartsInWrite> parts;
+    int64_t end = file_size;
+    for (BytesView& part : parts) end += std::ssize(part = journal_zeros(size - end));
+    OTTLA_TRY_DONE(file->write(file_size, parts));
+    file_size = end;
   }
   return {};
 }

@@ -34,6 +34,7 @@ void Journal::open(JournalEnd end) {
   last_id_ = end.last_id;
   last_frame_ = durable_frame_ = end.last_frame;
   if (files_.empty()) return add_file();
+  OTTLA_ASSERT(end.position % kFrameAlignment == 0 && end.checkpoint_size <= end.position, end.position);
   open_.position = end.position;
   open_.size = end.file_size;
   open_.manifests_size = end.checkpoint_size;
@@ -153,6 +154,7 @@ std::unique_ptr<FrameJob> Journal::make_frame() {
   OTTLA_ASSERT(!is_writing());
   if (failed_ != nullptr) return std::move(failed_);
   OTTLA_ASSERT(last_frame_ == durable_frame_, last_frame_, durable_frame_);
+  OTTLA_ASSERT(!frees_files_ || open_.is_checkpointed);
   auto frame = written_ != nullptr ? std::move(written_) : std::make_unique<FrameJob>(disk_);
   frame->body.clear();
   frame->waiters.clear();
@@ -227,7 +229,7 @@ void Journal::on_written(FrameJob& frame) {
   open_.cannot_grow = frame.file_size < frame.size_min;
   spare_size_ = std::max(spare_size_, frame.spare_size);
   for (const JournalFile& freed : frame.to_free) {
-    OTTLA_ASSERT(!needed_files_.contains(freed.number), freed.number);
+    OTTLA_ASSERT(!needed_files_.contains(freed.number) && freed.number < files_.back().number, freed.number);
     std::erase_if(files_, [&](const JournalFile& file) { return file.number == freed.number; });
   }
   if (files_.size() == 1) older_size_ = 0;
@@ -237,6 +239,7 @@ void Journal::on_written(FrameJob& frame) {
 
 // The first attempts follow at once. A full disk is no failure of the disk, and neither is a lack of descriptors.
 void Journal::on_failed(std::unique_ptr<FrameJob> frame) {
+  OTTLA_ASSERT(failed_ == nullptr && frame->header.number == durable_frame_ + 1, frame->header.number, durable_frame_);
   const IoError error = *frame->error;
   const std::string what = describe(error, frame->file_name.name());
   if (error == IoError::no_space && frame->file_size < open_.position && open_.is_checkpointed && !frame->is_first &&

@@ -54,14 +54,17 @@ IoResult<ChangeJob::Phase> ChangeJob::list() {
   }
   // A running log renames the file itself, at the moment when its readers change to it.
   if (status.intent == Intent::replace && is_repeated_) {
-    const auto renamed =
-        directory_.disk.rename(directory_.path(first, kCleanedLogSuffix), directory_.path(first, kLogSuffix));
-    if (!renamed.ok() && renamed.error() != IoError::not_found) return Failure(renamed.error());
-    // A repair may have thrown compaction's file away. The originals are all that is left then, and the load says so.
-    const auto file = directory_.disk.status(directory_.path(first, kLogSuffix));
+    // Compaction's file may be damaged, or a repair may have thrown it away. The originals stay then, and the load
+    // reports the damage.
+    const std::string path = directory_.path(first, kLogSuffix);
+    const std::string cleaned = directory_.path(first, kCleanedLogSuffix);
+    auto file = directory_.disk.status(cleaned);
+    const bool is_renamed = !file.ok() && file.error() == IoError::not_found;
+    if (is_renamed) file = directory_.disk.status(path);
     if (!file.ok() && file.error() != IoError::not_found) return Failure(file.error());
     const auto entry = std::ranges::find(manifest_.segments, first, &SegmentEntry::base);
     if (!file.ok() || entry == manifest_.segments.end() || file->size != entry->size) return Phase::over;
+    if (!is_renamed) OTTLA_TRY_DONE(directory_.disk.rename(cleaned, path));
   }
   OTTLA_TRY(const PartitionFiles files, list_partition_directory(directory_));
   for (const Offset base : files.segments) {

@@ -248,6 +248,8 @@ IoResult<> LoadJob::begin_scan(PlannedSegment& segment) {
     segment.snapshot_crc = log_.snapshot->crc;
   }
   OTTLA_TRY(file_, directory_.disk.open(directory_.path(segment.base, kLogSuffix), Access::read_write));
+  // The segments before the tail may not have been read.
+  if (segment.base >= known_.end()) last_epoch_ = std::max(last_epoch_, known_.epochs.at(known_.end() - 1));
   SegmentScan::Bounds bounds{.offset_max = is_last ? input_.truncate_to.value_or(kNoOffsetMax) : (&segment + 1)->base,
                              .epoch_min = last_epoch_,
                              .index_interval = input_.settings->index_interval};
@@ -267,9 +269,10 @@ void LoadJob::compare_with_manifest(const SegmentContent& content) {
 void LoadJob::visit(const BatchView& batch, SegmentContent& content) {
   compare_with_manifest(content);
   replay_.visit(batch, content);
+  if (!has_matched_ || batch.leader_epoch() < LeaderEpoch(0)) return;
   // The manifest has the epochs of what it lists. Its last one may have begun without a batch, and counts no more.
-  if (has_matched_ && batch.leader_epoch() >= LeaderEpoch(0))
-    known_.epochs.assign(batch.leader_epoch(), batch.base_offset());
+  if (batch.leader_epoch() < known_.epochs.latest()) known_.epochs.truncate_end(known_.end());
+  known_.epochs.assign(batch.leader_epoch(), batch.base_offset());
 }
 
 // A batch whose offset is damaged could pass for the first one to remove. So the chunks up to the one that holds the

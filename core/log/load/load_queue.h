@@ -25,7 +25,10 @@ class LoadQueue {
     return false;
   }
   void begun(JobPriority priority) { ++of(priority).running; }
-  void ended(JobPriority priority) { --of(priority).running; }
+  void ended(JobPriority priority) {
+    OTTLA_ASSERT(of(priority).running > 0);
+    --of(priority).running;
+  }
 
   // No background load begins while this is set.
   void pause_background(bool paused) { background_paused_ = paused; }

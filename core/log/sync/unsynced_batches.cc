@@ -8,6 +8,7 @@ namespace ottla {
 
 void UnsyncedBatches::push(const std::array<uint8_t, batch_format::kHeaderSize>& header, Bytes body,
                            Offset base_offset) {
+  OTTLA_ASSERT(count_ == 0 || (*this)[count_ - 1].base_offset < base_offset, base_offset);
   const size_t added = header.size() + body.size();
   if (size() + added > limits::kUnsyncedRetainedMax) {
     // A partial suffix is useless. (The batch is whole below the durable end once its base is.)

@@ -62,6 +62,7 @@ TEST(ReplicaLog, keeps_its_leadership_while_the_log_is_rewritten_after_a_failed_
   const auto append = [&] { return log.append(LeaderEpoch(0), replica_testing::batch_of({"a"}, {}, world.wall)); };
   world.disk().faults().add({.operation = IoOperation::sync, .path_contains = ".log"});
   ASSERT_TRUE(append().ok());
+  replica.log().request_flush();
   while (replica.state() == ReplicaState::leading) ASSERT_TRUE(world.step());
   ASSERT_EQ(replica.state(), ReplicaState::loading);
   EXPECT_EQ(append().error(), LogError::not_ready);
@@ -85,13 +86,14 @@ TEST(ReplicaLog, repeats_a_read_that_came_while_the_log_was_rewritten) {
   world.take_change_events();
   world.disk().faults().add({.operation = IoOperation::sync, .path_contains = ".log"});
   ASSERT_TRUE(world.append("t", 0, {"b"}).ok());
+  replica.log().request_flush();
   while (replica.state() == ReplicaState::leading) ASSERT_TRUE(world.step());
-  listener.calls.clear();
+  EXPECT_EQ(std::exchange(listener.calls, {}).back(), "committed 2") << "by the journal's copy";
   const auto later = log.read(Offset(0), 1000);
   ASSERT_TRUE(later.ok());
   EXPECT_FALSE(later->has_value());
   world.settle();
-  EXPECT_EQ(listener.calls, (std::vector<std::string>{"readable 0", "committed 2"}));
+  EXPECT_EQ(listener.calls, std::vector<std::string>{"readable 0"});
   const auto records = log.read(Offset(0), 1000);
   EXPECT_TRUE(records.ok() && records->has_value());
   log.observe(nullptr);

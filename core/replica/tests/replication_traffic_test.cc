@@ -104,6 +104,7 @@ TEST_F(ReplicationTrafficTest, serves_a_replica_that_was_added_while_the_log_was
   const Replica& replica = world.ready("t");
   world.disk().faults().add({.operation = IoOperation::sync, .path_contains = ".log"});
   ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
+  world.directory().sync_files();
   while (replica.state() == ReplicaState::leading) ASSERT_TRUE(world.step());
   ASSERT_EQ(replica.state(), ReplicaState::loading);
   world.assign("t", 0, {1, 2}, {1});

@@ -207,7 +207,7 @@ TEST_F(Offsets, of_the_latest_record_ignore_records_that_may_not_be_read_yet) {
   host.send(other, waiting.request, 9);
   host.turn();
   send_request(-3);
-  host.run_jobs("sync");
+  host.run_jobs("write journal");
   host.settle();
   const auto response = receive();
   EXPECT_EQ(response.offset, 1);

@@ -320,8 +320,10 @@ TEST_F(Produce, keeps_the_order_of_batches_while_the_log_is_recovered) {
   EXPECT_FALSE(host.has_response(client));
   EXPECT_TRUE(host.broker().receive_buffer(client).empty()) << "the end of the connection would drop the second one";
   host.jobs_run = true;
-  host.run_jobs();
-  host.turn();
+  for (int left = 10; left > 0 && host.broker().receive_buffer(client).empty(); --left) {
+    host.run_jobs();
+    host.turn();
+  }
   send(2);
   host.settle();
   int64_t last = -1;

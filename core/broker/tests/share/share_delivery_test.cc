@@ -282,6 +282,7 @@ TEST_F(ShareDelivery, deleted_records_are_finished_and_reported) {
 TEST_F(ShareDelivery, records_that_are_not_in_memory_are_read_by_a_job) {
   EXPECT_EQ(ann.fetch(1), "");
   host.append({.count = 10, .value = std::string(1000, 'v')});
+  ASSERT_TRUE(host.disk().sync_all().ok());
   host.disk().drop_cache();
   host.jobs_run = false;
   ann.start_fetch(10);

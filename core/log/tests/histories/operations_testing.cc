@@ -67,6 +67,7 @@ void HistoryRun::apply(const Operation& operation) {
     return;
   }
   Log& log = *found;
+  epoch_ = std::max(epoch_, log.epochs().latest());  // a crash may have undone a truncation
   switch (operation.kind) {
     case OperationKind::append: append(log, operation); break;
     case OperationKind::append_idempotent: append_idempotent(log, operation); break;
@@ -123,6 +124,8 @@ void HistoryRun::truncate(Log& log, const Operation& operation) {
     model_.truncating = end;
     model_.acknowledged = std::min(model_.acknowledged, model_.min_truncation_end(end));
   }
+  // The new leader may have more batches of the last epoch that remains.
+  if (operation.b % 3 == 1 && log.epochs().at(end - 1) != kNoLeaderEpoch) epoch_ = log.epochs().at(end - 1);
   if (!log.truncate_to(end).ok()) violate("a truncation is refused");
 }
 

@@ -15,6 +15,12 @@ std::string bytes_of(const FileSlice& slice) {
   return read.ok() ? bytes : "unreadable: " + describe(read.error(), slice.file->path());
 }
 
+bool is_only_in_journal(const Log& log, Offset offset) {
+  size_t index = log.segment_count() - 1;
+  while (index > 0 && log.segment(index).base() > offset) --index;
+  return std::ranges::count(log.manifest().copies, log.segment(index).base(), &JournalCopy::base) > 0;
+}
+
 }  // namespace
 
 // Reads, with cold reads if they are needed. None when that is impossible: the power was cut, or the log is not ready
@@ -106,7 +112,7 @@ bool HistoryRun::check_read(const LogRead& read, const ReadRequest& request, boo
     if (rest.text().substr(0, size) != batch->bytes) {
       // The disk did not take these bytes, and the kernel dropped them. The next sync will fail, and the log writes
       // them again.
-      if (sync_failed_ && batch->last >= model_.acknowledged) return true;
+      if (sync_failed_ && (batch->last >= model_.acknowledged || is_only_in_journal(*log(), batch->base))) return true;
       std::vector<size_t> left;
       const std::string wrong = !is_removable.has_value() || !stored.ok()
                                     ? "wrong bytes are read at " + number(batch->base)
@@ -191,7 +197,13 @@ void HistoryRun::check_found(const Search& search, Job& job) {
   Log* log = ready_log();
   if (log == nullptr || search.changes != changes_ + outcome_.appends || done.error().has_value()) return;
   if (done.damage().has_value()) {
-    if (!quarantine_allowed_ && !sync_failed_) violate("a search by time finds damage: " + *done.damage());
+    // A search that opens a segment by its name may get the file that compaction has put there. Its caller repeats it.
+    const SegmentSummary& read = done.damaged_segment();
+    bool is_current = read.base == log->active().base();
+    for (size_t index = 0; index < log->segment_count(); ++index)
+      is_current |= log->segment(index).content().checksums().all() == read.chunks;
+    if (is_current && !quarantine_allowed_ && !sync_failed_)
+      violate("a search by time finds damage: " + *done.damage());
     return;
   }
   const CompactionOracle is_removable(model_, settings_, now());

@@ -241,7 +241,8 @@ void HistoryRun::damage_files(const Damage& damage, bool was_stopped) {
     for (const DirectoryEntry& entry : *entries) {
       if (entry.is_directory || entry.name == ".lock") continue;
       const bool batches = entry.name.ends_with(kLogSuffix);
-      if (batches != damage.log) continue;
+      // Compaction's file is no cache either: an intent may have made it a segment.
+      if (batches != damage.log || entry.name.ends_with(kCleanedLogSuffix)) continue;
       paths.push_back(in.empty() ? entry.name : in + "/" + entry.name);
     }
   }

@@ -149,6 +149,44 @@ TEST(RecoveryEdgeCases, records_whose_deletion_a_crash_undoes_have_their_epochs)
   }
 }
 
+// A leader appends nothing in its epoch. As a follower it then gets more batches of the epoch before.
+TEST(RecoveryEdgeCases, a_tail_continues_the_epoch_before_one_without_batches) {
+  for (const int64_t gap : {0, 3}) {
+    SCOPED_TRACE(gap);
+    LogWorld world(1);
+    Log& log = world.create();
+    world.append(log, {"a"});
+    world.epoch = LeaderEpoch(4);
+    world.append(log, {"b"});
+    ASSERT_TRUE(log.begin_epoch(LeaderEpoch(5)).ok());
+    world.sync_files();
+    ASSERT_EQ(log.manifest().epochs.latest(), LeaderEpoch(5));
+    world.truncate(log, log.log_end());
+    ASSERT_TRUE(log.append_as_follower(world.batch({"c"}, {}, Offset(2 + gap), world.epoch), world.wall).ok());
+    world.kill();
+    ASSERT_EQ(world.ready().log_end(), Offset(3 + gap));
+    EXPECT_EQ(world.ready().epochs().at(Offset(1)), world.epoch) << "records have another epoch";
+    EXPECT_EQ(world.ready().epochs().latest(), world.epoch);
+  }
+}
+
+// The batches that are written again begin below the log start, and so does their epoch.
+TEST(RecoveryEdgeCases, records_behind_a_rewritten_log_start_have_their_epoch) {
+  LogDirectoryOptions options;
+  options.copy_size_max = 0;
+  LogWorld world(1, {}, options);
+  Log& log = world.create();
+  world.append(log, {"a", "b"});
+  ASSERT_TRUE(log.raise_log_start(Offset(2)).ok());
+  world.disk.faults().add({.operation = IoOperation::sync, .path_contains = ".log"});
+  world.sync_files();
+  ASSERT_EQ(world.marks.count(Mark::failed_sync_rescued), 1U);
+  world.append(log, {"c"});
+  world.sync_files();
+  world.kill();
+  EXPECT_EQ(world.ready().epochs().at(Offset(2)), world.epoch) << "records have no epoch";
+}
+
 // A batch's checksum leaves its offset out.
 TEST(RecoveryEdgeCases, a_truncation_does_not_end_at_a_damaged_offset) {
   LogWorld world(1);

@@ -248,13 +248,17 @@ TEST_F(Repair, lets_a_truncated_leader_hand_over_to_the_longest_log) {
 }
 
 TEST_F(Repair, keeps_a_damaged_folder_that_has_records_which_the_truncated_leader_lacks) {
-  ASSERT_NO_FATAL_FAILURE(begin(1, {.factor = 2, .settings = {{"ottla.default.durability", "persisted"}}}));
+  ASSERT_NO_FATAL_FAILURE(begin(1, {.factor = 2,
+                                    .settings = {{"ottla.default.durability", "persisted"},
+                                                 {"log.flush.offset.checkpoint.interval.ms", "100"}}}));
   write_some_pages();
   stop_writing();
+  world_->run(Duration::from_ms(500));  // until then the journal has copies, which would repair the damage
   const size_t quarantined = leader();
   const size_t truncated = static_cast<size_t>(partition().replicas()[1].value()) - 1;
   machine(truncated).kill();
   damage_unlisted_records(truncated);
+  ASSERT_TRUE(machine(truncated).disk().unlink("t-0/ottla.sums").ok());  // it would say that the records were durable
   damage_records(quarantined, 0);
   ASSERT_TRUE(until([&] { return logged("quarantined a partition") > 0; }));
   ASSERT_TRUE(machine(truncated).start());

@@ -103,7 +103,8 @@ void GroupMember::crash() {
 }
 
 // As in Kafka, a coordinator that is cut off from the cluster answers heartbeats until it learns that it was replaced.
-// Its successor does not see them, so they extend no session.
+// Its successor does not see them, so they extend no session. Nor do they while the ISR is below its minimum: a successor
+// from the ELR may have the member's removal in an uncommitted tail.
 void GroupMember::extend_session(int16_t api_key, Instant sent) {
   const PartitionImage* newest = nullptr;
   for (size_t index = 0; index < world_.machine_count(); ++index) {
@@ -115,7 +116,8 @@ void GroupMember::extend_session(int16_t api_key, Instant sent) {
   }
   const bool has_successor =
       world_.machine_count() > 1 && newest != nullptr && newest->leader != client_.requests(api_key).last;
-  if (!has_successor) groups_.extend_session(options_.group, owner(), sent + options_.session);
+  if (has_successor || (newest != nullptr && !newest->elr().empty())) return;
+  groups_.extend_session(options_.group, owner(), sent + options_.session);
 }
 
 void GroupMember::add_partition(const TopicPartition& partition) {
