@@ -126,15 +126,15 @@ def value_of(number):
     return b"%09d " % number * (30_000 if number % 2000 == 1999 else 1 + number % 50)
 
 
-def read_all(address):
+def read_all(address, partitions=PARTITIONS):
     """(partition, offset) by the record's number."""
     settings = {"bootstrap.servers": address, "group.id": "unused", "enable.auto.commit": False, "log_level": 0}
     settings |= {"enable.partition.eof": True, "check.crcs": True, "auto.offset.reset": "error"}
     settings |= {"fetch.wait.max.ms": 10, "fetch.error.backoff.ms": 50, "fetch.queue.backoff.ms": 10}
     found, ended, end = {}, set(), time.monotonic() + PATIENCE_SECONDS
     with contextlib.closing(confluent_kafka.Consumer(settings)) as consumer:
-        consumer.assign([confluent_kafka.TopicPartition(TOPIC, partition, 0) for partition in range(PARTITIONS)])
-        while len(ended) < PARTITIONS:
+        consumer.assign([confluent_kafka.TopicPartition(TOPIC, partition, 0) for partition in range(partitions)])
+        while len(ended) < partitions:
             assert time.monotonic() < end, f"only the partitions {ended} were read to their ends"
             for record in consumer.consume(1000, 0.05):
                 if error := record.error():
@@ -180,3 +180,33 @@ def test_a_power_cut_of_all_nodes_loses_no_acknowledged_record(disks, fleet):
         lost = {number: place for number, place in writer.acknowledged.items() if found.get(number) != place}
         assert not lost, f"power cut {cut} has lost {len(lost)} of {len(writer.acknowledged)} acknowledged records"
     print(f"{cut} power cuts have lost none of {len(writer.acknowledged)} acknowledged records")
+
+
+@pytest.mark.slow
+def test_a_node_starts_with_a_full_journal_after_a_power_cut(disks, fleet):
+    """With --stress, the journal has its default size."""
+    partitions, size = suite.stress(100, 1000), suite.stress(4, 64) << 20
+    nodes = fleet({"ottla.journal.file.bytes": size, "log.flush.offset.checkpoint.interval.ms": 3_600_000}, 1, 1)
+    node, disk = nodes[1], disks[0]
+    disk.run("sh", "-c", f"umount {disk.folder} && truncate --size=8G {disk.image} && mkfs.ext4 -qF {disk.image}")
+    disk.mount()  # a smaller disk would get a smaller journal
+    node.data, node.before = disk.folder / "data", disk.enter
+    nodes.start()
+    nodes.run("topic", "create", TOPIC, "--partitions", str(partitions))
+    writer = Writer(nodes.address)
+    while (filled := node.metrics()["ottla_journal_bytes"]) < 0.7 * size:  # each copy counts a little more
+        for _ in range(size >> 14):
+            writer.send(random.randrange(partitions))
+        assert writer.producer.flush(PATIENCE_SECONDS) == 0 and writer.errors == []
+    assert node.metrics()["ottla_journal_checkpoints_total"] == 0
+    disk.cut_power()
+    node.stop(signal.SIGKILL)
+    disk.remount()
+
+    began = time.monotonic()
+    nodes.start()
+    ready = time.monotonic() - began
+    assert read_all(nodes.address, partitions) == writer.acknowledged
+    print(
+        f"{filled / 2**20:.0f} MiB of journal: ready after {ready:.1f} s, all read after {time.monotonic() - began:.1f} s"
+    )
