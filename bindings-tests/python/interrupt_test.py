@@ -37,7 +37,8 @@ WAITS = {
     "commit": (f"{JOINED}; {GONE}", "records.commit()"),
     "wait_until_caught_up": ("", "kafka.group('nobody').wait_until_caught_up(timeout=1000)"),
     "connect": ("", "ottla.connect('127.0.0.1:1', timeout=1000)"),
-    "request": (GONE, "kafka.admin.send_request('Metadata', timeout=1000)"),
+    # A request fails at once if it is sent before the client has noticed that its connection is closed.
+    "request": (f"{GONE}; import time; time.sleep(0.5)", "kafka.admin.send_request('Metadata', timeout=1000)"),
     "future": (GONE, "some.send(b'y').future().result()"),
     "create_topic": (GONE, "kafka.create_topic('other')"),
     "poll": (

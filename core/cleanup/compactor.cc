@@ -220,7 +220,7 @@ void Compactor::resume(double bytes_per_second, Instant at) {
   if (paused_ == nullptr || (at < resume_at_ && !paused_->is_cancelled())) return;
   std::unique_ptr<CompactionPass> pass = std::move(paused_);
   Log* log = directory_.find(log_);
-  if (log == nullptr || directory_.stopping()) return;  // deleted meanwhile, or about to be closed
+  if (log == nullptr) return;  // deleted meanwhile
   continue_pass(std::move(pass), at);
 }
 
@@ -250,7 +250,7 @@ bool Compactor::completed(JobId id, Job& job, Instant at) {
 bool Compactor::handle_result(Log& log, CompactionJob& done, Instant at) {
   // If the log was truncated or has failed, the result is of no use, and a later pass or startup removes its file.
   // The same holds once a shutdown has begun, because the description of the log's files is not written again then.
-  if (log.state() != LogState::ready || log.generation() != generation_ || directory_.stopping()) return false;
+  if (log.state() != LogState::ready || log.generation() != generation_ || is_stopping_) return false;
   std::unique_ptr<CompactionPass> pass = done.take_pass();
   resume_at_ = throttler_.resume_time(job_started_at_, done.io_size());
   if (done.progress() == CompactionPass::Progress::more) {
@@ -292,6 +292,14 @@ void Compactor::pass_ended(CompactionPass::Progress progress, CompactionPass& pa
     directory_.sink.warn("compaction failed",
                          {{"partition", partition_.text()}, {"error", describe(*pass.error(), "")}});
   }
+}
+
+// A truncation may wait for the end of the pass, and the shutdown has to complete it.
+void Compactor::stop() {
+  is_stopping_ = true;
+  Log* log = directory_.find(log_);
+  if (std::exchange(paused_, nullptr) != nullptr && log != nullptr) log->end_compaction();
+  checkpoint();
 }
 
 void Compactor::checkpoint() {

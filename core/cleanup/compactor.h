@@ -55,9 +55,11 @@ class Compactor {
   // False when the job was not the compactor's.
   bool completed(JobId id, Job& job, Instant at);
 
-  // Writes how far the logs are compacted now. Call it before the directory stops, and wait while saving(): a log may
-  // have been truncated since the last tick, and then the old checkpoint is too high.
+  // Writes how far the logs are compacted now.
   void checkpoint();
+  // Ends the pass, and calls checkpoint(). Call it before the directory stops, and wait while saving(): a log may have
+  // been truncated since the last tick, and then the old checkpoint is too high.
+  void stop();
   [[nodiscard]] bool saving() const { return save_job_.has_value(); }
 
   // Whether a ready log needs a pass now.
@@ -108,6 +110,7 @@ class Compactor {
   uint64_t tombstones_round_ = 0;  // for the state of its log, if the running pass finishes
   std::optional<JobId> save_job_;
   bool save_again_ = false;
+  bool is_stopping_ = false;
   uint64_t passes_count_ = 0;
 };
 

@@ -181,16 +181,13 @@ bool LogMaintenance::compact(const Replicas& replicas, Instant now, Timestamp wa
 }
 
 bool LogMaintenance::completed(JobId id, Job& result, Instant now) {
-  // The log is being sealed and checkpointed, so no compacted segment may take its place in it any more. The next start
-  // removes the files that the pass wrote.
-  if (stopping_ && result.name() == CompactionJob::kName) return true;
   return std::any_of(compactors_.begin(), compactors_.end(),
                      [&](const auto& compactor) { return compactor->completed(id, result, now); });
 }
 
 void LogMaintenance::stop() {
   if (std::exchange(stopping_, true)) return;
-  for (const auto& compactor : compactors_) compactor->checkpoint();
+  for (const auto& compactor : compactors_) compactor->stop();
 }
 
 bool LogMaintenance::stopped() const {

@@ -66,6 +66,7 @@ void dump_journal(const File& file, uint64_t salt, FileDump& dump) {
   for (int64_t expected = 0;;) {
     const auto next = frames.next();
     if (!next.ok()) return dump.problem(next.error());
+    if (!next->has_value() && expected == 0 && *size > 0) dump.problem(0, "The file has no frame.");
     if (!next->has_value()) return;
     const FrameReader::Frame& frame = **next;
     if (expected >= 0 && frame.position != expected) dump.problem(expected, "Frames are missing.");

@@ -207,6 +207,5 @@ def test_a_node_starts_with_a_full_journal_after_a_power_cut(disks, fleet):
     nodes.start()
     ready = time.monotonic() - began
     assert read_all(nodes.address, partitions) == writer.acknowledged
-    print(
-        f"{filled / 2**20:.0f} MiB of journal: ready after {ready:.1f} s, all read after {time.monotonic() - began:.1f} s"
-    )
+    read = time.monotonic() - began
+    print(f"{filled / 2**20:.0f} MiB of journal: ready after {ready:.1f} s, all read after {read:.1f} s")

@@ -85,6 +85,8 @@ def test_a_leader_with_a_truncated_log_says_that_it_waits_and_loses_nothing(flee
     leader, follower = (nodes[id] for id in replicas(nodes, "orders")[0])
     follower.stop(signal.SIGKILL), leader.stop(signal.SIGKILL)
     damage(leader, "orders", 100)
+    for journal in leader.data.glob("ottla.journal.*"):  # its copies would repair the damage
+        journal.unlink()
     leader.start()
     assert eventually(lambda: "recovery has truncated it" in nodes.run("scrub", "--status", check=False).stdout)
     assert f"orders-0 is damaged on node {leader.id}" in report(nodes)

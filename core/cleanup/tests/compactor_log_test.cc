@@ -304,6 +304,34 @@ TEST(RetentionOfALog, removes_expired_segments_and_their_files) {
 }
 
 // log.cleaner.io.max.bytes.per.second
+TEST(CompactorLog, a_shutdown_completes_a_truncation_that_waits_for_a_pass) {
+  for (const bool is_paused : {false, true}) {
+    SCOPED_TRACE(is_paused);
+    CompactorWorld world(1);
+    world.world.external_job_handler = [&](JobId id, Job& job) {
+      return world.compactor->completed(id, job, world.world.now);
+    };
+    world.put_many(400, 20);
+    world.run_until_idle();
+    const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, world.log().log_end()};
+    world.compactor->resume(2000, world.world.now);
+    world.compactor->tick({&candidate, 1}, world.world.wall, world.world.now);
+    if (is_paused) world.world.run_jobs();
+    ASSERT_TRUE(world.compactor->compacting());
+    const Offset end = world.log().log_end() - 1;
+    ASSERT_TRUE(world.log().truncate_to(end).ok());
+    world.compactor->stop();
+    world.world.directory().stop();
+    for (int turn = 0; turn < 100 && !world.world.directory().stopped(); ++turn) {
+      world.world.directory().tick(world.world.now, world.world.wall);
+      world.world.run_jobs();
+    }
+    world.world.crash();
+    EXPECT_TRUE(world.world.directory().started_clean);
+    EXPECT_TRUE(world.log().ends_known() && world.log().log_end() <= end) << "the truncation is not done";
+  }
+}
+
 TEST(CompactorLog, a_pass_pauses_until_its_rate_is_within_the_limit) {
   CompactorWorld world(1);
   world.put_many(400, 20);

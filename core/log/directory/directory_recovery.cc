@@ -102,9 +102,13 @@ class DirectoryRecovery {
                       {{"directory", disk_.name()}, {"partitions", doubted_count}});
     }
     if (unknown.empty()) return {};
+    OTTLA_TRY_DONE(read_checkpoints(unknown));
+    if (host_.journal.durable_frame() == 0 && !is_checkpoint_read_) {
+      host_.sink.warn("the journal is missing or has no intact frame, so deleted records may be back",
+                      {{"directory", disk_.name()}});
+    }
     host_.sink.info("imports logs that the journal does not know",
                     {{"directory", disk_.name()}, {"partitions", unknown.size()}});
-    OTTLA_TRY_DONE(read_checkpoints(unknown));
     for (auto& [partition, manifest] : unknown) {
       manifest.id = host_.journal.next_id();
       manifest.status.may_lack_records = !was_stopped;

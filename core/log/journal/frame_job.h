@@ -24,6 +24,8 @@ class FrameJob final : public Job {
   int64_t position = 0;
   FrameHeader header;  // the job adds the checksum
   BytesBuffer body;
+  uint64_t copied_size = 0;  // of this frame and all earlier ones
+  bool has_copies = false;
   bool syncs_names = false;  // of the data directory, before the frame is written
   int64_t size_min = 0;      // a shorter file grows to size_wanted, if the disk has space
   int64_t size_wanted = 0;

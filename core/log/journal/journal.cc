@@ -78,19 +78,24 @@ void Journal::append(const JournalRecord& record, LogManifest& manifest, Urgency
       record.status.change_count == manifest.status.change_count + (record.kind == RecordKind::replace ? 1 : 0),
       record.status.change_count, manifest.status.change_count);
   const Offset end_before = manifest.end();
+  const int64_t count_before = std::ssize(manifest.segments);
   encode_record(record, records_);
   const bool fits = apply(record, address(), manifest);
   OTTLA_ASSERT(fits, text(record.kind), manifest.partition.topic, manifest.partition.partition);
   OTTLA_ASSERT(manifest.end() >= end_before, manifest.end(), end_before);  // only a truncation lowers it
   note_record(record.id, urgency);
+  open_.added_size += (std::ssize(manifest.segments) - count_before) * int64_t{kEncodedEntrySize};
   open_.copy_count += record.batches.empty() ? 0 : 1;
   for (const BytesView part : record.batches) metrics_.copied_size += part.size();
 }
 
 void Journal::append_manifest(RecordKind kind, const LogManifest& manifest, Urgency urgency) {
   OTTLA_ASSERT(kind != RecordKind::truncate || (manifest.status.intent == Intent::truncate && manifest.copies.empty()));
+  const int64_t before = std::ssize(records_);
   encode_record(kind, manifest, records_);
-  open_.created_count += kind == RecordKind::create ? 1 : 0;
+  // An import may find any number of segments.
+  open_.added_size += std::max<int64_t>(std::ssize(records_) - before - kUsualManifestSize, 0);
+  open_.added_size += kind == RecordKind::create ? kUsualManifestSize : 0;
   note_record(manifest.id, urgency);
 }
 
@@ -170,6 +175,7 @@ std::unique_ptr<FrameJob> Journal::make_frame() {
                    .number = ++last_frame_,
                    .body_size = static_cast<uint32_t>(frame->body.size()),
                    .logs = std::exchange(logs_, {})};
+  frame->has_copies = std::exchange(frame->copied_size, metrics_.copied_size) != metrics_.copied_size;
   frame->syncs_names = std::exchange(syncs_names_, false);
   open_.position += frame_size(frame->body.size());
   frame->size_min = open_.position + reserve_size() + growth_step();
@@ -179,7 +185,7 @@ std::unique_ptr<FrameJob> Journal::make_frame() {
     std::copy_if(files_.begin(), files_.end() - 1, std::back_inserter(frame->to_free),
                  [&](const JournalFile& file) { return !needed_files_.contains(file.number); });
   }
-  const int64_t spare_size = 2 * reserve_size() + open_.manifests_size + open_.created_count * kUsualManifestSize;
+  const int64_t spare_size = 2 * reserve_size() + open_.manifests_size + std::max<int64_t>(open_.added_size, 0);
   frame->spare_size = open_.is_checkpointed && spare_size > spare_size_ ? spare_size + spare_size / 2 : 0;
   // Only the last frame can be in doubt after a crash. So a frame that somebody waits for does not stay the last.
   const bool needs_next = !frame->waiters.empty() || !deferred_.empty();
@@ -243,8 +249,9 @@ void Journal::on_failed(std::unique_ptr<FrameJob> frame) {
   const IoError error = *frame->error;
   const std::string what = describe(error, frame->file_name.name());
   if (error == IoError::no_space && frame->file_size < open_.position && open_.is_checkpointed && !frame->is_first &&
-      !frame->ends_checkpoint) {
+      !frame->ends_checkpoint && !frees_files_) {
     // The disk is full, and the spare file has the space that this one lacks. A frame with copies always fits.
+    OTTLA_ASSERT(!frame->has_copies, frame->file_size, open_.position);
     add_file();
     open_.is_checkpointed = false;
     open_.position = frame->size_min = frame->size_wanted = frame_size(frame->body.size());
@@ -278,7 +285,8 @@ void Journal::begin_checkpoint() {
 void Journal::append_to_checkpoint(const LogManifest& manifest) {
   OTTLA_ASSERT(!open_.is_checkpointed);
   const size_t before = records_.size();
-  append_manifest(RecordKind::manifest, manifest, Urgency::now);
+  encode_record(RecordKind::manifest, manifest, records_);
+  note_record(manifest.id, Urgency::now);
   open_.manifests_size += static_cast<int64_t>(records_.size() - before);
   for (const JournalCopy& copy : manifest.copies) needed_files_.insert(copy.address.file);
 }

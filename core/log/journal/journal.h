@@ -145,7 +145,7 @@ class Journal {
     int64_t size = 0;
     int64_t manifests_size = 0;  // of its checkpoint
     int64_t copy_count = 0;
-    int64_t created_count = 0;  // of logs
+    int64_t added_size = 0;  // by which the manifests may have grown since
     bool is_checkpointed = true;
     bool cannot_grow = false;
   } open_;

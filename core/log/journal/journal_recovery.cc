@@ -7,6 +7,7 @@
 #include "core/base/crc32c.h"
 #include "core/log/load/partition_directory.h"
 #include "core/model/limits.h"
+#include "core/record/batch_view.h"
 
 namespace ottla {
 namespace {
@@ -123,12 +124,33 @@ class JournalReplay {
   JournalRecord record_;
 };
 
+// Whether the first batch that differs from its copy is one that compaction or a later leader has written. No crash
+// leaves that. So the journal is older than the file, and the side file that would say so is missing.
+IoResult<bool> has_later_batch(const File& file, int64_t size, int64_t position, BytesView copies) {
+  BytesBuffer bytes;
+  bytes.resize(std::min(static_cast<size_t>(size - position), copies.size() + limits::kMiB));
+  OTTLA_TRY_DONE(read_exactly(file, position, {bytes.data(), bytes.size()}));
+  for (size_t at = 0;;) {
+    const auto copy = BatchView::first_of(copies.from(at));
+    const auto stored = BatchView::first_of(bytes.view().from(at));
+    if (!copy.ok() || !stored.ok()) return false;
+    if (stored->size() == copy->size() && stored->crc() == copy->crc()) {
+      at += copy->size();
+      continue;
+    }
+    return stored->crc_matches() &&
+           (stored->base_offset() > copy->base_offset() || stored->leader_epoch() > copy->leader_epoch() ||
+            stored->record_count() <= stored->last_offset_delta());
+  }
+}
+
 }  // namespace
 
 std::vector<JournalFile> find_journal_files(const std::vector<DirectoryEntry>& entries) {
   std::vector<JournalFile> files;
   for (const DirectoryEntry& entry : entries) {
-    if (const auto file = JournalFile::parse(entry.name)) files.push_back(*file);
+    if (const auto file = JournalFile::parse(entry.name); file.has_value() && !entry.is_directory)
+      files.push_back(*file);
   }
   return files;
 }
@@ -194,8 +216,11 @@ IoResult<> RedoJob::redo_segment() {
   OTTLA_TRY(int64_t size, file->size());
   BytesBuffer run;  // neighbours are written together
   int64_t position = first.position;
+  bool is_superseded = false;
   const auto write_run = [&]() -> IoResult<> {
-    if (run.empty() || position > size) return {};
+    if (run.empty() || position > size || is_superseded) return {};
+    OTTLA_TRY(is_superseded, has_later_batch(*file, size, position, run.view()));
+    if (is_superseded) return {};  // the load reports that the file differs from the journal
     size = std::max(size, position + std::ssize(run));
     marks_.hit(Mark::copy_redone);
     return file->write(position, run.view());
@@ -211,6 +236,7 @@ IoResult<> RedoJob::redo_segment() {
     if (!is_intact) marks_.hit(Mark::copy_damaged);
   }
   OTTLA_TRY_DONE(write_run());
+  if (is_superseded) next_ = copies_.size();
   if (!syncs_) return {};
   OTTLA_TRY_DONE(file->sync());
   return first.position == 0 ? directory.sync() : IoResult<>();

@@ -15,7 +15,6 @@ constexpr uint8_t kIntentMask = 3;
 constexpr uint8_t kIsNewFlag = 4;
 constexpr uint8_t kMayLackRecordsFlag = 8;
 constexpr uint8_t kIsClosedFlag = 16;
-constexpr size_t kEncodedEntrySize = 36;
 constexpr size_t kEncodedEpochSize = 12;
 constexpr size_t kEncodedCopySize = 28;
 

@@ -43,6 +43,8 @@ struct SegmentEntry {
   friend bool operator==(const SegmentEntry&, const SegmentEntry&) = default;
 };
 
+inline constexpr size_t kEncodedEntrySize = 36;
+
 // Bytes of a segment that may be durable only in the journal.
 struct JournalCopy {
   Offset base;

@@ -15,6 +15,23 @@ auto find_base(List& list, Offset base) -> decltype(list.data()) {
   return found == list.end() || found->base != base ? nullptr : &*found;
 }
 
+constexpr std::string_view kStraySuffix = ".stray";
+
+// Copies the bytes of a segment from `position` on into a stray file.
+IoResult<> copy_to_stray(Disk& disk, const std::string& path, int64_t position, int64_t size) {
+  const std::string stray = path + std::string(kStraySuffix);
+  OTTLA_TRY_DONE(unlink_if_exists(disk, stray));
+  OTTLA_TRY(const FilePtr from, disk.open(path, Access::read));
+  OTTLA_TRY(const FilePtr to, disk.create(stray));
+  BytesBuffer bytes;
+  for (int64_t done = 0; position + done < size; done += std::ssize(bytes)) {
+    bytes.resize(static_cast<size_t>(std::min<int64_t>(size - position - done, limits::kMiB)));
+    OTTLA_TRY_DONE(read_exactly(*from, position + done, {bytes.data(), bytes.size()}));
+    OTTLA_TRY_DONE(to->write(done, bytes.view()));
+  }
+  return to->sync();
+}
+
 }  // namespace
 
 LoadJob::LoadJob(Input input)
@@ -324,7 +341,8 @@ LoadJob::Next LoadJob::end_scan(const PlannedSegment& segment) {
                           std::string(found.text)});
   }
   has_ended_ = found.action == RecoveryAction::end_log;
-  known_.status.may_lack_records |= found.may_lack_records;
+  has_wrong_batch_ = found.may_lack_records;
+  known_.status.may_lack_records |= has_wrong_batch_;
   log_.truncation_reason = found.text;
   last_epoch_ = scan_->last_epoch();
   log_.segments.push_back({.content = scan_->take_content(), .verified = true});
@@ -398,10 +416,15 @@ LoadJob::Next LoadJob::finish() {
       log_.snapshot = {.offset = at, .crc = crc, .windows = side_file_->windows, .written = true};
   }
 
-  // No record says that the files behind an import's end were never durable, so they stay for an operator to inspect.
+  // No record says that the bytes behind an import's end were never durable, so they stay for an operator to inspect.
+  if (known_.needs_import() && has_wrong_batch_) {
+    const std::string path = directory_.path(last.base(), kLogSuffix);
+    OTTLA_TRY_DONE(copy_to_stray(directory_.disk, path, last.size(), plan_[count - 1].file_size));
+    input_.is_synced = false;
+  }
   for (size_t index = plan_.size(); known_.needs_import() && index-- > count;) {
     const std::string path = directory_.path(plan_[index].base, kLogSuffix);
-    OTTLA_TRY_DONE(directory_.disk.rename(path, path + ".stray"));
+    OTTLA_TRY_DONE(directory_.disk.rename(path, path + std::string(kStraySuffix)));
     status.may_lack_records = true;
     input_.is_synced = false;
   }

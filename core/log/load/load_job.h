@@ -124,6 +124,7 @@ class LoadJob final : public Job, private SegmentScan::Visitor {
   bool has_matched_ = false;         // the scan has passed the bytes that the manifest lists, and they are right
   int64_t rewritten_end_ = 0;        // in that file
   bool has_ended_ = false;
+  bool has_wrong_batch_ = false;  // at that end
   LeaderEpoch last_epoch_ = kNoLeaderEpoch;
   std::optional<LoadError> error_;
 };

@@ -85,7 +85,9 @@ size_t SyncRounds::start_frame(Instant now) {
   if (!journal.has_records() && journal.is_idle()) frame_priority_.reset();
   const bool is_wanted = journal.is_idle() && (is_frame_requested() || !appended_.empty());
   if (!is_wanted && now < journal.due()) return count;
-  for (; count < 2 * options_.logs_max; ++count) {
+  // A frame with copies must fit into its file, because their addresses are fixed.
+  for (const bool has_copies = count > 0; count < 2 * options_.logs_max; ++count) {
+    if (has_copies && !journal.has_room(0)) break;
     const std::optional<LogNumber> number = journal.take_deferred();
     if (!number.has_value()) break;
     if (Log* log = host_.find(*number)) log->append_deferred_status();

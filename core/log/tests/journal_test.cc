@@ -467,6 +467,44 @@ TEST(Journal, an_older_journal_with_copies_of_a_deleted_segment_deletes_nothing)
   EXPECT_EQ(world.read(world.ready()).values, (Values{{2, "c"}}));
 }
 
+TEST(Journal, an_older_journal_without_side_files_overwrites_no_later_batches) {
+  LogWorld origin(15, settings_of(true), small_journal());
+  Log& log = origin.create();
+  for (const char* value : {"a", "old"}) origin.append(log, {value});
+  origin.run_until_idle();
+  DiskImage earlier = DiskImage::of(origin.disk);
+  origin.truncate(log, Offset(1));
+  origin.epoch = LeaderEpoch(1);
+  for (const char* value : {"a longer one", "b"}) origin.append(log, {value});
+  origin.sync_files();
+  DiskImage image = DiskImage::of(origin.disk);
+  for (const std::string& path : earlier.paths("ottla.journal", "")) image.files[path] = earlier.files[path];
+  ASSERT_EQ(image.files.erase("t-0/ottla.sums"), 1U);
+  LogWorld world(1, settings_of(true), small_journal());
+  start_on(world, image);
+  EXPECT_EQ(world.load().state(), LogState::quarantined) << "an older journal goes unnoticed";
+  const std::string segment = "t-0/" + offset_file_name(Offset(0), kLogSuffix);
+  EXPECT_TRUE(DiskImage::of(world.disk).files[segment] == image.files[segment]);
+}
+
+TEST(Journal, an_import_keeps_the_bytes_from_a_wrong_batch_on) {
+  LogWorld origin(16, settings_of(true), small_journal());
+  Log& log = origin.create();
+  origin.append(log, {"a"});
+  const auto first_size = static_cast<size_t>(log.size());
+  for (const char* value : {"b", "c"}) origin.append(log, {value});
+  origin.run_until_idle();
+  DiskImage image = DiskImage::of(origin.disk);
+  for (const std::string& path : image.paths("ottla.journal", "")) image.files.erase(path);
+  const std::string segment = "t-0/" + offset_file_name(Offset(0), kLogSuffix);
+  image.files[segment][2 * first_size - 1] ^= 1;
+  LogWorld world(1, settings_of(true), small_journal());
+  start_on(world, image);
+  EXPECT_EQ(world.lines.count_of("the journal is missing"), 1U);
+  EXPECT_EQ(world.ready().log_end(), Offset(1));
+  EXPECT_TRUE(DiskImage::of(world.disk).files[segment + ".stray"] == image.files[segment].substr(first_size));
+}
+
 TEST(Journal, an_import_sets_aside_the_segments_behind_a_torn_one) {
   LogWorld origin(12, settings_of(true), small_journal());
   fill(origin);
@@ -478,6 +516,31 @@ TEST(Journal, an_import_sets_aside_the_segments_behind_a_torn_one) {
   EXPECT_EQ(world.ready().log_end(), Offset(5));
   EXPECT_TRUE(world.ready().may_lack_records());
   EXPECT_EQ(DiskImage::of(world.disk).paths("t-0/", ".log.stray").size(), 2U);
+}
+
+TEST(Journal, reserves_space_for_the_manifests_of_an_import) {
+  LogWorld origin(17, settings_of(false), small_journal());
+  Log& filled = origin.create();
+  for (int segment = 0; segment < 3000; ++segment) {
+    origin.append(filled, {"a"});
+    ASSERT_TRUE(filled.roll().ok());
+  }
+  origin.run_until_idle();
+  DiskImage image = DiskImage::of(origin.disk);
+  for (const std::string& path : image.paths("ottla.journal", "")) image.files.erase(path);
+  LogDirectoryOptions options;
+  options.journal_file_size_max = 128 * limits::kKiB;
+  LogWorld world(1, settings_of(false), options);
+  start_on(world, image);
+  Log& log = world.ready();
+  for (int64_t start = 1; start <= 20; ++start) {
+    const DiskSpace space = world.disk.space().value();
+    world.disk.set_capacity(space.capacity - space.available);
+    ASSERT_TRUE(log.raise_log_start(Offset(start)).ok());
+    world.run_until_idle();
+    ASSERT_EQ(log.durable_log_start(), Offset(start));
+  }
+  EXPECT_GT(world.directory().journal.metrics().checkpoint_count, 0U);
 }
 
 TEST(Journal, of_a_later_version_ends_the_start) {

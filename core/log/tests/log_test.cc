@@ -288,6 +288,10 @@ TEST(Log, a_truncation_forgets_no_batch_that_a_producer_may_send_again) {
     EXPECT_TRUE(world.append(log, {"a"}, producer_fields(sequence)).duplicate) << sequence;
   }
   EXPECT_FALSE(world.append(log, {"b"}, producer_fields(4)).duplicate);
+  world.truncate(log, Offset(3));  // the side file is still that from before the first truncation
+  for (int32_t sequence = 0; sequence < 3; ++sequence) {
+    EXPECT_TRUE(world.append(log, {"a"}, producer_fields(sequence)).duplicate) << sequence;
+  }
 }
 
 TEST(Log, an_append_allocates_nothing) {

@@ -150,7 +150,8 @@ TEST(FullTruncation, to_a_lower_offset_keeps_the_new_records_through_a_crash) {
   world.run_until_idle();
   for (const char* value : {"a", "b", "c"}) world.append(world.ready(), {value});
   world.kill();
-  EXPECT_EQ(world.read(world.ready()).values.size(), 3U) << "the old log start is back";
+  EXPECT_EQ(world.ready().log_start(), Offset(0)) << "the old log start is back";
+  EXPECT_EQ(world.read(world.ready()).values.size(), 3U);
 }
 
 TEST(LogUnload, a_restart_that_found_a_full_disk_is_finished_by_the_next_load) {

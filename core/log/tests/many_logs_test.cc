@@ -84,9 +84,10 @@ TEST(ManyLogs, a_closed_file_is_not_durable_when_another_sync_took_its_error) {
   ASSERT_FALSE(world.disk.sync_all().ok());
   world.disk.set_files_open_max(1000);
   world.settle();
+  world.sync_files();  // the journal then frees its copies
   world.crash();
   for (int32_t index = 0; index < kManyLogs; ++index) {
-    ASSERT_EQ(world.read(world.ready("t", index)).values.size(), 2U) << "lost the record of log " << index;
+    ASSERT_EQ(world.read(world.load("t", index)).values.size(), 2U) << "lost the record of log " << index;
   }
 }
 

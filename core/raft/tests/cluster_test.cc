@@ -22,6 +22,20 @@ TEST(Quorum, of_three_elects_commits_and_replicates) {
   EXPECT_EQ(cluster.leaders.size(), 1U);
 }
 
+TEST(Quorum, commits_nothing_that_only_the_leader_has_synced) {
+  QuorumCluster cluster(1, 3);
+  ASSERT_TRUE(cluster.run_until_leader());
+  cluster.run(Duration::from_ms(100));
+  for (size_t node = 0; node < 3; ++node) {
+    if (node != *cluster.leader()) cluster[node].jobs_wait_until = cluster.now + Duration::from_ms(500);
+  }
+  ASSERT_TRUE(cluster.append("value"));
+  cluster.run(Duration::from_ms(400));
+  EXPECT_EQ(cluster.committed.size(), 0U) << "it is committed too early";
+  cluster.run(Duration::from_ms(200));
+  EXPECT_EQ(cluster.committed.size(), 1U);
+}
+
 // Messages and disks have their own delays here, so this is far above what a real network needs.
 TEST(Quorum, has_a_new_leader_soon_after_the_old_one_exited) {
   for (uint64_t seed = 1; seed <= 50; ++seed) {

@@ -199,7 +199,7 @@ void ScriptedRun::compact(const std::string& topic) {
       world_.run_until_idle();
     }
   }
-  compactor_->checkpoint();
+  compactor_->stop();
   world_.run_until_idle();
 }
 

@@ -93,7 +93,7 @@ bool HistoryRun::run_to_stop() {
   const auto settled = [this] { return log() == nullptr || log()->state() != LogState::loading; };
   for (int turn = 0; turn < 100 && !settled() && disk_.has_power() && !over(); ++turn) advance(97);
   if (over() || !disk_.has_power()) return false;
-  cleaner_->checkpoint();
+  cleaner_->stop();
   directory_->stop();
   const auto stopped = [this] { return directory_->stopped() && !cleaner_->saving(); };
   if (!step_until(stopped) || !disk_.has_power()) return false;

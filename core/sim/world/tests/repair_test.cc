@@ -184,9 +184,13 @@ TEST_F(Repair, heals_two_damaged_replicas_without_a_reader) {
 
 TEST_F(Repair, stores_a_missed_deletion_before_it_joins_the_isr) {
   ASSERT_NO_FATAL_FAILURE(begin(1, {.settings = {{"ottla.default.durability", "persisted"}}}));
-  SimMachine& late = machine((leader() + 1) % 3);
-  late.kill();
-  ASSERT_TRUE(keeps_writing());
+  const size_t leader_at = leader();
+  SimMachine& late = machine((leader_at + 1) % 3);
+  stop_writing();
+  world_->run(Duration::from_s(2));
+  late.pause(Duration::from_s(600));
+  ASSERT_TRUE(
+      until([&] { return machine(leader_at).broker().image()->find_topic("t")->partitions[0].isr().size() == 2; }));
   std::optional<ErrorCode> result;
   SimClient& client = world_->add_client();
   client.client().admin().delete_records(partitions_[0], Offset(10), Duration::from_s(10),
@@ -194,8 +198,15 @@ TEST_F(Repair, stores_a_missed_deletion_before_it_joins_the_isr) {
   client.wakeup();
   ASSERT_TRUE(until([&] { return result.has_value(); }));
   ASSERT_EQ(result, ErrorCode::none);
-  ASSERT_TRUE(late.start());
-  ASSERT_TRUE(until([&] { return late.ready() && is_in_sync(); }));
+  late.disk().faults().add({.operation = IoOperation::write,
+                            .code = IoError::too_many_files,
+                            .permanent = true,
+                            .path_contains = "ottla.journal"});
+  late.resume();
+  world_->run(Duration::from_s(3));
+  EXPECT_FALSE(is_in_sync()) << "deleted records are back after a crash";
+  late.disk().faults().clear();
+  ASSERT_TRUE(until([&] { return is_in_sync(); }));
   const std::optional<LogManifest> stored = read_stored_manifest(late.disk(), partitions_[0]);
   ASSERT_TRUE(stored.has_value());
   EXPECT_EQ(stored->status.log_start, Offset(10)) << "deleted records are back";
