@@ -52,7 +52,7 @@ class JournalReplay {
     if (!read_exactly(file, position, head).ok()) return false;
     std::array<uint8_t, sizeof name.salt> salt{};
     store_be(salt.data(), name.salt);
-    return std::ranges::search(head, salt).empty();
+    return std::search(head.begin(), head.end(), salt.begin(), salt.end()) == head.end();
   }
 
   // Returns whether the frame is intact.
