@@ -16,10 +16,9 @@ Job::Step SyncJob::step() {
     }
     // Another sync_all() may have taken the error of these bytes.
     const uint64_t failures = disk_.sync_all_failure_count();
-    for (size_t index = 0; index < items_.size(); ++index) {
-      const SyncItem& item = items_[index];
+    for (const SyncItem& item : items_) {
       const bool has_bytes = !item.files.empty() || !item.closed.paths.empty();
-      succeeded_[index] = synced.ok() && (!has_bytes || item.closed.sync_all_failures == failures);
+      *item.has_failed = !synced.ok() || (has_bytes && item.closed.sync_all_failures != failures);
     }
     return Step::done;
   }
@@ -29,8 +28,8 @@ Job::Step SyncJob::step() {
     const auto is_new = [](const SyncItem& item) { return item.directory_is_new; };
     if (std::any_of(items_.begin(), items_.end(), is_new)) {
       const bool synced = disk_.sync_directory("").ok();
-      for (size_t index = 0; index < items_.size(); ++index) {
-        if (is_new(items_[index]) && !synced) succeeded_[index] = false;
+      for (const SyncItem& item : items_) {
+        if (is_new(item) && !synced) *item.has_failed = true;
       }
       return items_.empty() ? Step::done : Step::more;
     }
@@ -38,15 +37,15 @@ Job::Step SyncJob::step() {
   if (item_ == items_.size()) return Step::done;
   const SyncItem& item = items_[item_];
   if (file_ < item.files.size()) {
-    if (!item.files[file_++]->sync().ok()) succeeded_[item_] = false;
+    if (!item.files[file_++]->sync().ok()) *item.has_failed = true;
     return Step::more;
   }
-  if (!item.closed.sync_each(disk_).ok()) succeeded_[item_] = false;
+  if (!item.closed.sync_each(disk_).ok()) *item.has_failed = true;
   // A load writes partition.metadata again if it is damaged, so it need not have been kept open.
   if (item.directory_is_new &&
       !ClosedFiles{.paths = {item.directory + "/" + std::string(kPartitionMetadataFile)}}.sync_each(disk_).ok())
-    succeeded_[item_] = false;
-  if (!item.directory.empty() && !disk_.sync_directory(item.directory).ok()) succeeded_[item_] = false;
+    *item.has_failed = true;
+  if (!item.directory.empty() && !disk_.sync_directory(item.directory).ok()) *item.has_failed = true;
   file_ = 0;
   ++item_;
   return item_ == items_.size() ? Step::done : Step::more;

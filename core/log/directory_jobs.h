@@ -19,9 +19,7 @@ class SyncJob final : public Job {
 
   // `all`: the whole disk is synced, because that is cheaper for so many files, or because some of them are closed.
   SyncJob(Disk& disk, std::vector<SyncItem> items, bool all, JobPriority priority)
-      : Job(priority), disk_(disk), items_(std::move(items)), all_(all) {
-    succeeded_.assign(items_.size(), true);
-  }
+      : Job(priority), disk_(disk), items_(std::move(items)), all_(all) {}
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
@@ -31,7 +29,7 @@ class SyncJob final : public Job {
   void release_files() {
     for (SyncItem& item : items_) item.files.clear();
   }
-  [[nodiscard]] bool succeeded(size_t item) const { return succeeded_[item]; }
+  [[nodiscard]] bool succeeded(size_t item) const { return !*items_[item].has_failed; }
 
  private:
   Disk& disk_;
@@ -40,7 +38,6 @@ class SyncJob final : public Job {
   bool root_synced_ = false;
   size_t item_ = 0;
   size_t file_ = 0;
-  std::vector<bool> succeeded_;
 };
 
 // Syncs the whole disk after a start.

@@ -206,7 +206,7 @@ class Log {
   [[nodiscard]] bool has_unsynced(SyncScope what) const;
   // Not to be called while syncing().
   [[nodiscard]] SyncItem sync_item(SyncScope what, bool is_background);
-  [[nodiscard]] bool syncing() const { return sync_.is_running; }
+  [[nodiscard]] bool syncing() const { return sync_.has_failed != nullptr; }
   // Applies the result of the item's syncs.
   void synced(const SyncItem& item, bool succeeded);
   // A frame that this log has waited for is durable.

@@ -198,14 +198,14 @@ SyncItem Log::sync_item(SyncScope what, bool is_background) {
   item.directory_is_new = manifest_.status.is_new;
   if (std::exchange(sync_.names_dirty, false) || item.directory_is_new) item.directory = directory();
   if (what == SyncScope::all) sync_.bytes_dirty = sync_.is_flush_requested = false;
-  sync_.is_running = true;
+  sync_.has_failed = item.has_failed;
   sync_.is_background = is_background;
   return item;
 }
 
 void Log::synced(const SyncItem& item, bool succeeded) {
   OTTLA_ASSERT(syncing() && item.log == number_);
-  sync_.is_running = false;
+  sync_.has_failed.reset();
   if (item.generation != generation_) return on_stale_sync(succeeded);
   for (const auto& segment : segments_) {
     if (std::exchange(segment->syncing, false) && succeeded && !segment->dirty) host_.files.unpin(segment->file);

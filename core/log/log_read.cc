@@ -60,6 +60,8 @@ LogResult<LogRead> Log::read(const ReadRequest& request) {
   if (request.offset >= end || index == segments_.size()) return nothing;
 
   Segment& segment = *segments_[index];
+  // The page cache may have dropped these bytes. The metadata log is read only as far as its own file is synced.
+  if (segment.syncing && *sync_.has_failed && !is_metadata_log()) return Failure(LogError::io);
   const LogRead cold{.records = {}, .first_base = request.offset, .needs_cold_read = true};
   if (segment.content().indexes() == nullptr) return cold;
   const auto opened = open_segment(index);

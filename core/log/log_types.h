@@ -1,7 +1,9 @@
 // Values that go into a log and come out of it (log.h).
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -82,6 +84,8 @@ struct SyncItem {
   std::string directory;          // to be synced; empty if the file names in it are durable already
   bool directory_is_new = false;  // its own name and partition.metadata must be synced too
   ClosedFiles closed;
+  // The job sets it at once, because the rest of its round may take long. The log serves no unsynced segment then.
+  std::shared_ptr<std::atomic<bool>> has_failed = std::make_shared<std::atomic<bool>>(false);
 };
 
 // The oldest segment of a log, which may be the active one. Retention decides by it whether to load a dormant log.

@@ -5,7 +5,9 @@
 // the files stay dirty until the next checkpoint. One sync of a log runs at a time, and copies go on beside it.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <memory>
 
 #include "core/log/sync/unsynced_batches.h"
 
@@ -19,10 +21,10 @@ struct SyncProgress {
   // What the next sync has to take
   bool bytes_dirty = false;
   bool names_dirty = false;
-  uint64_t sync_all_failures = 0;  // as in ClosedFiles, before the first dirty byte
-  bool is_running = false;
-  bool is_background = false;  // no producer waits for the sync that runs
-  uint32_t failure_count = 0;  // in a row
+  uint64_t sync_all_failures = 0;                         // as in ClosedFiles, before the first dirty byte
+  std::shared_ptr<const std::atomic<bool>> has_failed{};  // of the sync that runs; null: none does
+  bool is_background = false;                             // no producer waits for the sync that runs
+  uint32_t failure_count = 0;                             // in a row
 
   // Each of these says that a queue of the host names the log, so that it is not added again.
   bool is_flush_requested = false;

@@ -91,6 +91,26 @@ TEST(ManyLogs, a_closed_file_is_not_durable_when_another_sync_took_its_error) {
   }
 }
 
+TEST(ManyLogs, a_log_whose_sync_has_failed_is_not_read_while_its_round_goes_on) {
+  LogSettings settings;
+  settings.persisted = true;
+  LogWorld world(1, settings);
+  Log& failing = world.create("t", 0);
+  Log& other = world.create("t", 1);
+  for (Log* log : {&failing, &other}) world.append(*log, {"a"});
+  world.run_until_idle();
+  world.disk.faults().add({.operation = IoOperation::sync, .path_contains = "t-0/"});
+  for (Log* log : {&failing, &other}) log->request_flush();
+  world.directory().sync();
+  while (world.disk.faults().hit_count() == 0) ASSERT_FALSE(world.jobs.step().has_value());
+
+  const ReadRequest request{.offset = Offset(0), .end = Offset(1), .size_max = 1000};
+  EXPECT_FALSE(failing.read(request).ok()) << "serves what the page cache has dropped";
+  EXPECT_TRUE(other.read(request).ok());
+  world.run_until_idle();
+  EXPECT_EQ(world.read(failing).values.size(), 1U);
+}
+
 TEST(ManyLogs, a_truncation_syncs_what_stays_in_a_closed_file) {
   CrowdedWorld world;
   Log& log = world.at(kManyLogs - 1);

@@ -28,6 +28,7 @@ class ClusterInvariants {
   void deleted(const std::string& topic) { deleted_.insert(topic); }
   void check_final_state(const MetadataImage& image);
 
+  void elected_uncleanly(const TopicPartition& partition) { invariants_.elected_uncleanly(partition); }
   void report_violation(std::string what) { invariants_.report_violation(std::move(what)); }
   [[nodiscard]] size_t election_count() const { return leaders_.size(); }
 

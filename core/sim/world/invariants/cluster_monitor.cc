@@ -139,6 +139,8 @@ void ClusterMonitor::count_partition_changes(const MetadataImage& image) {
       isr_changes_ += std::ranges::equal(old.isr(), now.isr()) ? 0 : 1;
       leader_changes_ += old.leader == now.leader ? 0 : 1;
       if (old.leader != now.leader || old.isr().size() < now.isr().size()) new_leader_ = now.leader;
+      if (old.isr().empty() && old.elr().empty() && now.leader != kNoBroker)
+        invariants_.elected_uncleanly({topic.name, PartitionIndex(static_cast<int32_t>(i))});
     }
     return true;
   });

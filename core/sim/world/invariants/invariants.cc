@@ -222,6 +222,11 @@ void Invariants::log_start_reported(const TopicPartition& name, Offset start) {
   state.reported_log_start = std::max(state.reported_log_start, start);
 }
 
+void Invariants::elected_uncleanly(const TopicPartition& name) {
+  if (const auto found = partitions_.find(name); found != partitions_.end())
+    found->second.reported_log_start = Offset(0);
+}
+
 Offset Invariants::observed_end_offset(const TopicPartition& name) const {
   const auto it = partitions_.find(name);
   return it == partitions_.end() || it->second.observed.empty() ? Offset(0) : it->second.observed.rbegin()->first + 1;

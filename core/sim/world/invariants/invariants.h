@@ -75,6 +75,8 @@ class Invariants {
   // A client requests the deletion of all records below `end`; the response reports that the log starts at `start`.
   void delete_requested(const TopicPartition& partition, Offset end);
   void log_start_reported(const TopicPartition& partition, Offset start);
+  // The new leader was in neither the ISR nor the ELR, so it may have missed a deletion.
+  void elected_uncleanly(const TopicPartition& partition);
   // The end of the last record that is known to be there. A deletion up to here must not be refused.
   [[nodiscard]] Offset observed_end_offset(const TopicPartition& partition) const;
   // How many power cuts may have taken records that were there.
