@@ -181,7 +181,11 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
                             .recovery = open.recovery},
                            bytes);
     const auto written = replace_file(*options.disks[index], kMetaPropertiesFile, bytes.view());
-    if (!written.ok()) return fail(*options.disks[index], written.error(), kMetaPropertiesFile);
+    if (written.ok()) continue;
+    if (index == 0 || !known[index].has_value() || written.error() != IoError::no_space)
+      return fail(*options.disks[index], written.error(), kMetaPropertiesFile);
+    sink.warn("a full data directory gets the id of the quorum's recovery at a later start",
+              {{"directory", options.disks[index]->name()}});
   }
   return open;
 }

@@ -71,6 +71,19 @@ TEST_F(DataDirectories, empty_ones_become_a_new_cluster_and_keep_their_ids) {
   EXPECT_EQ(opened_.directories[1].id, ids[0]);
 }
 
+TEST_F(DataDirectories, a_full_one_gets_the_id_of_a_recovery_at_a_later_start) {
+  ASSERT_EQ(open({0, 1}), "");
+  close();
+  write(0, kMetaPropertiesFile, read(0, kMetaPropertiesFile) + "ottla.recovery=7\n");
+  const DiskSpace space = disk(1).space().value();
+  disk(1).set_capacity(space.capacity - space.available);
+  ASSERT_EQ(open({0, 1}), "");
+  EXPECT_EQ(lines_.count_of("at a later start"), 1U);
+  disk(1).set_capacity(space.capacity);
+  ASSERT_EQ(open({0, 1}), "");
+  EXPECT_THAT(read(1, kMetaPropertiesFile), HasSubstr("ottla.recovery=7"));
+}
+
 TEST_F(DataDirectories, those_of_kafka_are_used_unchanged) {
   write(0, kMetaPropertiesFile, std::string("#\n#Sat Nov 21 10:00:00 UTC 2026\n") + std::string(kText));
   ASSERT_EQ(open({0}), "");
