@@ -400,6 +400,8 @@ void ReplicaManager::reconcile(const TopicPartition& partition) {
 void ReplicaManager::reconcile_log(size_t directory, Log& log) {
   file_budget_.spend(1);
   if (log.is_metadata_log() || !directories_[directory].logs->was_found(log)) return;
+  // The disk may be back at the next start, before the controller has heard of its failure. Its logs count then.
+  if (directories_[directory].logs->has_failed()) return;
   const TopicImage* topic = first_image_->find_topic(log.partition().topic);
   const PartitionImage* image = topic == nullptr ? nullptr : topic->find(log.partition().partition);
   if (image == nullptr) return mark_stray(directory, log, "no such partition");

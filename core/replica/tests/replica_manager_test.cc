@@ -286,6 +286,32 @@ TEST(ReplicaManager, loads_a_log_again_after_a_passing_error) {
   EXPECT_EQ(world.values("t"), (Values{{0, "a"}}));
 }
 
+TEST(ReplicaManager, sets_nothing_aside_on_a_disk_that_fails_before_the_first_image) {
+  ReplicaWorld world(9, {.disk_count = 2});
+  world.create_topic("t", 1, {}, world.open().directories[1].id);
+  ASSERT_TRUE(world.append("t", 0, {"a"}).ok());
+  world.restart();  // the journal then has no copy of the batch
+  world.end_process();
+  {
+    sim::SeededEntropy entropy(1);
+    DataDirectoryOptions options;
+    options.disks = {world.disks[0].get(), world.disks[1].get()};
+    options.node = BrokerId(1);
+    const auto open = open_data_directories(options, world.jobs, world.lines, world.marks, entropy, world.now);
+    ASSERT_TRUE(open.ok());
+    std::vector<ReplicaManager::Directory> owned;
+    for (const OpenDirectory& each : open->directories) owned.push_back({.logs = each.logs.get(), .id = each.id});
+    ReplicaManager replicas({.self = BrokerId(1), .node = &world.node}, owned, world.jobs, entropy, world.lines,
+                            world.now);
+    replicas.tick(world.now, world.wall);
+    replicas.fail_directory(1);
+    replicas.apply(world.image, *MetadataDelta::between(MetadataImage::empty(), world.image));
+    world.jobs.drop_all();
+  }
+  ASSERT_TRUE(world.start());
+  EXPECT_EQ(world.values("t"), (Values{{0, "a"}})) << "the only copy was set aside";
+}
+
 // The metadata log lives in the first directory and has to be recovered before there is an image.
 TEST(ReplicaManager, runs_the_directories_and_leaves_partitions_alone_before_the_first_image) {
   ReplicaWorld world(14);
