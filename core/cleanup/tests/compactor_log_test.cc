@@ -303,7 +303,6 @@ TEST(RetentionOfALog, removes_expired_segments_and_their_files) {
   EXPECT_TRUE(world.log().active().empty());
 }
 
-// log.cleaner.io.max.bytes.per.second
 TEST(CompactorLog, a_shutdown_completes_a_truncation_that_waits_for_a_pass) {
   for (const bool is_paused : {false, true}) {
     SCOPED_TRACE(is_paused);
@@ -332,6 +331,7 @@ TEST(CompactorLog, a_shutdown_completes_a_truncation_that_waits_for_a_pass) {
   }
 }
 
+// log.cleaner.io.max.bytes.per.second
 TEST(CompactorLog, a_pass_pauses_until_its_rate_is_within_the_limit) {
   CompactorWorld world(1);
   world.put_many(400, 20);
