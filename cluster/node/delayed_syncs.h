@@ -7,7 +7,6 @@
 
 #include "core/broker/broker.h"
 #include "core/io/job.h"
-#include "core/log/journal/frame_job.h"
 
 namespace ottla {
 
@@ -17,9 +16,7 @@ class DelayedSyncs {
   explicit DelayedSyncs(const Duration* delay) : delay_(delay) {}
 
   [[nodiscard]] bool applies_to(const Job& job) const {
-    if (delay_ == nullptr || *delay_ <= Duration() || job.priority() != JobPriority::sync) return false;
-    // Loads wait for the journal's other frames, and so does the start of a node.
-    return job.name() != FrameJob::kName || finished<FrameJob>(job).has_copies;
+    return delay_ != nullptr && *delay_ > Duration() && job.syncs_records();
   }
   void hold(JobId id, JobResult result, Instant now) { held_.push_back({now, id, std::move(result)}); }
   [[nodiscard]] Instant next_deadline() const {

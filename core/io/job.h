@@ -68,6 +68,9 @@ class Job {
   // True if one request can start such a job for each of its partitions. The broker runs only a few of them at a time.
   [[nodiscard]] virtual bool is_throttled() const { return false; }
 
+  // True if the job makes records durable that producers wait for.
+  [[nodiscard]] virtual bool syncs_records() const { return priority_ == JobPriority::sync; }
+
   // The host reads the priority once, when the job starts.
   [[nodiscard]] JobPriority priority() const { return priority_; }
   void set_priority(JobPriority priority) { priority_ = priority; }

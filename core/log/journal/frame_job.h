@@ -17,6 +17,8 @@ class FrameJob final : public Job {
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
+  // Only loads and the start of a node wait for a frame without copies.
+  [[nodiscard]] bool syncs_records() const override { return has_copies && Job::syncs_records(); }
 
   JournalFile file_name;
   FilePtr file;           // null: the job opens it, and takes the spare file if it does not exist
