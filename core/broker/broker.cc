@@ -17,7 +17,6 @@
 #include "core/broker/metrics.h"
 #include "core/broker/monitoring/activity.h"
 #include "core/broker/monitoring/metrics_page.h"
-#include "core/broker/peers/log_bounds_router.h"
 #include "core/broker/peers/node_liveness.h"
 #include "core/broker/peers/share_router.h"
 #include "core/broker/peers/transaction_router.h"
@@ -118,8 +117,7 @@ Broker::Parts::~Parts() {
   append_queue.reset();
   shares.reset();
   parking.reset();
-  if (transaction_router != nullptr) transaction_router->drop_pending();
-  log_bounds->drop_pending();
+  peer_requests->drop_pending();
   schema_registry.reset();
   transactions.reset();
   groups.reset();
@@ -207,7 +205,7 @@ void Broker::Parts::open(OpenDirectories opened) {
                                              now);
   route = std::make_unique<ControllerRouter>(
       ControllerRouter::Options{
-          .self = self, .single_node = !options.voters.has_value(), .controller = quorum_requests.get(), .sink = sink},
+          .self = self, .single_node = !options.voters.has_value(), .controller = quorum_requests.get(), .peers = peer_requests.get(), .sink = sink},
       now);
   if (options.voters.has_value()) transaction_router = std::make_unique<TransactionRouter>(*this);
   alter_partition = std::make_unique<AlterPartitionManager>(self, *replicas, *route);
@@ -335,8 +333,7 @@ void Broker::tick(Instant now, Timestamp wall) {
   p.metadata_cache->budget.renew();
   p.quorum_requests->tick(now);
   p.route->tick(now);
-  if (p.transaction_router != nullptr) p.transaction_router->tick();
-  p.log_bounds->tick();
+  p.peer_requests->tick();
   p.registration->tick(now);
   if (p.stage < Parts::Stage::closing) p.watch_disks();
   p.replicas->tick(now, wall);
@@ -494,12 +491,8 @@ void Broker::peer_opened(BrokerId peer, const Incarnation& incarnation) {
 void Broker::peer_closed(BrokerId peer, PeerCloseReason loss) {
   Parts& p = *parts_;
   p.woken = true;
-  p.route->peer_closed(peer);
+  p.peer_requests->peer_closed(peer);
   p.replicas->peer_closed(peer);
-  if (p.transaction_router != nullptr) p.transaction_router->peer_closed(peer);
-  if (p.schema_registry != nullptr) p.schema_registry->peer_closed(peer);
-  p.log_bounds->peer_closed(peer);
-  p.share_router->peer_closed(peer);
   p.node_liveness->link_closed(peer, p.now);
   if (loss != PeerCloseReason::process) return;
   p.on_peer_process_exited(peer, p.last_known(peer));
@@ -540,22 +533,7 @@ void Broker::peer_message(BrokerId from, PeerMessage message) {
   p.woken = true;
   if (const auto* body = std::get_if<QuorumMessage>(&message.what)) return p.quorum->receive(from, *body);
   if (const auto* body = std::get_if<ReplicationMessage>(&message.what)) return p.replicas->receive(from, *body);
-  const bool is_for_controller = std::holds_alternative<ControllerRequest>(message.what) ||
-                                 std::holds_alternative<ControllerResponse>(message.what);
-  if (is_for_controller) return p.route->receive(from, std::move(message));
-  if (std::holds_alternative<RegistryRequest>(message.what) || std::holds_alternative<RegistryResponse>(message.what)) {
-    if (p.schema_registry != nullptr) p.schema_registry->receive(from, std::move(message));
-    return;
-  }
-  if (std::holds_alternative<EndOffsetsRequest>(message.what) ||
-      std::holds_alternative<EndOffsetsResponse>(message.what))
-    return p.log_bounds->receive(from, std::move(message));
-  if (std::holds_alternative<ShareStateRequest>(message.what) ||
-      std::holds_alternative<DeadLettersRequest>(message.what) || std::holds_alternative<ShareResponse>(message.what)) {
-    if (p.stage < Parts::Stage::closing) p.share_router->receive(from, std::move(message));
-    return;
-  }
-  if (p.transaction_router != nullptr) p.transaction_router->receive(from, std::move(message));
+  p.peer_requests->receive(from, std::move(message));
 }
 
 void Broker::Parts::collect_messages(std::vector<PeerEnvelope>& messages) {
@@ -566,10 +544,7 @@ void Broker::Parts::collect_messages(std::vector<PeerEnvelope>& messages) {
   for (ReplicationEnvelope& envelope : replication_messages)
     messages.push_back({.to = envelope.to, .message = {.what = std::move(envelope.message)}});
   replication_messages.clear();
-  route->collect(messages);
-  log_bounds->collect(messages);
-  share_router->collect(messages);
-  if (transaction_router != nullptr) transaction_router->collect(messages);
+  peer_requests->collect(messages);
 }
 
 // --- The turn
@@ -613,6 +588,7 @@ void Broker::take_effects(Effects& effects) {
     moved |= p.groups->turn();
     if (p.schema_registry != nullptr) moved |= p.schema_registry->turn(p.has_served);
     moved |= p.route->turn();
+    moved |= p.peer_requests->turn();
     if (!moved) break;
     p.woken = round + 1 == kRoundsMax;
   }
@@ -742,6 +718,7 @@ void Broker::Parts::continue_shutdown() {
   if (stage == Stage::draining) {
     if (!drained() && now < drain_until) return;
     shares->stop();
+    share_router->stop();
     groups->stop();
     transactions->stop();
     if (schema_registry != nullptr) schema_registry->stop();
@@ -792,9 +769,8 @@ Instant Broker::next_deadline() const {
       std::min({p.connections.next_deadline(), p.parking->next_deadline(), p.groups->next_deadline(),
                 p.transactions->next_deadline(), p.quorum->next_deadline(), p.controller->next_deadline(),
                 p.quorum_requests->next_deadline(), p.route->next_deadline(), p.registration->next_deadline(),
-                p.replicas->next_deadline(), p.log_bounds->next_deadline(), p.shares->next_deadline()});
+                p.replicas->next_deadline(), p.peer_requests->next_deadline(), p.shares->next_deadline()});
   if (p.stage < Parts::Stage::closing) next = std::min(next, p.share_router->next_deadline());
-  if (p.transaction_router != nullptr) next = std::min(next, p.transaction_router->next_deadline());
   if (p.interceptor != nullptr) next = std::min(next, p.interceptor->next_deadline());
   if (p.schema_registry != nullptr) next = std::min(next, p.schema_registry->next_deadline());
   if (p.stage == Parts::Stage::ready) next = std::min(next, p.group_lag->next_deadline());

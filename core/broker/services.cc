@@ -42,6 +42,7 @@ Services::Services(BrokerId id, SettingValues& node, LogSink& log_sink, Entropy&
       metrics(std::make_unique<Metrics>()),
       activity(std::make_unique<Activity>()),
       jobs(std::make_unique<JobQueue>()),
+      peer_requests(std::make_unique<PeerRequests>(id, now)),
       node_liveness(std::make_unique<NodeLiveness>()),
       metadata_cache(std::make_unique<MetadataCache>()),
       validator(std::make_unique<BatchValidator>()),

@@ -38,6 +38,7 @@ class MetadataCache;
 class Metrics;
 struct OpenDirectories;
 class PasswordVerifier;
+class PeerRequests;
 class ProducerIdManager;
 class RejectedBatches;
 class ReplicaManager;
@@ -93,6 +94,7 @@ struct Services {
   const std::unique_ptr<Metrics> metrics;
   const std::unique_ptr<Activity> activity;
   const std::unique_ptr<JobQueue> jobs;
+  const std::unique_ptr<PeerRequests> peer_requests;
   const std::unique_ptr<NodeLiveness> node_liveness;
   const std::unique_ptr<MetadataCache> metadata_cache;
   const std::unique_ptr<BatchValidator> validator;

@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "core/base/log_sink.h"
-#include "core/broker/peers/peer_message.h"
+#include "core/broker/peers/peer_requests.h"
 #include "core/controller/channel.h"
 
 namespace ottla {
@@ -41,9 +41,10 @@ class ControllerRouter final : public ControllerChannel {
     BrokerId self = kNoBroker;
     bool single_node = true;                // no other node can ever be the controller
     LocalController* controller = nullptr;  // outlives the route
+    PeerRequests* peers = nullptr;          // the same
     LogSink* sink = nullptr;                // the same; null: nothing is logged
   };
-  ControllerRouter(const Options& options, Instant now) : options_(options), now_(now) {}
+  ControllerRouter(const Options& options, Instant now);
 
   void tick(Instant now);
   [[nodiscard]] Instant next_deadline() const;
@@ -52,16 +53,10 @@ class ControllerRouter final : public ControllerChannel {
   // The node that a request would be sent to at once; kNoBroker if no active controller is known.
   [[nodiscard]] BrokerId controller() const;
 
-  // A request or a response of another node.
-  void receive(BrokerId from, PeerMessage message);
-  void peer_closed(BrokerId peer);
-
   // Sends what can be sent now. Returns true if the controller on this node has something to do.
   bool turn();
   // The responses to this node's requests. Valid until the next call.
   std::span<const ControllerReply> take_responses();
-  // Appends what has to be sent to other nodes.
-  void collect(std::vector<PeerEnvelope>& messages);
 
  private:
   struct PendingRequest {
@@ -69,23 +64,20 @@ class ControllerRouter final : public ControllerChannel {
     Instant deadline;
     Instant next_try;
     BrokerId sent_to = kNoBroker;  // the node that may have received it
-    LeaderEpoch sent_in = kNoLeaderEpoch;
-  };
-  struct Sender {
-    BrokerId node = kNoBroker;
-    uint64_t correlation_id = 0;
-    LeaderEpoch epoch = kNoLeaderEpoch;  // that the request named
+    uint64_t attempt = 0;          // its correlation id, if that is another node
   };
 
-  void take(uint64_t correlation_id, ControllerResponse response);
-  void complete_request(uint64_t correlation_id, ControllerResponse response);
+  void serve(const Requester& requester, ControllerRequest request);
+  void send_to(BrokerId controller, uint64_t id, PendingRequest& pending);
+  void take(uint64_t id, ControllerResponse response);
+  void complete_request(uint64_t id, ControllerResponse response);
 
   const Options options_;
   Instant now_;
-  uint64_t last_correlation_id_ = 0;
-  std::map<uint64_t, PendingRequest> pending_;     // of this node, by correlation id
-  std::map<ControllerRequestId, Sender> senders_;  // of the requests to the local controller
-  std::vector<PeerEnvelope> outgoing_;
+  uint64_t last_id_ = 0;
+  std::map<uint64_t, PendingRequest> pending_;  // of this node
+  // Of the requests to the local controller. This node's own have their key in pending_ as the correlation id.
+  std::map<ControllerRequestId, Requester> senders_;
   std::vector<ControllerReply> replies_;
   std::vector<ControllerReply> returned_;
 };

@@ -5,6 +5,12 @@
 
 namespace ottla {
 
+LogBoundsRouter::LogBoundsRouter(Services& services) : services_(services) {
+  services.peer_requests->serve<EndOffsetsRequest>([this](const Requester& requester, const EndOffsetsRequest& request) {
+    services_.peer_requests->respond(requester, serve(request));
+  });
+}
+
 bool LogBoundsRouter::may_ask_others() const {
   return services_.image->feature(kOttlaVersion) >= ottla_version::kEndOffsets;
 }
@@ -13,10 +19,15 @@ void LogBoundsRouter::request(BrokerId leader, EndOffsetsRequest request, Callba
   constexpr Duration kTimeout = Duration::from_s(1);
   if (leader == services_.self) return done(serve(request));
   if (leader == kNoBroker || !may_ask_others()) return done({});
-  const uint64_t id = ++last_correlation_id_;
-  pending_.emplace(id, PendingRequest{leader, request.partitions.size(), services_.now + kTimeout, std::move(done)});
-  outgoing_.push_back(
-      {.to = leader, .message = {.correlation_id = id, .timeout = kTimeout, .what = std::move(request)}});
+  auto on_outcome = [count = request.partitions.size(),
+                     done = std::move(done)](PeerRequests::Outcome<EndOffsetsResponse> outcome) {
+    if (!outcome.ok()) return done({});
+    outcome->ends.resize(count, Offset(-1));
+    outcome->starts.resize(count, Offset(-1));
+    done(*outcome);
+  };
+  services_.peer_requests->send<EndOffsetsResponse>(leader, {.timeout = kTimeout, .what = std::move(request)},
+                                                    std::move(on_outcome));
 }
 
 EndOffsetsResponse LogBoundsRouter::serve(const EndOffsetsRequest& request) {
@@ -46,40 +57,6 @@ std::pair<Offset, Offset> LogBoundsRouter::local_bounds(const EndOffsetsRequest:
   if (log->ends_known()) return {log->log_start(), log->log_end()};
   (void)services_.replicas->find(*topic, partition.index);
   return kUnknown;
-}
-
-void LogBoundsRouter::receive(BrokerId from, PeerMessage message) {
-  if (const auto* request = std::get_if<EndOffsetsRequest>(&message.what)) {
-    outgoing_.push_back({.to = from, .message = {.correlation_id = message.correlation_id, .what = serve(*request)}});
-    return;
-  }
-  const auto found = pending_.find(message.correlation_id);
-  if (found == pending_.end() || found->second.sent_to != from) return;
-  auto& response = std::get<EndOffsetsResponse>(message.what);
-  response.ends.resize(found->second.partition_count, Offset(-1));
-  response.starts.resize(found->second.partition_count, Offset(-1));
-  pending_.extract(found).mapped().done(response);
-}
-
-void LogBoundsRouter::tick() {
-  while (!pending_.empty() && next_deadline() <= services_.now) pending_.extract(pending_.begin()).mapped().done({});
-}
-
-Instant LogBoundsRouter::next_deadline() const {
-  return pending_.empty() ? Instant::never() : pending_.begin()->second.deadline;
-}
-
-// A response must not reach the next process of that node, which numbers its requests anew.
-void LogBoundsRouter::peer_closed(BrokerId peer) {
-  std::erase_if(outgoing_, [&](const PeerEnvelope& envelope) { return envelope.to == peer; });
-  for (auto next = pending_.begin(); next != pending_.end();) {
-    if (const auto at = next++; at->second.sent_to == peer) pending_.extract(at).mapped().done({});
-  }
-}
-
-void LogBoundsRouter::collect(std::vector<PeerEnvelope>& messages) {
-  std::move(outgoing_.begin(), outgoing_.end(), std::back_inserter(messages));
-  outgoing_.clear();
 }
 
 }  // namespace ottla

@@ -20,7 +20,16 @@ bool is_retriable_outcome(const ShareResponse::Outcome& outcome) {
 }  // namespace
 
 ShareRouter::ShareRouter(Services& services)
-    : services_(services), timeout_(Duration::from_ms(services.settings->get(settings::kOffsetsCommitTimeoutMs))) {}
+    : services_(services), timeout_(Duration::from_ms(services.settings->get(settings::kOffsetsCommitTimeoutMs))) {
+  const auto serve = [this](const Requester& requester, const auto& request) {
+    if (is_stopped_) return;
+    serve_share_request(services_, request, [this, requester](ShareResponse response) {
+      services_.peer_requests->respond(requester, std::move(response));
+    });
+  };
+  services.peer_requests->serve<ShareStateRequest>(serve);
+  services.peer_requests->serve<DeadLettersRequest>(serve);
+}
 
 // --- New requests
 
@@ -83,22 +92,30 @@ const PartitionImage* ShareRouter::destination_of(const Request& request) const 
   return topic == nullptr ? nullptr : topic->find(request.partition);
 }
 
-// Each attempt has a new correlation id. The response to an earlier one may have a token that this one voids.
+// Each attempt has a new number. The response to an earlier one may have a token that this one voids.
 void ShareRouter::send(Request attempt) {
   const PartitionImage* destination = destination_of(attempt);
   if (destination == nullptr) return fail(attempt, ErrorCode::unknown_topic_or_partition);
   if (services_.now >= attempt.deadline) return fail(attempt, ErrorCode::request_timed_out);
-  const uint64_t id = ++last_correlation_id_;
+  services_.peer_requests->cancel(attempt.correlation_id);
+  const uint64_t id = ++last_attempt_;
   Request& request = pending_.emplace(id, std::move(attempt)).first->second;
-  const BrokerId to = request.sent_to = destination->leader;
+  const BrokerId to = destination->leader;
   request.leader_epoch = destination->leader_epoch;
   request.retry_at = request.deadline;
   check_at_ = std::min(check_at_, request.retry_at);
   if (to == kNoBroker) return;
   const auto deliver = [&](const auto& what) {
-    if (to == services_.self) return serve_share_request(services_, what, responder(to, id));
-    outgoing_.push_back(
-        {.to = to, .message = {.correlation_id = id, .timeout = request.deadline - services_.now, .what = what}});
+    if (to == services_.self) {
+      return serve_share_request(services_, what,
+                                 [this, id](ShareResponse response) { on_response(id, std::move(response)); });
+    }
+    // A request that has failed has no outcomes, and is repeated.
+    request.correlation_id = services_.peer_requests->send<ShareResponse>(
+        to, {.timeout = request.deadline - services_.now, .what = what},
+        [this, id](PeerRequests::Outcome<ShareResponse> outcome) {
+          on_response(id, outcome.ok() ? std::move(*outcome) : ShareResponse());
+        });
   };
   std::visit(deliver, request.what);
 }
@@ -122,16 +139,15 @@ void ShareRouter::check_pending() {
 // The wait grows with the request's age, so it adds at most an eighth to the pause of a failover.
 void ShareRouter::retry_later(Request& request) {
   const Duration age = timeout_ - (request.deadline - services_.now);
-  request.sent_to = kNoBroker;
   request.retry_at = std::min(request.deadline, services_.now + Duration::from_ms(std::max<int64_t>(5, age.ms() / 8)));
   check_at_ = std::min(check_at_, request.retry_at);
 }
 
 // --- Results
 
-void ShareRouter::on_response(BrokerId from, uint64_t correlation_id, ShareResponse response) {
-  const auto found = pending_.find(correlation_id);
-  if (found == pending_.end() || found->second.sent_to != from) return;
+void ShareRouter::on_response(uint64_t attempt, ShareResponse response) {
+  const auto found = pending_.find(attempt);
+  if (found == pending_.end()) return;
   std::vector<Callback>& callbacks = found->second.callbacks;
   if (response.outcomes.size() != callbacks.size() || std::ranges::any_of(response.outcomes, is_retriable_outcome))
     return retry_later(found->second);
@@ -152,40 +168,6 @@ void ShareRouter::call(const Callback& callback, const ShareResponse::Outcome& o
   std::optional<ShareSnapshot> snapshot = decode_share_snapshot(outcome.snapshot);
   if (!snapshot) return loaded({.error = ErrorCode::corrupt_message});
   loaded({.token = outcome.token, .snapshot = std::move(*snapshot)});
-}
-
-// --- Other nodes
-
-void ShareRouter::receive(BrokerId from, PeerMessage message) {
-  const uint64_t id = message.correlation_id;
-  if (const auto* request = std::get_if<ShareStateRequest>(&message.what))
-    return serve_share_request(services_, *request, responder(from, id));
-  if (const auto* request = std::get_if<DeadLettersRequest>(&message.what))
-    return serve_share_request(services_, *request, responder(from, id));
-  on_response(from, id, std::get<ShareResponse>(std::move(message.what)));
-}
-
-// A response is dropped if its link has closed. The sender may have restarted, and would reuse the correlation id.
-std::function<void(ShareResponse)> ShareRouter::responder(BrokerId to, uint64_t id) {
-  if (to == services_.self)
-    return [this, id](ShareResponse response) { on_response(services_.self, id, std::move(response)); };
-  return [this, to, id, closed_count = closed_link_counts_[to]](ShareResponse response) {
-    if (closed_link_counts_[to] != closed_count) return;
-    outgoing_.push_back({.to = to, .message = {.correlation_id = id, .what = std::move(response)}});
-  };
-}
-
-void ShareRouter::peer_closed(BrokerId peer) {
-  ++closed_link_counts_[peer];
-  std::erase_if(outgoing_, [&](const PeerEnvelope& envelope) { return envelope.to == peer; });
-  for (auto& [id, request] : pending_) {
-    if (request.sent_to == peer) retry_later(request);
-  }
-}
-
-void ShareRouter::collect(std::vector<PeerEnvelope>& messages) {
-  std::move(outgoing_.begin(), outgoing_.end(), std::back_inserter(messages));
-  outgoing_.clear();
 }
 
 }  // namespace ottla

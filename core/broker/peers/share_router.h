@@ -14,7 +14,7 @@
 #include <variant>
 #include <vector>
 
-#include "core/broker/peers/peer_message.h"
+#include "core/broker/peers/peer_requests.h"
 #include "core/broker/services.h"
 
 namespace ottla {
@@ -49,11 +49,8 @@ class ShareRouter {
   [[nodiscard]] Instant next_deadline() const;
   // Coordinators and leaders may have changed.
   void on_new_image() { check_at_ = services_.now; }
-  // A request or a response of another node.
-  void receive(BrokerId from, PeerMessage message);
-  void peer_closed(BrokerId peer);
-  // Appends what has to be sent to other nodes.
-  void collect(std::vector<PeerEnvelope>& messages);
+  // Requests of other nodes are ignored from now on.
+  void stop() { is_stopped_ = true; }
 
  private:
   using Callback = std::variant<LoadCallback, WriteCallback>;
@@ -64,7 +61,7 @@ class ShareRouter {
     std::vector<Callback> callbacks{};  // one for each outcome
     Instant deadline{};
     // --- The last attempt
-    BrokerId sent_to = kNoBroker;  // kNoBroker: no response is expected
+    uint64_t correlation_id = 0;  // if it went to another node
     LeaderEpoch leader_epoch = kNoLeaderEpoch;
     Instant retry_at{};
   };
@@ -74,20 +71,18 @@ class ShareRouter {
   void send(Request attempt);
   void check_pending();
   void retry_later(Request& request);
-  void on_response(BrokerId from, uint64_t correlation_id, ShareResponse response);
+  void on_response(uint64_t attempt, ShareResponse response);
   void fail(Request& request, ErrorCode error);
   static void call(const Callback& callback, const ShareResponse::Outcome& outcome);
-  std::function<void(ShareResponse)> responder(BrokerId to, uint64_t id);
 
   Services& services_;
   const Duration timeout_;
   std::vector<Request> unsent_;
-  std::map<uint64_t, Request> pending_;  // by the correlation id of the last attempt
+  std::map<uint64_t, Request> pending_;  // by the number of the last attempt
   std::vector<std::pair<Callback, ShareResponse::Outcome>> finished_;
   Instant check_at_ = Instant::never();  // no later than the first retry
-  uint64_t last_correlation_id_ = 0;
-  std::map<BrokerId, uint64_t> closed_link_counts_;
-  std::vector<PeerEnvelope> outgoing_;
+  uint64_t last_attempt_ = 0;
+  bool is_stopped_ = false;
 };
 
 }  // namespace ottla

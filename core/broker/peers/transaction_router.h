@@ -18,14 +18,9 @@
 // epoch. If the response is late, the partition compares it with what it knows (effective_error(), VerificationGuard).
 #pragma once
 
-#include <deque>
-#include <functional>
-#include <map>
 #include <memory>
-#include <utility>
-#include <vector>
 
-#include "core/broker/peers/peer_message.h"
+#include "core/broker/peers/peer_requests.h"
 #include "core/broker/services.h"
 
 namespace ottla {
@@ -33,45 +28,23 @@ namespace ottla {
 class TransactionRouter final : public MarkerChannel {
  public:
   // The services outlive the route and must be complete before the first call.
-  explicit TransactionRouter(Services& services) : services_(services) {}
-
-  void tick();
-  [[nodiscard]] Instant next_deadline() const { return due_.empty() ? Instant::never() : due_.front().first; }
+  explicit TransactionRouter(Services& services);
 
   void write_markers(const TransactionMarkers& markers, MarkerReplyPtr reply) override;
   // False: no other node has the coordinator, and nothing was sent.
   bool check(const TransactionCheck& check, const TransactionCheckCallback& checked);
 
-  // A request or a response of another node.
-  void receive(BrokerId from, PeerMessage message);
-  void peer_closed(BrokerId peer);
-  // The broker is being destroyed. No callback is called.
-  void drop_pending() { pending_.clear(); }
-  // Appends what has to be sent to other nodes.
-  void collect(std::vector<PeerEnvelope>& messages);
-
  private:
-  struct PendingRequest {
-    BrokerId sent_to = kNoBroker;
-    size_t partition_count = 0;
-    TransactionCheckCallback on_result;
-  };
-  class PendingResponse;  // to another node's request
-  class SplitCheck;       // of a check that is too large for one request
+  class CombinedResult;  // of partitions whose results come in parts
 
-  void send(BrokerId node, Duration timeout, decltype(PeerMessage::what) what, PendingRequest pending);
+  // `on_result` gets an error for each of the partitions, even if the request fails.
+  void send(BrokerId node, PeerMessage request, size_t partition_count, TransactionCheckCallback on_result);
   void send_markers(BrokerId leader, WriteMarkersRequest request, const std::shared_ptr<MarkerReply>& shared_reply);
-  void take(uint64_t correlation_id, TransactionCheckResult result);
-  void write(const WriteMarkersRequest& request, const std::shared_ptr<PendingResponse>& response);
-  void look_up(TransactionCheck check, const std::shared_ptr<PendingResponse>& response);
+  void write(const Requester& coordinator, const WriteMarkersRequest& request);
+  void look_up(const Requester& leader, TransactionCheck check);
   [[nodiscard]] const PartitionImage* find(const TopicPartition& partition) const;
 
   Services& services_;
-  uint64_t last_correlation_id_ = 0;
-  std::map<uint64_t, PendingRequest> pending_;       // of this node, by correlation id
-  std::deque<std::pair<Instant, uint64_t>> due_;     // of those that end by a time-out
-  std::map<BrokerId, std::shared_ptr<bool>> links_;  // on which others have sent requests; false once the link is gone
-  std::vector<PeerEnvelope> outgoing_;
 };
 
 }  // namespace ottla

@@ -35,8 +35,7 @@ class RegistryCoordinator::Shard final : public CoordinatorShard {
 struct RegistryCoordinator::Request {
   enum class Stage : uint8_t { waiting, working, committing, done };
 
-  BrokerId from = kNoBroker;
-  uint64_t correlation_id = 0;
+  Requester sender;
   Instant deadline;
   RegistryRequest message;
   std::string user{};  // of a write
@@ -86,7 +85,10 @@ RegistryCoordinator::RegistryCoordinator(Services& services, registry::Environme
                .parking = services.parking.get(),
                .sink = services.sink,
                .turn_work_max = turn_work_max},
-              services.now, services.wall) {}
+              services.now, services.wall) {
+  services.peer_requests->serve<RegistryRequest>(
+      [this](const Requester& sender, RegistryRequest request) { receive(sender, std::move(request)); });
+}
 
 RegistryCoordinator::~RegistryCoordinator() = default;
 
@@ -94,10 +96,11 @@ std::unique_ptr<CoordinatorShard> RegistryCoordinator::make(Timeline& timeline, 
   return std::make_unique<Shard>(timeline, writer, *this);
 }
 
-void RegistryCoordinator::receive(BrokerId from, uint64_t correlation_id, Duration timeout, RegistryRequest request) {
-  if (timeout == Duration::from_s(0)) return abandon(from, correlation_id);
-  if (is_stopped_) return router_.respond(from, correlation_id, {.error = ErrorCode::coordinator_not_available});
-  const RequestPtr added(new Request{from, correlation_id, services_.now + timeout, std::move(request)});
+void RegistryCoordinator::receive(const Requester& sender, RegistryRequest request) {
+  if (sender.timeout == Duration()) return abandon(sender);
+  if (is_stopped_)
+    return services_.peer_requests->respond(sender, RegistryResponse{.error = ErrorCode::coordinator_not_available});
+  const RequestPtr added(new Request{sender, services_.now + sender.timeout, std::move(request)});
   // A node has one fetch at a time, so fetches need no bound, and writes cannot crowd them out.
   if (const auto* write = std::get_if<RegistryWrite>(&added->message.what)) {
     added->user = write->principal.account_name(write->client_host);
@@ -113,22 +116,16 @@ bool RegistryCoordinator::hold(Request& request, size_t size) {
   return false;
 }
 
-void RegistryCoordinator::abandon(BrokerId from, uint64_t correlation_id) {
+void RegistryCoordinator::abandon(const Requester& sender) {
   for (const RequestPtr& request : requests_) {
-    if (request->from == from && request->correlation_id == correlation_id) request->stage = Request::Stage::done;
+    if (request->sender.link == sender.link && request->sender.correlation_id == sender.correlation_id) request->stage = Request::Stage::done;
   }
 }
 
 void RegistryCoordinator::respond(Request& request, RegistryResponse response) {
   if (std::exchange(request.stage, Request::Stage::done) == Request::Stage::done) return;
   request.job = {};
-  router_.respond(request.from, request.correlation_id, std::move(response));
-}
-
-void RegistryCoordinator::peer_closed(BrokerId peer) {
-  for (const RequestPtr& request : requests_) {
-    if (request->from == peer) request->stage = Request::Stage::done;
-  }
+  services_.peer_requests->respond(request.sender, std::move(response));
 }
 
 void RegistryCoordinator::stop() {
@@ -149,7 +146,8 @@ bool RegistryCoordinator::turn() {
   bool moved = false;
   next_deadline_ = Instant::never();
   for (const RequestPtr& request : requests_) {
-    if (request->deadline <= services_.now) request->stage = Request::Stage::done;  // its sender has given up
+    const bool has_given_up = request->deadline <= services_.now || !request->sender.is_connected();
+    if (has_given_up) request->stage = Request::Stage::done;
     if (request->stage == Request::Stage::waiting && !budget_.has_left()) {
       next_deadline_ = services_.now;
     } else if (request->stage == Request::Stage::waiting) {

@@ -34,9 +34,6 @@ class RegistryCoordinator final : private CoordinatorShardFactory {
   [[nodiscard]] size_t memory_size() const { return state_ == nullptr ? 0 : state_->counts().memory_size; }
   [[nodiscard]] size_t requests_size() const { return shares_.memory_size(); }
 
-  void receive(BrokerId from, uint64_t correlation_id, Duration timeout, RegistryRequest request);
-  // The peer's requests are dropped. It may have restarted, and would use their correlation ids again.
-  void peer_closed(BrokerId peer);
   // Refuses everything.
   void stop();
 
@@ -46,6 +43,7 @@ class RegistryCoordinator final : private CoordinatorShardFactory {
   struct Request;
   using RequestPtr = std::shared_ptr<Request>;
 
+  void receive(const Requester& sender, RegistryRequest request);
   std::unique_ptr<CoordinatorShard> make(Timeline& timeline, CoordinatorWriter& writer) override;
   // These return false if the request has to wait.
   bool advance(const RequestPtr& request);
@@ -54,7 +52,7 @@ class RegistryCoordinator final : private CoordinatorShardFactory {
   // False: there is no room, and the write has got its response.
   bool hold(Request& request, size_t size);
   // Drops a request, and cancels its job. Records that it has written stay.
-  void abandon(BrokerId from, uint64_t correlation_id);
+  void abandon(const Requester& sender);
   void respond(Request& request, RegistryResponse response);
 
   Services& services_;

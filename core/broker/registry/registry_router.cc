@@ -53,54 +53,31 @@ void RegistryRouter::ask_controller(bool validate_only, Duration timeout, std::f
 uint64_t RegistryRouter::send(decltype(RegistryRequest::what) what, Duration timeout, Callback callback) {
   const PartitionImage* image = partition();
   if (image == nullptr || image->leader == kNoBroker) return 0;
-  const uint64_t id = ++last_correlation_id_;
-  pending_.emplace(id, PendingRequest{image->leader, std::move(callback)});
-  post(image->leader,
-       {.correlation_id = id, .timeout = timeout, .what = RegistryRequest{image->leader_epoch, std::move(what)}});
-  return id;
+  const auto id = std::make_shared<uint64_t>();
+  *id = services_.peer_requests->send<RegistryResponse>(
+      image->leader, {.timeout = timeout, .what = RegistryRequest{image->leader_epoch, std::move(what)}},
+      [this, id, callback = std::move(callback)](PeerRequests::Outcome<RegistryResponse> outcome) {
+        pending_.erase(*id);
+        if (outcome.ok()) return callback(std::move(*outcome));
+        if (outcome.error() == PeerFailure::lost) callback({.error = ErrorCode::request_timed_out});
+      });
+  pending_.insert(*id);
+  return *id;
+}
+
+void RegistryRouter::cancel(uint64_t id) {
+  pending_.erase(id);
+  services_.peer_requests->cancel(id);
 }
 
 void RegistryRouter::withdraw(uint64_t id) {
-  if (const auto pending = pending_.extract(id))
-    post(pending.mapped().sent_to, {.correlation_id = id, .timeout = Duration::from_s(0), .what = RegistryRequest{}});
-}
-
-void RegistryRouter::respond(BrokerId to, uint64_t correlation_id, RegistryResponse response) {
-  post(to, {.correlation_id = correlation_id, .what = std::move(response)});
-}
-
-void RegistryRouter::post(BrokerId to, PeerMessage message) {
-  (to == services_.self ? local_ : outgoing_).push_back({.to = to, .message = std::move(message)});
-}
-
-void RegistryRouter::on_response(BrokerId from, uint64_t correlation_id, RegistryResponse response) {
-  const auto found = pending_.find(correlation_id);
-  if (found == pending_.end() || found->second.sent_to != from) return;
-  pending_.extract(found).mapped().callback(std::move(response));
-}
-
-void RegistryRouter::give_up(const std::function<bool(const PendingRequest&)>& is_lost) {
-  std::vector<std::pair<BrokerId, uint64_t>> lost;
-  for (const auto& [id, pending] : pending_) {
-    if (is_lost(pending)) lost.emplace_back(pending.sent_to, id);
-  }
-  for (const auto& [node, id] : lost) on_response(node, id, {.error = ErrorCode::request_timed_out});
+  pending_.erase(id);
+  services_.peer_requests->withdraw(id, RegistryRequest());
 }
 
 // The old leader may be paused, and would never respond.
 void RegistryRouter::on_leader_changed() {
-  give_up([](const PendingRequest&) { return true; });
-}
-
-// What has not been sent yet would go by the next link, although its request has ended.
-void RegistryRouter::peer_closed(BrokerId peer) {
-  std::erase_if(outgoing_, [&](const PeerEnvelope& envelope) { return envelope.to == peer; });
-  give_up([&](const PendingRequest& pending) { return pending.sent_to == peer; });
-}
-
-void RegistryRouter::collect(std::vector<PeerEnvelope>& messages) {
-  std::move(outgoing_.begin(), outgoing_.end(), std::back_inserter(messages));
-  outgoing_.clear();
+  for (const uint64_t id : std::exchange(pending_, {})) services_.peer_requests->abort(id);
 }
 
 }  // namespace ottla

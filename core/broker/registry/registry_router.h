@@ -3,11 +3,9 @@
 #pragma once
 
 #include <functional>
-#include <map>
-#include <utility>
-#include <vector>
+#include <set>
 
-#include "core/broker/peers/peer_message.h"
+#include "core/broker/peers/peer_requests.h"
 #include "core/broker/services.h"
 
 namespace ottla {
@@ -29,35 +27,16 @@ class RegistryRouter {
   // Returns the request's id, or 0 if no leader is known. The router has no timers: the caller cancels the request
   // after `timeout`. If the link or the leadership ends before that, the response is request_timed_out.
   uint64_t send(decltype(RegistryRequest::what) what, Duration timeout, Callback callback);
-  void cancel(uint64_t id) { pending_.erase(id); }
+  void cancel(uint64_t id);
   // The same, and the leader stops working on it.
   void withdraw(uint64_t id);
-  void respond(BrokerId to, uint64_t correlation_id, RegistryResponse response);
-
-  void on_response(BrokerId from, uint64_t correlation_id, RegistryResponse response);
   void on_leader_changed();
-  void peer_closed(BrokerId peer);
-  // The messages for this node itself.
-  std::vector<PeerEnvelope> take_local() { return std::exchange(local_, {}); }
-  [[nodiscard]] bool has_local() const { return !local_.empty(); }
-  // Appends what has to be sent to other nodes.
-  void collect(std::vector<PeerEnvelope>& messages);
 
  private:
-  struct PendingRequest {
-    BrokerId sent_to = kNoBroker;
-    Callback callback;
-  };
-
-  void post(BrokerId to, PeerMessage message);
-  void give_up(const std::function<bool(const PendingRequest&)>& is_lost);
   void ask_controller(bool validate_only, Duration timeout, std::function<void(bool)> callback);
 
   Services& services_;
-  uint64_t last_correlation_id_ = 0;
-  std::map<uint64_t, PendingRequest> pending_;  // by correlation id
-  std::vector<PeerEnvelope> outgoing_;
-  std::vector<PeerEnvelope> local_;
+  std::set<uint64_t> pending_;  // their correlation ids
   bool is_creating_ = false;
 };
 

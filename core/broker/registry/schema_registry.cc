@@ -23,17 +23,6 @@ void SchemaRegistry::apply(const MetadataDelta& delta) {
   requests_.on_leader_changed();
 }
 
-void SchemaRegistry::receive(BrokerId from, PeerMessage message) {
-  if (auto* request = std::get_if<RegistryRequest>(&message.what))
-    return coordinator_.receive(from, message.correlation_id, message.timeout, std::move(*request));
-  router_.on_response(from, message.correlation_id, std::move(std::get<RegistryResponse>(message.what)));
-}
-
-void SchemaRegistry::peer_closed(BrokerId peer) {
-  coordinator_.peer_closed(peer);
-  router_.peer_closed(peer);
-}
-
 void SchemaRegistry::tick() {
   coordinator_.tick();
   view_.tick();
@@ -47,17 +36,10 @@ Instant SchemaRegistry::next_deadline() const {
 bool SchemaRegistry::turn(bool is_ready) {
   bool moved = requests_.turn(is_ready);
   moved |= view_.turn(is_ready);
-  for (PeerEnvelope& envelope : router_.take_local()) {
-    receive(self_, std::move(envelope.message));
-    moved = true;
-  }
-  return coordinator_.turn() || moved || router_.has_local();
+  return coordinator_.turn() || moved;
 }
 
-void SchemaRegistry::collect(Effects& effects) {
-  requests_.collect(effects.http_responses);
-  router_.collect(effects.messages);
-}
+void SchemaRegistry::collect(Effects& effects) { requests_.collect(effects.http_responses); }
 
 int64_t SchemaRegistry::turn_work() const {
   return coordinator_.turn_work() + view_.turn_work() + requests_.turn_work();

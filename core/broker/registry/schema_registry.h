@@ -35,9 +35,6 @@ class SchemaRegistry {
   [[nodiscard]] bool leads() const { return leadership_.has_value() && leadership_->first == self_; }
 
   void apply(const MetadataDelta& delta);
-  // A RegistryRequest or a RegistryResponse.
-  void receive(BrokerId from, PeerMessage message);
-  void peer_closed(BrokerId peer);
 
   void tick();
   [[nodiscard]] Instant next_deadline() const;

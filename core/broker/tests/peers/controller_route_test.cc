@@ -57,12 +57,13 @@ class Route : public testing::Test {
   void pass(int64_t ms) {
     now = now + Duration::from_ms(ms);
     route.tick(now);
+    peers.tick();
   }
   // What goes to other nodes in this turn.
   std::vector<PeerEnvelope> turn() {
     (void)route.turn();
     std::vector<PeerEnvelope> messages;
-    route.collect(messages);
+    peers.collect(messages);
     return messages;
   }
   // The error of the only response, if there is one.
@@ -74,7 +75,8 @@ class Route : public testing::Test {
 
   Instant now;
   ScriptedLocal local;
-  ControllerRouter route{{.self = kSelf, .single_node = false, .controller = &local}, now};
+  PeerRequests peers{kSelf, now};
+  ControllerRouter route{{.self = kSelf, .single_node = false, .controller = &local, .peers = &peers}, now};
 };
 
 TEST_F(Route, waits_until_there_is_a_leader) {
@@ -87,9 +89,9 @@ TEST_F(Route, waits_until_there_is_a_leader) {
   ASSERT_EQ(messages.size(), 1U);
   EXPECT_EQ(messages[0].to, kOther);
   EXPECT_TRUE(turn().empty()) << "it is sent once";
-  route.receive(kThird, {.correlation_id = messages[0].message.correlation_id, .what = response(ErrorCode::none)});
+  peers.receive(kThird, {.correlation_id = messages[0].message.correlation_id, .what = response(ErrorCode::none)});
   EXPECT_EQ(next_error(), std::nullopt) << "the request did not go to this node";
-  route.receive(kOther, {.correlation_id = messages[0].message.correlation_id, .what = response(ErrorCode::none)});
+  peers.receive(kOther, {.correlation_id = messages[0].message.correlation_id, .what = response(ErrorCode::none)});
   const auto replies = route.take_responses();
   ASSERT_EQ(replies.size(), 1U);
   EXPECT_EQ(replies[0].id, id);
@@ -99,7 +101,7 @@ TEST_F(Route, retries_at_the_next_leader_after_not_controller) {
   route.send(heartbeat(1));
   local.leader_now = kOther;
   const uint64_t correlation_id = turn().at(0).message.correlation_id;
-  route.receive(kOther, {.correlation_id = correlation_id, .what = response(ErrorCode::not_controller)});
+  peers.receive(kOther, {.correlation_id = correlation_id, .what = response(ErrorCode::not_controller)});
   EXPECT_EQ(next_error(), std::nullopt);
   EXPECT_TRUE(turn().empty()) << "a leader may need a moment before it can decide";
   EXPECT_LT(route.next_deadline(), now + Duration::from_ms(100));
@@ -119,10 +121,10 @@ TEST_F(Route, retries_only_its_own_requests_when_an_unresponsive_controller_is_r
   ASSERT_EQ(messages.size(), 1U);
   EXPECT_EQ(messages[0].to, kThird);
   pass(200);
-  route.receive(kOther,
+  peers.receive(kOther,
                 {.correlation_id = messages[0].message.correlation_id, .what = response(ErrorCode::not_controller)});
   EXPECT_TRUE(turn().empty()) << "the old controller's response does not count any more";
-  route.receive(kThird, {.correlation_id = messages[0].message.correlation_id, .what = response(ErrorCode::none)});
+  peers.receive(kThird, {.correlation_id = messages[0].message.correlation_id, .what = response(ErrorCode::none)});
   const auto replies = route.take_responses();
   ASSERT_EQ(replies.size(), 1U);
   EXPECT_EQ(replies[0].id, id);
@@ -135,7 +137,7 @@ TEST_F(Route, refuses_a_request_for_an_earlier_epoch) {
   local.leader_now = kOther;
   const PeerMessage delayed = turn().at(0).message;
   local.epoch_now = LeaderEpoch(6);
-  route.receive(kThird, delayed);
+  peers.receive(kThird, delayed);
   EXPECT_TRUE(local.requests.empty());
   const auto messages = turn();
   ASSERT_EQ(messages.size(), 1U);
@@ -154,7 +156,7 @@ TEST_F(Route, ignores_a_response_from_an_earlier_epoch_of_the_same_node) {
     if (first.correlation_id == 0) first = request;
   }
   first.what = response(ErrorCode::not_controller);
-  route.receive(kOther, first);
+  peers.receive(kOther, first);
   pass(100);
   EXPECT_TRUE(turn().empty());
 }
@@ -164,9 +166,9 @@ TEST_F(Route, does_not_repeat_what_may_have_arrived_when_the_link_ends) {
   route.send(heartbeat(1));
   local.leader_now = kOther;
   turn();
-  route.peer_closed(kThird);
+  peers.peer_closed(kThird);
   EXPECT_EQ(next_error(), std::nullopt);
-  route.peer_closed(kOther);
+  peers.peer_closed(kOther);
   EXPECT_EQ(next_error(), ErrorCode::request_timed_out);
   pass(10'000);
   EXPECT_TRUE(turn().empty());
@@ -199,10 +201,10 @@ TEST_F(Route, sends_to_the_local_controller_once_it_is_active) {
 }
 
 TEST_F(Route, returns_responses_to_the_sender) {
-  route.receive(kOther, {.correlation_id = 7, .what = heartbeat(2)});
-  route.receive(kThird, {.correlation_id = 7, .what = heartbeat(3)});
+  peers.receive(kOther, {.correlation_id = 7, .what = heartbeat(2)});
+  peers.receive(kThird, {.correlation_id = 7, .what = heartbeat(3)});
   ASSERT_EQ(local.requests.size(), 2U);
-  route.peer_closed(kOther);
+  peers.peer_closed(kOther);
   local.replies.push_back({ControllerRequestId(1), response(ErrorCode::none)});
   local.replies.push_back({ControllerRequestId(2), response(ErrorCode::not_controller)});
   EXPECT_EQ(next_error(), std::nullopt);
@@ -213,7 +215,7 @@ TEST_F(Route, returns_responses_to_the_sender) {
 }
 
 TEST_F(Route, of_a_single_node_cluster_is_local) {
-  ControllerRouter single_node({.self = kSelf, .single_node = true, .controller = &local}, now);
+  ControllerRouter single_node({.self = kSelf, .single_node = true, .controller = &local, .peers = &peers}, now);
   EXPECT_EQ(single_node.send(heartbeat(1)), ControllerRequestId(1));
   EXPECT_EQ(local.requests.size(), 1U);
   local.replies.push_back({ControllerRequestId(1), response(ErrorCode::not_controller)});

@@ -32,18 +32,19 @@ class ShareCoordinatorElsewhere : public testing::Test {
     broker.pass(Duration::from_ms(ms));
     while (router.next_deadline() <= broker.services.now) router.turn();
     std::vector<PeerEnvelope> sent;
-    router.collect(sent);
+    peers.collect(sent);
     return sent;
   }
   void respond(const PeerEnvelope& request, ErrorCode error = ErrorCode::none) {
     ShareResponse response;
     response.outcomes.assign(std::get<ShareStateRequest>(request.message.what).operations.size(), {error});
-    router.receive(request.to, {.correlation_id = request.message.correlation_id, .what = response});
+    peers.receive(request.to, {.correlation_id = request.message.correlation_id, .what = response});
     EXPECT_THAT(sent_after(0), IsEmpty());
   }
 
   Handlers broker;
   ShareRouter& router = *broker.services.share_router;
+  PeerRequests& peers = *broker.services.peer_requests;
   TopicId offsets_topic;
   std::vector<ErrorCode> results;
 };
@@ -81,7 +82,7 @@ TEST_F(ShareCoordinatorElsewhere, a_save_is_repeated_on_a_new_link_until_its_tim
   respond(sent_after(0).at(0), ErrorCode::fenced_state_epoch);
   save();
   EXPECT_THAT(sent_after(0), SizeIs(1));
-  router.peer_closed(BrokerId(2));
+  peers.peer_closed(BrokerId(2));
   EXPECT_THAT(sent_after(5), SizeIs(1));
   EXPECT_THAT(sent_after(4994), IsEmpty());
   EXPECT_THAT(results, SizeIs(1));

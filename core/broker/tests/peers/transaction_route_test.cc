@@ -264,13 +264,13 @@ TEST_F(CoordinatorElsewhere, names_its_epoch_even_if_a_part_of_its_response_is_l
   TransactionCheckResult response;
   ASSERT_TRUE(route.check(check, [&](const TransactionCheckResult& check_result) { response = check_result; }));
   std::vector<PeerEnvelope> request;
-  route.collect(request);
+  services.peer_requests->collect(request);
   ASSERT_EQ(request.size(), 2U);
-  route.receive(TwoNodeHost::kOther,
+  services.peer_requests->receive(TwoNodeHost::kOther,
                 {.correlation_id = request[0].message.correlation_id,
                  .what = TransactionCheckResult{.errors = std::vector(limits::kPeerPartitionsMax, ErrorCode::none),
                                                 .coordinator_epoch = LeaderEpoch(5)}});
-  route.peer_closed(TwoNodeHost::kOther);
+  services.peer_requests->peer_closed(TwoNodeHost::kOther);
   ASSERT_EQ(response.errors.size(), limits::kPeerPartitionsMax + 1);
   EXPECT_EQ(response.errors.back(), ErrorCode::network_exception);
   EXPECT_EQ(response.coordinator_epoch, LeaderEpoch(5));
