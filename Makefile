@@ -88,6 +88,7 @@ stress.soak = $(with_tests)$(call long,cluster/cli/tests/node_soak.py)
 stress.hostile = $(with_tests)$(call long,bindings-tests/kafka/hostile_soak.py)
 stress.faults = $(with_java)$(call long,bindings-tests/kafka/fault_test.py bindings-tests/kafka/share_fault_test.py \
   cluster/cli/tests/power_cut_test.py)
+stress.gray = $(with_java)$(call long,bindings-tests/kafka/gray_failure_test.py)
 stress.chaos = $(with_tests)$(call long,bindings-tests/python/recipes_test.py)
 stress.sql-cases = $(with_tests)$(call long,--seed $(or $(SEED),1000000) bindings-tests/sql/oracle_test.py)
 stress.sql-faults = $(with_tests)$(call long,bindings-tests/sql/workers_test.py bindings-tests/sql/recovery_test.py)

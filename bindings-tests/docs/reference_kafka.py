@@ -28,7 +28,7 @@ in bytes. A metric with the label `api` or `topic` has a series only for the API
 METRIC_SECTIONS = {  # the first pattern that matches a name takes it
     "Requests": "ottla_(request|response|fetch)",
     "Connections": "ottla_(connections|frames|sockets|certificate)",
-    "Replication": "ottla_(partitions_|isr|leader|replica_)",
+    "Replication": "ottla_(partitions_|isr|leader|replica_|truncations)",
     "Topics": "ottla_(topic|partitions)",
     "Groups and transactions": "ottla_(group|streams|transaction)",
     "Share groups": "ottla_share",
@@ -40,7 +40,7 @@ METRIC_SECTIONS = {  # the first pattern that matches a name takes it
     "The schema registry": "ottla_registry",
     "The schema registry's port": "ottla_http",
     "The console": "ottla_console",
-    "Process": "ottla_(node|turn|jobs|limit|memory)|process",
+    "Process": "ottla_(node|turn|jobs|limit|memory|isolated|clock)|process",
 }
 CERTIFICATE = "ottla_certificate_expiry_timestamp_seconds"
 APIS = """\

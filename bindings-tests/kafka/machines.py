@@ -91,14 +91,14 @@ class Machine(Namespaces):
         for entry in self.disk.iterdir():
             shutil.rmtree(entry) if entry.is_dir() else entry.unlink()
 
-    def cut(self, other):
-        """What the machines send to each other gets lost, without a word, until the end of the block."""
-        return contextlib.closing(Cut(self, other))
+    def cut(self, other, is_one_way=False):
+        """What the machines send to each other, or only what this one sends, gets lost until the end of the block."""
+        return contextlib.closing(Cut([(self, other)] + [(other, self)] * (not is_one_way)))
 
 
 class Cut:
-    def __init__(self, first, second):
-        self.pairs = (first, second), (second, first)
+    def __init__(self, pairs):
+        self.pairs = pairs
         for here, there in self.pairs:
             here.run(f"ip neighbour replace {there.host} lladdr {NOBODY} dev eth0 nud permanent")
 

@@ -182,6 +182,8 @@ std::vector<NodeInfo> ClusterDescription::nodes() const {
   }
   // A voter with a new disk is an observer, too. Its entry as a voter comes first.
   for (const QuorumMember& member : quorum ? std::span(quorum->members) : std::span<const QuorumMember>()) {
+    // The quorum remembers an observer for minutes after it was removed. It has no registration, and so no listeners.
+    if (!member.votes && member.listeners.empty() && !quorum->is_responsive(member)) continue;
     NodeInfo& node = by_id[member.id];
     if (node.address == "-") node.address = member.address();
     if (node.state.empty()) node.state = quorum->is_responsive(member) ? "up" : "unreachable";
@@ -349,12 +351,13 @@ Future<std::vector<LogDirectory>> inspect_log_directories(Admin admin, const Clu
   using Directories = std::vector<LogDirectory>;
   const PartitionsByTopic none = std::make_shared<PartitionsByTopic::element_type>();
   std::vector<Future<Directories>> nodes;
-  for (const auto& [id, endpoint] : cluster.endpoints_of_live_brokers()) {
-    admin.scheduler->client().network().add_broker(BrokerId(id), endpoint);
+  for (const auto& [id, broker] : cluster.brokers) {
+    if (broker.endpoint.host.empty() || cluster.unreachable.contains(id)) continue;
+    admin.scheduler->client().network().add_broker(BrokerId(id), broker.endpoint);
+    // A fenced node may still run, and know what is wrong with it.
+    const Admin brief = admin.within(broker.is_up ? Duration::from_s(1) : Duration::from_ms(200)).once();
     nodes.push_back(
-        describe_log_directories(admin.within(Duration::from_s(1)).once(), id, none, false).recover([](const Error&) {
-          return Directories();
-        }));
+        describe_log_directories(brief, id, none, false).recover([](const Error&) { return Directories(); }));
   }
   return when_all(nodes).then([](const std::vector<Directories>& each) {
     Directories all;
@@ -385,6 +388,12 @@ Future<std::vector<LogDirectory>> describe_log_directories(Admin admin, int32_t 
                                  result.total_bytes, result.usable_bytes});
           directories.back().is_cordoned = result.is_cordoned;
           directories.back().is_full = result.ottla_is_full;
+          directories.back().is_stalled = result.ottla_is_stalled;
+          directories.back().is_restored = result.ottla_is_restored;
+          directories.back().sync_age_ms = result.ottla_sync_age_ms;
+          directories.back().is_isolated = response.ottla_is_isolated;
+          directories.back().has_clock_jumped = response.ottla_has_clock_jumped;
+          directories.back().clock_skew_ms = response.ottla_clock_skew_ms;
           directories.back().broker_epoch = response.ottla_broker_epoch;
           directories.back().scrub_left_count = static_cast<size_t>(result.ottla_scrub_left);
           for (const auto& found : result.ottla_damage) {

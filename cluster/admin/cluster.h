@@ -66,7 +66,7 @@ struct NodeInfo {
 struct ReplicaDamage {
   int32_t node = -1;
   std::string partition;
-  std::string state;  // "damaged", "copying", "repaired" or "lost"
+  std::string state;  // "damaged", "copying", "repaired", "lost" or "ahead"
   std::string reason;
 };
 void write(const ReplicaDamage& damage, JsonWriter& json);
@@ -84,6 +84,13 @@ struct LogDirectory {
   int64_t broker_epoch = -1;
   size_t scrub_left_count = 0;
   std::vector<ReplicaDamage> damage{};
+  bool is_stalled = false;
+  bool is_restored = false;
+  int64_t sync_age_ms = 0;
+  // These are about its node, like broker_epoch.
+  bool is_isolated = false;
+  bool has_clock_jumped = false;
+  int64_t clock_skew_ms = 0;
 };
 void write(const LogDirectory& directory, JsonWriter& json);
 
@@ -131,7 +138,7 @@ Future<std::vector<LogDirectory>> fetch_log_directories(Admin admin, int32_t nod
 using PartitionsByTopic = std::shared_ptr<const std::map<std::string, std::vector<int32_t>>>;
 Future<std::vector<LogDirectory>> describe_log_directories(Admin admin, int32_t node, PartitionsByTopic partitions,
                                                            bool scrubs);
-// Of all nodes that are up, without their replicas. A node that does not answer within a second is left out.
+// Of all nodes, without their replicas. A node that does not answer within a second is left out, and a fenced one sooner.
 Future<std::vector<LogDirectory>> inspect_log_directories(Admin admin, const ClusterDescription& cluster);
 
 }  // namespace ottla::admin

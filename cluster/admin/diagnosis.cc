@@ -4,6 +4,7 @@
 
 #include "cluster/admin/moves.h"
 #include "cluster/admin/upgrade.h"
+#include "core/model/topic_name.h"
 
 namespace ottla::admin {
 namespace {
@@ -17,9 +18,11 @@ std::string capital(std::string text) {
   return text;
 }
 
-// "Partition orders-2", "3 partitions (orders-0, orders-1, orders-2)".
-std::string partitions_text(const std::vector<const PartitionInfo*>& partitions) {
+// "Partition orders-2", "3 partitions (orders-0, orders-1, orders-2)". It names those of internal topics last.
+std::string partitions_text(std::vector<const PartitionInfo*> partitions) {
   if (partitions.size() == 1) return "Partition " + partitions[0]->name();
+  std::stable_partition(partitions.begin(), partitions.end(),
+                        [](const PartitionInfo* partition) { return !is_internal_topic(partition->topic); });
   std::string names;
   for (size_t i = 0; i < partitions.size() && i < kNamesMax; ++i) names += (i == 0 ? "" : ", ") + partitions[i]->name();
   if (partitions.size() > kNamesMax) names += ", ...";
@@ -65,12 +68,39 @@ bool has_new_disk(const QuorumInfo& quorum, int32_t id) {
   return quorum.find(id, true) != nullptr && observer != nullptr && quorum.is_responsive(*observer);
 }
 
+// Whether the node reports why the controller does not hear from it.
+bool explains_fencing(const ClusterDescription& cluster, int32_t id) {
+  return std::ranges::any_of(cluster.directories, [&](const LogDirectory& directory) {
+    return directory.node == id && (directory.is_isolated || directory.is_stalled);
+  });
+}
+
+// "8 days", "3 hours", "90 seconds".
+std::string time_text(int64_t ms) {
+  constexpr std::pair<int64_t, const char*> kUnits[] = {{86'400'000, "day"}, {3'600'000, "hour"}, {60'000, "minute"}};
+  ms = std::abs(ms);
+  for (const auto& [size, name] : kUnits) {
+    if (ms >= 2 * size) return count_text(static_cast<size_t>((ms + size / 2) / size), name);
+  }
+  return count_text(static_cast<size_t>((ms + 500) / 1000), "second");
+}
+
 void find_down(const ClusterDescription& cluster, const ByNodes& offline, std::vector<Diagnosis>& found) {
   Nodes down;
   for (const auto& [id, broker] : cluster.brokers) {
-    if (!broker.is_up && !(cluster.quorum.has_value() && has_new_disk(*cluster.quorum, id))) down.insert(id);
+    if (!broker.is_up && !explains_fencing(cluster, id) &&
+        !(cluster.quorum.has_value() && has_new_disk(*cluster.quorum, id)))
+      down.insert(id);
   }
-  if (down.empty()) return;
+  if (down.empty()) {
+    for (const auto& [nodes, partitions] : offline) {
+      found.push_back({partitions_text(partitions) + (partitions.size() == 1 ? " is" : " are") +
+                           " offline, because only " + nodes_text(nodes) + (nodes.size() == 1 ? " has" : " have") +
+                           " the records.",
+                       "They return when the controller hears from " + nodes_text(nodes) + " again."});
+    }
+    return;
+  }
   const bool is_single = down.size() == 1;
   std::string what = capital(nodes_text(down)) + (is_single ? " is" : " are") +
                      " down: the controller gets no heartbeats from " + (is_single ? "it." : "them.");
@@ -131,17 +161,27 @@ void find_under_replicated(const ClusterDescription& cluster, std::vector<Diagno
   }
   merge_if_many(refusing);
   const std::string lacks = merge_if_many(writable) ? "each ISR lacks some of " : "the ISR lacks ";
-  const std::string remedy = "Replicas catch up by themselves while their node runs.";
+  const auto remedy = [&](const Nodes& behind) -> std::string {
+    Nodes unable;
+    for (const int32_t id : behind) {
+      if (!cluster.brokers.at(id).is_up) unable.insert(id);
+    }
+    for (const LogDirectory& directory : cluster.directories) {
+      if (behind.contains(directory.node) && (directory.is_full || directory.is_stalled)) unable.insert(directory.node);
+    }
+    if (unable.empty()) return "Replicas catch up by themselves while their node runs.";
+    return "The replicas catch up once the problem of " + nodes_text(unable) + " is solved.";
+  };
   for (const auto& [nodes, partitions] : refusing) {
     found.push_back({partitions_text(partitions) + (partitions.size() == 1 ? " refuses" : " refuse") +
                          " writes with acks=all, because the ISR is smaller than min.insync.replicas. " +
                          capital(nodes_text(nodes)) + (nodes.size() == 1 ? " is" : " are") + " out of sync.",
-                     remedy});
+                     remedy(nodes)});
   }
   for (const auto& [nodes, partitions] : writable) {
     found.push_back({partitions_text(partitions) + (partitions.size() == 1 ? " is" : " are") +
                          " under-replicated: " + lacks + nodes_text(nodes) + ".",
-                     remedy});
+                     remedy(nodes)});
   }
 }
 
@@ -317,8 +357,17 @@ void find_bad_disks(const ClusterDescription& cluster, std::vector<Diagnosis>& f
            "Replace the disk or take it out of log.dirs, and restart the node."});
     } else if (directory.is_full) {
       found.push_back({disk + " is full. Its partitions refuse writes, unless enough other replicas have space.",
-                       "Free space, enlarge the disk, lower the retention of a topic, or delete one. Writes return by "
-                       "themselves."});
+                       "Free space, enlarge the disk, lower retention.ms of a topic, or delete one. Writes return by "
+                       "themselves. A lower retention.bytes does not free the newest segment of a partition."});
+    }
+    constexpr int64_t kSyncAgeMaxMs = 3'000;
+    if (directory.is_stalled || directory.sync_age_ms >= kSyncAgeMaxMs) {
+      const std::string age = directory.sync_age_ms < kSyncAgeMaxMs
+                                  ? " has hung a moment ago."
+                                  : " hangs: a sync has not finished for " + time_text(directory.sync_age_ms) + ".";
+      found.push_back({disk + age + (directory.is_stalled ? " Other nodes lead its partitions, where they can." : ""),
+                       "Look at the device and at the kernel's log. The node takes its partitions back when its syncs "
+                       "are quick again."});
     }
     for (const ReplicaDamage& damage : directory.damage) by_state[damage.state].push_back(&damage);
   }
@@ -336,7 +385,42 @@ void find_bad_disks(const ClusterDescription& cluster, std::vector<Diagnosis>& f
   add("damaged", " is damaged",
       "It is repaired from the other replicas when their nodes run. If there is no other, restore a backup, or set "
       "unclean.leader.election.enable=true for the topic to go on without the damaged records.");
+  add("ahead", " has records that its leader lacks",
+      "The replica keeps them. It takes over from the leader, or copies them to a folder before it follows.");
   add("copying", " was damaged", "The node copies it from the leader, and needs no help.");
+}
+
+void find_sick_nodes(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  Nodes seen;
+  for (const LogDirectory& directory : cluster.directories) {
+    if (!seen.insert(directory.node).second) continue;
+    const std::string node = nodes_text({directory.node});
+    const auto hangs = [&](const LogDirectory& other) { return other.node == directory.node && other.is_stalled; };
+    if (directory.is_isolated && std::ranges::none_of(cluster.directories, hangs)) {
+      found.push_back(
+          {capital(node) + " runs, but is cut off from the other nodes. It sends its clients to them.",
+           "Check the network and the firewalls between the nodes, in both directions. It rejoins by itself."});
+    }
+    if (directory.clock_skew_ms == 0) continue;
+    const std::string skew = time_text(directory.clock_skew_ms);
+    const bool is_ahead = directory.clock_skew_ms > 0;
+    const std::string what = directory.has_clock_jumped
+                                 ? " has jumped " + std::string(is_ahead ? "ahead" : "back") + " by " + skew
+                                 : " is " + skew + (is_ahead ? " ahead of" : " behind") + " those of other nodes";
+    found.push_back({"The clock of " + node + what + ". That node deletes nothing by time, and compacts nothing.",
+                     directory.has_clock_jumped
+                         ? "Set the clock right. If it is right, this ends an hour after the jump."
+                         : "Set the clock right, and let NTP keep it so."});
+  }
+}
+
+void find_restored(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  for (const LogDirectory& directory : cluster.directories) {
+    if (!directory.is_restored) continue;
+    found.push_back({capital(nodes_text({directory.node})) + " has started on an older copy of " + directory.path + ".",
+                     "Its replicas count again once they have caught up from the other nodes. A partition that has no "
+                     "other replica lacks the newer records."});
+  }
 }
 
 void find_unfinalized_upgrade(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
@@ -506,12 +590,14 @@ std::vector<Diagnosis> diagnose_partitions(const ClusterDescription& cluster) {
 std::vector<Diagnosis> diagnose(const ClusterDescription& cluster) {
   std::vector<Diagnosis> found;
   find_bad_disks(cluster, found);
+  find_sick_nodes(cluster, found);
   std::ranges::move(diagnose_partitions(cluster), std::back_inserter(found));
   if (cluster.quorum.has_value()) {
     diagnose_changed_node_ids(cluster, found);
     std::ranges::move(diagnose(*cluster.quorum), std::back_inserter(found));
   }
   const size_t first_advice = found.size();
+  find_restored(cluster, found);
   find_cordoned(cluster, found);
   find_unknown_names(cluster, found);
   find_shared_machines(cluster, found);
@@ -528,16 +614,18 @@ Health health_of(const ClusterDescription& cluster, const std::vector<Diagnosis>
 
 Future<ClusterDescription> inspect_cluster(Admin admin) {
   return fetch_cluster(admin, {}).then([admin](ClusterDescription fetched) -> Future<ClusterDescription> {
-    if (!fetched.quorum.has_value()) return fetched;
-    const Future<int16_t> finalizable = find_finalizable_level(admin, fetched);
+    if (fetched.hides_quorum) return fetched;
+    const Future<int16_t> finalizable =
+        fetched.quorum.has_value() ? find_finalizable_level(admin, fetched) : Future<int16_t>(0);
     const auto cluster = std::make_shared<ClusterDescription>(std::move(fetched));
     return finalizable
         .then([admin, cluster](int16_t level) {
           cluster->finalizable_level = level;
           return inspect_log_directories(admin, *cluster);
         })
-        .then([admin, cluster](std::vector<LogDirectory> directories) {
+        .then([admin, cluster](std::vector<LogDirectory> directories) -> Future<ClusterDescription> {
           cluster->directories = std::move(directories);
+          if (!cluster->quorum.has_value()) return std::move(*cluster);
           return mark_moves(admin, std::move(*cluster));
         });
   });

@@ -11,6 +11,7 @@
 #include "cluster/net/socket.h"
 #include "cluster/node/delayed_syncs.h"
 #include "cluster/rpc/links.h"
+#include "core/broker/membership/cluster_search.h"
 #include "core/model/settings_handles.h"
 #include "core/os/posix_clock.h"
 
@@ -69,7 +70,7 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
     if (at == nullptr) at = &registered->listeners.front();
     return address_text(at->host, at->port);
   }
-  [[nodiscard]] BrokerId quorum_leader() const override { return broker_.quorum().leader; }
+  [[nodiscard]] BrokerId quorum_leader() const override { return described_leader(broker_); }
   void on_foreign_node(const PeerNode& foreign_node) override { on_foreign_node_(foreign_node); }
   void superseded_by(BrokerId peer, Offset later_recovery) override { broker_.superseded_by(peer, later_recovery); }
   void completed(JobId id, JobResult result) override {

@@ -224,8 +224,12 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   if (is_reachable) {
     OTTLA_TRY(const std::optional<DirectoryOwner> owner, Broker::find_meta_properties(components->all_disks()));
     if (!components->disks.empty()) {
-      for (const auto& [id, address] : read_address_book(*components->disks.front())) options.links->add(id, address);
+      for (const auto& [id, address] : read_address_book(*components->disks.front())) {
+        options.links->add(id, address);
+        broker.knows_other_nodes = true;
+      }
     }
+    broker.disks = components->all_disks();
     OTTLA_TRY(components->origin, find_membership(loop, options, owner, clients, controllers, broker));
     if (components->disks.empty()) {
       OTTLA_TRY(LockedDirectory fresh, make_new_directory(directory));

@@ -48,6 +48,9 @@ std::optional<EndOffsetsResponse> read_end_offsets(peer::Message::EndOffsetsResp
                             read_list(from.getStarts(), limits::kEndOffsetsPartitionsMax, read_offset)};
 }
 
+void write(const FencingRequest& value, peer::Message::Builder to) { to.setFencingRequest(value.metadata_end.value()); }
+void write(const FencingResponse& value, peer::Message::Builder to) { to.setFencingResponse(value.is_fenced); }
+
 template <class T>
 bool take(std::optional<T> read, PeerMessage& message) {
   if (!read.has_value()) return false;
@@ -72,6 +75,10 @@ bool read_kind(peer::Message::Reader from, PeerMessage& message) {
     case peer::Message::SHARE_STATE_REQUEST: return take(read_share_request(from.getShareStateRequest()), message);
     case peer::Message::DEAD_LETTERS_REQUEST: return take(read_dead_letters(from.getDeadLettersRequest()), message);
     case peer::Message::SHARE_RESPONSE: return take(read_share_response(from.getShareResponse()), message);
+    case peer::Message::FENCING_REQUEST:
+      return take(std::optional(FencingRequest{Offset(from.getFencingRequest())}), message);
+    case peer::Message::FENCING_RESPONSE:
+      return take(std::optional(FencingResponse{from.getFencingResponse()}), message);
   }
   return false;
 }

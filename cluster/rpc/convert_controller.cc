@@ -19,8 +19,8 @@ void write(const ForwardedRequest& value, peer::ControllerRequest::Builder reque
   to.setTimeoutMs(timeout_ms);
 }
 void write(const RegisterBroker& value, peer::ControllerRequest::Builder request) {
-  const auto& [id, incarnation, rack, listeners, directories, features, last_shutdown, is_invited, machine, full] =
-      value;  // no link carries is_invited
+  const auto& [id, incarnation, rack, listeners, directories, features, last_shutdown, is_invited, machine, full,
+               stalled, positions] = value;  // no link carries is_invited
   auto to = request.initRegisterBroker();
   to.setId(id.value());
   write(incarnation, to.initIncarnation());
@@ -29,11 +29,13 @@ void write(const RegisterBroker& value, peer::ControllerRequest::Builder request
   write_list(listeners, to.initListeners(count_of(listeners)));
   write_list(directories, to.initDirectories(count_of(directories)));
   write_list(full, to.initFull(count_of(full)));
+  write_list(stalled, to.initStalled(count_of(stalled)));
+  write_list(positions, to.initPositions(count_of(positions)));
   write_list(features, to.initFeatures(count_of(features)));
   to.setLastShutdown(static_cast<peer::ShutdownKind>(last_shutdown));
 }
 void write(const BrokerHeartbeat& value, peer::ControllerRequest::Builder request) {
-  const auto& [id, epoch, metadata_end, wants_fence, wants_shutdown, log_infos, usage] = value;
+  const auto& [id, epoch, metadata_end, wants_fence, wants_shutdown, log_infos, usage, positions, wall] = value;
   auto to = request.initHeartbeat();
   to.setId(id.value());
   to.setEpoch(epoch);
@@ -41,6 +43,8 @@ void write(const BrokerHeartbeat& value, peer::ControllerRequest::Builder reques
   to.setWantsFence(wants_fence);
   to.setWantsShutdown(wants_shutdown);
   write_list(log_infos, to.initLogInfos(count_of(log_infos)));
+  write_list(positions, to.initPositions(count_of(positions)));
+  to.setWallMs(wall.ms());
   if (!usage.has_value()) return;
   const auto& [free_size, usual_size, largest] = *usage;
   auto sizes = to.initUsage();
@@ -75,11 +79,13 @@ void write(const BrokerRegistered& value, peer::ControllerResponse::Builder resp
   to.setEpoch(epoch);
 }
 void write(const HeartbeatResult& value, peer::ControllerResponse::Builder response) {
-  const auto& [caught_up, fenced, may_shut_down] = value;
+  const auto& [caught_up, fenced, may_shut_down, clock] = value;
   auto to = response.initHeartbeat();
   to.setCaughtUp(caught_up);
   to.setFenced(fenced);
   to.setMayShutDown(may_shut_down);
+  to.setIsClockCompared(clock.is_decided);
+  to.setClockSkewNs(clock.skew.ns());
 }
 void write(const AlterPartitionResult& value, peer::ControllerResponse::Builder response) {
   const auto& [errors] = value;
@@ -140,16 +146,18 @@ std::optional<ControllerRequest> read_request(peer::ControllerRequest::Reader re
     }
     case peer::ControllerRequest::REGISTER_BROKER: {
       const auto from = request.getRegisterBroker();
-      return ControllerRequest{
-          RegisterBroker{.id = BrokerId(from.getId()),
-                         .incarnation = read_uuid(from.getIncarnation()),
-                         .rack = from.hasRack() ? std::optional(read_text(from.getRack())) : std::nullopt,
-                         .listeners = read_list(from.getListeners(), limits::kSettingListMax, read_listener),
-                         .directories = read_list(from.getDirectories(), limits::kSettingListMax, read_uuid),
-                         .features = read_list(from.getFeatures(), limits::kSettingListMax, read_feature),
-                         .last_shutdown = read_shutdown_kind(from.getLastShutdown()),
-                         .machine = read_text(from.getMachine()),
-                         .full = read_list(from.getFull(), limits::kSettingListMax, read_uuid)}};
+      return ControllerRequest{RegisterBroker{
+          .id = BrokerId(from.getId()),
+          .incarnation = read_uuid(from.getIncarnation()),
+          .rack = from.hasRack() ? std::optional(read_text(from.getRack())) : std::nullopt,
+          .listeners = read_list(from.getListeners(), limits::kSettingListMax, read_listener),
+          .directories = read_list(from.getDirectories(), limits::kSettingListMax, read_uuid),
+          .features = read_list(from.getFeatures(), limits::kSettingListMax, read_feature),
+          .last_shutdown = read_shutdown_kind(from.getLastShutdown()),
+          .machine = read_text(from.getMachine()),
+          .full = read_list(from.getFull(), limits::kSettingListMax, read_uuid),
+          .stalled = read_list(from.getStalled(), limits::kSettingListMax, read_uuid),
+          .positions = read_list(from.getPositions(), limits::kSettingListMax, read_directory_position)}};
     }
     case peer::ControllerRequest::HEARTBEAT: {
       const auto from = request.getHeartbeat();
@@ -160,7 +168,9 @@ std::optional<ControllerRequest> read_request(peer::ControllerRequest::Reader re
                           .wants_fence = from.getWantsFence(),
                           .wants_shutdown = from.getWantsShutdown(),
                           .log_infos = read_list(from.getLogInfos(), limits::kReplicasPerBrokerMax, read_log_info),
-                          .usage = from.hasUsage() ? std::optional(read_usage(from.getUsage())) : std::nullopt}};
+                          .usage = from.hasUsage() ? std::optional(read_usage(from.getUsage())) : std::nullopt,
+                          .positions = read_list(from.getPositions(), limits::kSettingListMax, read_directory_position),
+                          .wall = Timestamp::from_ms(from.getWallMs())}};
     }
     case peer::ControllerRequest::ALLOCATE_PRODUCER_IDS: {
       const auto from = request.getAllocateProducerIds();
@@ -191,9 +201,11 @@ std::optional<ControllerResponse> read_response(peer::ControllerResponse::Reader
       return response;
     case peer::ControllerResponse::HEARTBEAT: {
       const auto heartbeat = from.getHeartbeat();
-      response.what = HeartbeatResult{.caught_up = heartbeat.getCaughtUp(),
-                                      .fenced = heartbeat.getFenced(),
-                                      .may_shut_down = heartbeat.getMayShutDown()};
+      response.what =
+          HeartbeatResult{.caught_up = heartbeat.getCaughtUp(),
+                          .fenced = heartbeat.getFenced(),
+                          .may_shut_down = heartbeat.getMayShutDown(),
+                          .clock = {heartbeat.getIsClockCompared(), Duration::from_ns(heartbeat.getClockSkewNs())}};
       return response;
     }
     case peer::ControllerResponse::PRODUCER_IDS: {

@@ -185,7 +185,17 @@ inline AlterPartition::Partition read_isr_change(peer::IsrChange::Reader from) {
           .partition_epoch = from.getPartitionEpoch(),
           .isr = read_list(from.getIsr(), limits::kReplicasMax, read_replica),
           .on_disk = from.getOnDisk(),
-          .failure = std::min(static_cast<ReplicaFailure>(from.getFailure()), ReplicaFailure::damaged)};
+          .failure = std::min(static_cast<ReplicaFailure>(from.getFailure()), ReplicaFailure::ahead)};
+}
+
+inline void write(const DirectoryPosition& value, peer::DirectoryPosition::Builder to) {
+  const auto& [broker_epoch, frame] = value.position;
+  write(value.directory, to.initDirectory());
+  to.setBrokerEpoch(broker_epoch);
+  to.setFrame(frame);
+}
+inline DirectoryPosition read_directory_position(peer::DirectoryPosition::Reader from) {
+  return {read_uuid(from.getDirectory()), {from.getBrokerEpoch(), from.getFrame()}};
 }
 
 inline void write(const ReplicaLogInfo& replica, peer::ReplicaLogInfo::Builder to) {

@@ -55,12 +55,13 @@ void write(const EpochFenced& value, peer::QuorumMessage::Builder message) {
   message.initEpochFenced().setLatestEpoch(latest_epoch.value());
 }
 void write(const StreamRequest& value, peer::QuorumMessage::Builder message) {
-  const auto& [epoch, node, may_vote, log, machine] = value;
+  const auto& [epoch, node, may_vote, log, machine, epoch_id] = value;
   auto to = message.initStreamRequest();
   to.setEpoch(epoch.value());
   write(node, to.initNode());
   to.setMayVote(may_vote);
   to.setMachine(text_of(machine));
+  to.setEpochId(epoch_id);
   write(log, to.initLog());
 }
 void write(const StreamResponse& value, peer::QuorumMessage::Builder message) {
@@ -158,7 +159,8 @@ std::optional<QuorumMessage> read_quorum(peer::QuorumMessage::Reader message) {
                            .node = read_voter(from.getNode()),
                            .may_vote = from.getMayVote(),
                            .log = read_position(from.getLog()),
-                           .machine = read_text(from.getMachine())};
+                           .machine = read_text(from.getMachine()),
+                           .epoch_id = from.getEpochId()};
     }
     case peer::QuorumMessage::STREAM_RESPONSE: {
       const auto from = message.getStreamResponse();

@@ -53,10 +53,11 @@ void write(const ReplicationResponse& value, peer::ReplicationMessage::Builder m
   const auto& [partitions] = value;
   auto list = message.initResponse().initPartitions(count_of(partitions));
   for (uint32_t i = 0; i < list.size(); ++i) {
-    const auto& [stream, verdict, epoch_end, log_start] = partitions[i];
+    const auto& [stream, verdict, epoch_end, log_start, high_watermark] = partitions[i];
     write(stream, list[i].initStream());
     list[i].setVerdict(static_cast<peer::ReplicationVerdict>(verdict));
     ottla::write(epoch_end, list[i].initEpochEnd());
+    list[i].setHighWatermark(high_watermark.value());
     list[i].setLogStart(log_start.value());
   }
 }
@@ -66,7 +67,8 @@ ReplicationResponse::Partition read_response_partition(peer::ReplicationResponse
   return {.stream = read_stream(from.getStream()),
           .verdict = is_known ? static_cast<Verdict>(from.getVerdict()) : Verdict::not_ready,
           .epoch_end = read_epoch_end(from.getEpochEnd()),
-          .log_start = Offset(from.getLogStart())};
+          .log_start = Offset(from.getLogStart()),
+          .high_watermark = Offset(from.getHighWatermark())};
 }
 
 void write(const ReplicationBatches& value, peer::ReplicationMessage::Builder message) {

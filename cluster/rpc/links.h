@@ -22,31 +22,11 @@
 #include "cluster/net/peer_transport.h"
 #include "cluster/rpc/peer_authenticator.h"
 #include "core/base/log_sink.h"
+#include "core/broker/membership/node_description.h"
 #include "core/broker/peers/peer_message.h"
 #include "core/metadata/image.h"
 
 namespace ottla {
-
-// A node as it describes itself to others.
-struct PeerNode {
-  std::string cluster;  // cluster.id; empty while it belongs to none
-  BrokerId id = kNoBroker;
-  Incarnation incarnation;
-  uint16_t first_version = 1;  // of peer.capnp's protocol
-  uint16_t last_version = 1;
-  std::vector<std::string> features;
-  std::string address;  // "host:port", where it accepts connections; empty: nowhere
-  Offset recovery{0};   // as Broker::recovery()
-
-  friend bool operator==(const PeerNode&, const PeerNode&) = default;
-};
-
-// The response to describe_node().
-struct NodeDescription {
-  PeerNode node;
-  std::map<BrokerId, std::string> others;  // to which it has links, with their addresses
-  BrokerId leader = kNoBroker;             // of the metadata quorum. If there is one, the cluster was bootstrapped
-};
 
 // What the links have done since the process began.
 struct LinkStats {

@@ -214,6 +214,8 @@ struct Message {
     shareStateRequest @15 :List(ShareOperation);        # a request, from share.version 1 on
     deadLettersRequest @16 :DeadLettersRequest;         # a request, from share.version 2 on
     shareResponse @17 :List(ShareOutcome);              # the response to either of the two
+    fencingRequest @18 :Int64;                          # a request with the end of the sender's metadata, from level 1 on
+    fencingResponse @19 :Bool;                          # its response: newer metadata have the sender as fenced
   }
 }
 
@@ -311,6 +313,7 @@ struct QuorumMessage {
       mayVote @23 :Bool;
       log @24 :LogPosition;
       machine @50 :Text;  # which it shares with other nodes; empty: it has one to itself
+      epochId @51 :UInt32;  # the checksum of the batch that began the epoch of its last one; 0: unknown
     }
     streamResponse :group {
       epoch @25 :Int32;
@@ -389,7 +392,7 @@ struct IsrChange @0xe3ecbdb2c98beacd {
   partitionEpoch @3 :Int32;
   isr @4 :List(Replica);
   onDisk @5 :Bool;  # all of them have what was acknowledged on their disks
-  failure @6 :UInt8;  # not 0: a follower reports that its log is offline (1) or damaged (2)
+  failure @6 :UInt8;  # not 0: a follower reports that its log is offline (1), damaged (2) or ahead of the leader (3)
 }
 
 struct PartitionSize {
@@ -410,6 +413,13 @@ struct ReplicaLogInfo @0xeca4b207199b660e {
   partition @1 :Int32;
   leaderEpoch @2 :Int32;  # of the partition
   log @3 :LogPosition;    # the epoch of the last batch, and where the log ends
+}
+
+struct DirectoryPosition {
+  # core/model/journal_position.h explains it.
+  directory @0 :Uuid;
+  brokerEpoch @1 :Int64;
+  frame @2 :UInt64;
 }
 
 struct ControllerRequest {
@@ -436,6 +446,8 @@ struct ControllerRequest {
       lastShutdown @23 :ShutdownKind;
       machine @27 :Text;  # as in streamRequest
       full @28 :List(Uuid);  # the directories that have only their reserve left
+      stalled @30 :List(Uuid);  # the directories whose syncs hang
+      positions @31 :List(DirectoryPosition);
     }
     heartbeat :group {
       id @13 :Int32;
@@ -445,6 +457,8 @@ struct ControllerRequest {
       wantsShutdown @17 :Bool;
       logInfos @24 :List(ReplicaLogInfo);
       usage @29 :DiskUsage;  # null: unchanged
+      positions @32 :List(DirectoryPosition);
+      wallMs @33 :Int64 = -1;  # the sender's clock
     }
     allocateProducerIds :group {
       id @18 :Int32;
@@ -473,6 +487,8 @@ struct ControllerResponse {
       caughtUp @6 :Bool;
       fenced @7 :Bool;
       mayShutDown @8 :Bool;
+      isClockCompared @13 :Bool;
+      clockSkewNs @14 :Int64;  # 0: a majority agrees with the broker's clock
     }
     producerIds :group {
       first @9 :Int64;
@@ -516,6 +532,7 @@ struct ReplicationResponsePartition @0xa3f1aac8526d6595 {
   verdict @1 :ReplicationVerdict;
   epochEnd @2 :LogPosition;  # where the follower's last epoch ends in the leader's log
   logStart @3 :Int64;
+  highWatermark @4 :Int64;
 }
 
 struct ReplicationBatchesPartition @0x9ad730a363d580ac {

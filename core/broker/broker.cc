@@ -12,6 +12,8 @@
 #include "core/broker/fetch/cold_reads.h"
 #include "core/broker/fetch/fetch_sessions.h"
 #include "core/broker/file_budget.h"
+#include "core/broker/health/clock_check.h"
+#include "core/broker/health/isolation_check.h"
 #include "core/broker/limit_monitor.h"
 #include "core/broker/metadata_cache.h"
 #include "core/broker/metrics.h"
@@ -145,6 +147,8 @@ Result<std::unique_ptr<Broker>, StartError> Broker::start(const BrokerOptions& o
   directories.cluster_id = options.cluster_id;
   directories.joined = options.joined;
   directories.recovery = options.recovery;
+  directories.is_alone =
+      !options.knows_other_nodes && options.voters.value_or(std::vector{parts->self}) == std::vector{parts->self};
   directories.logs.checkpoint_interval = milliseconds(node, settings::kLogFlushOffsetCheckpointIntervalMs);
   directories.logs.journal_file_size_max = node.get(settings::kJournalFileBytes);
   directories.logs.expiry_interval = milliseconds(node, settings::kProducerIdExpirationCheckIntervalMs);
@@ -166,12 +170,14 @@ void Broker::Parts::open(OpenDirectories opened) {
   const SettingValues& node = *options.settings;
   for (const OpenDirectory& directory : directories->directories) {
     if (!options.ephemeral) disk_monitors.emplace_back(*directory.logs, node, *jobs, now);
+    stalls.emplace_back(milliseconds(node, settings::kReplicaLagTimeMaxMs));
   }
   OpenDirectory& first = directories->directories.front();
+  const bool is_new_voter = !directories->voter.is_zero();  // it has lost a metadata log, so it bootstraps no cluster
   quorum = std::make_unique<Quorum>(
       QuorumOptions{.self = self,
-                    .directory = first.id,
-                    .voters = options.voters,
+                    .directory = is_new_voter ? directories->voter : first.id,
+                    .voters = is_new_voter ? std::vector<BrokerId>() : options.voters,
                     // A node that was removed from them may have lost its log before. Then no leader contacts it.
                     .peers = options.voters.value_or(std::vector<BrokerId>()),
                     .ephemeral = options.ephemeral,
@@ -203,10 +209,12 @@ void Broker::Parts::open(OpenDirectories opened) {
                                                                            .quorum = quorum.get(),
                                                                            .listeners = &options.listeners},
                                              now);
-  route = std::make_unique<ControllerRouter>(
-      ControllerRouter::Options{
-          .self = self, .single_node = !options.voters.has_value(), .controller = quorum_requests.get(), .peers = peer_requests.get(), .sink = sink},
-      now);
+  route = std::make_unique<ControllerRouter>(ControllerRouter::Options{.self = self,
+                                                                       .single_node = !options.voters.has_value(),
+                                                                       .controller = quorum_requests.get(),
+                                                                       .peers = peer_requests.get(),
+                                                                       .sink = sink},
+                                             now);
   if (options.voters.has_value()) transaction_router = std::make_unique<TransactionRouter>(*this);
   alter_partition = std::make_unique<AlterPartitionManager>(self, *replicas, *route);
   parking = std::make_unique<Purgatory>(route.get(), &budget);
@@ -273,11 +281,12 @@ void Broker::Parts::make_registration(const Incarnation& incarnation) {
     for (const OpenDirectory& directory : directories->directories) broker.directories.push_back(directory.id);
   }
   broker.last_shutdown = last_shutdown();
+  broker.positions = replicas->journal_positions();
   registration = std::make_unique<Registration>(
       std::move(broker),
       Registration::Times{.heartbeat_interval = milliseconds(node, settings::kBrokerHeartbeatIntervalMs),
                           .registration_timeout = milliseconds(node, settings::kInitialBrokerRegistrationTimeoutMs)},
-      *route, *options.sink);
+      *route, *options.sink, *clock);
 }
 
 // After a clean stop everything is on the disk, and after a kill the system has it, as long as the machine runs. A loss
@@ -334,9 +343,16 @@ void Broker::tick(Instant now, Timestamp wall) {
   p.quorum_requests->tick(now);
   p.route->tick(now);
   p.peer_requests->tick();
-  p.registration->tick(now);
+  p.registration->tick(now, wall);
   if (p.stage < Parts::Stage::closing) p.watch_disks();
-  p.replicas->tick(now, wall);
+  if (p.stage == Parts::Stage::ready && p.image->brokers().size() > 1) p.watch_syncs();
+  p.watch_isolation();
+  p.clock->tick(now, wall);
+  const bool is_clock_trusted =
+      p.clock->is_trusted() || (p.options.time_advances != nullptr && p.options.time_advances->count() > 0);
+  p.groups->set_clock_trusted(is_clock_trusted);
+  p.transactions->set_clock_trusted(is_clock_trusted);
+  p.replicas->tick(now, wall, is_clock_trusted);
   p.shares->tick();
   p.groups->tick(now, wall);
   p.transactions->tick(now, wall);
@@ -386,16 +402,44 @@ void Broker::Parts::watch_disks() {
   registration->set_usage(std::move(usage));
 }
 
+void Broker::Parts::watch_syncs() {
+  constexpr Duration kResignationInterval = Duration::from_s(2);
+  if (image->feature(kOttlaVersion) < ottla_version::kGrayFailures) return;
+  for (size_t at = 0; at < stalls.size(); ++at) {
+    const auto is_outpaced = [&] { return (at == 0 && quorum->is_outpaced()) || replicas->is_outpaced(at); };
+    if (!stalls[at].tick(now, directories->directories[at].logs->oldest_sync_began(), is_outpaced)) continue;
+    if (stalls[at].is_stalled()) {
+      sink->error("the syncs of a disk hang, so other nodes take over what it leads",
+                  {{"directory", options.disks[at]->name()}});
+    } else {
+      sink->info("the syncs of a disk are quick again", {{"directory", options.disks[at]->name()}});
+    }
+    report_directories();
+    registration->hurry();
+  }
+  if (!stalls[0].is_stalled() || !stalls[0].is_slow() || now < next_resignation) return;
+  if (quorum->leader() != self || !quorum->is_outpaced()) return;
+  next_resignation = now + kResignationInterval;
+  quorum->resign();
+}
+
+void Broker::Parts::watch_isolation() {
+  if (stage != Stage::ready || image->brokers().size() < 2 || quorum->has_lost_majority()) irreplaceable_at = now;
+  isolation->tick(std::max(registration->confirmed_at(), irreplaceable_at), raft::kElectionTimeout);
+}
+
 void Broker::Parts::report_directories() {
   std::vector<Uuid> working;
   std::vector<Uuid> full;
+  std::vector<Uuid> stalled;
   for (size_t at = 0; at < directories->directories.size(); ++at) {
     const OpenDirectory& directory = directories->directories[at];
     if (directory.logs->has_failed()) continue;
     working.push_back(directory.id);
     if (are_disks_set_full || (!disk_monitors.empty() && disk_monitors[at].is_full())) full.push_back(directory.id);
+    if (stalls[at].is_stalled()) stalled.push_back(directory.id);
   }
-  registration->set_directories(std::move(working), std::move(full));
+  registration->set_directories(std::move(working), std::move(full), std::move(stalled));
 }
 
 void Broker::set_disks_full(bool are_full) {
@@ -593,8 +637,8 @@ void Broker::take_effects(Effects& effects) {
     p.woken = round + 1 == kRoundsMax;
   }
   if (!p.failure.has_value()) {
-    if (!p.quorum->failure().empty()) p.failure = StartError{p.quorum->failure()};
     if (p.controller->failed().has_value()) p.failure = StartError{*p.controller->failed()};
+    if (!p.quorum->failure().empty()) p.failure = StartError{p.quorum->failure()};  // the cause of the controller's
     if (!p.registration->error().empty()) p.failure = StartError{p.registration->error(), ErrorCode::bad_setting};
   }
   if (p.stage >= Parts::Stage::controlled_shutdown && p.stage != Parts::Stage::stopped) p.continue_shutdown();
@@ -635,7 +679,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
   metadata_cache->apply(delta);
   if (time_catch_up != nullptr) time_catch_up->apply(delta);
   if (first) {
-    write_boot_id();
+    on_first_image();
   } else {
     if (is_awaited(delta)) registration->report(image->end());
     metrics->count_partition_changes(delta, self, quorum->leading().has_value());
@@ -659,6 +703,16 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
   if (adds_partitions(delta)) fetch_sessions->partitions_added();
   parking->image_reached(image->end());
   parking->on_log_advanced(kMetadataChangeKey);
+}
+
+void Broker::Parts::on_first_image() {
+  write_boot_id();
+  if (image->brokers().size() > 1) clock->await_comparison();
+  for (const OpenDirectory& directory : directories->directories) {
+    if (!std::ranges::binary_search(image->find_broker(self)->restored, directory.id)) continue;
+    sink->error("a data directory is an older copy. Its replicas do not count until they have caught up",
+                {{"directory", directory.logs->disk.name()}});
+  }
 }
 
 // The first image has this broker's registration. If the boot id were written earlier, a node that loses power, starts,
@@ -774,6 +828,11 @@ Instant Broker::next_deadline() const {
   if (p.interceptor != nullptr) next = std::min(next, p.interceptor->next_deadline());
   if (p.schema_registry != nullptr) next = std::min(next, p.schema_registry->next_deadline());
   if (p.stage == Parts::Stage::ready) next = std::min(next, p.group_lag->next_deadline());
+  if (p.stage == Parts::Stage::ready && p.image->brokers().size() > 1) {
+    next = std::min(next, p.isolation->next_deadline());
+    for (size_t at = 0; at < p.stalls.size() && p.image->feature(kOttlaVersion) >= ottla_version::kGrayFailures; ++at)
+      next = std::min(next, p.stalls[at].next_deadline(p.directories->directories[at].logs->oldest_sync_began()));
+  }
   if (p.time_catch_up != nullptr && ready()) next = std::min(next, p.time_catch_up->next_deadline());
   for (const DiskMonitor& monitor : p.disk_monitors) {
     if (p.stage < Parts::Stage::closing) next = std::min(next, monitor.next_deadline());
@@ -817,6 +876,8 @@ const Replica* Broker::replica(const TopicImage& topic, PartitionIndex partition
   return parts_->replicas->peek(topic.id, partition);
 }
 
+std::vector<DirectoryPosition> Broker::journal_positions() const { return parts_->replicas->journal_positions(); }
+
 std::vector<BrokerId> Broker::voters() const {
   std::vector<BrokerId> ids;
   for (const Voter& voter : parts_->quorum->voters()) ids.push_back(voter.id);
@@ -845,6 +906,7 @@ Readiness Broker::readiness() const {
   Parts& p = *parts_;
   if (p.stage > Parts::Stage::ready || p.failure.has_value()) return Readiness::stopping;
   if (p.stage == Parts::Stage::starting) return Readiness::starting;
+  if (p.isolation->is_isolated()) return Readiness::isolated;
   if (p.has_done_its_part) return Readiness::ready;
   if (p.quorum->awaits_vote()) return Readiness::awaits_vote;
   p.has_done_its_part = p.initial_catch_up.is_done(*p.image, p.self);
@@ -878,6 +940,7 @@ void Broker::write_metrics(std::string& page) const {
                      static_cast<size_t>(parts_->settings->get(settings::kMetricsPartitionsMax)));
   write_replication_metrics(page, *parts_, parts_->quorum->leading().has_value());
   write_storage_metrics(page, *parts_, parts_->controller->balancer(), recovery());
+  write_health_metrics(page, *parts_);
   write_coordinator_metrics(page, *parts_, parts_->group_lag->result());
   parts_->shares->write_metrics(page);
   write_load_metrics(page, *parts_->jobs, *parts_->limit_monitor);

@@ -78,6 +78,7 @@ struct BrokerOptions {
   std::optional<std::vector<BrokerId>> voters;
   std::optional<std::string> cluster_id;   // of new directories, if the nodes have agreed on one
   bool joined = false;                     // for new directories
+  bool knows_other_nodes = false;          // the host has addresses of some, even if `voters` has only this one
   Offset recovery{0};                      // for new directories: the recovery id of the cluster that is joined
   std::optional<Incarnation> incarnation;  // set if other nodes know this process already
   // Identifies the machine's current boot. The page cache keeps what a killed process wrote until the next one. Empty:
@@ -210,7 +211,8 @@ class Broker {
   [[nodiscard]] QuorumView quorum() const;
   // Null unless the replica is on this broker and in use. Valid until the next turn.
   [[nodiscard]] const Replica* replica(const TopicImage& topic, PartitionIndex partition) const;
-  [[nodiscard]] std::vector<BrokerId> voters() const;      // of the metadata quorum, as far as this node knows
+  [[nodiscard]] std::vector<BrokerId> voters() const;  // of the metadata quorum, as far as this node knows
+  [[nodiscard]] std::vector<DirectoryPosition> journal_positions() const;
   [[nodiscard]] const TimeCatchUp* time_catch_up() const;  // null without BrokerOptions::time_advances
   [[nodiscard]] const Metrics& metrics() const;
   [[nodiscard]] int64_t turn_work() const;      // units that all modules have spent since the last tick

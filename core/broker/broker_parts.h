@@ -56,12 +56,15 @@ struct Broker::Parts final : RequestSink, Services {
   [[nodiscard]] ShutdownKind last_shutdown() const;
 
   void watch_disks();
+  void watch_syncs();
+  void watch_isolation();
   void report_directories();
   void take_committed(const MetadataDelta& delta);
   bool dispatch_controller_replies();
   bool take_change_events();
   [[nodiscard]] Incarnation last_known(BrokerId peer) const;
   void on_peer_process_exited(BrokerId peer, const Incarnation& incarnation);
+  void on_first_image();
   void write_boot_id();
   void collect_messages(std::vector<PeerEnvelope>& messages);
   void continue_shutdown();
@@ -90,6 +93,8 @@ struct Broker::Parts final : RequestSink, Services {
   std::unique_ptr<TimeCatchUp> time_catch_up;  // only in a test cluster
   std::vector<DiskMonitor> disk_monitors;      // by data directory; none if those are ephemeral
   Instant next_disk_usage;
+  Instant next_resignation;  // of a controller whose syncs hang
+  Instant irreplaceable_at;  // the last time that no other node could have replaced this one
   InitialCatchUp initial_catch_up;
   bool has_done_its_part = false;                         // see Readiness
   std::vector<ReplicationEnvelope> replication_messages;  // for other brokers; empty between two turns

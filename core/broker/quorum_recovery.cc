@@ -57,7 +57,8 @@ Result<void, std::string> lock_and_identify(Disk& disk, StoredMetadata& stored) 
   const auto properties = decode_meta_properties(*bytes);
   if (!properties.ok()) return recovery_error(disk, std::string(kMetaPropertiesFile) + ": " + properties.error());
   stored.properties = *properties;
-  stored.self = {.id = properties->node, .directory = properties->directory};
+  stored.self = {.id = properties->node,
+                 .directory = properties->voter.is_zero() ? properties->directory : properties->voter};
   if (const auto checked = check_finalized_features(disk); !checked.ok()) return Failure(checked.error().text);
   return {};
 }
@@ -188,6 +189,7 @@ PartitionImage recovered_partition(PartitionImage partition, BrokerId node) {
   }
   partition.leader = kNoBroker;
   partition.leader_epoch += kRecoveryEpochSkip;
+  partition.last_unclean_epoch = partition.leader_epoch;  // this node's ISR may be an old one
   return partition;
 }
 

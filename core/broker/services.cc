@@ -11,6 +11,8 @@
 #include "core/broker/fetch/cold_reads.h"
 #include "core/broker/fetch/fetch_read.h"
 #include "core/broker/fetch/fetch_sessions.h"
+#include "core/broker/health/clock_check.h"
+#include "core/broker/health/isolation_check.h"
 #include "core/broker/limit_monitor.h"
 #include "core/broker/metadata_cache.h"
 #include "core/broker/metrics.h"
@@ -57,7 +59,9 @@ Services::Services(BrokerId id, SettingValues& node, LogSink& log_sink, Entropy&
       markers(std::make_unique<Markers>(*this)),
       log_bounds(std::make_unique<LogBoundsRouter>(*this)),
       share_router(std::make_unique<ShareRouter>(*this)),
-      schema_lookup(std::make_unique<SchemaLookup>(*this)) {}
+      schema_lookup(std::make_unique<SchemaLookup>(*this)),
+      clock(std::make_unique<ClockCheck>(*sink)),
+      isolation(std::make_unique<IsolationCheck>(*this)) {}
 
 Services::~Services() { jobs->forget_running(); }
 

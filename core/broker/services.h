@@ -12,6 +12,7 @@
 #include "core/base/turn_budget.h"
 #include "core/broker/broker.h"
 #include "core/broker/connection/request_context.h"
+#include "core/broker/health/stall_check.h"
 #include "core/broker/job_queue.h"
 #include "core/broker/purgatory.h"
 #include "core/metadata/image.h"
@@ -23,12 +24,14 @@ class Activity;
 class AppendQueue;
 class Authorizer;
 class BatchValidator;
+class ClockCheck;
 class ColdReads;
 class DenialLog;
 struct FetchScratch;
 class FetchSessions;
 class GroupCoordinators;
 class HttpAuthenticator;
+class IsolationCheck;
 class LimitMonitor;
 class LogBoundsRouter;
 class NodeLiveness;
@@ -110,9 +113,12 @@ struct Services {
   const std::unique_ptr<LogBoundsRouter> log_bounds;
   const std::unique_ptr<ShareRouter> share_router;
   const std::unique_ptr<SchemaLookup> schema_lookup;
+  const std::unique_ptr<ClockCheck> clock;
+  const std::unique_ptr<IsolationCheck> isolation;
 
   // --- Created when the data directories are open. Tests of handlers create only those that they need.
   std::unique_ptr<OpenDirectories> directories;
+  std::vector<StallCheck> stalls;                         // by directory
   std::unique_ptr<ReplicaManager> replicas;               // runs the directories, the metadata log's included
   std::unique_ptr<TransactionRouter> transaction_router;  // to other nodes; null in a single-node cluster
   std::unique_ptr<FetchSessions> fetch_sessions;          // a parked fetch leaves its session when it is destroyed

@@ -99,7 +99,7 @@ void ClientAdmin::send_with_retries(std::optional<TopicPartition> partition, Dur
 // Retries the request if the error is retriable and there is time. CreateTopics and DeleteTopics are not retried after
 // two errors: a request that timed out may have been applied, and "unknown topic" is final.
 bool ClientAdmin::retry(TaskIterator task, ErrorCode error) {
-  if (!is_retriable(error) || is_local(error)) return false;
+  if (is_local(error) ? error != ErrorCode::transport || !task->is_idempotent : !is_retriable(error)) return false;
   const bool may_be_done = error == ErrorCode::request_timed_out || error == ErrorCode::unknown_topic_or_partition;
   if (may_be_done && !task->is_idempotent) return false;
   if (network_.now() + kAdminRetryBackoff >= task->deadline) return false;

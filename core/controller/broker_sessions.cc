@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/controller/replica_placer.h"
+#include "core/metadata/features.h"
 
 namespace ottla {
 
@@ -11,6 +12,15 @@ namespace {
 constexpr Duration kPostponeBy = Duration::from_ms(500);
 
 }  // namespace
+
+// A single broker has no use for them: its metadata log would be as old as its partitions.
+bool are_new_positions(const MetadataImage& image, BrokerId broker, const std::vector<DirectoryPosition>& positions) {
+  if (image.brokers().size() < 2 || image.feature(kOttlaVersion) < ottla_version::kGrayFailures) return false;
+  const auto recorded = image.journal_positions().find(broker);
+  if (recorded != image.journal_positions().end()) return recorded->second != positions;
+  return std::ranges::any_of(positions,
+                             [](const DirectoryPosition& each) { return each.position != JournalPosition(); });
+}
 
 void BrokerSessions::begin(const MetadataImage& image, const FormerLeader& former) {
   end();
@@ -41,7 +51,10 @@ Instant BrokerSessions::next_deadline() const {
 
 void BrokerSessions::on_request(BrokerId broker, int64_t epoch, Offset metadata_end) {
   Session& session = sessions_[broker];
-  if (session.epoch != epoch) session.metadata_end = Offset(0);
+  if (session.epoch != epoch) {
+    session.metadata_end = Offset(0);
+    session.positions.clear();
+  }
   session.epoch = epoch;
   session.metadata_end = std::max(session.metadata_end, metadata_end);
   session.end = clock_ + timeout_;
@@ -55,6 +68,40 @@ void BrokerSessions::on_response(BrokerId broker) {
   --found->second.pending_requests;
   found->second.end = clock_ + timeout_;
   next_expiry_ = std::min(next_expiry_, found->second.end);
+}
+
+void BrokerSessions::on_heartbeat(const BrokerHeartbeat& heartbeat) {
+  Session& session = sessions_.at(heartbeat.id);
+  session.positions = heartbeat.positions;
+  if (heartbeat.wall != Timestamp::none()) session.clock_origin = heartbeat.wall + (Instant() - last_tick_);
+}
+
+// Of two brokers that differ, neither has a majority. A broker that has not reported may still agree.
+ClockComparison BrokerSessions::compare_clock(BrokerId broker) const {
+  const std::optional<Timestamp>& own = sessions_.at(broker).clock_origin;
+  if (!own.has_value()) return {};
+  size_t agreeing_count = 0;
+  size_t differing_count = 0;
+  Duration skew;
+  for (const auto& [id, session] : sessions_) {
+    if (!session.clock_origin.has_value()) continue;
+    const bool differs = exceeds_clock_tolerance(*own - *session.clock_origin);
+    ++(differs ? differing_count : agreeing_count);
+    if (differs) skew = *own - *session.clock_origin;
+  }
+  const size_t count = std::max<size_t>(sessions_.size(), 2);
+  if (2 * differing_count >= count) return {.is_decided = true, .skew = skew};
+  return {.is_decided = 2 * agreeing_count > count};
+}
+
+JournalPositions BrokerSessions::new_positions(const MetadataImage& image) const {
+  JournalPositions changed;
+  for (const auto& [id, session] : sessions_) {
+    const BrokerImage* broker = image.find_broker(id);
+    if (broker == nullptr || broker->epoch != session.epoch || session.positions.empty()) continue;
+    if (are_new_positions(image, id, session.positions)) changed.emplace(id, session.positions);
+  }
+  return changed;
 }
 
 void BrokerSessions::on_process_exit(BrokerId broker) {

@@ -14,11 +14,16 @@
 #include <optional>
 
 #include "core/base/time.h"
+#include "core/controller/channel.h"
 #include "core/controller/unclean_recovery.h"
 #include "core/log/leadership_check.h"
 #include "core/metadata/image.h"
 
 namespace ottla {
+
+// Whether these positions differ from those that the image has for the broker.
+[[nodiscard]] bool are_new_positions(const MetadataImage& image, BrokerId broker,
+                                     const std::vector<DirectoryPosition>& positions);
 
 class BrokerSessions {
  public:
@@ -35,6 +40,11 @@ class BrokerSessions {
   // The broker has sent a request, registered in `epoch`, with an image that ends at `metadata_end`.
   void on_request(BrokerId broker, int64_t epoch, Offset metadata_end);
   void on_response(BrokerId broker);
+  // Notes the clock and the positions in a heartbeat that on_request() was called for.
+  void on_heartbeat(const BrokerHeartbeat& heartbeat);
+  [[nodiscard]] ClockComparison compare_clock(BrokerId broker) const;
+  // The reported positions that the image lacks.
+  [[nodiscard]] JournalPositions new_positions(const MetadataImage& image) const;
   // What brokers have reported of partitions that need unclean recovery.
   [[nodiscard]] UncleanRecovery& recovery() { return recovery_; }
   [[nodiscard]] const UncleanRecovery& recovery() const { return recovery_; }
@@ -59,11 +69,13 @@ class BrokerSessions {
 
  private:
   struct Session {
-    Instant end;               // by clock_
-    int64_t epoch = -1;        // -1: it has not contacted this controller
-    Offset metadata_end{0};    // of its image
-    Offset transfer_end{0};    // the others must have read the log up to here before it may stop
-    int pending_requests = 0;  // that wait for a response
+    Instant end;                              // by clock_
+    int64_t epoch = -1;                       // -1: it has not contacted this controller
+    Offset metadata_end{0};                   // of its image
+    Offset transfer_end{0};                   // the others must have read the log up to here before it may stop
+    int pending_requests = 0;                 // that wait for a response
+    std::optional<Timestamp> clock_origin{};  // what its wall clock showed when this node's monotonic clock began
+    std::vector<DirectoryPosition> positions{};
   };
 
   Duration timeout_;

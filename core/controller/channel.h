@@ -40,7 +40,7 @@ struct ForwardedRequest {
 };
 
 // A broker that has started registers its new incarnation. It stays fenced until a heartbeat says that its image has
-// this registration. The same incarnation registers again when a directory becomes full, has space again, or fails.
+// this registration. The same incarnation registers again when a directory becomes full, stalls, recovers or fails.
 struct RegisterBroker {
   BrokerId id = kNoBroker;  // kNoBroker: the node is new, and gets a free one (core/broker/peers/quorum_requests.cc)
   Incarnation incarnation;
@@ -53,6 +53,8 @@ struct RegisterBroker {
   bool is_invited = false;   // the controller's own node has checked its invitation; never sent to another node
   std::string machine{};     // as in BrokerImage
   std::vector<Uuid> full{};  // the same
+  std::vector<Uuid> stalled{};
+  std::vector<DirectoryPosition> positions{};  // as its start has found them
 };
 struct BrokerHeartbeat {
   BrokerId id = kNoBroker;
@@ -62,6 +64,8 @@ struct BrokerHeartbeat {
   bool wants_shutdown = false;
   std::vector<ReplicaLogInfo> log_infos{};  // of partitions that need unclean recovery
   std::optional<DiskUsage> usage{};         // if it is new to this controller
+  std::vector<DirectoryPosition> positions{};
+  Timestamp wall{};  // its clock; none: an earlier release
 };
 struct AllocateProducerIds {
   BrokerId id = kNoBroker;
@@ -69,7 +73,7 @@ struct AllocateProducerIds {
 };
 
 // A leader changes the ISRs of its partitions. An ISR without the leader means that its log has failed. A follower
-// whose log has failed reports that itself.
+// whose log has failed reports that itself, and so does one that has committed records which the leader lacks.
 struct AlterPartition {
   // A replica, with the broker epoch that the leader knows. If the broker has restarted since, it may have lost its
   // tail. -1: the replica is in the ISR already.
@@ -99,10 +103,21 @@ struct BrokerRegistered {
   BrokerId id = kNoBroker;
   int64_t epoch = -1;
 };
+// A broker's clock, compared with those of the others.
+struct ClockComparison {
+  bool is_decided = false;  // enough brokers have reported theirs
+  Duration skew{};          // by how much it is ahead of those that it differs from; 0: a majority agrees with it
+};
+inline bool exceeds_clock_tolerance(Duration difference) {
+  constexpr Duration kTolerance = Duration::from_s(60);
+  return difference > kTolerance || difference < Duration() - kTolerance;
+}
+
 struct HeartbeatResult {
   bool caught_up = false;
   bool fenced = true;
   bool may_shut_down = false;
+  ClockComparison clock{};
 };
 struct ProducerIdBlock {
   ProducerId first = kNoProducer;

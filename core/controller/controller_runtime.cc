@@ -13,6 +13,7 @@ namespace ottla {
 namespace {
 
 constexpr Duration kReconcileInterval = Duration::from_s(1);
+constexpr Duration kPositionsInterval = Duration::from_s(1);
 constexpr Duration kPropagationMax = Duration::from_s(20);  // until all brokers have a security change, or are fenced
 constexpr Duration kAnnouncementMax = Duration::from_ms(500);  // until all brokers know new partitions
 constexpr int64_t kReadSizeMax = 64 * limits::kKiB;            // of one read of the log
@@ -110,7 +111,7 @@ Instant ControllerRuntime::next_deadline() const {
   if (!queued_.empty() || fencing_ || reconciliation_ || has_unread_ || has_unpublished) return now_;
   // Every turn asks, and std::min() of a list is a loop.
   const Instant spreading = std::min(propagating_.next_deadline(), announcing_.next_deadline());
-  const Instant periodic = std::min(sessions_.next_deadline(), next_reconcile());
+  const Instant periodic = std::min(sessions_.next_deadline(), std::min(next_reconcile(), next_positions()));
   return std::min(waiting_.next_deadline(), std::min(spreading, periodic));
 }
 
@@ -121,6 +122,8 @@ void ControllerRuntime::continue_operations() {
       continue_fencing();
     } else if (!queued_.empty()) {
       if (step(queued_.front())) queued_.pop_front();
+    } else if (now_ >= next_positions()) {
+      record_positions();
     } else if (reconciliation_ || now_ >= next_reconcile()) {
       reconcile();
     } else if (balancer_ != nullptr && balancer_->is_due(now_)) {
@@ -214,16 +217,19 @@ void ControllerRuntime::abandon_operations() {
 }
 
 // Renews the session of the broker that sent the request, and returns which one.
-BrokerId ControllerRuntime::renew_session(const ControllerRequest& request, const ExecutedRequest& executed) {
+BrokerId ControllerRuntime::renew_session(const ControllerRequest& request, ExecutedRequest& executed) {
   if (const auto* registered = std::get_if<BrokerRegistered>(&executed.response.what)) {
     const BrokerId id = std::get<RegisterBroker>(request.what).id;
     sessions_.on_request(id, registered->epoch, Offset(0));
     return id;
   }
-  const auto* taken = std::get_if<HeartbeatResult>(&executed.response.what);
+  auto* taken = std::get_if<HeartbeatResult>(&executed.response.what);
   if (taken == nullptr) return kNoBroker;
   const auto& heartbeat = std::get<BrokerHeartbeat>(request.what);
   sessions_.on_request(heartbeat.id, heartbeat.epoch, heartbeat.metadata_end);
+  sessions_.on_heartbeat(heartbeat);
+  taken->clock = sessions_.compare_clock(heartbeat.id);
+  has_new_positions_ |= !heartbeat.positions.empty() && are_new_positions(*latest(), heartbeat.id, heartbeat.positions);
   sessions_.recovery().on_report(heartbeat.id, heartbeat.epoch, heartbeat.log_infos, sessions_.clock());
   if (heartbeat.usage && balancer_ != nullptr) balancer_->on_usage(heartbeat.id, *heartbeat.usage);
   if (heartbeat.wants_shutdown && executed.wrote) sessions_.on_leadership_transfer(heartbeat.id, executed.until);
@@ -311,6 +317,25 @@ void ControllerRuntime::reconcile() {
     log_leaderless_partitions();
   }
   reconciliation_.reset();
+}
+
+// One record at a time, so that slow voters get no backlog of them.
+Instant ControllerRuntime::next_positions() const {
+  return has_new_positions_ && is_active_ && !failed_ && committed_end_ >= positions_end_ ? positions_at_
+                                                                                          : Instant::never();
+}
+
+// If the append fails, the next heartbeat has the positions again.
+void ControllerRuntime::record_positions() {
+  has_new_positions_ = false;
+  positions_at_ = now_ + kPositionsInterval;
+  RecordList records;
+  add_positions(sessions_.new_positions(*latest()), records);
+  if (records.empty()) return;
+  const bool is_reconciled = reconciled_end_ == latest()->end();
+  if (!append(records).ok()) return;
+  positions_end_ = latest()->end();
+  if (is_reconciled) reconciled_end_ = positions_end_;
 }
 
 // If the append fails, the balancer's next plan has these moves again.
@@ -630,7 +655,7 @@ void ControllerRuntime::activate() {
   is_active_ = true;
   balancer_ = std::make_unique<AutoBalancer>(*options_.node, options_.jobs, *options_.sink, now_);
   security_change_end_ = latest()->end();
-  creation_end_ = Offset(0);
+  creation_end_ = positions_end_ = Offset(0);
   sessions_.begin(*latest(), options_.check == nullptr ? FormerLeader() : options_.check->former_leader());
   // The last controller may have exited, and its broker with it.
   for (const auto& [broker, incarnation] : exited_) end_session(broker, incarnation);

@@ -188,7 +188,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   bool step(QueuedRequest& queued);
   std::optional<ExecutedRequest> execute(const ControllerRequest& request, OperationProgress& progress);
   void abandon_operations();
-  BrokerId renew_session(const ControllerRequest& request, const ExecutedRequest& executed);
+  BrokerId renew_session(const ControllerRequest& request, ExecutedRequest& executed);
   void on_committed(PendingResponse&& done);
   void respond(const PendingResponse& waiting, ErrorCode code, std::string_view why);
   void refuse(const PendingResponse& lost);
@@ -198,6 +198,8 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   // One step of a round of reconcile_partitions(). Rounds repeat until one finds nothing to do.
   void reconcile();
   void balance();
+  [[nodiscard]] Instant next_positions() const;
+  void record_positions();
   [[nodiscard]] Instant next_reconcile() const;
   void fail_with(std::string why);
 
@@ -235,7 +237,10 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
   std::unique_ptr<AutoBalancer> balancer_;
   Instant reconcile_at_;
   Instant balance_at_;
-  Offset reconciled_end_{0};  // of the image in which there was nothing more to do
+  Instant positions_at_;
+  Offset positions_end_{0};         // of the last record of journal positions
+  bool has_new_positions_ = false;  // a heartbeat has brought some since
+  Offset reconciled_end_{0};        // of the image in which there was nothing more to do
   uint64_t last_request_ = 0;
   CommitQueue<PendingResponse> waiting_;      // for commits that their responses depend on
   CommitQueue<PendingResponse> propagating_;  // committed security changes, which wait until all brokers have them

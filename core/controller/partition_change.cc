@@ -47,6 +47,10 @@ std::optional<PartitionChange> change_single(const PartitionImage& partition, Pa
 // A broker may have lost the disk with this replica only, and does not know that. If the metadata name no directory for
 // the replica, a power loss counts as a lost disk.
 ShutdownKind effective_shutdown(const PartitionImage& partition, const PartitionEvent& event) {
+  const bool is_restored = partition.has_assigned_directory(event.broker.id)
+                               ? std::ranges::binary_search(event.restored, *partition.directory_of(event.broker.id))
+                               : !event.restored.empty();
+  if (is_restored) return ShutdownKind::disk_lost;
   const bool is_reliable =
       partition.has_assigned_directory(event.broker.id) || event.last_shutdown == ShutdownKind::log_intact;
   return is_reliable && has_replica_directory(partition, event.broker) ? event.last_shutdown : ShutdownKind::disk_lost;
@@ -88,11 +92,18 @@ bool has_full_directory(const PartitionImage& partition, const LiveBroker& broke
          std::ranges::binary_search(broker.full, partition.directory_of(broker.id).value_or(Uuid()));
 }
 
+bool has_stalled_directory(const PartitionImage& partition, const LiveBroker& broker) {
+  if (broker.stalled.empty()) return false;
+  return !partition.has_assigned_directory(broker.id) ||
+         std::ranges::binary_search(broker.stalled, *partition.directory_of(broker.id));
+}
+
 LiveBrokers live_brokers(const Operation& operation) {
   LiveBrokers live;
   for (const auto& [id, broker] : operation.image.brokers()) {
     const bool has_session = operation.sessions.has_session(id, broker->epoch);
-    if (has_session && is_active(operation.image, id)) live.push_back({id, broker->directories, broker->full});
+    if (has_session && is_active(operation.image, id))
+      live.push_back({id, broker->directories, broker->full, broker->stalled});
   }
   return live;
 }
@@ -103,11 +114,12 @@ PartitionChangeBuilder::PartitionChangeBuilder(const PartitionImage& partition, 
   replicas_.reserve(partition.replicas().size());
   for (const BrokerId id : partition.replicas()) {
     const auto found = std::ranges::lower_bound(live, id, {}, &LiveBroker::id);
-    replicas_.push_back(
-        {.broker = id,
-         .in_sync = contains(partition.isr(), id),
-         .in_elr = contains(partition.elr(), id),
-         .available = found != live.end() && found->id == id && has_replica_directory(partition, *found)});
+    const bool is_live = found != live.end() && found->id == id;
+    replicas_.push_back({.broker = id,
+                         .in_sync = contains(partition.isr(), id),
+                         .in_elr = contains(partition.elr(), id),
+                         .available = is_live && has_replica_directory(partition, *found),
+                         .stalled = is_live && has_stalled_directory(partition, *found)});
   }
   now_ = {
       .replicas = replicas_, .leader = partition.leader, .on_disk = partition.on_disk, .min_isr_size = min_isr_size};
@@ -192,12 +204,14 @@ std::optional<PartitionChange> change(const PartitionImage& partition, const Liv
     case What::directories:
       if (!has_replica_directory(partition, event.broker)) on_broker_restart(now, broker, ShutdownKind::disk_lost);
       remove_full_replicas(now, partition, live);
+      remove_stalled_leader(now);
       break;
     case What::active:
     case What::election: break;
     case What::preferred_election: {
       ReplicaStatus& preferred = now.replicas.front();
-      if (now.leader == preferred.broker || !preferred.in_sync || !preferred.available) return std::nullopt;
+      if (now.leader == preferred.broker || !preferred.in_sync || !preferred.available || preferred.stalled)
+        return std::nullopt;
       lead(now, preferred.broker);
       break;
     }

@@ -21,6 +21,7 @@ struct LiveBroker {
   BrokerId id = kNoBroker;
   std::span<const Uuid> directories{};  // that it has registered; sorted
   std::span<const Uuid> full{};         // of them; sorted
+  std::span<const Uuid> stalled{};      // the same
 };
 // The brokers that may lead: registered, neither fenced nor shutting down, and with a session at this controller. After
 // all nodes were down, the metadata still show a broker as unfenced that does not come back. In ascending order; valid
@@ -30,6 +31,7 @@ LiveBrokers live_brokers(const Operation& operation);
 // Whether the broker has the directory that the metadata name for its replica.
 [[nodiscard]] bool has_replica_directory(const PartitionImage& partition, const LiveBroker& broker);
 [[nodiscard]] bool has_full_directory(const PartitionImage& partition, const LiveBroker& broker);
+[[nodiscard]] bool has_stalled_directory(const PartitionImage& partition, const LiveBroker& broker);
 
 // Whether the broker is among them, whatever their order.
 [[nodiscard]] bool contains(std::span<const BrokerId> brokers, BrokerId broker);
@@ -45,7 +47,7 @@ struct PartitionEvent {
     controlled_shutdown,  // controlled shutdown: it keeps the partitions that no other can lead
     active,               // it has read the metadata log, or contacts a new controller, and may lead
     // A directory of the broker has failed, or one of any broker is full. Full replicas leave the ISR if enough others
-    // stay in it. Otherwise the leader refuses producers.
+    // stay in it. Otherwise the leader refuses producers. A leader whose directory is stalled is replaced.
     directories,
     election,  // an election for a partition without a leader
     preferred_election,
@@ -53,6 +55,7 @@ struct PartitionEvent {
   What what;
   LiveBroker broker{};                                    // none for elections; with its new directories, if it has any
   ShutdownKind last_shutdown = ShutdownKind::power_lost;  // if it restarted
+  std::span<const Uuid> restored{};                       // the same: the directories that are older copies; sorted
 };
 
 // The replicas of a partition, with those that a reassignment adds and removes.

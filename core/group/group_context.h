@@ -40,6 +40,7 @@ struct GroupContext {
   std::deque<std::pair<Offset, std::string>> created_topics = {};
   Offset created_after{0};
   uint64_t rebalance_count = 0;  // generations of classic groups, and epochs of the others
+  bool is_clock_trusted = true;  // otherwise nothing expires
 
   // For work that depends on a group's size, and not on the request's. Later requests then wait for the next turn.
   void spend(size_t work) const {

@@ -200,7 +200,7 @@ void GroupCoordinator::tick(Instant now, Timestamp wall) {
   wall_ = wall;
   for (GroupKind* kind : kinds_) kind->tick(now, wall);
   while (now_ >= expire_at_ && writer_.budget().has_left()) {
-    if (expire_some()) continue;
+    if (context_.is_clock_trusted && expire_some()) continue;
     expire_from_ = first_key_of({});
     expire_at_ = now_ + context_.settings.offset_check_interval;
     break;

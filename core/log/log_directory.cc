@@ -197,6 +197,7 @@ void LogDirectory::tick(Instant now, Timestamp wall) {
   next_sync_ = now + options_.checkpoint_interval;
   sync_files();
   logs_.forget_removed(journal);
+  folders_.delete_expired(wall);
   low_on_disk_space = false;
 }
 
@@ -233,6 +234,7 @@ bool LogDirectory::completed(JobId id, JobResult&& result) {
   const bool is_ours = dispatch(id, result);
   is_completing_ = false;
   if (!is_ours || stopped()) return is_ours;
+  folders_.start_deletion();
   turn_work_ += checkpointer_.advance(now_);
   if (rounds_.is_frame_requested()) turn_work_ += static_cast<int64_t>(rounds_.start_frame(now_));
   if (stopping()) advance_shutdown();

@@ -108,6 +108,7 @@ class LogDirectory final : public LogHost {
   [[nodiscard]] bool was_found(const Log& log) const { return log.number().value() < found_end_; }
 
   // --- Turns of the loop
+  // `wall` decides only what has expired.
   void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
   // Begins the rounds that are due. To be called after a turn's appends.
@@ -121,6 +122,7 @@ class LogDirectory final : public LogHost {
   // Returns the duration of the last round that somebody has waited for, once.
   std::optional<Duration> take_round_time() { return rounds_.take_round_time(); }
   [[nodiscard]] bool syncing() const { return rounds_.running(); }
+  [[nodiscard]] Instant oldest_sync_began() const { return rounds_.oldest_began(); }
   [[nodiscard]] int64_t turn_work() const { return turn_work_; }  // since the last tick, as in turn_budget.h
   [[nodiscard]] size_t waiting_load_count() const { return loads_.waiting_count(); }
   // Returns false and leaves the result alone when the job is not this directory's. Otherwise it may take the result.

@@ -54,6 +54,10 @@ class LogHost {
   bool has_many_logs = false;
   // The shutdown before this startup was clean.
   bool started_clean = false;
+  // The start has found logs but no journal, so the journal's position says nothing.
+  bool has_lost_journal = false;
+  // The journal had a metadata log, whose directory is missing.
+  bool has_lost_metadata_log = false;
   // The whole disk was synced after the start. So the first load of a log need not sync what it finds.
   bool is_start_synced = false;
   // A value of Disk::sync_all_failure_count() that was read earlier than any write that happens now.

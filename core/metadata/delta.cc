@@ -54,7 +54,7 @@ std::vector<Uuid> sorted(wire::Array<Uuid> ids) {
 bool is_equal(const PartitionImage& a, const PartitionImage& b) {
   return a.leader == b.leader && a.leader_epoch == b.leader_epoch && a.partition_epoch == b.partition_epoch &&
          a.recovering == b.recovering && a.on_disk == b.on_disk && a.is_pinned == b.is_pinned &&
-         a.has_own_factor == b.has_own_factor && a.sets.equals(b.sets);
+         a.has_own_factor == b.has_own_factor && a.last_unclean_epoch == b.last_unclean_epoch && a.sets.equals(b.sets);
 }
 
 std::vector<PartitionIndex> changed_partitions(const TopicImage* before, const TopicImage& after) {
@@ -347,6 +347,7 @@ MetadataResult<> MetadataDelta::replay(const wire::PartitionRecord& record) {
   partition.on_disk = record.ottla_on_disk;
   partition.is_pinned = record.ottla_is_pinned;
   partition.has_own_factor = record.ottla_has_own_factor;
+  partition.last_unclean_epoch = LeaderEpoch(record.ottla_last_unclean_epoch);
   put_partition(*topic, index, std::move(partition));
   return {};
 }
@@ -381,6 +382,7 @@ MetadataResult<> MetadataDelta::replay(const wire::PartitionChangeRecord& record
   if (record.leader != kLeaderUnchanged) {
     partition.leader = BrokerId(record.leader);
     ++partition.leader_epoch;
+    if (record.leader_recovery_state > 0) partition.last_unclean_epoch = partition.leader_epoch;
   }
   if (record.leader_recovery_state >= 0) partition.recovering = record.leader_recovery_state != 0;
   if (record.ottla_on_disk >= 0) partition.on_disk = record.ottla_on_disk != 0;
@@ -503,6 +505,8 @@ MetadataResult<> MetadataDelta::replay(const wire::RegisterBrokerRecord& record)
   broker->machine = record.ottla_machine.view();
   broker->cordoned = sorted(record.cordoned_log_dirs.or_empty());
   broker->full = sorted(record.ottla_full_log_dirs);
+  broker->stalled = sorted(record.ottla_stalled_log_dirs);
+  broker->restored = sorted(record.ottla_restored_log_dirs);
   broker->fenced = record.fenced;
   broker->shutting_down = record.in_controlled_shutdown;
   broker_changes_[broker->id] = std::move(broker);
@@ -512,6 +516,22 @@ MetadataResult<> MetadataDelta::replay(const wire::RegisterBrokerRecord& record)
 MetadataResult<> MetadataDelta::replay(const wire::UnregisterBrokerRecord& record) {
   OTTLA_TRY([[maybe_unused]] BrokerImage * broker, mutable_broker(record.broker_id, record.broker_epoch));
   broker_changes_[BrokerId(record.broker_id)] = nullptr;
+  mutable_positions().erase(BrokerId(record.broker_id));
+  return {};
+}
+
+JournalPositions& MetadataDelta::mutable_positions() {
+  if (positions_ == nullptr) next_->positions_ = positions_ = std::make_shared<JournalPositions>(*before_->positions_);
+  return *positions_;
+}
+
+MetadataResult<> MetadataDelta::replay(const wire::NoOpRecord& record) {
+  for (const auto& broker : record.ottla_journal_positions) {
+    std::vector<DirectoryPosition>& positions = mutable_positions()[BrokerId(broker.broker_id)];
+    positions.clear();
+    for (const auto& each : broker.positions)
+      positions.push_back({each.directory_id, {each.broker_epoch, static_cast<uint64_t>(each.frame)}});
+  }
   return {};
 }
 

@@ -104,7 +104,7 @@ class MetadataDelta {
   static MetadataResult<> for_each_record(BytesView batches, DecompressionScratch& scratch, Offset from, Take&& take);
   MetadataResult<> apply_record(const wire::RecordEnvelope& record, BytesView bytes);
   MetadataResult<> in_transaction(const wire::RecordEnvelope& record, BytesView bytes);
-  static MetadataResult<> replay(const wire::NoOpRecord&) { return {}; }
+  MetadataResult<> replay(const wire::NoOpRecord& record);
   static MetadataResult<> replay(const wire::ZkMigrationStateRecord&) { return {}; }
   MetadataResult<> replay(const wire::BeginTransactionRecord&);
   MetadataResult<> replay(const wire::TopicRecord& record);
@@ -123,6 +123,7 @@ class MetadataDelta {
 
   TopicDelta* mutable_topic(const TopicId& id);  // null: the topic does not exist
   ClusterCounts& mutable_counts();
+  JournalPositions& mutable_positions();
   ReplicaSets& empty_sets();
   SharedReplicaSets intern(const ReplicaSets& sets);
   void put_partition(TopicDelta& topic, size_t index, PartitionImage partition);
@@ -149,6 +150,7 @@ class MetadataDelta {
   std::shared_ptr<std::vector<Bytes>> transaction_;
   std::shared_ptr<MetadataImage::SetsList> recent_sets_;  // the next image's list, while it can still change
   std::shared_ptr<ClusterCounts> counts_;                 // the same for its counts
+  std::shared_ptr<JournalPositions> positions_;           // and for its positions
   ReplicaSets sets_;                                      // of the record that is being applied
   int64_t work_ = 0;
   bool shares_parts_ = true;

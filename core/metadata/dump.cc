@@ -33,6 +33,8 @@ void add_broker(std::string& out, const BrokerImage& broker) {
   if (broker.admitted != 0) out += " admitted=" + std::to_string(broker.admitted);
   if (!broker.cordoned.empty()) add_list(out, "cordoned", std::span(broker.cordoned));
   if (!broker.full.empty()) add_list(out, "full", std::span(broker.full));
+  if (!broker.stalled.empty()) add_list(out, "stalled", std::span(broker.stalled));
+  if (!broker.restored.empty()) add_list(out, "restored", std::span(broker.restored));
   out += "\n";
   for (const ListenerImage& listener : broker.listeners) {
     out += "  listener " + listener.name + " " + listener.host + ":" + std::to_string(listener.port);
@@ -59,6 +61,8 @@ void add_topic(std::string& out, const TopicImage& topic) {
     if (!partition.elr().empty()) add_list(out, "elr", partition.elr());
     if (!partition.last_known_elr().empty()) add_list(out, "last known", partition.last_known_elr());
     if (partition.recovering) out += " recovering";
+    if (partition.last_unclean_epoch != kNoLeaderEpoch)
+      out += " last unclean epoch " + std::to_string(partition.last_unclean_epoch.value());
     if (partition.on_disk) out += " on disk";
     if (partition.is_pinned) out += " pinned";
     if (partition.has_own_factor) out += " own factor";
@@ -86,6 +90,12 @@ std::string MetadataImage::dump() const {
   std::string out = "end " + std::to_string(end_.value()) + " epoch " + std::to_string(epoch_.value()) + "\n";
   for (const auto& [name, level] : *features_) out += "feature " + name + " " + std::to_string(level) + "\n";
   for (const auto& [id, broker] : *brokers_) add_broker(out, *broker);
+  for (const auto& [id, directories] : *positions_) {
+    for (const auto& [directory, position] : directories) {
+      out += "journal " + directory.text() + " of broker " + std::to_string(id.value()) + " at frame " +
+             std::to_string(position.frame) + " of epoch " + std::to_string(position.broker_epoch) + "\n";
+    }
+  }
   for_each_topic([&](const TopicImage& topic) {
     add_topic(out, topic);
     return true;

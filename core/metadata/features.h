@@ -43,6 +43,8 @@ inline constexpr int16_t kEndOffsets = 1;  // the message EndOffsetsRequest
 inline constexpr int16_t kRepair = 1;
 // ottla.recovery in meta.properties and on links. A recovery finalizes this level itself, since no controller can.
 inline constexpr int16_t kQuorumRecovery = 1;
+// Journal positions, stalled directories, reports of a leader that lacks committed records, and FencingRequest.
+inline constexpr int16_t kGrayFailures = 1;
 }  // namespace ottla_version
 int16_t highest_ottla_version();
 

@@ -23,6 +23,7 @@
 #include "core/metadata/partition_image.h"
 #include "core/metadata/shared_map.h"
 #include "core/model/ids.h"
+#include "core/model/journal_position.h"
 
 namespace ottla {
 
@@ -71,12 +72,16 @@ struct BrokerImage {
   std::vector<Uuid> directories;  // sorted
   std::vector<Uuid> cordoned;     // the directories that get no new replicas; sorted
   std::vector<Uuid> full;         // the directories that have only their reserve left; sorted
+  std::vector<Uuid> stalled;      // the directories whose syncs hang; sorted
+  std::vector<Uuid> restored;     // the directories that were older copies when this incarnation started; sorted
   bool fenced = true;
   bool shutting_down = false;
   [[nodiscard]] const ListenerImage* listener(std::string_view name) const;
   friend bool operator==(const BrokerImage&, const BrokerImage&) = default;
 };
 using BrokerMap = std::map<BrokerId, std::shared_ptr<const BrokerImage>>;
+
+using JournalPositions = std::map<BrokerId, std::vector<DirectoryPosition>>;
 
 // A resource that has settings. The types are those of Kafka's CONFIG records. The broker "" stands for all brokers.
 struct ConfigResource {
@@ -124,6 +129,8 @@ class MetadataImage {
 
   [[nodiscard]] const BrokerImage* find_broker(BrokerId id) const;
   [[nodiscard]] const BrokerMap& brokers() const { return *brokers_; }
+  // They change every second, so they are no part of BrokerImage.
+  [[nodiscard]] const JournalPositions& journal_positions() const { return *positions_; }
 
   // The settings of the resource; null when it has none.
   [[nodiscard]] const ConfigMap* configs(ConfigResource::Type type, std::string_view name) const;
@@ -211,6 +218,7 @@ class MetadataImage {
   size_t partition_count_ = 0;
   std::shared_ptr<const ClusterCounts> counts_ = std::make_shared<const ClusterCounts>();
   std::shared_ptr<const BrokerMap> brokers_ = std::make_shared<const BrokerMap>();
+  std::shared_ptr<const JournalPositions> positions_ = std::make_shared<const JournalPositions>();
   std::shared_ptr<const FeatureMap> features_ = std::make_shared<const FeatureMap>();
   SharedMap<ResourceConfigsPtr, ByResource> configs_;
   ProducerId next_producer_id_{0};

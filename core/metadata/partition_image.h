@@ -114,6 +114,8 @@ class PartitionImage {
   BrokerId leader = kNoBroker;
   LeaderEpoch leader_epoch{0};
   int32_t partition_epoch = 0;
+  // The last epoch whose leader was allowed to lack committed records.
+  LeaderEpoch last_unclean_epoch = kNoLeaderEpoch;
   bool recovering = false;      // after an unclean election, until the replicas have truncated their logs
   bool on_disk = false;         // the ISR and the ELR have all acknowledged records on their disks
   bool is_pinned = false;       // somebody has chosen its replicas by hand, so no automatic move changes them

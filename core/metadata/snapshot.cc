@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/wire/records/metadata_log.h"
 #include "core/wire/records/metadata_settings.h"
 
 namespace ottla {
@@ -65,6 +66,8 @@ void add_broker(const BrokerImage& broker, RecordList& records) {
   record.in_controlled_shutdown = broker.shutting_down;
   record.log_dirs = broker.directories;
   record.ottla_full_log_dirs = broker.full;
+  record.ottla_stalled_log_dirs = broker.stalled;
+  record.ottla_restored_log_dirs = broker.restored;
   record.ottla_admitted = broker.admitted;
   record.ottla_machine = std::string_view(broker.machine);
   if (!broker.cordoned.empty()) record.cordoned_log_dirs = broker.cordoned;
@@ -95,6 +98,23 @@ void add_partition(const TopicId& topic, PartitionIndex index, const PartitionIm
   record.ottla_on_disk = partition.on_disk;
   record.ottla_is_pinned = partition.is_pinned;
   record.ottla_has_own_factor = partition.has_own_factor;
+  record.ottla_last_unclean_epoch = partition.last_unclean_epoch.value();
+  records.add(record);
+}
+
+void add_positions(const JournalPositions& positions, RecordList& records) {
+  if (positions.empty()) return;
+  std::vector<std::vector<wire::NoOpRecord::Position>> lists;
+  std::vector<wire::NoOpRecord::Broker> brokers;
+  lists.reserve(positions.size());
+  for (const auto& [id, directories] : positions) {
+    std::vector<wire::NoOpRecord::Position>& list = lists.emplace_back();
+    for (const auto& [directory, position] : directories)
+      list.push_back({directory, position.broker_epoch, static_cast<int64_t>(position.frame)});
+    brokers.push_back({id.value(), list});
+  }
+  wire::NoOpRecord record;
+  record.ottla_journal_positions = brokers;
   records.add(record);
 }
 
@@ -103,6 +123,7 @@ SnapshotEncoder::SnapshotEncoder(const MetadataImage& image, Timestamp timestamp
   OTTLA_ASSERT(!image.in_transaction());
   add_features(image, records_);
   for (const auto& [id, broker] : image.brokers()) add_broker(*broker, records_);
+  add_positions(image.journal_positions(), records_);
 }
 
 // Returns true when the last topic was added.

@@ -42,5 +42,6 @@ class SnapshotEncoder {
 // Add the records that fully describe one broker or partition.
 void add_broker(const BrokerImage& broker, RecordList& records);
 void add_partition(const TopicId& topic, PartitionIndex index, const PartitionImage& partition, RecordList& records);
+void add_positions(const JournalPositions& positions, RecordList& records);  // adds nothing if there are none
 
 }  // namespace ottla

@@ -129,6 +129,15 @@ FormatResult<QuorumMembers> read_voters(BytesView value) {
   return members;
 }
 
+bool begins_epoch(const BatchView& batch, DecompressionScratch& scratch) {
+  RecordIterator records(batch, scratch);
+  RecordView record;
+  const auto more = records.next(record);
+  if (!more.ok() || !*more || !record.has_key()) return false;
+  const auto type = read_control_key(*record.key());
+  return type.ok() && *type == ControlRecordType::leader_change;
+}
+
 FormatResult<std::optional<QuorumMembers>> voters_in(const BatchView& batch, DecompressionScratch& scratch) {
   std::optional<QuorumMembers> members;
   RecordIterator records(batch, scratch);

@@ -35,5 +35,7 @@ void append_snapshot_end(Offset offset, LeaderEpoch epoch, Timestamp now, BatchB
 FormatResult<std::optional<QuorumMembers>> voters_in(const BatchView& batch, DecompressionScratch& scratch);
 // The value of such a record.
 FormatResult<QuorumMembers> read_voters(BytesView value);
+// Whether the control batch has a LeaderChange record.
+bool begins_epoch(const BatchView& batch, DecompressionScratch& scratch);
 
 }  // namespace ottla

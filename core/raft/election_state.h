@@ -88,6 +88,7 @@ class ElectionTimer {
   }
   // The node is no voter, and has asked who leads.
   void poll_again(Instant now) { deadline_ = now + options_.election_timeout / kHeartbeatsPerTimeout; }
+  void expire_by(Instant latest) { deadline_ = std::min(deadline_, latest); }
   void postpone(Duration time) { deadline_ = deadline_ + time; }
   void reset_backoff() { round_count_ = 0; }
 

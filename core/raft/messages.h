@@ -70,6 +70,7 @@ struct StreamRequest {
   bool may_vote = false;  // if the leader wants more voters
   LogPosition log;
   std::string machine{};  // as in QuorumOptions
+  uint32_t epoch_id = 0;  // of the epoch of its last batch (MetadataLog::epoch_id())
 };
 
 struct StreamResponse {

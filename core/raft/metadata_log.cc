@@ -47,6 +47,22 @@ void MetadataLog::advance_high_watermark(Offset offset) {
   high_watermark_ = offset;
 }
 
+void MetadataLog::store_high_watermark() {
+  if (ready() != nullptr && high_watermark_ > log_->last_high_watermark())
+    log_->advance_high_watermark(high_watermark_);
+}
+
+uint32_t MetadataLog::epoch_id(LeaderEpoch epoch) const {
+  const auto found = epoch_ids_.find(epoch);
+  return found == epoch_ids_.end() ? 0 : found->second;
+}
+
+void MetadataLog::note_epoch_start(const BatchView& batch, LeaderEpoch epoch) {
+  constexpr size_t kEpochIdsMax = 1000;
+  epoch_ids_[epoch] = batch.crc();
+  if (epoch_ids_.size() > kEpochIdsMax) epoch_ids_.erase(epoch_ids_.begin());
+}
+
 bool MetadataLog::are_intact(BytesView batches) {
   while (!batches.empty()) {
     const auto batch = BatchView::first_of(batches);
@@ -64,6 +80,7 @@ bool MetadataLog::apply_voter_changes(BytesView batches) {
     if (!batch->attributes().control()) continue;
     const auto members = voters_in(*batch, scratch_);
     if (!members.ok()) return false;
+    if (begins_epoch(*batch, scratch_)) note_epoch_start(*batch, batch->leader_epoch());
     if (!members->has_value()) continue;
     history_.add({.start = batch->base_offset(), .end = batch->next_offset(), .members = **members});
   }
@@ -84,6 +101,7 @@ bool MetadataLog::install(SnapshotStore& stored) {
   if (ready() == nullptr || !log_->restart_at(snapshot_end).ok()) return false;
   snapshots_.on_received(stored);
   history_.begin(snapshot_end, stored.members());
+  epoch_ids_.clear();
   advance_high_watermark(std::max(high_watermark_, snapshot_end));
   is_truncating_ = true;
   return true;

@@ -1,9 +1,12 @@
 // This node's replica of the metadata log, with the state that must change together with it: the voters that it names,
 // its snapshots, and its high watermark. It is the same in every role.
 //
-// The high watermark never goes back, and no truncation is requested below it.
+// The high watermark never goes back, and no truncation is requested below it. The journal stores it within a second,
+// so that a node also refuses a leader that lacks what was committed before its restart.
 #pragma once
 
+#include <algorithm>
+#include <map>
 #include <optional>
 
 #include "core/base/log_sink.h"
@@ -47,6 +50,14 @@ class MetadataLog {
 
   [[nodiscard]] Offset high_watermark() const { return high_watermark_; }
   void advance_high_watermark(Offset offset);
+  void store_high_watermark();
+  // The high watermark, or the stored one if that is higher.
+  [[nodiscard]] Offset known_committed_end() const { return std::max(high_watermark_, log_->last_high_watermark()); }
+
+  // The checksum of the batch that began the epoch; 0 if a snapshot has replaced it. Voters that have forgotten an epoch
+  // may use its number again, and this tells the two apart.
+  [[nodiscard]] uint32_t epoch_id(LeaderEpoch epoch) const;
+  void note_epoch_start(const BatchView& batch, LeaderEpoch epoch);
 
   // Reads for followers, and for the start. The observer has a reader of its own.
   RecordsReader& reader() { return reader_; }
@@ -57,7 +68,7 @@ class MetadataLog {
 
   VoterHistory& history() { return history_; }
   [[nodiscard]] const VoterHistory& history() const { return history_; }
-  // Applies the changes of voters in whole batches of the log. False if one of them cannot be read.
+  // Applies the changes of voters and of epochs in whole batches of the log. False if one of them cannot be read.
   [[nodiscard]] bool apply_voter_changes(BytesView batches);
 
   // --- Truncation
@@ -83,6 +94,7 @@ class MetadataLog {
   QuorumSnapshots snapshots_;
   Offset high_watermark_;
   bool is_truncating_ = false;
+  std::map<LeaderEpoch, uint32_t> epoch_ids_;  // of the latest epochs
   RecordsReader reader_;
   DecompressionScratch scratch_;
 };

@@ -78,6 +78,16 @@ void Quorum::forget_leader() {
   if (as<raft::Follower>() != nullptr) transition_to<Unattached>();
 }
 
+// A voter that was restored from an older copy and one that lags are a majority, and would elect a leader that lacks
+// committed records. So the first election after a start gives the other voters a moment to come up and to win it.
+bool Quorum::awaits_all_voters() {
+  if (epoch() != kNoLeaderEpoch || granting_voters_.count() == voters().count()) return false;
+  first_election_at_ = std::min(first_election_at_, context_.now + context_.options.election_timeout);
+  if (context_.now >= first_election_at_) return false;
+  context_.election_timer.expire_by(first_election_at_);
+  return true;
+}
+
 // Begins a new epoch with a vote for itself. If such a vote could not be saved, nothing was written in its epoch, and
 // the node uses that epoch again.
 void Quorum::campaign() {
@@ -253,7 +263,12 @@ void Quorum::advance() {
   if (is_blocked || context_.phase == raft::Phase::failed) return;
   if (log() == nullptr) context_.log.attach(context_.directory.find(context_.log.partition()));
   if (log() != nullptr && (log()->state() == LogState::quarantined || log()->state() == LogState::offline)) {
-    return context_.fail(log()->failure_reason());
+    const std::string remedy =
+        log()->state() == LogState::offline
+            ? "Repair the disk, and start the node again"
+            : "If other nodes have the metadata, move the folder " + log()->directory() +
+                  " away and start the node again. It then fetches them before it votes. Otherwise restore a backup";
+    return context_.fail("the metadata log has failed: " + log()->failure_reason() + ". " + remedy);
   }
   if (context_.phase != raft::Phase::running) {
     startup_.advance();
@@ -325,6 +340,7 @@ void Quorum::update_high_watermark() {
   }
   // A new leader may know less than this node does, and the durable end falls when a sync fails.
   if (next > own.high_watermark()) own.advance_high_watermark(next);
+  if (!context_.is_only_voter()) own.store_high_watermark();
   if (as_leader != nullptr) as_leader->on_high_watermark();
 }
 
@@ -411,7 +427,9 @@ void Quorum::on_message(BrokerId from, const VoteResponse& response) {
   if (round == nullptr) return;
   const bool has_won = round->on_response(from, response);
   granting_voters_ = round->granted();
-  if (has_won) as<raft::Prospective>() != nullptr ? campaign() : become_leader();
+  if (!has_won) return;
+  if (as<raft::Prospective>() == nullptr) return become_leader();
+  if (!awaits_all_voters()) campaign();
 }
 
 void Quorum::on_message(BrokerId from, const TimeoutNow& request) {
@@ -526,6 +544,10 @@ VoterChange Quorum::remove_voter(const Voter& voter) {
 
 void Quorum::resign() {
   if (auto* role = as<raft::Leader>()) role->resign();
+}
+
+bool Quorum::is_outpaced() const {
+  return committed_end() > durable_end() || (as<raft::Leader>() != nullptr && as<raft::Leader>()->is_outpaced());
 }
 
 // --- LeadershipCheck

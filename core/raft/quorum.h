@@ -90,6 +90,9 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   // can take over, this node continues after half a second.
   void resign();
 
+  // Whether other voters have synced records that this node has written and not synced.
+  [[nodiscard]] bool is_outpaced() const;
+
   // Why the quorum has failed for good; empty if it has not.
   [[nodiscard]] const std::string& failure() const { return context_.failure; }
   [[nodiscard]] LeaderEpoch epoch() const { return context_.epoch(); }  // that it takes part in; -1 before that
@@ -187,6 +190,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   R& transition_to(Arguments&&... arguments);
   void step_down();
   void forget_leader();
+  [[nodiscard]] bool awaits_all_voters();
   void campaign();
   void become_candidate();
   void start_round(raft::VoteRound& round);
@@ -235,6 +239,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   // The tally of the last round of votes, for LeaderChange. The only voter runs no round, and leaves it as it is.
   VoterSet granting_voters_;
   LastLeader last_leader_;
+  Instant first_election_at_ = Instant::never();  // see awaits_all_voters()
   raft::Leader::Counters leader_counters_;
   std::vector<ChunkRead> chunk_reads_;
   std::vector<BrokerId> exited_peers_;  // that have sent nothing since

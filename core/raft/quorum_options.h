@@ -12,6 +12,10 @@
 
 namespace ottla {
 
+namespace raft {
+inline constexpr Duration kElectionTimeout = Duration::from_ms(1500);
+}  // namespace raft
+
 struct QuorumOptions {
   BrokerId self = kNoBroker;
   Uuid directory;  // directory.id of the log's data directory
@@ -29,7 +33,7 @@ struct QuorumOptions {
   size_t append_size_max = 256 * limits::kKiB;  // of the batches in one message, unless one batch is larger
   size_t target_voter_count = 3;  // up to this count, the leader promotes observers as soon as they have caught up
   // A follower waits this long for its leader, and a leader for a majority.
-  Duration election_timeout = Duration::from_ms(1500);
+  Duration election_timeout = raft::kElectionTimeout;
   int64_t turn_work_max = kTurnWorkDefault;
   // Where the log begins again after a forced recovery; 0 if there was none. A log that ends below it names the old
   // voters, so the node starts no election until it has the leader's snapshot.

@@ -17,6 +17,7 @@ namespace {
 constexpr int64_t kVersion = 1;
 constexpr std::string_view kJoined = "ottla.joined";
 constexpr std::string_view kRecoveryProperty = "ottla.recovery";
+constexpr std::string_view kVoterProperty = "ottla.voter.id";
 
 // Kafka takes any text for a cluster's id. Ours must be printable, since it appears in responses and in file names of
 // tools.
@@ -40,6 +41,13 @@ Failure<DirectoryError> refuse(const Disk& disk, std::string_view what) {
 Failure<DirectoryError> fail(const Disk& disk, const IoError& cause, std::string_view path) {
   const std::string what = cause == IoError::locked ? "is in use already" : describe(cause, path);
   return Failure(DirectoryError{std::string(disk.name()) + ": " + what, cause});
+}
+
+TopicPartition metadata_partition() { return {std::string(kMetadataTopic), PartitionIndex(0)}; }
+
+// A node creates no partition before it has the metadata.
+bool has_lost_metadata_log(LogDirectory& logs) {
+  return logs.find(metadata_partition()) == nullptr && (logs.has_lost_metadata_log || logs.partition_count() > 0);
 }
 
 Result<std::optional<MetaProperties>, DirectoryError> read(Disk& disk) {
@@ -76,6 +84,7 @@ void encode_meta_properties(const MetaProperties& properties, BytesBuffer& out) 
   if (properties.recovery > Offset(0)) {
     text += std::string(kRecoveryProperty) + "=" + std::to_string(properties.recovery.value()) + "\n";
   }
+  if (!properties.voter.is_zero()) text += std::string(kVoterProperty) + "=" + properties.voter.text() + "\n";
   out.append(BytesView::of(text));
 }
 
@@ -107,6 +116,9 @@ Result<MetaProperties, std::string> decode_meta_properties(BytesView bytes) {
   const auto recovery = read_integer(value_of(kRecoveryProperty).value_or("0"));
   if (!recovery.has_value() || *recovery < 0) return Failure(std::string("ottla.recovery is malformed"));
   properties.recovery = Offset(*recovery);
+  const auto voter = Uuid::parse(value_of(kVoterProperty).value_or(Uuid().text()));
+  if (!voter.has_value()) return Failure(std::string(kVoterProperty) + " is malformed");
+  properties.voter = *voter;
   return properties;
 }
 
@@ -162,23 +174,36 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
     if (!started.ok()) {
       return fail(disk, started.error(), "");
     }
-    if (index > 0 && (*started)->find({std::string(kMetadataTopic), PartitionIndex(0)}) != nullptr) {
+    if (index > 0 && (*started)->find(metadata_partition()) != nullptr) {
       return refuse(disk, "has the metadata log, which must be in the first data directory: name this one first");
     }
     open.directories.push_back({.logs = std::move(*started), .id = {}});
+  }
+  if (known[0].has_value()) open.voter = known[0]->voter;
+  if (known[0].has_value() && has_lost_metadata_log(*open.directories[0].logs)) {
+    if (options.is_alone) {
+      return refuse(*options.disks[0], "the metadata log is missing, and no other node has it. Put " +
+                                           metadata_partition().text() +
+                                           " back, or restore the whole directory from a backup");
+    }
+    sink.error("the metadata log is missing. This node fetches it from the others, and does not vote until it has it",
+               {{"directory", options.disks[0]->name()}});
+    open.voter = Uuid::random(entropy);
   }
   // All directories fit and are locked, so the new ones can be formatted.
   for (size_t index = 0; index < options.disks.size(); ++index) {
     Uuid& id = open.directories[index].id;
     id = known[index].has_value() ? known[index]->directory : Uuid::random(entropy);
     // A recovery changes only the first directory. The others need its id if that one is replaced later.
-    if (known[index].has_value() && known[index]->recovery == open.recovery) continue;
+    const Uuid voter = index == 0 ? open.voter : Uuid();
+    if (known[index].has_value() && known[index]->recovery == open.recovery && known[index]->voter == voter) continue;
     BytesBuffer bytes;
     encode_meta_properties({.cluster_id = open.cluster_id,
                             .node = options.node,
                             .directory = id,
                             .joined = known[index].has_value() ? known[index]->joined : options.joined,
-                            .recovery = open.recovery},
+                            .recovery = open.recovery,
+                            .voter = voter},
                            bytes);
     const auto written = replace_file(*options.disks[index], kMetaPropertiesFile, bytes.view());
     if (written.ok()) continue;
@@ -186,6 +211,11 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
       return fail(*options.disks[index], written.error(), kMetaPropertiesFile);
     sink.warn("a full data directory gets the id of the quorum's recovery at a later start",
               {{"directory", options.disks[index]->name()}});
+  }
+  // Only now may the journal forget the lost log. It has to before the next one is created, or that would look damaged.
+  if (LogDirectory& first = *open.directories[0].logs; first.has_lost_metadata_log) {
+    if (const auto written = first.journal.write_frame_now(); !written.ok())
+      return fail(first.disk, written.error(), "");
   }
   return open;
 }

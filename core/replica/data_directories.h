@@ -9,6 +9,9 @@
 // A node that has joined a running cluster has the line `ottla.joined=true`, too. After a forced recovery of the
 // metadata quorum, `ottla.recovery` is the id of that recovery (core/broker/quorum_recovery.h).
 //
+// A node that has lost its metadata log has forgotten its votes, and is another voter from then on. `ottla.voter.id` is
+// the id under which it votes in place of the directory's.
+//
 // An empty directory without that file is formatted. If there is anything else in it, it belongs to another program,
 // and the start is refused. The directories of a new node get a new cluster's id, unless one is given; a directory that
 // is added later gets the id of the others. Nothing is changed in any directory before all of them were found to fit.
@@ -39,6 +42,7 @@ struct MetaProperties {
   Uuid directory;
   bool joined = false;  // the node came to a running cluster, so it never bootstraps one
   Offset recovery{0};   // 0: there was none
+  Uuid voter{};         // zero: it votes under the id of the directory
 
   friend bool operator==(const MetaProperties&, const MetaProperties&) = default;
 };
@@ -54,6 +58,7 @@ struct OpenDirectories {
   std::string cluster_id;
   bool formatted = false;  // there was no cluster here before
   Offset recovery{0};      // as in MetaProperties
+  Uuid voter{};            // the same
   std::vector<OpenDirectory> directories;
 };
 
@@ -63,6 +68,7 @@ struct DataDirectoryOptions {
   std::optional<std::string> cluster_id;  // which all directories must have, if given
   bool joined = false;                    // for new directories
   Offset recovery{0};                     // if all directories are new
+  bool is_alone = false;                  // no other node could give it the metadata log
   LogDirectoryOptions logs;               // first_number is set for each directory
 };
 struct DirectoryError {

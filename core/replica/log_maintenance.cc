@@ -36,7 +36,8 @@ Duration LogMaintenance::compaction_interval() const {
   return std::max(Duration::from_ms(node_.get(settings::kLogCleanerBackoffMs)), kStep);
 }
 
-void LogMaintenance::tick(ReplicaLookup& lookup, const Replicas& replicas, Instant now, Timestamp wall) {
+void LogMaintenance::tick(ReplicaLookup& lookup, const Replicas& replicas, Instant now, Timestamp wall,
+                          bool is_clock_trusted) {
   if (stopping_) return;
   if (now >= next_retention_) {
     if (!scan_.has_value()) scan_ = ScanPosition{};
@@ -44,7 +45,7 @@ void LogMaintenance::tick(ReplicaLookup& lookup, const Replicas& replicas, Insta
     next_retention_ = now + (scan_.has_value() ? kStep : retention_interval());
   }
   if (now >= next_compaction_) {
-    next_compaction_ = now + (compact(replicas, now, wall) ? compaction_interval() : kStep);
+    next_compaction_ = now + (!is_clock_trusted || compact(replicas, now, wall) ? compaction_interval() : kStep);
   }
   for (const auto& compactor : compactors_) {
     if (compactor->compacting()) compactor->resume(node_.get(settings::kLogCleanerIoMaxBytesPerSecond), now);

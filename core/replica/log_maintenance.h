@@ -44,7 +44,8 @@ class LogMaintenance {
   // Nothing happens before this: the caller must know first which partitions are its own.
   void begin(Instant now);
 
-  void tick(ReplicaLookup& lookup, const Replicas& replicas, Instant now, Timestamp wall);
+  // Without `is_clock_trusted` no compaction begins, because it would date the removal of tombstones by that clock.
+  void tick(ReplicaLookup& lookup, const Replicas& replicas, Instant now, Timestamp wall, bool is_clock_trusted);
   // A disk is full, so the next round of retention begins soon.
   void hurry(Instant now) {
     if (!compactors_.empty()) next_retention_ = std::min(next_retention_, now + Duration::from_s(5));

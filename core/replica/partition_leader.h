@@ -75,6 +75,12 @@ class PartitionLeader {
     return static_cast<size_t>(std::ranges::count(known_, true, &KnownReplica::in_sync)) <
            replica_count_ - adding_count_;
   }
+  // Whether a follower in the ISR has synced its log beyond this offset.
+  [[nodiscard]] bool has_follower_beyond(Offset synced_end) const {
+    return std::any_of(known_.begin() + 1, known_.end(), [&](const KnownReplica& replica) {
+      return replica.in_sync && replica.ends.synced_end > synced_end;
+    });
+  }
   // Calls visit(follower, in_sync, records, time): what it lacks, and for how long it has been behind. A follower that
   // has not reported in this epoch lacks all records, or if it is in the ISR those above the high watermark.
   template <class Visit>

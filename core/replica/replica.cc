@@ -19,6 +19,13 @@ std::string_view text(ReplicaState state) {
   OTTLA_UNREACHABLE("a state without a text");
 }
 
+bool ReplicaContext::is_in_doubt(const PartitionImage& partition) const {
+  if (doubted.empty()) return false;
+  const auto is_doubted = [this](BrokerId id) { return std::ranges::binary_search(doubted, id); };
+  if (partition.leader != self) return is_doubted(partition.leader);
+  return std::ranges::any_of(partition.isr(), is_doubted) || std::ranges::any_of(partition.elr(), is_doubted);
+}
+
 Replica::Replica(ReplicaContext& context, Log& log, const TopicId& topic_id)
     : context_(context), log_(log), topic_id_(topic_id), high_watermark_(log.log_start()) {}
 
@@ -46,7 +53,7 @@ ErrorCode Replica::check_leader(LeaderEpoch claimed) const {
     if (claimed < leader_epoch_) return ErrorCode::fenced_leader_epoch;
     if (claimed > leader_epoch_) return ErrorCode::unknown_leader_epoch;
   }
-  return is_leader() && !hands_over() ? ErrorCode::none : ErrorCode::not_leader_or_follower;
+  return is_leader() && !hands_over() && !is_in_doubt_ ? ErrorCode::none : ErrorCode::not_leader_or_follower;
 }
 
 bool Replica::has_min_isr() const { return as_leader_ != nullptr ? as_leader_->has_min_isr() : in_isr_; }
@@ -144,7 +151,12 @@ void Replica::apply_settings(const TopicSettings& settings) {
 void Replica::apply_image(const PartitionImage& image, const TopicSettings& settings) {
   OTTLA_ASSERT(image.leader_epoch >= leader_epoch_, image.leader_epoch, leader_epoch_);
   const bool is_new_epoch = image.leader_epoch > leader_epoch_ || image.leader != leader_;
-  if (is_new_epoch) epoch_begun_ = false;
+  if (is_new_epoch) {
+    epoch_begun_ = false;
+    blocked_.reset();
+  }
+  is_in_doubt_ = context_.is_in_doubt(image);
+  last_unclean_epoch_ = image.last_unclean_epoch;
   leader_ = image.leader;
   leader_epoch_ = image.leader_epoch;
   partition_epoch_ = image.partition_epoch;
@@ -310,8 +322,9 @@ void Replica::follow_log_start(Offset leaders) { (void)log_.raise_log_start(std:
 void Replica::on_response(BrokerId leader, const ReplicationResponse::Partition& response) {
   if (as_follower_ == nullptr || as_follower_->leader() != leader || !ready()) return;
   OTTLA_ASSERT(!is_leader());  // a leader's log is never truncated
-  as_follower_->on_response(response, log_, context_.now);
   mark_changed();
+  if (!may_truncate(response)) return as_follower_->on_disconnect(context_.now);
+  as_follower_->on_response(response, log_, context_.now);
   // Retention has to free this disk, too.
   if (!ready() || !waits_for_space() || response.log_start <= log_.log_start()) return;
   if (needs_full_truncation(log_.log_start(), log_.log_end(), response.log_start)) {
@@ -319,6 +332,32 @@ void Replica::on_response(BrokerId leader, const ReplicationResponse::Partition&
   } else {
     follow_log_start(response.log_start);
   }
+}
+
+// The follower goes on asking, because the verdict changes when the leader commits.
+bool Replica::may_truncate(const ReplicationResponse::Partition& response) {
+  if (!as_follower_->is_current(response) || response.verdict == ReplicationResponse::Verdict::not_ready) return true;
+  const LeaderEpoch last_epoch =
+      log_.log_end() > log_.log_start() ? log_.epochs().at(log_.log_end() - 1) : kNoLeaderEpoch;
+  const std::optional<Offset> offset = as_follower_->find_divergence(response, log_, last_epoch < last_unclean_epoch_);
+  if (!offset.has_value()) {
+    blocked_.reset();
+    return true;
+  }
+  if (blocked_ != nullptr && blocked_->verdict == TruncationVerdict::truncate && blocked_->offset <= *offset)
+    return true;
+  const TruncationVerdict verdict = judge_truncation({.offset = *offset,
+                                                      .own_high_watermark = high_watermark_,
+                                                      .own_last_epoch = last_epoch,
+                                                      .leader_high_watermark = response.high_watermark,
+                                                      .last_unclean_epoch = last_unclean_epoch_});
+  if (verdict == TruncationVerdict::truncate) {
+    blocked_.reset();
+    return true;
+  }
+  blocked_ = std::make_unique<BlockedTruncation>(BlockedTruncation{*offset, verdict, context_.now});
+  context_.diverged.push_back(number());
+  return false;
 }
 
 void Replica::on_disconnect(BrokerId broker) {

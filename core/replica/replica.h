@@ -61,9 +61,14 @@ struct ReplicaContext {
   std::vector<DiskState> disks;      // by data directory
   std::vector<LogNumber> changed;    // replicas that changed, each once, in the order in which they did
   std::vector<AlterIsrRequest> alter_isr_requests;  // to the controller
+  std::vector<LogNumber> diverged;                  // followers that may not truncate their logs yet (replica_repair.h)
+  std::vector<BrokerId> doubted;                    // see ReplicaManager::set_doubted()
   // When leaders and followers have to be polled, the earliest first. An entry counts if it is its replica's timer_.
   using Timer = std::pair<Instant, LogNumber>;
   std::priority_queue<Timer, std::vector<Timer>, std::greater<>> timers;
+
+  // As ReplicaManager::is_in_doubt().
+  [[nodiscard]] bool is_in_doubt(const PartitionImage& partition) const;
 };
 
 class Replica {
@@ -83,6 +88,7 @@ class Replica {
   [[nodiscard]] LeaderEpoch leader_epoch() const { return leader_epoch_; }
   [[nodiscard]] BrokerId leader() const { return leader_; }
   [[nodiscard]] bool is_leader() const { return leader_ == context_.self; }
+  [[nodiscard]] bool is_in_doubt() const { return is_in_doubt_; }  // see ReplicaManager::is_in_doubt()
 
   // Why a client's request has to be refused, if so: not_leader_or_follower, kafka_storage_error, or, for a request
   // that names a leader epoch (`claimed` is not -1), fenced_leader_epoch or unknown_leader_epoch. While the log is
@@ -168,6 +174,9 @@ class Replica {
   void on_response(BrokerId leader, const ReplicationResponse::Partition& response);
   void on_disconnect(BrokerId broker);
 
+  // Returns false if the response would take records that must be saved first, or not be taken at all.
+  bool may_truncate(const ReplicationResponse::Partition& response);
+
   // Whether it was elected with a log that may lack committed records, and another replica may have them. It serves
   // nothing then, because the followers would truncate these records. ReplicaRepair ends that.
   [[nodiscard]] bool hands_over() const;
@@ -190,8 +199,10 @@ class Replica {
 
   BrokerId leader_ = kNoBroker;
   LeaderEpoch leader_epoch_ = kNoLeaderEpoch;
+  LeaderEpoch last_unclean_epoch_ = kNoLeaderEpoch;
   int32_t partition_epoch_ = -1;
   int32_t min_isr_ = 1;
+  bool is_in_doubt_ = false;
   bool in_isr_ = false;                             // this broker is in the ISR
   bool is_isr_large_enough_ = false;                // for min.insync.replicas
   std::unique_ptr<PartitionLeader> as_leader_;      // while it leads and there are other replicas
@@ -205,6 +216,14 @@ class Replica {
   size_t index_ = 0;                  // in ReplicaManager's list
   bool awaits_traffic_ = false;       // is queued in ReplicationTraffic
   std::optional<Instant> last_used_;  // when a request last asked for it; empty if only maintenance did
+
+  // The truncation that the leader of this epoch asks for, if that has to wait for ReplicaRepair.
+  struct BlockedTruncation {
+    Offset offset;
+    TruncationVerdict verdict = TruncationVerdict::refuse;  // `truncate` once there is a copy
+    Instant judged_at{};
+  };
+  std::unique_ptr<BlockedTruncation> blocked_;
 
   std::unique_ptr<ReplicaLog> replicated_;
 };

@@ -84,11 +84,14 @@ ReplicaManager::~ReplicaManager() = default;
 size_t ReplicaManager::directory_of(LogNumber number) const { return ottla::directory_of(number); }
 
 // A log that no checkpoint knew has no topic id until it is loaded. Until then its name is trusted.
+// A log without a topic id is the last choice. It may be the empty folder of a creation that failed, which a crash has
+// brought back.
 ReplicaManager::LogLocation ReplicaManager::locate(const TopicId& topic, const TopicPartition& partition) const {
-  for (size_t index = 0; index < directories_.size(); ++index) {
-    Log* log = directories_[index].logs->has_failed() ? nullptr : directories_[index].logs->find(partition);
-    if (log != nullptr && (log->topic_id() == topic || log->topic_id().is_zero()))
-      return {.directory = index, .log = log};
+  for (const TopicId& wanted : {topic, TopicId()}) {
+    for (size_t index = 0; index < directories_.size(); ++index) {
+      Log* log = directories_[index].logs->has_failed() ? nullptr : directories_[index].logs->find(partition);
+      if (log != nullptr && log->topic_id() == wanted) return {.directory = index, .log = log};
+    }
   }
   return {};
 }
@@ -162,12 +165,13 @@ Replica* ReplicaManager::replica_of(Log& log) {
   return topic == nullptr ? nullptr : get_or_create(*topic, log.partition().partition, JobPriority::background);
 }
 
-void ReplicaManager::tick(Instant now, Timestamp wall) {
+void ReplicaManager::tick(Instant now, Timestamp wall, bool is_clock_trusted) {
+  const Timestamp expiry_time = is_clock_trusted ? wall : Timestamp::from_ms(0);  // nothing is older than 1970
   now_ = now;
   wall_ = wall;
   context_.now = now;
   for (TurnBudget* budget : {&budget_, &file_budget_, &notice_budget_}) budget->renew();
-  for (const Directory& directory : directories_) directory.logs->tick(now, wall);
+  for (const Directory& directory : directories_) directory.logs->tick(now, expiry_time);
   if (stopping_) return;
   traffic_.tick(wall);
   if (now >= load_retry_at_) {
@@ -181,7 +185,7 @@ void ReplicaManager::tick(Instant now, Timestamp wall) {
   continue_applying();
   continue_disconnecting();
   run_replica_timers();
-  if (first_image_ == nullptr) maintenance_.tick(*this, replicas_, now, wall);
+  if (first_image_ == nullptr) maintenance_.tick(*this, replicas_, now, expiry_time, is_clock_trusted);
   if (first_image_ == nullptr && has_image()) {
     for (Scrubber& scrubber : scrubbers_) scrubber.tick(*this, now, wall);
     repair_.tick(*image_, wall);
@@ -314,6 +318,9 @@ void ReplicaManager::apply(const ImagePtr& image, const MetadataDelta& delta) {
     maintenance_.begin(now_);  // the cleaner checkpoint describes the logs as they are now
   }
   image_ = image;
+  if (const BrokerImage* self = image->find_broker(options_.self)) {
+    for (const Directory& directory : directories_) directory.logs->journal.begin_serving(self->epoch);
+  }
   apply_settings(delta);
   update_disk_states();
   repair_.on_image();
@@ -408,13 +415,14 @@ void ReplicaManager::reconcile_log(size_t directory, Log& log) {
   if (!image->has_replica(options_.self)) return mark_stray(directory, log, "not on this broker");
   if (belongs_to_other_topic(directory, log, topic->id))
     return mark_stray(directory, log, "another topic of that name");
-  log.expect_topic(topic->id);
+  if (!log.topic_id().is_zero()) log.expect_topic(topic->id);
   // A disk that had failed may be back. Its replica was made anew in the directory that the image names.
   const std::optional<size_t> named =
       image->has_assigned_directory(options_.self) ? choose_directory(*image) : std::nullopt;
   const Log* kept = named.has_value() ? directories_[*named].logs->find(log.partition()) : nullptr;
   if (kept == nullptr) kept = locate(topic->id, log.partition()).log;
   if (kept != &log) return mark_stray(directory, log, "in two data directories");
+  log.expect_topic(topic->id);
 }
 
 // The journal has the topic id of each log, unless the log is to be imported. The partition's own file counts if the two
@@ -579,7 +587,7 @@ void ReplicaManager::apply_settings(const MetadataDelta& delta) {
   if (first) return;
   const auto apply_to = [&](const TopicImage& topic) {
     settings_.erase(topic.id);
-    to_apply_.push_back({.topic = topic.id, .name = {}, .listed = {}, .count = topic.partitions.size()});
+    apply_again(topic);
     return true;
   };
   if (node_changed) {
@@ -591,6 +599,10 @@ void ReplicaManager::apply_settings(const MetadataDelta& delta) {
         resource.type == ConfigResource::Type::topic ? image_->find_topic(resource.name) : nullptr;
     if (topic != nullptr) apply_to(*topic);
   }
+}
+
+void ReplicaManager::apply_again(const TopicImage& topic) {
+  to_apply_.push_back({.topic = topic.id, .name = {}, .listed = {}, .count = topic.partitions.size()});
 }
 
 // --- Replication
@@ -715,7 +727,29 @@ void ReplicaManager::on_alter_isr_result(const AlterIsrRequest& request, AlterIs
   replica->mark_changed();
 }
 
+void ReplicaManager::set_doubted(std::vector<BrokerId> brokers) {
+  context_.doubted = std::move(brokers);
+  image_->for_each_topic([this](const TopicImage& topic) { return apply_again(topic), true; });
+}
+
 // --- Disks and damage
+
+bool ReplicaManager::is_outpaced(size_t directory) const {
+  return std::ranges::any_of(replicas_, [&](const std::unique_ptr<Replica>& replica) {
+    return replica->as_leader_ != nullptr && directory_of(replica->number()) == directory &&
+           replica->log().settings().persisted && replica->as_leader_->has_follower_beyond(replica->log().synced_end());
+  });
+}
+
+std::vector<DirectoryPosition> ReplicaManager::journal_positions() const {
+  std::vector<DirectoryPosition> positions;
+  for (const auto& [logs, id] : directories_) {
+    const JournalPosition position = logs->journal.position();
+    if (!logs->has_failed() && (!logs->has_lost_journal || position != JournalPosition()))
+      positions.push_back({id, position});
+  }
+  return positions;
+}
 
 void ReplicaManager::set_critical(size_t directory, bool is_critical) {
   if ((context_.disks[directory] == DiskState::critical) == is_critical) return;

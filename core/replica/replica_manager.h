@@ -125,7 +125,8 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
   // The part of it that went into creating and deleting logs. find() creates one even if the budget is used up.
   [[nodiscard]] int64_t turn_file_work() const { return file_budget_.spent(); }
 
-  void tick(Instant now, Timestamp wall);
+  // Without `is_clock_trusted` nothing is deleted by time.
+  void tick(Instant now, Timestamp wall, bool is_clock_trusted = true);
   [[nodiscard]] Instant next_deadline() const;
   // As LogMaintenance::catch_up(). It loads a dormant log, and does nothing for a partition that is not here.
   std::string_view catch_up(const TopicImage& topic, PartitionIndex partition);
@@ -153,8 +154,17 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
   // The local logs of partitions that need unclean recovery. If there are many, each call returns some of them.
   std::vector<ReplicaLogInfo> log_infos();
 
+  // Sets the brokers that may know newer metadata than this one, which is cut off from them. They are sorted.
+  void set_doubted(std::vector<BrokerId> brokers);
+  // Whether one of them leads the partition, or could have taken it from this broker. Its replica serves no client then.
+  [[nodiscard]] bool is_in_doubt(const PartitionImage& partition) const { return context_.is_in_doubt(partition); }
+
   // --- Disks and damage
 
+  // Whether a follower in the ISR has synced more than a persisted leader in this directory. It looks at each replica.
+  [[nodiscard]] bool is_outpaced(size_t directory) const;
+  // Of the directories that work and have kept their journals.
+  [[nodiscard]] std::vector<DirectoryPosition> journal_positions() const;
   // Whether less than half of the directory's reserve is left. Its owner watches that (disk_monitor.h).
   void set_critical(size_t directory, bool is_critical);
   // The directory's disk has failed. Its replicas are destroyed, and made anew where the image names another directory.
@@ -219,6 +229,7 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
   void apply_image(Replica& replica, const TopicImage& topic, const PartitionImage& image);
   void remove(const TopicId& topic, const TopicPartition& partition);
   void apply_settings(const MetadataDelta& delta);
+  void apply_again(const TopicImage& topic);
   LogLocation create_log(const TopicImage& topic, PartitionIndex index);
   // The directory for a new log, as an index; none if the one that the image names is not here.
   [[nodiscard]] std::optional<size_t> choose_directory(const PartitionImage& image) const;

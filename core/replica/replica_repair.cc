@@ -13,6 +13,10 @@ namespace {
 constexpr Duration kRepairInterval = Duration::from_ms(250);
 constexpr Duration kSalvageRetryDelay = Duration::from_s(30);
 constexpr Duration kDonorWaitMax = Duration::from_s(30);  // then another partition has its turn
+// A replica outside the ISR and the ELR lets those inside report first, because they may have more.
+constexpr Duration kWitnessDelay = Duration::from_s(1);
+// A follower asks every second. If it cannot, the leader may have committed other records since its last response.
+constexpr Duration kVerdictAgeMax = Duration::from_s(2);
 constexpr size_t kDiscardsPerTurnMax = 8;
 constexpr size_t kDonatedSizeMax = 256 * limits::kMiB;
 constexpr size_t kDamageReportsMax = 1000;
@@ -35,6 +39,7 @@ std::string_view text(DamageState state) {
     case DamageState::copying: return "copying";
     case DamageState::repaired: return "repaired";
     case DamageState::lost: return "lost";
+    case DamageState::ahead: return "ahead";
   }
   OTTLA_UNREACHABLE("a state without a text");
 }
@@ -77,6 +82,11 @@ bool ReplicaRepair::on_joined_isr(const Replica& replica) {
   return found.committed_last < replica.log_end() && !is_overwritten;
 }
 
+void ReplicaRepair::on_report_result(LogNumber log) {
+  if (const auto failed = failed_.find(log); failed != failed_.end()) failed->second.is_reporting = false;
+  if (const auto diverged = diverged_.find(log); diverged != diverged_.end()) diverged->second.is_reporting = false;
+}
+
 void ReplicaRepair::note_repaired(const TopicPartition& partition, Found& found) {
   found.state = DamageState::repaired;
   ++repaired_count_;
@@ -90,6 +100,15 @@ void ReplicaRepair::tick(const MetadataImage& image, Timestamp wall) {
     Replica* replica = owner_.find(at->first);
     if (replica != nullptr) step(*replica, at->second, image);
     at = replica != nullptr && replica->log().may_lack_records() ? std::next(at) : truncated_.erase(at);
+  }
+  for (const LogNumber number : std::exchange(context_.diverged, {}))
+    diverged_.try_emplace(number, Diverged{kNoLeaderEpoch});
+  for (auto at = diverged_.begin(); at != diverged_.end();) {
+    Replica* replica = owner_.find(at->first);
+    const bool is_blocked =
+        replica != nullptr && replica->blocked_ != nullptr && replica->blocked_->verdict != TruncationVerdict::truncate;
+    if (is_blocked && replica->ready()) step(*replica, at->second, image, wall);
+    at = is_blocked ? std::next(at) : diverged_.erase(at);
   }
   size_t discard_count = 0;
   for (auto at = failed_.begin(); at != failed_.end() && discard_count < kDiscardsPerTurnMax;) {
@@ -194,6 +213,61 @@ void ReplicaRepair::discard(Replica& replica) {
         "set a damaged replica aside, and copies it from the leader",
         {{"partition", partition.text()}, {"folder", logs.folders().find_damaged(partition, topic).value_or("")}});
   });
+}
+
+// --- A leader that lacks records of its follower
+
+void ReplicaRepair::step(Replica& replica, Diverged& diverged, const MetadataImage& image, Timestamp wall) {
+  const TopicImage* topic = image.find_topic(replica.topic_id());
+  const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(replica.partition().partition);
+  if (partition == nullptr || partition->leader_epoch != replica.leader_epoch()) return;
+  if (diverged.epoch != replica.leader_epoch()) diverged = {.epoch = replica.leader_epoch(), .since = context_.now};
+  const bool can_report = image.feature(kOttlaVersion) >= ottla_version::kGrayFailures;
+  if (replica.blocked_->verdict == TruncationVerdict::refuse && can_report)
+    return refuse_truncation(replica, diverged, *partition);
+  LogDirectory& logs = *directories_[directory_of(replica.number())];
+  const Offset start = replica.blocked_->offset;
+  if (copying_.has_value() || context_.now < diverged.next_try || logs.stopping() || start >= replica.log_end()) return;
+  diverged.next_try = context_.now + kSalvageRetryDelay;
+  auto job =
+      std::make_unique<TailCopy>(logs.disk, replica.log(), start, truncated_directory_name(replica.partition(), wall));
+  copying_ = Copying{logs.start(replica.number(), std::move(job)), replica.number(), diverged.epoch, start};
+}
+
+void ReplicaRepair::refuse_truncation(const Replica& replica, Diverged& diverged, const PartitionImage& partition) {
+  if (!std::exchange(diverged.has_refused, true)) {
+    ++refused_count_;
+    sink_.error("the leader lacks committed records, so this replica keeps them and asks for another leader",
+                {{"partition", replica.partition().text()},
+                 {"leader", replica.leader().value()},
+                 {"offset", replica.blocked_->offset.value()},
+                 {"high_watermark", replica.high_watermark().value()}});
+  }
+  if (!may_be_elected(partition, context_.self) && context_.now - diverged.since < kWitnessDelay) return;
+  if (context_.now - replica.blocked_->judged_at > kVerdictAgeMax || std::exchange(diverged.is_reporting, true)) return;
+  context_.alter_isr_requests.push_back({.topic = replica.topic_id(),
+                                         .index = replica.partition().partition,
+                                         .leader_epoch = partition.leader_epoch,
+                                         .members = {},
+                                         .failure = ReplicaFailure::ahead});
+}
+
+void ReplicaRepair::on_tail_copied(const TailCopy& job) {
+  const Copying done = *std::exchange(copying_, std::nullopt);
+  LogDirectory& logs = *directories_[directory_of(done.log)];
+  logs.job_ended(done.job);
+  logs.folders().add(job.folder());
+  next_step_ = context_.now;
+  if (job.error().has_value()) {
+    if (!logs.stopping()) logs.folders().delete_stray(job.folder());
+    return sink_.error("cannot keep the records that the leader lacks, so the replica does not follow it yet",
+                       {{"error", describe(*job.error(), job.folder())}});
+  }
+  note_loss(directory_of(done.log), job.report_file());
+  diverged_.erase(done.log);
+  Replica* replica = owner_.find(done.log);
+  if (replica != nullptr && replica->leader_epoch() == done.epoch && replica->blocked_ != nullptr)
+    *replica->blocked_ = {done.start, TruncationVerdict::truncate};
 }
 
 // --- The last replica
@@ -320,6 +394,7 @@ bool ReplicaRepair::completed(JobId id, Job& result) {
     outbox_.push_back({.to = done.asker, .message = std::move(done.response)});
     return true;
   }
+  if (copying_.has_value() && copying_->job == id) return on_tail_copied(finished<TailCopy>(result)), true;
   if (!salvage_.has_value() || salvage_->job != id) return false;
   Salvage& salvage = *salvage_;
   const size_t directory = directory_of(salvage.log);
@@ -362,9 +437,13 @@ void ReplicaRepair::note_loss(size_t directory, std::string file) {
   const size_t last = line.rfind(' ');
   const std::string offsets =
       first == last ? "some offsets" : "offsets" + line.substr(first, last - first) + " to" + line.substr(last);
+  const bool is_truncation = file.starts_with(kTruncationReportPrefix);
+  const std::string what = is_truncation ? "the leader lacks " + offsets + ", which a folder keeps for seven days"
+                                         : "no replica had " + offsets + " intact";
   DamageReport report{line.substr(0, first), DamageState::lost,
-                      "no replica had " + offsets + " intact; the report is " + std::string(disk.name()) + "/" + file};
-  sink_.error("records are lost, and the rest of the partition is readable",
+                      what + "; the report is " + std::string(disk.name()) + "/" + file};
+  sink_.error(is_truncation ? "a replica gives up records that may have been acknowledged"
+                            : "records are lost, and the rest of the partition is readable",
               {{"partition", report.partition}, {"why", report.reason}});
   losses_.push_back({directory, std::move(file), std::move(report)});
 }
@@ -385,6 +464,13 @@ std::vector<DamageReport> ReplicaRepair::reports(size_t directory) {
     all.push_back({replica->partition().text(), DamageState::damaged,
                    "its recovery has truncated it at offset " + std::to_string(replica->log().log_end().value()) +
                        ", and it serves nothing while another replica may have more"});
+  }
+  for (const auto& [number, diverged] : diverged_) {
+    const Replica* replica = directory_of(number) == directory ? owner_.find(number) : nullptr;
+    if (replica == nullptr || replica->blocked_ == nullptr || all.size() >= kDamageReportsMax) continue;
+    all.push_back({replica->partition().text(), DamageState::ahead,
+                   "node " + std::to_string(replica->leader().value()) + " leads without the records from offset " +
+                       std::to_string(replica->blocked_->offset.value()) + " on"});
   }
   for (const bool is_repaired : {false, true}) {
     for (const auto& [partition, found] : found_) {

@@ -11,6 +11,10 @@
 // The last replica waits until all others have answered, and a partition's only replica stays quarantined: an operator
 // may have a disk or a backup. A leader whose recovery has truncated its log waits for a replica that has more
 // (Replica::hands_over()). With unclean.leader.election.enable all three go on with what there is.
+//
+// It also deals with a follower whose leader lacks records that may have been acknowledged (judge_truncation()). Either
+// the follower asks the controller for another leader. Or it copies the records into a folder, and writes a loss report,
+// before it truncates them.
 #pragma once
 
 #include <functional>
@@ -21,12 +25,13 @@
 
 #include "core/log/log_directory.h"
 #include "core/log/salvage.h"
+#include "core/log/tail_copy.h"
 #include "core/model/settings_values.h"
 #include "core/replica/replica.h"
 
 namespace ottla {
 
-enum class DamageState : uint8_t { damaged, copying, repaired, lost };
+enum class DamageState : uint8_t { damaged, copying, repaired, lost, ahead };
 std::string_view text(DamageState state);
 
 struct DamageReport {
@@ -51,14 +56,13 @@ class ReplicaRepair {
   void on_log_notice(const Replica& replica);
   // Returns false if the folder that it has set aside has committed records which its leader lacks.
   bool on_joined_isr(const Replica& replica);
-  void on_report_result(LogNumber log) {
-    if (const auto failed = failed_.find(log); failed != failed_.end()) failed->second.is_reporting = false;
-  }
+  void on_report_result(LogNumber log);
   void on_removed(const TopicPartition& partition) { found_.erase(partition); }
   void on_image() { next_step_ = std::min(next_step_, context_.now); }
   void tick(const MetadataImage& image, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const {
-    return failed_.empty() && truncated_.empty() ? Instant::never() : next_step_;
+    if (!context_.diverged.empty()) return context_.now;
+    return failed_.empty() && truncated_.empty() && diverged_.empty() ? Instant::never() : next_step_;
   }
   void receive(BrokerId from, const RepairMessage& message, const MetadataImage& image);
   void drain_messages(std::vector<ReplicationEnvelope>& out);
@@ -68,6 +72,7 @@ class ReplicaRepair {
   std::vector<DamageReport> reports(size_t directory);
   [[nodiscard]] uint64_t damaged_count() const { return damaged_count_; }
   [[nodiscard]] uint64_t repaired_count() const { return repaired_count_; }
+  [[nodiscard]] uint64_t refused_count() const { return refused_count_; }  // of truncations
 
  private:
   struct Failed {
@@ -79,6 +84,20 @@ class ReplicaRepair {
   struct Truncated {
     Instant waits_since = Instant::never();  // as the leader
     bool is_late = false;
+  };
+  // A follower whose truncation is blocked.
+  struct Diverged {
+    LeaderEpoch epoch;
+    Instant since{};
+    Instant next_try{};
+    bool has_refused = false;
+    bool is_reporting = false;
+  };
+  struct Copying {
+    JobId job;
+    LogNumber log;
+    LeaderEpoch epoch;
+    Offset start;
   };
   struct Found {
     size_t directory = 0;
@@ -118,6 +137,9 @@ class ReplicaRepair {
   // Returns whether it has changed files.
   bool step(Replica& replica, Failed& failed, const MetadataImage& image, Timestamp wall);
   void discard(Replica& replica);
+  void step(Replica& replica, Diverged& diverged, const MetadataImage& image, Timestamp wall);
+  void refuse_truncation(const Replica& replica, Diverged& diverged, const PartitionImage& partition);
+  void on_tail_copied(const TailCopy& job);
   void continue_salvage(Replica& replica, const PartitionImage& partition, bool may_lose, Timestamp wall);
   void give_up_salvage(std::string_view why);
   void on_response(BrokerId from, const RepairMessage& response);
@@ -132,6 +154,8 @@ class ReplicaRepair {
   LogSink& sink_;
   std::map<LogNumber, Failed> failed_;
   std::map<LogNumber, Truncated> truncated_;
+  std::map<LogNumber, Diverged> diverged_;
+  std::optional<Copying> copying_;         // one at a time
   std::map<TopicPartition, Found> found_;  // at most one for each replica
   std::vector<Loss> losses_;
   std::optional<Salvage> salvage_;
@@ -140,6 +164,7 @@ class ReplicaRepair {
   Instant next_step_;
   uint64_t damaged_count_ = 0;
   uint64_t repaired_count_ = 0;
+  uint64_t refused_count_ = 0;
 };
 
 }  // namespace ottla

@@ -65,6 +65,7 @@ struct ReplicationResponse {
     Verdict verdict = Verdict::not_ready;
     EpochEnd epoch_end;  // where the follower's last epoch ends in the leader's log
     Offset log_start;
+    Offset high_watermark{};
   };
   std::vector<Partition> partitions;
 };

@@ -39,6 +39,16 @@ Offset truncation_point(Offset own_end, const EpochEnd& leader_end, const EpochE
   return std::max(Offset(0), std::min({own_end, leader_end.end_offset, own.end_offset}));
 }
 
+// A log with a batch from the last unclean epoch on has seen that election, so all that it has committed still counts.
+// If the leader has committed other records at these offsets, one of the two histories has to go. That is the follower's,
+// because clients are using the other.
+TruncationVerdict judge_truncation(const Divergence& divergence) {
+  if (divergence.own_last_epoch < divergence.last_unclean_epoch) return TruncationVerdict::keep_copy;
+  if (divergence.offset >= divergence.own_high_watermark) return TruncationVerdict::truncate;
+  return divergence.leader_high_watermark > divergence.offset ? TruncationVerdict::keep_copy
+                                                              : TruncationVerdict::refuse;
+}
+
 // Always both, each as it is. A topic may become persisted at any moment, and the leader then trusts that the synced
 // end is on the disk.
 ReplicaEnds ends_to_report(const ReplicaEnds& has, [[maybe_unused]] bool persisted) { return has; }
@@ -142,10 +152,39 @@ void on_follower_failure(LeaderAndIsr& partition, BrokerId broker, ReplicaFailur
   partition.new_epoch = true;  // for a failed follower
 }
 
+// The rest of the ISR may have followed the leader, and would be elected in its place. A follower outside the ISR and the
+// ELR may lack committed records too, so it gives way to both. Its election does not count as unclean, because a
+// replica that has still more must be able to refuse it in turn.
+void on_leader_forgot(LeaderAndIsr& partition, BrokerId follower) {
+  const ReplicaStatus& witness = *find_replica(partition, follower);
+  const bool is_complete = witness.in_sync || witness.in_elr;
+  on_broker_restart(partition, partition.leader, ShutdownKind::disk_lost);
+  if (!is_complete && std::ranges::any_of(partition.replicas, &ReplicaStatus::in_sync)) return;
+  for (const ReplicaStatus& replica : partition.replicas) {
+    if (replica.in_sync && replica.broker != follower)
+      on_broker_restart(partition, replica.broker, ShutdownKind::disk_lost);
+  }
+  if (!is_complete && std::ranges::any_of(partition.replicas, &ReplicaStatus::in_elr)) return;
+  lead(partition, follower);
+  partition.on_disk &= is_complete;
+}
+
+// It leaves the ISR at once, or its successor would wait for it just as long again.
+void remove_stalled_leader(LeaderAndIsr& partition) {
+  const ReplicaStatus* leader = find_replica(partition, partition.leader);
+  const auto can_succeed = [](const ReplicaStatus& other) {
+    return other.in_sync && other.available && !other.stalled;
+  };
+  if (leader != nullptr && leader->stalled && std::ranges::any_of(partition.replicas, can_succeed))
+    remove_from_isr(partition, leader->broker);
+}
+
 BrokerId choose_leader(const LeaderAndIsr& partition) {
   for (const auto fits : {&ReplicaStatus::in_sync, &ReplicaStatus::in_elr}) {
-    for (const ReplicaStatus& replica : partition.replicas) {
-      if (replica.*fits && replica.available) return replica.broker;
+    for (const bool stalled : {false, true}) {
+      for (const ReplicaStatus& replica : partition.replicas) {
+        if (replica.*fits && replica.available && replica.stalled == stalled) return replica.broker;
+      }
     }
   }
   return kNoBroker;

@@ -15,6 +15,9 @@
 //   4. A replica loses R only with its page cache or its disk. Then it is in neither the ISR nor the ELR until it has
 //      caught up. While fewer than min.insync.replicas are lost, one replica with R is left.
 //
+// Step 4 assumes that a replica knows what it has lost. One that was restored from an older copy may not, and may be
+// elected. Then its followers do not truncate what they know to be committed (judge_truncation()).
+//
 // A topic is persisted or replicated (ottla.durability). The first counts synced offsets, the second log end offsets.
 #pragma once
 
@@ -42,6 +45,20 @@ bool needs_full_truncation(Offset own_start, Offset own_end, Offset leader_start
 // Where a follower truncates its log before it retries. `leader_end` is where the follower's last epoch
 // ends in the leader's log, and `own` is where leader_end.epoch ends in the follower's.
 Offset truncation_point(Offset own_end, const EpochEnd& leader_end, const EpochEnd& own);
+// A follower's log and its leader's differ from `offset` on.
+struct Divergence {
+  Offset offset;
+  Offset own_high_watermark;
+  LeaderEpoch own_last_epoch;  // of its last batch
+  Offset leader_high_watermark;
+  LeaderEpoch last_unclean_epoch;  // of the partition
+};
+enum class TruncationVerdict : uint8_t {
+  truncate,
+  keep_copy,  // acknowledged records may be among them, and nothing can save them any more
+  refuse,     // the leader has forgotten committed records, and has to be replaced (on_leader_forgot())
+};
+TruncationVerdict judge_truncation(const Divergence& divergence);
 // What a follower reports to its leader.
 ReplicaEnds ends_to_report(const ReplicaEnds& has, bool persisted);
 
@@ -81,6 +98,7 @@ enum class ReplicaFailure : uint8_t {
   none,
   offline,  // its log takes no batches, and still has all that it had
   damaged,  // it may lack anything
+  ahead,    // it has committed records that its leader lacks
 };
 // Whether a damaged replica may drop its log. `failed_in` is the leader epoch in which the damage was found. The leader
 // of that epoch may still add the replica to the ISR, by the offsets that it had reported.
@@ -101,6 +119,7 @@ struct ReplicaStatus {
   bool in_sync = false;
   bool in_elr = false;     // in the ELR: not in the ISR, but it has every acknowledged record
   bool available = false;  // its broker may lead, and has the directory with this replica
+  bool stalled = false;    // the syncs of that directory hang, so it leads only if no other replica can
 };
 
 // The state of a partition that the controller owns. The functions below change it.
@@ -130,6 +149,10 @@ void remove_from_isr(LeaderAndIsr& partition, BrokerId broker);
 void on_broker_restart(LeaderAndIsr& partition, BrokerId broker, ShutdownKind last);
 // A follower has reported its failure. The partition has a leader, and that has every acknowledged record.
 void on_follower_failure(LeaderAndIsr& partition, BrokerId broker, ReplicaFailure failure);
+// A follower that may lead has committed records that the leader lacks.
+void on_leader_forgot(LeaderAndIsr& partition, BrokerId follower);
+// Takes a leader whose syncs hang out of the ISR, if a replica in sync can lead whose syncs do not.
+void remove_stalled_leader(LeaderAndIsr& partition);
 // The replica that a clean election chooses; kNoBroker if there is none.
 BrokerId choose_leader(const LeaderAndIsr& partition);
 // `broker` must have a replica.

@@ -136,6 +136,7 @@ void ReplicationTraffic::handle(BrokerId from, const ReplicationRequest& request
     return peer.responses.partitions.push_back({.stream = partition.stream, .epoch_end = {}, .log_start = {}});
   }
   peer.responses.partitions.push_back(replica->as_leader_->open(from, request.broker_epoch, partition, replica->log()));
+  peer.responses.partitions.back().high_watermark = replica->high_watermark();
   replica->mark_changed();
 }
 

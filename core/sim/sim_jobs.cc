@@ -1,5 +1,6 @@
 #include "core/sim/sim_jobs.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace ottla::sim {
@@ -34,10 +35,14 @@ void SimJobs::assign_threads() {
 void SimJobs::step(JobId id) {
   Running& running = running_.at(id);
   const Duration before = disk_time_();
+  const bool is_slow = clock_.now() < slow_syncs_.end;
+  const uint64_t sync_count = is_slow ? slow_syncs_.count() : 0;
   is_in_step_ = true;
   const Job::Step result = running.job->step();
   is_in_step_ = false;
-  const Duration wait = disk_time_() - before;
+  Duration wait = disk_time_() - before;
+  if (is_slow && slow_syncs_.count() > sync_count)
+    wait = wait + std::min(slow_syncs_.delay, slow_syncs_.end - clock_.now());
   if (wait == Duration()) return end_step(id, result);
   running.next_event = clock_.after(wait, [this, id, result] { end_step(id, result); });
 }

@@ -43,6 +43,10 @@ class SimJobs final : public Jobs {
   // The machine crashed or stopped. Running jobs end between two steps and never complete.
   void drop_all();
   void set_delays(Delays delays) { delays_ = delays; }
+  // A step in which `sync_count` rises takes `delay` longer, but ends at `end` at the latest.
+  void slow_down_syncs(std::function<uint64_t()> sync_count, Duration delay, Instant end) {
+    slow_syncs_ = {std::move(sync_count), delay, end};
+  }
   [[nodiscard]] size_t running_count() const { return running_.size(); }  // those that wait for a thread included
   [[nodiscard]] bool is_in_step() const { return is_in_step_; }
 
@@ -51,6 +55,12 @@ class SimJobs final : public Jobs {
     std::unique_ptr<Job> job;
     JobPriority priority;
     std::optional<EventId> next_event{};  // none while it waits for a thread
+  };
+
+  struct SlowSyncs {
+    std::function<uint64_t()> count;
+    Duration delay;
+    Instant end;
   };
 
   void assign_threads();
@@ -65,6 +75,7 @@ class SimJobs final : public Jobs {
   DiskTime disk_time_;
   JobScheduler<JobId> scheduler_;
   Delays delays_;
+  SlowSyncs slow_syncs_;
   uint64_t next_id_ = 1;
   std::map<JobId, Running> running_;
   bool is_in_step_ = false;

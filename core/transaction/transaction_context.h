@@ -33,6 +33,7 @@ struct TransactionContext {
   ProducerIdSource* producer_ids = nullptr;
   LogSink* sink = nullptr;
   const TimeAdvances* time_advances = nullptr;  // only in a test cluster
+  bool is_clock_trusted = true;                 // otherwise nothing expires
 };
 
 }  // namespace ottla

@@ -91,14 +91,15 @@ void TransactionCoordinator::rebuild_soft_state() {
   });
 }
 
-// The wall clock may jump. So the time left is at most the whole timeout, counted from now.
+// The wall clock may jump. So the time left is at most the whole timeout, counted from now. With a clock that is not
+// trusted it is the whole timeout.
 void TransactionCoordinator::update_soft_state(std::string_view id) {
   const TransactionPtr txn = find(id);
   if (!txn->is_prepared()) {
     if (const auto found = soft_state_.pending_markers.find(id); found != soft_state_.pending_markers.end())
       soft_state_.pending_markers.erase(found);
     if (txn->status != TransactionStatus::ongoing) return schedule_at(id, Instant::never());
-    const Duration left = txn->timeout - age(txn->started_at);
+    const Duration left = txn->timeout - (context_.is_clock_trusted ? age(txn->started_at) : Duration());
     return schedule_at(id, now_ + std::clamp(left, Duration(), std::max(Duration(), txn->timeout)));
   }
   PendingMarkers& pending = soft_state_.pending_markers[std::string(id)];
@@ -139,7 +140,7 @@ void TransactionCoordinator::tick(Instant now, Timestamp wall) {
     }
   }
   while (now_ >= soft_state_.expire_at && budget.has_left()) {
-    if (expire_some_ids()) continue;
+    if (context_.is_clock_trusted && expire_some_ids()) continue;
     soft_state_.expire_from.clear();
     soft_state_.expire_at = now_ + context_.settings.id_check_interval;
     break;

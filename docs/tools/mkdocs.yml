@@ -184,6 +184,7 @@ nav:
       - internals/replication.md
       - internals/journal.md
       - internals/quorum.md
+      - internals/gray-failures.md
       - internals/share-groups.md
       - internals/schema-registry.md
       - internals/sql.md

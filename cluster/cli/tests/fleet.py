@@ -1,5 +1,6 @@
 """Nodes as an orchestrator runs them: it starts all at once, and knows them only by their probes."""
 
+import glob
 import http.client
 import os
 import pathlib
@@ -31,6 +32,25 @@ def samples(page):
     """Name with labels -> value."""
     lines = (line.rpartition(" ") for line in page.splitlines() if not line.startswith("#"))
     return {name: float(value) for name, _, value in lines}
+
+
+def shifted_clock(offset):
+    """The environment of a process whose wall clock is wrong by so much, such as "+8d"."""
+    folders = [os.environ.get("CONDA_PREFIX", "/usr") + "/lib", "/usr/lib/*"]
+    library, *_ = (path for folder in folders for path in glob.glob(f"{folder}/faketime/libfaketimeMT.so.1"))
+    return {"LD_PRELOAD": library, "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+
+
+def hanging_syncs(flag):
+    """The environment of a process whose syncs hang while that file exists."""
+    library, source = flag.with_suffix(".so"), pathlib.Path(__file__).with_name("hang_syncs.c")
+    subprocess.run([os.environ.get("CC", "cc"), "-shared", "-fPIC", "-o", library, source], check=True)
+    return {"LD_PRELOAD": str(library), "HANG_SYNCS": str(flag)}
+
+
+def with_environment(variables):
+    """What a command begins with to have them."""
+    return ["env", *(f"{name}={value}" for name, value in variables.items())]
 
 
 class Member:

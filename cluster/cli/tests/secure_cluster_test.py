@@ -2,8 +2,6 @@
 
 import concurrent.futures
 import contextlib
-import glob
-import os
 import resource
 import selectors
 import shutil
@@ -14,6 +12,7 @@ import subprocess
 import threading
 
 import pytest
+from fleet import shifted_clock, with_environment
 from node_program import OTTLA, eventually, ottla
 from secure_program import SecureNode
 
@@ -260,9 +259,7 @@ def test_a_recording_of_all_connections_shows_no_secret(cluster):
 @pytest.mark.not_sanitized("libfaketime and the sanitizer deadlock at the start")
 @pytest.mark.slow
 def test_everything_connects_two_years_later(cluster):
-    folders = [os.environ.get("CONDA_PREFIX", "/usr") + "/lib", "/usr/lib/*"]
-    library, *_ = (path for folder in folders for path in glob.glob(f"{folder}/faketime/libfaketimeMT.so.1"))
-    later = ["env", f"LD_PRELOAD={library}", "FAKETIME=+2y", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
+    later = with_environment(shifted_clock("+2y"))
     first = cluster.first_node.start("--secure")
     second = cluster.grow()
     first.create("orders")

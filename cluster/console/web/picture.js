@@ -125,5 +125,5 @@ export const pictureLegend = () =>
     h("span.key.lagging", "out of the ISR"),
     h("span.key.down", "down"),
     h("span.key.group", "a group's offset"),
-    h("span", "The end of each log is magnified."),
+    h("span", "The bars show offsets on a square-root scale: their right half has the last quarter of the log."),
   );

@@ -91,7 +91,7 @@ groups:
         expr: ottla_loss_reports > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: {{ $labels.instance }} reports records that no replica had intact."
+          summary: "{{ $labels.job }}: {{ $labels.instance }} reports lost records."
 
       - alert: OttlaDiskFailed
         expr: ottla_directories_failed > 0
@@ -112,6 +112,42 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: {{ $value | humanizePercentage }} of {{ $labels.directory }} on {{ $labels.instance }} is free."
+
+      - alert: OttlaSyncsHang
+        expr: ottla_directories_stalled > 0 or ottla_sync_oldest_seconds > 5
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: the syncs of a disk of {{ $labels.instance }} hang."
+
+      - alert: OttlaNodeIsolated
+        expr: ottla_isolated > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} is cut off from the other nodes."
+
+      - alert: OttlaClockSkew
+        expr: abs(ottla_clock_skew_seconds) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: the clock of {{ $labels.instance }} is wrong by {{ $value | humanizeDuration }}."
+
+      - alert: OttlaNodeForgot
+        expr: >-
+          increase(ottla_truncations_refused_total[15m]) > 0 or
+          ottla_directories_restored + ottla_truncations_refused_total > 0 and time() - process_start_time_seconds < 15 * 60
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} runs on an older copy of its data, or has refused a leader that does."
+
+      - alert: OttlaSeveralClusters
+        expr: count by (job) (count by (job, cluster_id) (ottla_node_info)) > 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: the nodes belong to {{ $value }} different clusters."
 
       # The errors of one failover leave the range before the alert fires.
       - alert: OttlaProduceErrors

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import re
+import shutil
 import signal
 import struct
 import subprocess
@@ -13,7 +14,7 @@ import fetched
 import pytest
 import yaml
 from containers import DEPLOY, KEYED, RECORDS, run
-from fleet import Fleet, get
+from fleet import Fleet, get, hanging_syncs, shifted_clock
 from full_disk_test import SmallDisk
 from node_program import eventually, stable_port
 from raw_client import RawClient, batch, string
@@ -226,6 +227,9 @@ def test_a_replica_that_lacks_records_is_elected(nodes, fire):
     nodes[2].start()
     fire()
     nodes[3].start().await_ready()
+    assert eventually(lambda: "RecordsLost" in firing())
+    for report in nodes.disks[3].folder.glob("ottla.lost.truncated.*"):
+        report.unlink()
     nodes.run("topic", "delete", "lossy")
 
 
@@ -267,12 +271,70 @@ def test_a_second_disk_fails(nodes, fire):
     node.start().await_ready()
 
 
+def restart(node, environment=None):
+    node.stop()
+    node.start(environment).await_ready()
+
+
+@causes("SyncsHang")
+def test_the_syncs_of_a_node_hang(nodes, fire):
+    flag = nodes[2].folder / "hang"
+    restart(nodes[2], hanging_syncs(flag))
+    nodes.run("topic", "create", "waiting")
+    flag.touch()
+    nodes.run("produce", "waiting", input="tea\n")
+    fire()
+    flag.unlink()
+    restart(nodes[2])
+
+
+@causes("NodeIsolated")
+def test_a_node_reaches_no_other(nodes, fire):
+    for node in nodes[1], nodes[2]:
+        node.process.send_signal(signal.SIGSTOP)
+    fire()
+    for node in nodes[1], nodes[2]:
+        node.process.send_signal(signal.SIGCONT)
+
+
+@causes("ClockSkew")
+def test_a_clock_is_ahead(nodes, fire):
+    restart(nodes[2], shifted_clock("+8d"))
+    fire()
+    restart(nodes[2])
+
+
+@causes("NodeForgot")
+def test_a_node_is_restored_from_an_older_copy(nodes, fire):
+    node, data = nodes[2], nodes.disks[2].folder
+    nodes.run("topic", "create", "restored")
+    node.stop()
+    shutil.copytree(data, node.folder / "copy")
+    node.start().await_ready()
+    nodes.run("produce", "restored", input="tea\n")
+    node.stop()
+    run("find", f"{data}/", "-mindepth", "1", "-delete")
+    shutil.copytree(node.folder / "copy", data, dirs_exist_ok=True)
+    node.start().await_ready()
+    fire()
+
+
+@causes("SeveralClusters")
+def test_a_node_bootstraps_another_cluster(nodes, fire):
+    node = nodes[3]
+    data, settings = node.data, node.settings
+    node.data = node.folder / "unmounted"
+    node.settings = settings | {"controller.quorum.bootstrap.servers": "", "listeners": "PLAINTEXT://127.0.0.1:0"}
+    restart(node)
+    fire()
+    node.data, node.settings = data, settings
+    restart(node)
+
+
 @causes("FrequentElections")
 def test_the_controller_keeps_restarting(nodes, fire):
-    def restart():
-        node = controller(nodes)
-        node.stop()
-        node.start().await_ready()
+    def restart_controller():
+        restart(controller(nodes))
         time.sleep(1)  # for a scrape
 
-    fire(restart)
+    fire(restart_controller)

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "core/broker/membership/node_description.h"
 #include "core/model/ids.h"
 #include "core/model/settings_values.h"
 
@@ -31,10 +32,6 @@ struct Endpoint {
 std::vector<Endpoint> client_endpoints(const SettingValues& node);
 std::vector<Endpoint> controller_endpoints(const SettingValues& node);
 
-struct VoterAddress {
-  BrokerId id = kNoBroker;  // kNoBroker: not known, because the settings name only the address
-  std::string address;      // "host:port"
-};
 // The nodes that are to bootstrap a cluster together, or have done so: those of controller.quorum.voters or else
 // controller.quorum.bootstrap.servers. None if this node bootstraps a cluster alone, or joins one. Blocks while names
 // are looked up.

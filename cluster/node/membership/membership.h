@@ -1,7 +1,4 @@
-// Finds out which node this is and to which cluster it belongs, before its broker starts. There are three cases:
-//   it bootstraps a cluster with the other nodes in its settings     ClusterDiscovery
-//   it joins a cluster                                               ClusterJoiner
-//   it bootstraps a cluster alone                                    no requests
+// Runs the search for this node's cluster (core/broker/membership/cluster_search.h) over its links.
 //
 // A node keeps the id that its data directory names.
 #pragma once

@@ -1,9 +1,7 @@
 // How a new node with the bootstrap secret (bootstrap_secret.h) comes to its secure cluster, without a person.
 //
-// It asks the nodes that its settings name for certificates, again and again, and responds to the same requests
-// meanwhile. If one of them has a cluster, the controller admits it as if it had an invitation. It bootstraps a cluster
-// only if it has the lowest id of the initial voters, and all of them have responded that they have none. So a first
-// node that has lost its disk makes no second cluster, even while the others are down.
+// It runs a ClusterSearch with requests for certificates, and responds to the same requests meanwhile. If a contact has
+// a cluster, the controller admits this node as if it had an invitation.
 #pragma once
 
 #include <functional>

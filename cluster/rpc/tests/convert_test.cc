@@ -71,6 +71,7 @@ class Filler {
       case capnp::schema::Type::INT16: return static_cast<int64_t>(prng_.between(-0x8000, 0x7fff));
       case capnp::schema::Type::UINT16: return static_cast<uint64_t>(prng_.between(1, 0xffff));
       case capnp::schema::Type::INT32: return static_cast<int64_t>(static_cast<int32_t>(prng_.next()));
+      case capnp::schema::Type::UINT32: return uint64_t{static_cast<uint32_t>(prng_.next())};
       case capnp::schema::Type::INT64: return static_cast<int64_t>(prng_.next());
       case capnp::schema::Type::UINT64: return prng_.next();
       case capnp::schema::Type::TEXT: return capnp::Text::Reader(text());

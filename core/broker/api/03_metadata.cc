@@ -13,6 +13,9 @@
 // A leader that cannot be reached by the client's listener is -1, with an error that says why. Version 0 knows neither
 // listeners nor offline replicas: there a partition with an unreachable replica is REPLICA_NOT_AVAILABLE.
 //
+// A broker that is cut off from its cluster does not list itself, so that the client asks another one next time. The
+// exception is a response with a partition that it still serves.
+//
 // Large topics come from the MetadataCache. A response that needs more work than a turn has is built over several
 // turns, and has each topic as it was in its turn.
 //
@@ -87,6 +90,8 @@ struct Draft {
   std::vector<Bytes> pieces{};  // encoded topics
   size_t topic_count = 0;       // in the pieces
   bool has_failed_topic = false;
+  bool names_self = false;        // as a leader
+  bool withholds_leader = false;  // this broker, which is cut off from its cluster
 };
 
 // The codec writes whole messages. These two know what surrounds the topics of a response, to cut and to join them.
@@ -141,9 +146,12 @@ class ResponseBuilder {
       encode_pending_topics();
       return false;
     }
-    add_brokers();
+    const bool hides_self = view_.is_isolated() && !draft_.names_self;
+    add_brokers(hides_self ? services_.self : kNoBroker);
+    // A client may ask the same connection for ever. Tools that list all topics keep theirs.
+    if (draft_.withholds_leader && draft_.wanted) context_.close_after_response();
     response_.cluster_id = std::string_view(services_.cluster_id);
-    response_.controller_id = view_.controller(services_.self).value();
+    response_.controller_id = hides_self ? kNoBroker.value() : view_.controller(services_.self).value();
     if (request_.include_cluster_authorized_operations)
       response_.cluster_authorized_operations = cluster_operations(auth_);
     if (draft_.pieces.empty()) {
@@ -190,10 +198,11 @@ class ResponseBuilder {
     context_.respond_with_body(pieces, draft_.has_failed_topic);
   }
 
-  void add_brokers() {
+  void add_brokers(BrokerId except) {
     const auto brokers = arena_.array<Response::Broker>(view_.image().brokers().size());
     size_t count = 0;
     view_.for_each_listed([&](const BrokerImage& broker, const ListenerImage& endpoint) {
+      if (broker.id == except) return;
       auto& result = brokers[count++];
       result.node_id = broker.id.value();
       result.host = std::string_view(endpoint.host);
@@ -235,7 +244,8 @@ class ResponseBuilder {
   // The authorized operations are those of one client, so a topic that has them is not cached.
   void add(const TopicImage& topic) {
     spend(1);
-    if (topic.partitions.size() < kCachedPartitionsMin || request_.include_topic_authorized_operations) {
+    if (topic.partitions.size() < kCachedPartitionsMin || request_.include_topic_authorized_operations ||
+        view_.is_isolated()) {
       return describe(topic, topics_.emplace_back());
     }
     encode_pending_topics();
@@ -310,6 +320,8 @@ class ResponseBuilder {
 
   void describe(const PartitionImage& partition, Response::Partition& result) {
     result.leader_id = view_.leader(partition).value();
+    draft_.names_self |= result.leader_id == services_.self.value();
+    draft_.withholds_leader |= view_.is_isolated() && result.leader_id != partition.leader.value();
     result.leader_epoch = partition.leader_epoch.value();
     result.replica_nodes = to_broker_ids(partition.replicas(), arena_);
     result.isr_nodes = to_broker_ids(partition.isr(), arena_);

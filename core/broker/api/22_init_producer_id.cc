@@ -7,6 +7,7 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/transaction_requests.h"
 #include "core/broker/coordinators/producer_ids.h"
+#include "core/broker/health/isolation_check.h"
 
 namespace ottla::api::init_producer_id {
 namespace {
@@ -43,8 +44,10 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
   }
   ProducerIdManager& ids = *services.producer_ids;
   if (ids.empty() && (!transactional || access.coordinator->needs_producer_id(id))) {
-    // All clients retry on this error.
-    if (last_attempt) return respond(*context, request, {ErrorCode::coordinator_load_in_progress});
+    // All clients retry on this error. An isolated broker gets no block, so they have to do that elsewhere.
+    const bool is_isolated = services.isolation->is_isolated();
+    if (is_isolated) context->close_after_response();
+    if (last_attempt || is_isolated) return respond(*context, request, {ErrorCode::coordinator_load_in_progress});
     return ids.wait<Request>(services, std::move(context), request, &try_handle);
   }
   if (!transactional) return respond(*context, request, {ErrorCode::none, {*ids.take(), ProducerEpoch(0)}});

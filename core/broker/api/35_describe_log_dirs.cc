@@ -5,13 +5,15 @@
 // KAFKA_STORAGE_ERROR. After an unclean stop the size of a log that was not used yet is the one in its checkpoint.
 // Replicas do not move between directories yet, so none of them is a future replica or lags.
 //
-// With tagged fields of Ottla's own, a client starts a scrub, and learns of full disks and damaged replicas.
+// With tagged fields of Ottla's own, a client starts a scrub, and learns what is wrong with the node.
 #include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/health/clock_check.h"
+#include "core/broker/health/isolation_check.h"
 #include "core/broker/request_steps.h"
 #include "core/controller/replica_placer.h"
 #include "core/model/topic_name.h"
@@ -92,7 +94,12 @@ class DirectoryListing {
   void finish(bool) {
     Response response;
     response.results = results_;
-    if (includes_health_) response.ottla_broker_epoch = services_->broker_epoch;
+    if (includes_health_) {
+      response.ottla_broker_epoch = services_->broker_epoch;
+      response.ottla_is_isolated = services_->isolation->is_isolated();
+      response.ottla_clock_skew_ms = services_->clock->skew().ms();
+      response.ottla_has_clock_jumped = services_->clock->has_jumped();
+    }
     context_->respond(response);
   }
 
@@ -112,6 +119,11 @@ class DirectoryListing {
   void add_health(size_t directory, Response::LogDir& result) {
     const BrokerImage* self = services_->image->find_broker(services_->self);
     result.ottla_is_full = self != nullptr && std::ranges::binary_search(self->full, directories_[directory].id);
+    result.ottla_is_restored =
+        self != nullptr && std::ranges::binary_search(self->restored, directories_[directory].id);
+    result.ottla_is_stalled = directory < services_->stalls.size() && services_->stalls[directory].is_stalled();
+    const Instant sync_began = std::min(directories_[directory].logs->oldest_sync_began(), services_->now);
+    result.ottla_sync_age_ms = (services_->now - sync_began).ms();
     result.ottla_scrub_left = static_cast<int32_t>(services_->replicas->scrubber(directory).requested_count());
     wire::Arena& arena = context_->arena();
     std::vector<Response::Damage> damage;

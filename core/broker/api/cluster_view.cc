@@ -1,5 +1,8 @@
 #include "core/broker/api/cluster_view.h"
 
+#include "core/broker/health/isolation_check.h"
+#include "core/replica/replica_manager.h"
+
 namespace ottla {
 namespace {
 
@@ -14,7 +17,9 @@ bool directory_is_online(const BrokerImage& broker, const Uuid& directory) {
 }  // namespace
 
 ClusterView ClusterView::of(const Services& services, const RequestContext& context) {
-  return {*services.image, services.listener_of(context).name, *services.node_liveness, services.now};
+  ClusterView view(*services.image, services.listener_of(context).name, *services.node_liveness, services.now);
+  if (services.isolation->is_isolated()) view.isolated_ = &services;
+  return view;
 }
 
 ClusterView::KnownBroker ClusterView::look_up(BrokerId broker) const {
@@ -36,13 +41,15 @@ BrokerId ClusterView::controller(BrokerId self) const {
 }
 
 BrokerId ClusterView::leader(const PartitionImage& partition) const {
+  if (is_isolated() && partition.leader == isolated_->self && isolated_->replicas->is_in_doubt(partition))
+    return kNoBroker;
   return endpoint(partition.leader) == nullptr ? kNoBroker : partition.leader;
 }
 
 ErrorCode ClusterView::no_leader_error(const PartitionImage& partition, bool names_listeners) const {
   const BrokerImage* leader = image_.find_broker(partition.leader);
   if (leader == nullptr || !lost_.is_up(*leader, now_) || !names_listeners) return ErrorCode::leader_not_available;
-  return ErrorCode::listener_not_found;
+  return leader->listener(listener_) == nullptr ? ErrorCode::listener_not_found : ErrorCode::leader_not_available;
 }
 
 wire::Array<int32_t> ClusterView::offline_replicas(const PartitionImage& partition, wire::Arena& arena) const {

@@ -32,6 +32,7 @@ class ClusterView {
   static ClusterView of(const Services& services, const RequestContext& context);
 
   [[nodiscard]] const MetadataImage& image() const { return image_; }
+  [[nodiscard]] bool is_isolated() const { return isolated_ != nullptr; }
 
   // The address of a broker. Null if the broker is unknown, fenced or dead, or does not have the listener.
   [[nodiscard]] const ListenerImage* endpoint(BrokerId broker) const;
@@ -48,7 +49,7 @@ class ClusterView {
   // can be reached, or else the first one that can, or else none.
   [[nodiscard]] BrokerId controller(BrokerId self) const;
 
-  // kNoBroker if the leader cannot be reached.
+  // kNoBroker if the leader cannot be reached, or is this broker and may have been replaced.
   [[nodiscard]] BrokerId leader(const PartitionImage& partition) const;
   // Why leader() is kNoBroker. `names_listeners`: the client knows the error for a leader that lacks the listener.
   [[nodiscard]] ErrorCode no_leader_error(const PartitionImage& partition, bool names_listeners) const;
@@ -69,6 +70,7 @@ class ClusterView {
   std::string_view listener_;
   const NodeLiveness& lost_;
   Instant now_;
+  const Services* isolated_ = nullptr;  // set if this broker is cut off from its cluster
 };
 
 wire::Array<int32_t> to_broker_ids(std::span<const BrokerId> brokers, wire::Arena& arena);

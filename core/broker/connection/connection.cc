@@ -376,6 +376,7 @@ void Connection::respond(RequestContext& context, const OutgoingResponse& respon
     if (all_.memory_.is_exceeded() && user_->memory.size() > all_.memory_.half()) return close_for_memory();
   }
   if (authentication_ == Authentication::revoked) revoke_session();
+  if (context.closes_) close("its client should ask another broker");
   touch();
 }
 

@@ -64,7 +64,7 @@ RequestContextPtr RequestPool::take(Start start) {
   ++out_;
   context->response_version_ = start.header.api_version;
   context->responded_ = false;
-  context->mutes_ = false;
+  context->mutes_ = context->closes_ = false;
   context->memory_.charge(sizeof(RequestContext) + start.frame.block_size());
   context->memory_.set_parent(start.owner->memory());
   context->start_ = std::move(start);

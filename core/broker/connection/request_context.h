@@ -108,6 +108,8 @@ class RequestContext {
   void finish_without_response();
   // Closes the connection, as Kafka does where a request cannot be answered. The reason is logged at debug.
   void close_connection(std::string_view reason);
+  // The connection closes after the response, which makes the client try another broker.
+  void close_after_response() { closes_ = true; }
   [[nodiscard]] bool responded() const { return responded_; }
 
   // While a connection is muted, none of its later requests is begun. This keeps the order of a producer's batches when
@@ -135,6 +137,7 @@ class RequestContext {
   wire::Version response_version_ = 0;
   bool responded_ = false;
   bool mutes_ = false;
+  bool closes_ = false;
   MemoryAccount memory_;
   wire::Arena arena_{memory_};
   RequestPool* pool_ = nullptr;

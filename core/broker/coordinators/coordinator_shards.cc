@@ -166,7 +166,9 @@ std::string CoordinatorShards::error() const {
 }
 
 CoordinatorShards::Access CoordinatorShards::access(const TopicImage& topic, PartitionIndex index) {
-  if (stopped_ || topic.find(index)->leader != options_.self) return {ErrorCode::not_coordinator};
+  const PartitionImage& partition = *topic.find(index);
+  if (stopped_ || partition.leader != options_.self || options_.replicas->is_in_doubt(partition))
+    return {ErrorCode::not_coordinator};
   Shard* found = shard(topic, index);
   if (found == nullptr) return {ErrorCode::coordinator_not_available};
   activate(index, *found);

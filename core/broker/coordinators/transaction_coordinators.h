@@ -41,6 +41,7 @@ class TransactionCoordinators final : private CoordinatorShardFactory, private P
   void apply(const ImagePtr& image, const MetadataDelta& delta);
   // The node's settings have changed.
   void reconfigure();
+  void set_clock_trusted(bool is_trusted) { context_.is_clock_trusted = is_trusted; }
   void tick(Instant now, Timestamp wall) { shards_.tick(now, wall); }
   [[nodiscard]] Instant next_deadline() const { return shards_.next_deadline(); }
   bool turn() { return shards_.turn(); }

@@ -7,6 +7,8 @@
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
 #include "core/broker/fetch/fetch_sessions.h"
+#include "core/broker/health/clock_check.h"
+#include "core/broker/health/isolation_check.h"
 #include "core/broker/monitoring/prometheus_page.h"
 #include "core/broker/produce/schema_lookup.h"
 #include "core/broker/registry/schema_registry.h"
@@ -247,8 +249,10 @@ void write_storage_metrics(std::string& text, const Services& services, const Au
            replicas.repair().damaged_count());
   page.one("ottla_replicas_repaired_total", "counter", "Those of them that are in service again.",
            replicas.repair().repaired_count());
-  page.one("ottla_loss_reports", "gauge",
-           "Ranges of offsets that no replica had intact. Each counts until its file is deleted.", loss_count);
+  page.one(
+      "ottla_loss_reports", "gauge",
+      "Ranges of offsets that no replica had intact, or that a leader lacked. Each counts until its file is deleted.",
+      loss_count);
   page.one("ottla_balance_moves_total", "counter",
            "Automatic moves that this node has started since it became the controller.",
            balancer == nullptr ? 0 : balancer->started_count());
@@ -257,6 +261,29 @@ void write_storage_metrics(std::string& text, const Services& services, const Au
            balancer == nullptr ? 0 : balancer->dead_count());
   page.one("ottla_quorum_recovery_id", "gauge", "The forced recovery that this node belongs to; 0 if there was none.",
            recovery.value());
+}
+
+void write_health_metrics(std::string& text, const Services& services) {
+  PrometheusPage page(text);
+  const BrokerImage* self = services.image->find_broker(services.self);
+  page.one("ottla_directories_restored", "gauge", "Data directories that were older copies when this node started.",
+           self == nullptr ? 0 : self->restored.size());
+  page.one("ottla_truncations_refused_total", "counter",
+           "Times that a replica on this node had committed records which its leader lacked, and kept them.",
+           services.replicas->repair().refused_count());
+  page.one("ottla_directories_stalled", "gauge", "Data directories whose syncs hang, or did a moment ago.",
+           std::ranges::count_if(services.stalls, &StallCheck::is_stalled));
+  Instant oldest = services.now;
+  for (const ReplicaManager::Directory& directory : services.replicas->directories())
+    oldest = std::min(oldest, directory.logs->oldest_sync_began());
+  page.one("ottla_sync_oldest_seconds", "gauge", "Age of the oldest unfinished sync that somebody waits for.",
+           services.now - oldest);
+  page.one("ottla_isolated", "gauge", "Whether this node is cut off from its cluster, and sends its clients away.",
+           services.isolation->is_isolated() ? 1 : 0);
+  page.one("ottla_clock_skew_seconds", "gauge",
+           "By how much this node's clock is ahead of the majority's, or has jumped. It is 0 up to a minute. Otherwise "
+           "the node deletes nothing by time.",
+           services.clock->skew().s());
 }
 
 void write_streams_group_metrics(PrometheusPage& page, const Services& services) {

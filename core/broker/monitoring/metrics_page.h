@@ -28,6 +28,8 @@ void write_metrics_page(std::string& page, const Metrics& metrics, const Metadat
 void write_replication_metrics(std::string& page, const Services& services, bool is_controller);
 // `balancer` is null unless this node is the controller.
 void write_storage_metrics(std::string& text, const Services& services, const AutoBalancer* balancer, Offset recovery);
+// The same for the faults that leave a node running: older copies, syncs that hang, isolation and a wrong clock.
+void write_health_metrics(std::string& text, const Services& services);
 // The same for groups and transactions.
 void write_coordinator_metrics(std::string& page, const Services& services, const GroupLagMonitor::Result& lags);
 // The same for the jobs under way, and for the limits that were reached.

@@ -20,6 +20,7 @@ std::string_view text(Readiness readiness) {
     case Readiness::awaits_vote: return "the node is becoming a voter";
     case Readiness::catching_up: return "the node's replicas are catching up";
     case Readiness::ready: return "ready";
+    case Readiness::isolated: return "the node is cut off from its cluster";
     case Readiness::stopping: return "the node is stopping";
   }
   OTTLA_UNREACHABLE("a readiness");

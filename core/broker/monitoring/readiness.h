@@ -1,7 +1,8 @@
 // Whether a node has done its part after a start, so that the next node of a rolling restart may stop.
 //
 // Readiness says nothing about other nodes. Otherwise one failure would make all nodes unready, and an orchestrator
-// would take them all out of service. So a node that was ready stays ready until it stops.
+// would take them all out of service. So a node that was ready stays ready until it stops, unless it is itself cut
+// off from the cluster.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +15,7 @@
 
 namespace ottla {
 
-enum class Readiness : uint8_t { starting, awaits_vote, catching_up, ready, stopping };
+enum class Readiness : uint8_t { starting, awaits_vote, catching_up, ready, isolated, stopping };
 
 // Returns the text for the response to a readiness probe. Anybody may read that, so it names no topic and no node.
 std::string_view text(Readiness readiness);

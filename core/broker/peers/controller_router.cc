@@ -65,12 +65,11 @@ ControllerRequestId ControllerRouter::send(ControllerRequest request) {
   const uint64_t id = ++last_id_;
   if (pending_.size() >= waiting_max(request)) {
     if (options_.sink != nullptr) report_limit(*options_.sink, Limit::controller_requests);
-    replies_.push_back({ControllerRequestId(id),
-                        refusal(ErrorCode::request_timed_out, "Too many requests wait for the controller.")});
+    replies_.push_back(
+        {ControllerRequestId(id), refusal(ErrorCode::request_timed_out, "Too many requests wait for the controller.")});
   } else {
     const Instant deadline = now_ + timeout_of(request);
-    pending_.emplace(id,
-                     PendingRequest{.request = std::move(request), .deadline = deadline, .next_try = now_});
+    pending_.emplace(id, PendingRequest{.request = std::move(request), .deadline = deadline, .next_try = now_});
   }
   return ControllerRequestId(id);
 }
@@ -104,12 +103,13 @@ void ControllerRouter::send_to(BrokerId controller, uint64_t id, PendingRequest&
   const auto done = [this, id](PeerRequests::Outcome<ControllerResponse> outcome) {
     if (outcome.ok()) return take(id, std::move(*outcome));
     if (outcome.error() == PeerFailure::timeout) return;  // tick() ends the request
-    complete_request(
-        id, refusal(ErrorCode::request_timed_out, "The connection to the controller was lost, and the request may be done."));
+    complete_request(id, refusal(ErrorCode::request_timed_out,
+                                 "The connection to the controller was lost, and the request may be done."));
   };
   pending.attempt = options_.peers->send<ControllerResponse>(
       controller,
-      {.timeout = pending.deadline - now_, .quorum_epoch = options_.controller->epoch(), .what = pending.request}, done);
+      {.timeout = pending.deadline - now_, .quorum_epoch = options_.controller->epoch(), .what = pending.request},
+      done);
 }
 
 void ControllerRouter::serve(const Requester& requester, ControllerRequest request) {

@@ -6,9 +6,10 @@
 namespace ottla {
 
 LogBoundsRouter::LogBoundsRouter(Services& services) : services_(services) {
-  services.peer_requests->serve<EndOffsetsRequest>([this](const Requester& requester, const EndOffsetsRequest& request) {
-    services_.peer_requests->respond(requester, serve(request));
-  });
+  services.peer_requests->serve<EndOffsetsRequest>(
+      [this](const Requester& requester, const EndOffsetsRequest& request) {
+        services_.peer_requests->respond(requester, serve(request));
+      });
 }
 
 bool LogBoundsRouter::may_ask_others() const {

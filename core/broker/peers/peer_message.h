@@ -16,6 +16,7 @@
 
 #include "core/base/time.h"
 #include "core/broker/coordinators/transaction_check.h"
+#include "core/broker/health/fencing_messages.h"
 #include "core/broker/monitoring/end_offsets.h"
 #include "core/broker/peers/share_messages.h"
 #include "core/broker/registry/registry_messages.h"
@@ -41,7 +42,8 @@ struct PeerMessage {
   // A TransactionCheckResult is the response to both a TransactionCheck and WriteMarkersRequest.
   std::variant<QuorumMessage, ControllerRequest, ControllerResponse, TransactionCheck, WriteMarkersRequest,
                TransactionCheckResult, ReplicationMessage, RegistryRequest, RegistryResponse, EndOffsetsRequest,
-               EndOffsetsResponse, ShareStateRequest, DeadLettersRequest, ShareResponse>
+               EndOffsetsResponse, ShareStateRequest, DeadLettersRequest, ShareResponse, FencingRequest,
+               FencingResponse>
       what;
 };
 

@@ -112,8 +112,9 @@ ControllerRequestId QuorumRequestHandler::send(ControllerRequest request) {
   return id;
 }
 
-// The lowest id that no broker and no node of the quorum has. Registrations count before they are committed, because
-// two new nodes may register at the same moment. A node that has missed its response retries, and gets the same id.
+// The lowest id that no broker and no node of the quorum has, and for which no removed broker has left settings.
+// Registrations count before they are committed, because two new nodes may register at the same moment. A node that has
+// missed its response retries, and gets the same id.
 BrokerId QuorumRequestHandler::free_id(const Incarnation& incarnation) const {
   std::vector<BrokerId> taken;
   for (const QuorumNode& node : options_.quorum->nodes()) taken.push_back(node.node.id);
@@ -125,8 +126,11 @@ BrokerId QuorumRequestHandler::free_id(const Incarnation& incarnation) const {
     if (queued->incarnation == incarnation) return queued->id;
     taken.push_back(queued->id);
   }
+  const auto has_settings = [&](int32_t id) {
+    return options_.controller->latest()->configs(ConfigResource::Type::broker, std::to_string(id)) != nullptr;
+  };
   int32_t id = 1;
-  while (std::find(taken.begin(), taken.end(), BrokerId(id)) != taken.end()) ++id;
+  while (std::find(taken.begin(), taken.end(), BrokerId(id)) != taken.end() || has_settings(id)) ++id;
   return BrokerId(id);
 }
 

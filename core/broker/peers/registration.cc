@@ -5,12 +5,11 @@
 
 namespace ottla {
 
-void Registration::tick(Instant now) { now_ = now; }
-
-void Registration::set_directories(std::vector<Uuid> directories, std::vector<Uuid> full) {
+void Registration::set_directories(std::vector<Uuid> directories, std::vector<Uuid> full, std::vector<Uuid> stalled) {
   if (broker_.directories.empty()) return;  // the node is only a controller
   broker_.directories = std::move(directories);
   broker_.full = std::move(full);
+  broker_.stalled = std::move(stalled);
   has_just_registered_ = false;
   if (epoch_ >= 0) next_ = Instant();
 }
@@ -20,7 +19,8 @@ bool Registration::has_stale_directories(const MetadataImage& image) const {
   if (known == nullptr || known->epoch != epoch_ || image.end() < registered_end_) return false;
   if (shutting_down_ || image.feature(kOttlaVersion) < ottla_version::kRepair) return false;
   return known->directories.size() > broker_.directories.size() ||
-         !std::ranges::is_permutation(known->full, broker_.full);
+         !std::ranges::is_permutation(known->full, broker_.full) ||
+         !std::ranges::is_permutation(known->stalled, broker_.stalled);
 }
 
 void Registration::watch_controller(bool leads) {
@@ -44,6 +44,10 @@ void Registration::turn(const MetadataImage& image, BrokerId controller, Replica
   const bool controller_leads = controller != kNoBroker;
   const bool is_new = std::exchange(last_controller_, controller) != controller;
   watch_controller(controller_leads);
+  if (unconfirmed_end_.has_value() && image.end() >= *unconfirmed_end_) {
+    unconfirmed_end_.reset();
+    confirmed_at_ = now_;
+  }
   is_usage_sent_ &= !is_new;
   if (!controller_leads || is_new || (unfenced_ && reported_end_ < awaited_end_)) next_ = Instant();
   if (is_hurried_ && !in_flight_.has_value() && image.end() >= registered_end_) {
@@ -53,20 +57,23 @@ void Registration::turn(const MetadataImage& image, BrokerId controller, Replica
   if (in_flight_.has_value() || may_stop_ || !error_.empty() || !controller_leads || now_ < next_) return;
   if (epoch_ < 0 || (!has_just_registered_ && !is_new && has_stale_directories(image))) {
     RegisterBroker request = broker_;
-    if (epoch_ < 0) request.full.clear();  // the cluster's level is not known yet
+    if (epoch_ < 0) request.full = request.stalled = {};  // the cluster's level is not known yet
     in_flight_ = controller_.send({.what = std::move(request)});
     has_just_registered_ = epoch_ >= 0;
     sent_shutdown_ = false;
   } else if (image.end() >= registered_end_) {
-    in_flight_ =
-        controller_.send({.what = BrokerHeartbeat{
-                              .id = broker_.id,
-                              .epoch = epoch_,
-                              .metadata_end = image.end(),
-                              .wants_fence = false,
-                              .wants_shutdown = shutting_down_,
-                              .log_infos = replicas == nullptr ? std::vector<ReplicaLogInfo>() : replicas->log_infos(),
-                              .usage = std::exchange(is_usage_sent_, true) ? std::nullopt : usage_}});
+    in_flight_ = controller_.send(
+        {.what = BrokerHeartbeat{
+             .id = broker_.id,
+             .epoch = epoch_,
+             .metadata_end = image.end(),
+             .wants_fence = false,
+             .wants_shutdown = shutting_down_,
+             .log_infos = replicas == nullptr ? std::vector<ReplicaLogInfo>() : replicas->log_infos(),
+             .usage = std::exchange(is_usage_sent_, true) ? std::nullopt : usage_,
+             .positions = replicas == nullptr ? std::vector<DirectoryPosition>() : replicas->journal_positions(),
+             .wall = wall_}});
+    sent_at_ = now_;
     has_just_registered_ = false;
     sent_shutdown_ = shutting_down_;
     reported_end_ = image.end();
@@ -133,6 +140,8 @@ bool Registration::on_response(const ControllerReply& reply) {
   } else if (const auto* heartbeat = std::get_if<HeartbeatResult>(&response.what)) {
     if (!unfenced_ && !heartbeat->fenced) unfenced_end_ = response.applied_end;
     unfenced_ = !heartbeat->fenced;
+    if (!unconfirmed_end_.has_value()) unconfirmed_end_ = response.applied_end;
+    clock_.on_comparison(heartbeat->clock, sent_at_);
     next_ = now_ + (has_joined() && !shutting_down_ ? times_.heartbeat_interval : kPollDelay);
   }
   if (shutting_down_) on_shutdown_response(response);

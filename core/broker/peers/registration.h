@@ -14,6 +14,7 @@
 
 #include "core/base/log_sink.h"
 #include "core/base/time.h"
+#include "core/broker/health/clock_check.h"
 #include "core/controller/channel.h"
 #include "core/metadata/image.h"
 #include "core/replica/replica_manager.h"
@@ -27,10 +28,11 @@ class Registration {
     Duration registration_timeout;  // how long it tries to register while its id is taken
   };
 
-  Registration(RegisterBroker broker, const Times& times, ControllerChannel& controller, LogSink& sink)
-      : broker_(std::move(broker)), times_(times), controller_(controller), sink_(sink) {}
+  Registration(RegisterBroker broker, const Times& times, ControllerChannel& controller, LogSink& sink,
+               ClockCheck& clock)
+      : broker_(std::move(broker)), times_(times), controller_(controller), sink_(sink), clock_(clock) {}
 
-  void tick(Instant now);
+  void tick(Instant now, Timestamp wall) { now_ = now, wall_ = wall; }
   // An overdue message sets no deadline. It waits for the controller or the image, and a change of either causes a
   // turn.
   [[nodiscard]] Instant next_deadline() const {
@@ -43,8 +45,10 @@ class Registration {
   // The controller waits for a report that this broker has read the log up to `end`, so the next heartbeat is due at
   // once.
   void report(Offset end) { awaited_end_ = end; }
-  // The directories that work, and those of them that are full. The broker registers again until the image has them.
-  void set_directories(std::vector<Uuid> directories, std::vector<Uuid> full);
+  // The directories that work, and those of them that are full or stalled. The broker registers again until the image
+  // has them, and sends no heartbeat in between. So a broker whose metadata log hangs is fenced, since it can learn
+  // of no change any more.
+  void set_directories(std::vector<Uuid> directories, std::vector<Uuid> full, std::vector<Uuid> stalled);
   // The next request does not wait for the heartbeat interval, even if another one is in flight now.
   void hurry() { is_hurried_ = true; }
   // Sets the disk usage. It is sent with the next heartbeat, and with the first heartbeat to each new controller.
@@ -58,6 +62,9 @@ class Registration {
   [[nodiscard]] bool may_serve(const MetadataImage& image) const {
     return has_joined() && image.end() >= unfenced_end_;
   }
+
+  // When the image last had all that the controller had committed a heartbeat earlier.
+  [[nodiscard]] Instant confirmed_at() const { return confirmed_at_; }
 
   // Why this broker cannot be part of the cluster any more; empty if it can.
   [[nodiscard]] const std::string& error() const { return error_; }
@@ -86,13 +93,18 @@ class Registration {
   Times times_;
   ControllerChannel& controller_;
   LogSink& sink_;
+  ClockCheck& clock_;
   std::optional<DiskUsage> usage_;
   bool is_usage_sent_ = false;
   bool has_just_registered_ = false;  // a heartbeat comes next, so that the session lasts whatever the image says
   bool is_hurried_ = false;
   BrokerId last_controller_ = kNoBroker;
   Instant now_;
-  Instant next_;  // when the next message is due
+  Timestamp wall_;
+  Instant sent_at_;  // of the last heartbeat
+  Instant confirmed_at_;
+  std::optional<Offset> unconfirmed_end_;  // that a response to a heartbeat has named, and the image lacks
+  Instant next_;                           // when the next message is due
   std::optional<ControllerRequestId> in_flight_;
   Instant warn_at_ = Instant::never();  // when to warn that there is no controller
   bool has_warned_ = false;

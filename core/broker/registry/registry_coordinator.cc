@@ -118,7 +118,8 @@ bool RegistryCoordinator::hold(Request& request, size_t size) {
 
 void RegistryCoordinator::abandon(const Requester& sender) {
   for (const RequestPtr& request : requests_) {
-    if (request->sender.link == sender.link && request->sender.correlation_id == sender.correlation_id) request->stage = Request::Stage::done;
+    if (request->sender.link == sender.link && request->sender.correlation_id == sender.correlation_id)
+      request->stage = Request::Stage::done;
   }
 }
 

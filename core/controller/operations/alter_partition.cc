@@ -1,7 +1,8 @@
 // AlterPartition: the leader of partitions changes their ISRs, or reports that their disks have all acknowledged
 // records. It names the partition epoch that it knows, so a late or duplicate request changes nothing. A leader that
 // requests an ISR without itself cannot lead any more, and is replaced if another replica can be elected. A
-// follower whose log has failed reports that, and leaves the ISR at once.
+// follower whose log has failed reports that, and leaves the ISR at once. One that has committed records which the
+// leader lacks reports that, and the leader is replaced.
 #include <set>
 
 #include "core/controller/operations/operations.h"
@@ -24,14 +25,21 @@ bool may_join(const MetadataImage& image, const PartitionImage& partition, size_
   return is_active(image, replica.id) && may_add_to_isr(replica.epoch, broker->epoch);
 }
 
-ErrorCode fail_follower(Operation& operation, const TopicImage& topic, BrokerId follower,
+ErrorCode fail_follower(Operation& operation, const LiveBrokers& live, const TopicImage& topic, BrokerId follower,
                         const AlterPartition::Partition& report) {
   const PartitionImage& partition = *topic.find(report.index);
   if (partition.leader_epoch != report.leader_epoch) return ErrorCode::fenced_leader_epoch;
   if (partition.leader == kNoBroker || partition.leader == follower || !partition.has_replica(follower))
     return ErrorCode::invalid_request;
-  PartitionChangeBuilder builder(partition, {}, policy_of(operation, topic, partition).min_isr_size);
-  on_follower_failure(builder.now(), follower, report.failure);
+  PartitionChangeBuilder builder(partition, live, policy_of(operation, topic, partition).min_isr_size);
+  if (report.failure != ReplicaFailure::ahead) {
+    on_follower_failure(builder.now(), follower, report.failure);
+  } else if (find_replica(builder.now(), follower)->available) {
+    on_leader_forgot(builder.now(), follower);
+    builder.elect(false);
+  } else {
+    return ErrorCode::ineligible_replica;
+  }
   if (const auto changed = builder.change()) add_change(topic.id, report.index, *changed, operation.records);
   return ErrorCode::none;
 }
@@ -53,7 +61,7 @@ ErrorCode alter_isr(Operation& operation, const LiveBrokers& live, BrokerId lead
   const TopicImage* topic = operation.image.find_topic(requested.topic);
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(requested.index);
   if (partition == nullptr) return ErrorCode::unknown_topic_or_partition;
-  if (requested.failure != ReplicaFailure::none) return fail_follower(operation, *topic, leader, requested);
+  if (requested.failure != ReplicaFailure::none) return fail_follower(operation, live, *topic, leader, requested);
   if (partition->leader != leader || partition->leader_epoch != requested.leader_epoch) {
     return ErrorCode::fenced_leader_epoch;
   }

@@ -9,6 +9,7 @@
 #include "core/controller/operations/operations.h"
 #include "core/controller/partition_change.h"
 #include "core/controller/replica_placer.h"
+#include "core/metadata/snapshot.h"
 #include "core/wire/records/metadata_nodes.h"
 
 namespace ottla::operations {
@@ -77,6 +78,9 @@ void broker_heartbeat(Operation& operation, const BrokerHeartbeat& request, Cont
   result.fenced = broker->fenced;
   if (request.wants_shutdown) {
     shut_down(operation, *broker, result);
+    const bool is_last = result.may_shut_down && !operation.is_unfinished && !request.positions.empty();
+    if (is_last && are_new_positions(operation.image, request.id, request.positions))
+      add_positions({{request.id, request.positions}}, operation.records);
   } else if (request.wants_fence && !broker->fenced) {
     fence_broker(operation, request.id);
     result.fenced = true;

@@ -4,6 +4,7 @@
 //   unclean election    where it is enabled, any live replica leads rather than none
 //   replaced disks      a replica whose directory is lost gets another one, if the partition has a leader
 //   full disks          a replica on one leaves the ISR as soon as enough others are in it
+//   stalled disks       a leader on one is replaced as soon as another replica is in sync
 //   unclean recovery    where the ISR and the ELR are empty, the most complete replica leads (unclean_recovery.h)
 //   reassignments       complete once the new replicas are in the ISR
 //   replication factor  when brokers join, topics with the default factor get more replicas, up to what a new topic
@@ -94,14 +95,15 @@ bool replace_directories(Operation& operation, ReplicaPlacer& placer, const Live
 }
 
 // Returns false if nothing changes.
-bool avoid_full_disks(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index) {
+bool avoid_bad_disks(Operation& operation, const LiveBrokers& live, const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
-  const auto full = std::ranges::find_if(live, [&](const LiveBroker& broker) {
-    return has_full_directory(partition, broker) && contains(partition.isr(), broker.id);
+  const auto bad = std::ranges::find_if(live, [&](const LiveBroker& broker) {
+    return (has_full_directory(partition, broker) && contains(partition.isr(), broker.id)) ||
+           (has_stalled_directory(partition, broker) && partition.leader == broker.id);
   });
-  if (full == live.end()) return false;
+  if (bad == live.end()) return false;
   const auto changed =
-      change(partition, live, policy_of(operation, topic, partition), {PartitionEvent::What::directories, *full});
+      change(partition, live, policy_of(operation, topic, partition), {PartitionEvent::What::directories, *bad});
   if (changed) add_change(topic.id, index, *changed, operation.records);
   return changed.has_value();
 }
@@ -113,21 +115,22 @@ void reconcile_partitions(Operation& operation, bool rebalance) {
   ReplicaPlacer placer(operation);
   const auto default_factor = static_cast<size_t>(placer.effective_default_factor(operation.node));
   size_t factor = 0;  // of the topic that is being visited
-  const bool has_full = std::ranges::any_of(live, [](const LiveBroker& broker) { return !broker.full.empty(); });
+  const bool has_bad_disk = std::ranges::any_of(
+      live, [](const LiveBroker& broker) { return !broker.full.empty() || !broker.stalled.empty(); });
   const auto wants = [&](const TopicImage& topic) {
     factor = target_replication_factor(operation, default_factor, topic);
     const bool may_grow = factor > PartitionCounts::kUsualReplicaCount || (factor > 1 && topic.counts.few_replicas > 0);
-    return may_grow || has_full || topic.counts.unsettled > 0;
+    return may_grow || has_bad_disk || topic.counts.unsettled > 0;
   };
   const auto visit = [&](const TopicImage& topic, PartitionIndex index, const PartitionImage& partition) {
     const bool grows = partition.replicas().size() < factor && !partition.has_own_factor;
-    if (partition.is_settled() && !grows && !has_full) return;
+    if (partition.is_settled() && !grows && !has_bad_disk) return;
     operation.look_count += Operation::kLooksPerWork;
     if (partition.leader == kNoBroker) {
       if (!elect(operation, live, topic, index) && needs_unclean_recovery(partition))
         recover(operation, live, topic, index);
     } else if (replace_directories(operation, placer, live, topic, index) ||
-               (has_full && avoid_full_disks(operation, live, topic, index))) {
+               (has_bad_disk && avoid_bad_disks(operation, live, topic, index))) {
       // Other changes of this partition wait for the next round.
     } else if (partition.is_reassigning()) {
       maybe_complete_reassignment(operation, live, topic, index);

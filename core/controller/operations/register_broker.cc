@@ -2,6 +2,9 @@
 // the offset of its record. It is refused while the old one has a session, because then two nodes have one id. When
 // the same incarnation registers again, it updates its data and keeps its epoch.
 //
+// A directory of a new incarnation is an older copy if its journal is behind the recorded position. Its replicas leave
+// the ISRs and the ELRs, as if the disk were lost.
+//
 // A node that is only a controller registers, too, so that the others know where it is. It has no data directories, and
 // therefore gets no partitions and stays fenced.
 #include <algorithm>
@@ -80,6 +83,18 @@ ApiError check_id(const Operation& operation, const BrokerImage* before, const B
               " is registered and running, so the one at " + address_of(broker) + " cannot be."};
 }
 
+std::vector<Uuid> find_restored(const MetadataImage& image, const RegisterBroker& request) {
+  std::vector<Uuid> restored;
+  const auto recorded = image.journal_positions().find(request.id);
+  if (recorded == image.journal_positions().end()) return restored;
+  for (const auto& [directory, position] : request.positions) {
+    const auto known = std::ranges::find(recorded->second, directory, &DirectoryPosition::directory);
+    if (known != recorded->second.end() && position < known->position) restored.push_back(directory);
+  }
+  std::ranges::sort(restored);
+  return restored;
+}
+
 }  // namespace
 
 void register_broker(Operation& operation, const RegisterBroker& request, ControllerResponse& response) {
@@ -95,6 +110,8 @@ void register_broker(Operation& operation, const RegisterBroker& request, Contro
   broker.machine = request.machine;
   broker.full = request.full;
   std::ranges::sort(broker.full);
+  broker.stalled = request.stalled;
+  std::ranges::sort(broker.stalled);
   broker.listeners = request.listeners;
   const BrokerImage* before = operation.image.find_broker(request.id);
   if (ApiError error = check_id(operation, before, broker)) {
@@ -107,17 +124,24 @@ void register_broker(Operation& operation, const RegisterBroker& request, Contro
     broker.fenced = before->fenced;
     broker.shutting_down = before->shutting_down;
     broker.cordoned = before->cordoned;
+    broker.restored = before->restored;
     // A late copy of an earlier request may name a directory that has failed since.
     const auto has_failed = [&](const Uuid& id) { return !std::ranges::binary_search(before->directories, id); };
     if (!before->directories.empty()) std::erase_if(broker.directories, has_failed);
-    if (broker.directories != before->directories || !std::ranges::includes(before->full, broker.full)) {
-      const PartitionEvent event{PartitionEvent::What::directories, {request.id, broker.directories, broker.full}};
+    if (broker.directories != before->directories || !std::ranges::includes(before->full, broker.full) ||
+        !std::ranges::includes(before->stalled, broker.stalled)) {
+      const PartitionEvent event{PartitionEvent::What::directories,
+                                 {request.id, broker.directories, broker.full, broker.stalled}};
       if (!change_partitions(operation, event)) return;
     }
   } else {
+    broker.restored = find_restored(operation.image, request);
     const PartitionEvent restart{
-        PartitionEvent::What::restarted, {request.id, broker.directories}, request.last_shutdown};
+        PartitionEvent::What::restarted, {request.id, broker.directories}, request.last_shutdown, broker.restored};
     if (!change_partitions(operation, restart)) return;
+    if (operation.image.journal_positions().contains(request.id) &&
+        are_new_positions(operation.image, request.id, request.positions))
+      add_positions({{request.id, request.positions}}, operation.records);
     broker.epoch = operation.next_offset.value() + static_cast<int64_t>(operation.records.size());
   }
   // A node that registers again after it was removed gets a number that its certificate does not have.

@@ -6,9 +6,26 @@
 // data directories.
 #include "core/controller/operations/operations.h"
 #include "core/controller/partition_change.h"
+#include "core/controller/replica_placer.h"
+#include "core/model/settings_handles.h"
 #include "core/wire/records/metadata_nodes.h"
+#include "core/wire/records/metadata_settings.h"
 
 namespace ottla::operations {
+namespace {
+
+// A drained broker is cordoned, and a later node with its id must not be.
+void remove_cordon(Operation& operation, BrokerId broker) {
+  const std::string name = std::to_string(broker.value());
+  wire::ConfigRecord record;
+  record.resource_type = static_cast<int8_t>(ConfigResource::Type::broker);
+  record.resource_name = std::string_view(name);
+  record.name = std::string_view(settings::kCordonedLogDirs.name);
+  record.value = wire::null;
+  operation.records.add(record);
+}
+
+}  // namespace
 
 wire::UnregisterBrokerResponse unregister_broker(Operation& operation, const wire::UnregisterBrokerRequest& request) {
   wire::UnregisterBrokerResponse response;
@@ -22,6 +39,7 @@ wire::UnregisterBrokerResponse unregister_broker(Operation& operation, const wir
     record.broker_id = broker->id.value();
     record.broker_epoch = broker->epoch;
     operation.records.add(record);
+    if (is_cordoned(operation.image, broker->id)) remove_cordon(operation, broker->id);
   }
   error.write_to(response, operation);
   return response;

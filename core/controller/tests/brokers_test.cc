@@ -5,6 +5,7 @@
 #include <set>
 
 #include "core/controller/operations/operations.h"
+#include "core/controller/replica_placer.h"
 #include "core/controller/tests/cluster_testing.h"
 #include "core/wire/messages/94_unregister_controller.h"
 
@@ -532,6 +533,26 @@ TEST_F(Brokers, a_removed_broker_is_no_longer_listed_and_may_come_back) {
   for (size_t index = 0; index < 2; ++index) {
     EXPECT_EQ(partition("alone", index).leader, partition("alone", index).replicas()[0]);
   }
+}
+
+TEST_F(Brokers, a_removed_broker_leaves_no_cordon_to_a_later_one_with_its_id) {
+  cluster.start_broker(1);
+  cluster.start_broker(2);
+  wire::IncrementalAlterConfigsRequest::Config cordon;
+  cordon.name = std::string_view("cordoned.log.dirs");
+  cordon.value = std::string_view("*");
+  wire::IncrementalAlterConfigsRequest::Resource broker;
+  broker.resource_type = static_cast<int8_t>(ConfigResource::Type::broker);
+  broker.resource_name = std::string_view("2");
+  broker.configs = std::span(&cordon, 1);
+  wire::IncrementalAlterConfigsRequest alter;
+  alter.resources = std::span(&broker, 1);
+  cluster.call<wire::IncrementalAlterConfigsResponse>(alter, 1);
+  ASSERT_TRUE(is_cordoned(cluster.image(), BrokerId(2)));
+  wire::UnregisterBrokerRequest request;
+  request.broker_id = 2;
+  EXPECT_EQ(cluster.call<wire::UnregisterBrokerResponse>(request, 0).error_code, 0);
+  EXPECT_FALSE(is_cordoned(cluster.image(), BrokerId(2)));
 }
 
 class Features : public Brokers {

@@ -10,7 +10,8 @@ namespace ottla {
 
 void DetachedFolders::add(std::string folder) {
   if (is_deleted_directory(folder)) {
-    to_delete_.push_back(std::move(folder));
+    const Journal& journal = host_.journal;
+    to_delete_.emplace_back(journal.unwritten_size() > 0 ? journal.next_frame() : 0, std::move(folder));
   } else if (folder.ends_with(kStrayDirectorySuffix)) {
     strays_.insert(std::move(folder));
   }
@@ -19,9 +20,15 @@ void DetachedFolders::add(std::string folder) {
 void DetachedFolders::start_deletion() {
   constexpr size_t kDeletionsPerJobMax = 256;
   if (to_delete_.empty() || deletion_job_.has_value()) return;
-  const auto end = to_delete_.begin() + static_cast<ptrdiff_t>(std::min(to_delete_.size(), kDeletionsPerJobMax));
-  deletion_job_ = jobs_.start(std::make_unique<DeleteDirectoriesJob>(host_.disk, std::vector(to_delete_.begin(), end)));
-  to_delete_.erase(to_delete_.begin(), end);
+  // A journal that cannot be written may need the space.
+  const bool is_journal_failing = !host_.journal.is_idle() && !host_.journal.is_writing();
+  std::vector<std::string> folders;
+  for (; !to_delete_.empty() && folders.size() < kDeletionsPerJobMax; to_delete_.pop_front()) {
+    if (!host_.journal.is_durable(to_delete_.front().first) && !is_journal_failing) break;
+    folders.push_back(std::move(to_delete_.front().second));
+  }
+  if (!folders.empty())
+    deletion_job_ = jobs_.start(std::make_unique<DeleteDirectoriesJob>(host_.disk, std::move(folders)));
 }
 
 bool DetachedFolders::completed(JobId id, const Job& job) {
@@ -69,15 +76,25 @@ std::vector<std::string> DetachedFolders::list_damaged(const TopicPartition& par
 }
 
 void DetachedFolders::delete_damaged(const TopicPartition& partition, const TopicId& topic_id) {
-  const std::optional<std::string> name = find_damaged(partition, topic_id);
-  if (!name.has_value()) return;
-  const std::string renamed = deleted_directory_name(partition, Uuid::random(entropy_));
-  const auto done = host_.disk.rename(*name, renamed);
+  if (const std::optional<std::string> name = find_damaged(partition, topic_id)) delete_stray(*name);
+}
+
+void DetachedFolders::delete_expired(Timestamp wall) {
+  for (auto next = strays_.begin(); next != strays_.end();) {
+    const std::string& folder = *next++;
+    const std::optional<Timestamp> time = truncation_time(folder);
+    if (time.has_value() && wall - *time > kTruncatedRetention) delete_stray(std::string(folder));
+  }
+}
+
+void DetachedFolders::delete_stray(const std::string& folder) {
+  const std::string renamed = deleted_directory_name({"ottla.stray", PartitionIndex(0)}, Uuid::random(entropy_));
+  const auto done = host_.disk.rename(folder, renamed);
   if (!done.ok() && done.error() != IoError::not_found)
-    host_.sink.warn("cannot delete a partition directory", {{"error", describe(done.error(), *name)}});
-  strays_.erase(*name);
+    host_.sink.warn("cannot delete a partition directory", {{"error", describe(done.error(), folder)}});
+  strays_.erase(folder);
   if (!done.ok()) return;
-  to_delete_.push_back(renamed);
+  to_delete_.emplace_back(0, renamed);
   start_deletion();
 }
 

@@ -1,11 +1,15 @@
 // The folders of a data directory that are no partitions any more: those that are being deleted, and those that were set
 // aside. A few are deleted at a time.
+//
+// A folder is deleted only when the journal has forgotten its log. So a start can tell a removal that a crash has
+// interrupted from a folder that somebody else has deleted.
 #pragma once
 
 #include <deque>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/base/entropy.h"
@@ -19,6 +23,7 @@ class DetachedFolders {
 
   // Takes over a folder that has its name already. Other names are ignored.
   void add(std::string folder);
+  // To be called after add(), and after each frame of the journal.
   void start_deletion();
   bool completed(JobId id, const Job& job);
 
@@ -29,13 +34,18 @@ class DetachedFolders {
   // Lists the folders of both kinds, the newest first. An operator may have deleted some.
   [[nodiscard]] std::vector<std::string> list_damaged(const TopicPartition& partition, const TopicId& topic_id) const;
   void delete_damaged(const TopicPartition& partition, const TopicId& topic_id);
+  // Deletes the folders with truncated batches that are older than kTruncatedRetention.
+  void delete_expired(Timestamp wall);
+  void delete_stray(const std::string& folder);
+
+  static constexpr Duration kTruncatedRetention = Duration::from_s(int64_t{7} * 24 * 3600);
 
  private:
   LogHost& host_;
   Jobs& jobs_;
   Entropy& entropy_;
   std::set<std::string> strays_;
-  std::deque<std::string> to_delete_;
+  std::deque<std::pair<FrameNumber, std::string>> to_delete_;  // each with the frame that it waits for
   std::optional<JobId> deletion_job_;
 };
 

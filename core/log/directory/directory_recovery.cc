@@ -7,6 +7,7 @@
 #include "core/log/journal/journal_recovery.h"
 #include "core/log/load/partition_directory.h"
 #include "core/model/limits.h"
+#include "core/model/topic_name.h"
 
 namespace ottla {
 namespace {
@@ -63,6 +64,25 @@ class DirectoryRecovery {
     return disk_.sync_directory("");
   }
 
+  // Whether a crash has come between the rename that removes a log and the journal's record of that. The folder is
+  // deleted only after the record (detached_folders.h).
+  [[nodiscard]] bool was_renamed(const TopicPartition& partition) const {
+    const auto has_folder = [&](const std::string& example, bool is_stray) {
+      const std::string_view prefix = std::string_view(example).substr(0, example.rfind('.') + 1);
+      const std::string_view suffix = std::string_view(example).substr(example.rfind('-'));
+      auto entry =
+          std::ranges::lower_bound(entries_, prefix, {}, [](const auto& each) { return std::string_view(each.name); });
+      for (; entry != entries_.end() && entry->name.starts_with(prefix); ++entry) {
+        if (entry->name.size() == example.size() && entry->name.ends_with(suffix) &&
+            !(is_stray && truncation_time(entry->name).has_value()))
+          return true;
+      }
+      return false;
+    };
+    return has_folder(deleted_directory_name(partition, Uuid()), false) ||
+           (!host_.started_clean && has_folder(stray_directory_name(partition, Uuid()), true));
+  }
+
   IoResult<> find_logs(bool was_stopped) {
     std::map<TopicPartition, LogManifest> unknown;
     size_t doubted_count = 0;
@@ -92,9 +112,16 @@ class DirectoryRecovery {
         host_.marks.hit(Mark::new_directory_created);
         OTTLA_TRY_DONE(disk_.make_directory(partition.text()));
         add_known(log);
+      } else if (was_renamed(partition)) {
+        host_.journal.append_removal(log.manifest);
+      } else if (partition.topic == kMetadataTopic) {
+        host_.has_lost_metadata_log = true;
+        host_.journal.append_removal(log.manifest);
       } else {
         host_.sink.warn("a partition directory is missing", {{"partition", partition.text()}});
-        host_.journal.append_removal(log.manifest);
+        OTTLA_TRY_DONE(disk_.make_directory(partition.text()));
+        log.is_in_doubt = log.manifest.status.may_lack_records = true;
+        add_known(log);
       }
     }
     if (doubted_count > 0) {
@@ -103,7 +130,8 @@ class DirectoryRecovery {
     }
     if (unknown.empty()) return {};
     OTTLA_TRY_DONE(read_checkpoints(unknown));
-    if (host_.journal.durable_frame() == 0 && !is_checkpoint_read_) {
+    host_.has_lost_journal = host_.journal.durable_frame() == 0;
+    if (host_.has_lost_journal && !is_checkpoint_read_) {
       host_.sink.warn("the journal is missing or has no intact frame, so deleted records may be back",
                       {{"directory", disk_.name()}});
     }

@@ -3,7 +3,8 @@
 //
 //   the journal         the directory       the log
 //   has its manifest    is there            is loaded by that manifest at its first use
-//   has its manifest    is missing          is made again if it was new, and forgotten otherwise
+//   has its manifest    is missing          is forgotten if it was being removed. Otherwise the directory is made
+//                                           again, and the load reports what is missing in it as damage
 //   has lost a record   is there            is imported at its first use
 //   does not know it    is there            is imported, with what the checkpoints of Kafka or of an earlier format say
 //

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/base/bytes.h"
+#include "core/base/time.h"
 #include "core/base/uuid.h"
 #include "core/log/log_error.h"
 #include "core/model/ids.h"
@@ -58,6 +59,9 @@ std::string deleted_directory_name(const TopicPartition& partition, const Uuid& 
 bool is_deleted_directory(std::string_view name);
 // "topic-7.<32 hex digits>-stray": the partition directory of a partition that does not belong to this broker.
 std::string stray_directory_name(const TopicPartition& partition, const Uuid& unique);
+// The name of a stray one that keeps truncated batches (tail_copy.h), and the time that it was made at.
+std::string truncated_directory_name(const TopicPartition& partition, Timestamp time);
+std::optional<Timestamp> truncation_time(std::string_view name);
 
 // --- Kafka's offset checkpoints: "0\n<count>\n", then "<topic> <partition> <offset>\n" for each partition
 

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "core/base/endian.h"
 #include "core/log/files/checkpoint_text.h"
 #include "core/log/files/checkpoints.h"
 #include "core/model/limits.h"
@@ -79,6 +80,8 @@ std::optional<TopicPartition> parse_partition_directory(std::string_view name) {
 
 namespace {
 
+constexpr std::string_view kTruncatedTag = "truncate";
+
 std::string suffixed_directory_name(const TopicPartition& partition, const Uuid& unique, std::string_view suffix) {
   std::string end = "-" + std::to_string(partition.partition.value()) + "." + hex(unique);
   end += suffix;
@@ -93,6 +96,22 @@ std::string deleted_directory_name(const TopicPartition& partition, const Uuid& 
 
 std::string stray_directory_name(const TopicPartition& partition, const Uuid& unique) {
   return suffixed_directory_name(partition, unique, kStrayDirectorySuffix);
+}
+
+std::string truncated_directory_name(const TopicPartition& partition, Timestamp time) {
+  Uuid unique;
+  std::ranges::copy(kTruncatedTag, unique.bytes.begin());
+  store_be(unique.bytes.data() + kTruncatedTag.size(), time.ms());
+  return stray_directory_name(partition, unique);
+}
+
+std::optional<Timestamp> truncation_time(std::string_view name) {
+  const std::string_view unique = name.substr(std::min(name.rfind('.'), name.size()));
+  if (unique.size() != 1 + kUniqueDigits + kStrayDirectorySuffix.size()) return std::nullopt;
+  int64_t ms = 0;
+  std::from_chars(unique.data() + 1 + kUniqueDigits / 2, unique.data() + 1 + kUniqueDigits, ms, 16);
+  const Timestamp time = Timestamp::from_ms(ms);
+  return truncated_directory_name({}, time).ends_with(unique) ? std::optional(time) : std::nullopt;
 }
 
 bool is_deleted_directory(std::string_view name) {

@@ -5,6 +5,7 @@
 
 #include "core/log/journal/frame_job.h"
 #include "core/model/limits.h"
+#include "core/model/topic_name.h"
 
 namespace ottla {
 namespace {
@@ -32,6 +33,7 @@ void Journal::open(JournalEnd end) {
   OTTLA_ASSERT(files_.empty() && records_.empty());
   files_ = std::move(end.files);
   last_id_ = end.last_id;
+  position_ = end.last_served;
   last_frame_ = durable_frame_ = end.last_frame;
   if (files_.empty()) return add_file();
   OTTLA_ASSERT(end.position % kFrameAlignment == 0 && end.checkpoint_size <= end.position, end.position);
@@ -66,6 +68,11 @@ void Journal::note_record(ManifestId id, Urgency urgency) {
   due_ = std::min(due_, now_ + kJournalDelays[static_cast<size_t>(urgency)]);
 }
 
+// The controller writes positions into the metadata log, so that log must not change them.
+void Journal::note_change(const LogManifest& manifest) {
+  changes_partitions_ |= broker_epoch_ >= 0 && manifest.partition.topic != kMetadataTopic;
+}
+
 JournalAddress Journal::address() const {
   const size_t position = static_cast<size_t>(open_.position) + kFrameHeaderSize + records_.size();
   OTTLA_ASSERT(position <= UINT32_MAX, position);
@@ -84,6 +91,7 @@ void Journal::append(const JournalRecord& record, LogManifest& manifest, Urgency
   OTTLA_ASSERT(fits, text(record.kind), manifest.partition.topic, manifest.partition.partition);
   OTTLA_ASSERT(manifest.end() >= end_before, manifest.end(), end_before);  // only a truncation lowers it
   note_record(record.id, urgency);
+  note_change(manifest);
   open_.added_size += (std::ssize(manifest.segments) - count_before) * int64_t{kEncodedEntrySize};
   open_.copy_count += record.batches.empty() ? 0 : 1;
   for (const BytesView part : record.batches) metrics_.copied_size += part.size();
@@ -97,6 +105,7 @@ void Journal::append_manifest(RecordKind kind, const LogManifest& manifest, Urge
   open_.added_size += std::max<int64_t>(std::ssize(records_) - before - kUsualManifestSize, 0);
   open_.added_size += kind == RecordKind::create ? kUsualManifestSize : 0;
   note_record(manifest.id, urgency);
+  note_change(manifest);
 }
 
 void Journal::append_removal(const LogManifest& manifest) {
@@ -174,7 +183,9 @@ std::unique_ptr<FrameJob> Journal::make_frame() {
   frame->header = {.salt = files_.back().salt,
                    .number = ++last_frame_,
                    .body_size = static_cast<uint32_t>(frame->body.size()),
-                   .logs = std::exchange(logs_, {})};
+                   .logs = std::exchange(logs_, {}),
+                   .position = position_};
+  if (std::exchange(changes_partitions_, false)) frame->header.position = {broker_epoch_, last_frame_};
   frame->has_copies = std::exchange(frame->copied_size, metrics_.copied_size) != metrics_.copied_size;
   frame->syncs_names = std::exchange(syncs_names_, false);
   open_.position += frame_size(frame->body.size());
@@ -229,6 +240,7 @@ void Journal::on_written(FrameJob& frame) {
   OTTLA_ASSERT(frame.header.number == durable_frame_ + 1, frame.header.number, durable_frame_);
   OTTLA_ASSERT(frame.file_name.number == files_.back().number && frame.file_size >= open_.position, frame.file_size);
   durable_frame_ = frame.header.number;
+  position_ = frame.header.position;
   failure_count_ = 0;
   open_.file = std::move(frame.file);
   open_.size = frame.file_size;

@@ -83,6 +83,10 @@ class Journal {
   [[nodiscard]] FrameNumber durable_frame() const { return durable_frame_; }
   [[nodiscard]] const std::vector<JournalFile>& files() const { return files_; }
 
+  // --- The position. It stands still until the broker has registered, so no start can make an older copy look new.
+  void begin_serving(int64_t broker_epoch) { broker_epoch_ = broker_epoch; }
+  [[nodiscard]] JournalPosition position() const { return position_; }
+
   // --- Copies. They are appended just before write_frame().
   // The most that one log may copy at a time; 0 while the journal is full or failing.
   [[nodiscard]] int64_t copy_size_max() const;
@@ -122,6 +126,7 @@ class Journal {
   void add_file();
   [[nodiscard]] JournalAddress address() const;  // of the end of the records
   void note_record(ManifestId id, Urgency urgency);
+  void note_change(const LogManifest& manifest);
   [[nodiscard]] int64_t used_size() const;
   [[nodiscard]] int64_t growth_step() const;
   [[nodiscard]] int64_t reserve_size() const;
@@ -137,6 +142,8 @@ class Journal {
   Instant now_;
   ManifestId last_id_;
   JournalMetrics metrics_;
+  int64_t broker_epoch_ = -1;
+  JournalPosition position_;
 
   std::vector<JournalFile> files_;  // frames go into the last one
   struct OpenFile {
@@ -161,6 +168,7 @@ class Journal {
   Instant due_ = Instant::never();
   bool syncs_names_ = false;
   bool frees_files_ = false;
+  bool changes_partitions_ = false;
 
   // The last frame
   FrameNumber last_frame_ = 0;

@@ -18,6 +18,12 @@ constexpr size_t kFileNumberDigits = 10;
 constexpr size_t kSaltDigits = 16;
 constexpr size_t kReadAheadSize = 256 * limits::kKiB;
 
+// Some builds before the first release wrote a shorter header. It must not pass for a damaged one.
+bool lacks_position(BytesView head) {
+  constexpr size_t kSize = kFrameHeaderSize - sizeof(JournalPosition);
+  return open_framed_file(kFrameMagic, kFrameVersion, kSize, head.first(kSize)).ok();
+}
+
 std::string padded_number(uint64_t number, int radix, size_t width) {
   std::array<char, 20> digits{};
   char* end = std::to_chars(digits.data(), digits.data() + digits.size(), number, radix).ptr;
@@ -54,6 +60,8 @@ void encode_frame_header(const FrameHeader& header, BytesBuffer& out) {
   append_be(out, header.body_size);
   append_be(out, header.body_crc);
   out.append(BytesView(header.logs.bits));
+  append_be(out, header.position.broker_epoch);
+  append_be(out, header.position.frame);
   frame.finish();
   OTTLA_ASSERT(out.size() == kFrameHeaderSize, out.size());
 }
@@ -83,7 +91,7 @@ IoResult<std::optional<FrameReader::Frame>> FrameReader::next() {
       continue;
     }
     auto fields = open_framed_file(kFrameMagic, kFrameVersion, kFrameHeaderSize, head);
-    if (!fields.ok() && fields.error() == FormatError::bad_version)
+    if (!fields.ok() && (fields.error() == FormatError::bad_version || lacks_position(head)))
       return Failure(IoError(IoError::unsupported, IoOperation::read));
     if (!fields.ok()) return std::optional(frame);
     FrameHeader& header = frame.header;
@@ -92,6 +100,8 @@ IoResult<std::optional<FrameReader::Frame>> FrameReader::next() {
     header.body_size = fields->number<uint32_t>();
     header.body_crc = fields->number<uint32_t>();
     std::ranges::copy(fields->bytes(header.logs.bits.size()), header.logs.bits.begin());
+    header.position.broker_epoch = fields->number<int64_t>();
+    header.position.frame = fields->number<uint64_t>();
     expected_ = header.number + 1;
     OTTLA_TRY(frame.body, read(frame.position + static_cast<int64_t>(kFrameHeaderSize), header.body_size));
     const bool is_intact = frame.body.size() == header.body_size && crc32c(frame.body) == header.body_crc;

@@ -15,6 +15,7 @@
 
 #include "core/io/file.h"
 #include "core/log/journal/log_manifest.h"
+#include "core/model/journal_position.h"
 
 namespace ottla {
 
@@ -22,7 +23,7 @@ namespace ottla {
 using FrameNumber = uint64_t;
 
 inline constexpr int64_t kFrameAlignment = 4096;
-inline constexpr size_t kFrameHeaderSize = 98;
+inline constexpr size_t kFrameHeaderSize = 114;
 // The file that the next checkpoint will use. Its content means nothing.
 inline constexpr std::string_view kSpareJournalFile = "ottla.journal.spare";
 
@@ -51,6 +52,7 @@ struct FrameHeader {
   uint32_t body_size = 0;
   uint32_t body_crc = 0;
   LogFilter logs;
+  JournalPosition position{};  // once this frame is durable
 };
 void encode_frame_header(const FrameHeader& header, BytesBuffer& out);
 
@@ -66,6 +68,7 @@ struct JournalEnd {
   int64_t last_position = 0;       // of the last frame
   int64_t file_size = 0;
   FrameNumber last_frame = 0;
+  JournalPosition last_served;  // as in the last intact frame
   ManifestId last_id;
   int64_t checkpoint_size = 0;  // where the checkpoint of the last file ends
   bool is_checkpointed = true;  // the last file has a whole manifest of every log

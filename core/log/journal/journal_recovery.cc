@@ -76,6 +76,7 @@ class JournalReplay {
       return false;
     }
     ++end.last_frame;
+    end.last_served = frame.header.position;
     end.position += frame_size(frame.body.size());
     for (ByteReader body(frame.body); body.left() > 0;) {
       if (!decode_record(body, record_)) return lose_records(LogFilter::all()), true;

@@ -182,6 +182,14 @@ bool SyncRounds::running() const {
          std::ranges::any_of(rounds_, [](const Round& round) { return !round.jobs.empty(); });
 }
 
+Instant SyncRounds::oldest_began() const {
+  Instant oldest = host_.journal.is_writing() ? frame_began_ : Instant::never();
+  for (const Kind kind : {metadata, persisted}) {
+    if (!rounds_[kind].jobs.empty()) oldest = std::min(oldest, rounds_[kind].began);
+  }
+  return oldest;
+}
+
 // What is due already waits for the round that runs. Its end has a turn of its own.
 Instant SyncRounds::next_deadline(Instant now) const {
   const Instant next = std::min(host_.journal.due(), flushes_.empty() ? Instant::never() : flushes_.begin()->first);

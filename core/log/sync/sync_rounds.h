@@ -59,6 +59,8 @@ class SyncRounds {
   std::optional<size_t> completed(JobId id, JobResult& job, Instant now);
 
   [[nodiscard]] bool running() const;
+  // Of the rounds that run and that somebody waits for; never() if there is none.
+  [[nodiscard]] Instant oldest_began() const;
   [[nodiscard]] Instant next_deadline(Instant now) const;
   // Returns the duration of the last round that somebody has waited for, once.
   std::optional<Duration> take_round_time() { return std::exchange(round_time_, std::nullopt); }

@@ -243,7 +243,7 @@ TEST(LogDirectory, finishes_a_deletion_that_a_crash_interrupted) {
   ASSERT_TRUE(world.directory().remove({"t", PartitionIndex(0)}).ok());
   ASSERT_TRUE(world.disk.sync_directory("").ok());
   world.crash();
-  world.run_jobs();
+  world.run_until_idle();
   EXPECT_EQ(world.directory().partition_count(), 0U);
   const auto entries = world.disk.list("");
   for (const DirectoryEntry& entry : *entries) EXPECT_FALSE(entry.is_directory) << entry.name;

@@ -164,7 +164,7 @@ TEST(ManyLogs, checkpoints_deletions_and_a_stop_take_few_jobs_and_short_turns) {
   EXPECT_TRUE(world.disk.status("t-299/" + std::string(kSideFile)).ok());
   for (int32_t index = 100; index < kManyLogs; ++index)
     ASSERT_TRUE(world.directory().remove({"t", PartitionIndex(index)}).ok());
-  EXPECT_EQ(world.jobs.count(), 1U);
+  EXPECT_EQ(world.jobs.count(), 0U) << "a folder is deleted before the journal has forgotten its log";
   world.settle();
   EXPECT_EQ(std::ranges::count_if(world.disk.list("").value(), &DirectoryEntry::is_directory), 100);
   world.stop_and_start();

@@ -36,7 +36,8 @@ void Follower::request_stream() {
                                        .node = context_.self,
                                        .may_vote = context_.options.may_vote,
                                        .log = context_.log.position(),
-                                       .machine = context_.options.machine});
+                                       .machine = context_.options.machine,
+                                       .epoch_id = context_.log.epoch_id(context_.log.position().epoch)});
 }
 
 void Follower::on_stream_response(const StreamResponse& response) {
@@ -58,14 +59,18 @@ void Follower::on_stream_response(const StreamResponse& response) {
   if (const auto end = truncation_offset(response.requested, position, response.epoch_end, own)) truncate_to(*end);
 }
 
-// Only uncommitted records may diverge. If more do, more disks were lost than the quorum tolerates, or the leader
-// belongs to another cluster. Then an operator must decide which log is the right one.
+// Only uncommitted records may diverge. If more do, the voters that have elected this leader have forgotten some. Then
+// an operator must decide which log is the right one.
 void Follower::truncate_to(Offset end) {
-  const Offset high_watermark = context_.log.high_watermark();
-  if (end < high_watermark) {
-    return context_.fail("the log of leader " + std::to_string(leader_.value()) +
-                         " lacks records that were committed here: " + std::to_string(end.value()) + " to " +
-                         std::to_string(high_watermark.value()));
+  const Offset committed_end = context_.log.known_committed_end();
+  if (end < committed_end) {
+    return context_.fail(
+        "the log of leader " + std::to_string(leader_.value()) + " lacks records that were committed here: " +
+        std::to_string(end.value()) + " to " + std::to_string(committed_end.value()) +
+        ". A voter was probably restored from an older copy while this node was down. This node stays out, and has " +
+        "changed nothing. To keep its metadata, stop all nodes and run `ottla quorum recover --data " +
+        std::string(context_.directory.disk.name()) +
+        "`. To keep those of the others, move this node's data directories away, and start it with empty ones");
   }
   context_.sink.info("truncates records that the leader of the metadata quorum does not have",
                      {{"epoch", epoch_.value()}, {"log_end", context_.log.end().value()}, {"end", end.value()}});

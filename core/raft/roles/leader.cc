@@ -36,11 +36,13 @@ void Leader::begin_epoch() {
                                .voters = bootstraps ? bootstrap_.initial_voters() : voters(),
                                .granted = bootstraps ? VoterSet{context_.self} : granted_,
                                .with_voters = bootstraps};
-  const auto appended = append_control_batch(*log, epoch_start_batch(start, epoch_, context_.wall_time, builder_));
+  const Bytes batch = epoch_start_batch(start, epoch_, context_.wall_time, builder_);
+  const auto appended = append_control_batch(*log, batch);
   if (!appended.ok()) {
     context_.sink.warn("cannot begin a new epoch", {{"error", text(appended.error().code())}});
     return context_.retry_later();
   }
+  context_.log.note_epoch_start(BatchView::only(batch).value(), epoch_);
   epoch_start_ = appended->first_offset;
   leader_change_end_ = appended->last_offset + 1;
   OTTLA_ASSERT(has_begun() && leader_change_end_ == log->log_end(), leader_change_end_, log->log_end());
@@ -98,6 +100,12 @@ void Leader::on_high_watermark() {
 }
 
 // --- Liveness
+
+bool Leader::is_outpaced() const {
+  return std::ranges::any_of(replicas_, [&](const ReplicaState& replica) {
+    return is_streaming(replica) && voters().has(replica.node) && replica.synced_end > context_.log.durable_end();
+  });
+}
 
 bool Leader::is_responsive(const ReplicaState& replica) const {
   return context_.now < replica.last_contact + context_.options.election_timeout;
@@ -248,13 +256,16 @@ void Leader::on_stream_request(BrokerId from, const StreamRequest& request) {
   const Log* log = context_.log.ready();
   if (request.node.id != from || log == nullptr || !has_begun()) return;
 
-  const EpochEnd epoch_end = log->epochs().end_of(request.log.epoch, log->log_end());
+  // Another epoch of that number has nothing in common with this log's.
+  const uint32_t epoch_id = context_.log.epoch_id(request.log.epoch);
+  const bool is_other_epoch = epoch_id != 0 && request.epoch_id != 0 && epoch_id != request.epoch_id;
+  const EpochEnd epoch_end = log->epochs().end_of(request.log.epoch + (is_other_epoch ? -1 : 0), log->log_end());
   const std::vector<SnapshotId>& retained = context_.log.snapshots().retained();
   const auto at_start = std::ranges::find(retained, log->log_start(), &SnapshotId::end);
   const LeaderEpoch before_start = at_start == retained.end() ? kNoLeaderEpoch : at_start->epoch;
   std::optional<SnapshotId> snapshot;
   if (needs_snapshot(request.log, log->log_start(), before_start) && !retained.empty()) snapshot = retained.back();
-  const bool matches = !snapshot.has_value() && log_matches(request.log, epoch_end);
+  const bool matches = !snapshot.has_value() && !is_other_epoch && log_matches(request.log, epoch_end);
 
   ReplicaState& replica = replica_of(request.node);
   record_contact(replica);

@@ -69,7 +69,7 @@ struct DescribeLogDirsResponse {
   // What the broker has found in a replica since its start.
   struct Damage {
     String partition;
-    String state;  // "damaged", "copying", "repaired" or "lost"
+    String state;  // "damaged", "copying", "repaired", "lost" or "ahead"
     String reason;
 
     static constexpr auto fields() {
@@ -88,6 +88,9 @@ struct DescribeLogDirsResponse {
     bool ottla_is_full = false;    // only its reserve is left
     int32_t ottla_scrub_left = 0;  // replicas whose scrub was requested, and is not complete
     Array<Damage> ottla_damage;
+    int64_t ottla_sync_age_ms = 0;   // of the oldest unfinished sync
+    bool ottla_is_stalled = false;   // its syncs hang, or did a moment ago
+    bool ottla_is_restored = false;  // it was an older copy when the broker started
 
     static constexpr auto fields() {
       using M = LogDir;
@@ -99,7 +102,10 @@ struct DescribeLogDirsResponse {
                           field<&M::is_cordoned>(since(5)),
                           field<&M::ottla_is_full>(since(2)).tagged(kFirstOttlaTag),
                           field<&M::ottla_scrub_left>(since(2)).tagged(kFirstOttlaTag + 1),
-                          field<&M::ottla_damage>(since(2)).tagged(kFirstOttlaTag + 2));
+                          field<&M::ottla_damage>(since(2)).tagged(kFirstOttlaTag + 2),
+                          field<&M::ottla_sync_age_ms>(since(2)).tagged(kFirstOttlaTag + 3),
+                          field<&M::ottla_is_stalled>(since(2)).tagged(kFirstOttlaTag + 4),
+                          field<&M::ottla_is_restored>(since(2)).tagged(kFirstOttlaTag + 5));
     }
   };
 
@@ -107,13 +113,19 @@ struct DescribeLogDirsResponse {
   int16_t error_code = 0;
   Array<LogDir> results;
   int64_t ottla_broker_epoch = -1;  // a restart, which ends a scrub, changes it
+  bool ottla_is_isolated = false;
+  int64_t ottla_clock_skew_ms = 0;      // by how much its clock is ahead; 0 unless that counts as wrong
+  bool ottla_has_clock_jumped = false;  // the skew is that of a jump, and no majority has compared the clock
 
   static constexpr auto fields() {
     using M = DescribeLogDirsResponse;
     return wire::fields(field<&M::throttle_time_ms>(),
                         field<&M::error_code>(since(3)),
                         field<&M::results>(),
-                        field<&M::ottla_broker_epoch>(since(2)).tagged(kFirstOttlaTag));
+                        field<&M::ottla_broker_epoch>(since(2)).tagged(kFirstOttlaTag),
+                        field<&M::ottla_is_isolated>(since(2)).tagged(kFirstOttlaTag + 1),
+                        field<&M::ottla_clock_skew_ms>(since(2)).tagged(kFirstOttlaTag + 2),
+                        field<&M::ottla_has_clock_jumped>(since(2)).tagged(kFirstOttlaTag + 3));
   }
 };
 

@@ -38,7 +38,33 @@ struct AbortTransactionRecord {
 struct NoOpRecord {
   static constexpr Record kRecord{RecordFamily::metadata, 20, only(0), always};
 
-  static constexpr auto fields() { return wire::fields(); }
+  // As in core/model/journal_position.h.
+  struct Position {
+    Uuid directory_id;
+    int64_t broker_epoch = -1;
+    int64_t frame = 0;
+
+    static constexpr auto fields() {
+      using M = Position;
+      return wire::fields(field<&M::directory_id>(), field<&M::broker_epoch>(), field<&M::frame>());
+    }
+  };
+
+  struct Broker {
+    int32_t broker_id = 0;
+    Array<Position> positions;  // these replace all earlier ones
+
+    static constexpr auto fields() {
+      using M = Broker;
+      return wire::fields(field<&M::broker_id>(), field<&M::positions>());
+    }
+  };
+
+  Array<Broker> ottla_journal_positions;
+
+  static constexpr auto fields() {
+    return wire::fields(field<&NoOpRecord::ottla_journal_positions>().tagged(kFirstOttlaTag));
+  }
 };
 
 // Part of the migration from ZooKeeper. Logs that went through it contain this record. We read it and ignore it.

@@ -46,6 +46,8 @@ struct RegisterBrokerRecord {
   int64_t ottla_admitted = 0;               // the epoch in which it came by invitation
   String ottla_machine;                     // which it shares with other nodes; empty: it has one to itself
   Array<Uuid> ottla_full_log_dirs;          // these have only their reserve left
+  Array<Uuid> ottla_stalled_log_dirs;       // their syncs hang
+  Array<Uuid> ottla_restored_log_dirs;      // this incarnation has found older copies of them
 
   static constexpr auto fields() {
     using M = RegisterBrokerRecord;
@@ -62,7 +64,9 @@ struct RegisterBrokerRecord {
                         field<&M::cordoned_log_dirs>(since(4)).nullable().tagged(1),
                         field<&M::ottla_admitted>().tagged(kFirstOttlaTag),
                         field<&M::ottla_machine>().tagged(kFirstOttlaTag + 1),
-                        field<&M::ottla_full_log_dirs>().tagged(kFirstOttlaTag + 2));
+                        field<&M::ottla_full_log_dirs>().tagged(kFirstOttlaTag + 2),
+                        field<&M::ottla_stalled_log_dirs>().tagged(kFirstOttlaTag + 3),
+                        field<&M::ottla_restored_log_dirs>().tagged(kFirstOttlaTag + 4));
   }
 };
 

@@ -39,6 +39,7 @@ struct PartitionRecord {
   bool ottla_on_disk = false;                         // whoever may lead has all that was acknowledged on its disk
   bool ottla_is_pinned = false;                       // somebody has chosen its replicas by hand
   bool ottla_has_own_factor = false;                  // and their number, although its topic has the default one
+  int32_t ottla_last_unclean_epoch = -1;
 
   static constexpr auto fields() {
     using M = PartitionRecord;
@@ -57,7 +58,8 @@ struct PartitionRecord {
                         field<&M::last_known_elr>(since(2)).nullable().tagged(2),
                         field<&M::ottla_on_disk>().tagged(kFirstOttlaTag),
                         field<&M::ottla_is_pinned>().tagged(kFirstOttlaTag + 1),
-                        field<&M::ottla_has_own_factor>().tagged(kFirstOttlaTag + 2));
+                        field<&M::ottla_has_own_factor>().tagged(kFirstOttlaTag + 2),
+                        field<&M::ottla_last_unclean_epoch>().tagged(kFirstOttlaTag + 3));
   }
 };
 

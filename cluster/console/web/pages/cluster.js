@@ -51,6 +51,22 @@ function timeline(events) {
   return h("div.history", scrolling("Events", h("ol.timeline", items.reverse())));
 }
 
+/** One failure has several effects, so the problems share a notice. @param {any} cluster */
+function problemNotices({ problems, health }) {
+  const [first, ...effects] = problems.filter((/** @type {any} */ problem) => !problem.advice);
+  const advice = problems.filter((/** @type {any} */ problem) => problem.advice);
+  return [
+    first &&
+      notice(
+        health === "unavailable" ? "bad" : "warn",
+        prose(first.problem),
+        prose(first.remedy),
+        ...effects.map((/** @type {any} */ { problem, remedy }) => [h("b", prose(problem)), " ", prose(remedy)]),
+      ),
+    advice.map((/** @type {any} */ { problem, remedy }) => notice("info", prose(problem), prose(remedy))),
+  ];
+}
+
 /** @param {any[]} directories of one node */
 function disks(directories) {
   if (directories.length === 0) return format.NONE;
@@ -117,12 +133,22 @@ function nodeTable(cluster, activity) {
 /** @param {import("../page.js").Page} page */
 export default function cluster(page) {
   const state = page.watch("view_cluster", () => ({}), 400, { vital: true });
-  const activity = page.watch("describe_activity", () => ({}), 1000);
+  // A node that dies takes its part of the history with it, so the page keeps the highest sum for each moment.
+  /** @type {Map<number, any>} */
+  let seen = new Map();
+  const remember = (/** @type {any} */ { history }) => {
+    const highest = (/** @type {any} */ sample) => {
+      const { bytesIn, bytesOut } = seen.get(sample.timestamp) ?? sample;
+      return { ...sample, bytesIn: Math.max(bytesIn, sample.bytesIn), bytesOut: Math.max(bytesOut, sample.bytesOut) };
+    };
+    seen = new Map(history.map((/** @type {any} */ sample) => [sample.timestamp, highest(sample)]));
+  };
+  const activity = page.watch("describe_activity", () => ({}), 1000, { then: remember });
   const moves = page.watch("list_moves", () => ({}), 2000);
   const faults = clusterFaults(page);
   const onlyOttla = () =>
     empty("These brokers do not report their recent past.", "Only Ottla's do. Apache Kafka has its metrics in JMX.");
-  const throughput = (/** @type {any} */ { nodes, history, events }) => {
+  const throughput = (/** @type {any} */ { nodes, events }) => {
     if (nodes.length === 0 && events.length === 0) return onlyOttla();
     const sum = (/** @type {string} */ name) =>
       nodes.reduce((/** @type {number} */ total, /** @type {any} */ node) => total + node[name], 0);
@@ -131,7 +157,7 @@ export default function cluster(page) {
       ["Consumed", "bytesOut"],
     ].map(([name, member]) => ({
       name,
-      points: history.map((/** @type {any} */ sample) => [sample.timestamp, sample[member]]),
+      points: [...seen.values()].map((sample) => /** @type {[number, number]} */ ([sample.timestamp, sample[member]])),
     }));
     return [
       figures([
@@ -155,13 +181,7 @@ export default function cluster(page) {
         return [
           h(
             "div.stack.problems",
-            cluster.problems.map((/** @type {any} */ problem) =>
-              notice(
-                problem.advice ? "info" : cluster.health === "unavailable" ? "bad" : "warn",
-                prose(problem.problem),
-                prose(problem.remedy),
-              ),
-            ),
+            problemNotices(cluster),
             cluster.health === "unknown" &&
               notice(
                 "info",

@@ -21,7 +21,8 @@ class RequestsBetweenNodes : public testing::Test {
   }
   uint64_t send(BrokerId to, Duration timeout = Duration::from_s(1)) {
     return peers.send<EndOffsetsResponse>(
-        to, {.timeout = timeout, .what = EndOffsetsRequest()}, [this](PeerRequests::Outcome<EndOffsetsResponse> outcome) {
+        to, {.timeout = timeout, .what = EndOffsetsRequest()},
+        [this](PeerRequests::Outcome<EndOffsetsResponse> outcome) {
           outcomes.emplace_back(outcome.ok() ? "response" : outcome.error() == PeerFailure::lost ? "lost" : "timeout");
         });
   }

@@ -29,7 +29,7 @@ class RegistrationTest : public testing::Test {
   const ControllerRequest* turn(Duration after = Duration()) {
     now_ = now_ + after;
     const size_t before = controller_.requests.size();
-    registration_.tick(now_);
+    registration_.tick(now_, Timestamp::from_ms(0));
     registration_.turn(*image_, leader_);
     return controller_.requests.size() > before ? &controller_.requests.back() : nullptr;
   }
@@ -76,8 +76,12 @@ class RegistrationTest : public testing::Test {
     registration.directories = {Uuid{{1}}};
     return registration;
   }
-  Registration registration_{
-      broker(), {.heartbeat_interval = kInterval, .registration_timeout = kRegistrationTimeout}, controller_, sink_};
+  ClockCheck clock_{sink_};
+  Registration registration_{broker(),
+                             {.heartbeat_interval = kInterval, .registration_timeout = kRegistrationTimeout},
+                             controller_,
+                             sink_,
+                             clock_};
 };
 
 // After a hand-over a node may know the new controller without ever having known none.

@@ -266,10 +266,11 @@ TEST_F(CoordinatorElsewhere, names_its_epoch_even_if_a_part_of_its_response_is_l
   std::vector<PeerEnvelope> request;
   services.peer_requests->collect(request);
   ASSERT_EQ(request.size(), 2U);
-  services.peer_requests->receive(TwoNodeHost::kOther,
-                {.correlation_id = request[0].message.correlation_id,
-                 .what = TransactionCheckResult{.errors = std::vector(limits::kPeerPartitionsMax, ErrorCode::none),
-                                                .coordinator_epoch = LeaderEpoch(5)}});
+  services.peer_requests->receive(
+      TwoNodeHost::kOther,
+      {.correlation_id = request[0].message.correlation_id,
+       .what = TransactionCheckResult{.errors = std::vector(limits::kPeerPartitionsMax, ErrorCode::none),
+                                      .coordinator_epoch = LeaderEpoch(5)}});
   services.peer_requests->peer_closed(TwoNodeHost::kOther);
   ASSERT_EQ(response.errors.size(), limits::kPeerPartitionsMax + 1);
   EXPECT_EQ(response.errors.back(), ErrorCode::network_exception);

@@ -13,22 +13,6 @@ namespace ottla::log_testing {
 
 namespace {
 
-void add_files(Disk& disk, const std::string& directory, DiskImage& image) {
-  const auto entries = disk.list(directory);
-  ASSERT_TRUE(entries.ok());
-  for (const DirectoryEntry& entry : *entries) {
-    const std::string path = directory.empty() ? entry.name : directory + "/" + entry.name;
-    if (entry.is_directory) {
-      add_files(disk, path, image);
-      continue;
-    }
-    if (path == kSpareJournalFile) continue;
-    const auto bytes = read_whole_file(disk, path, size_t{1} << 24);
-    ASSERT_TRUE(bytes.ok()) << path;
-    image.files[path] = std::string(bytes->view().text());
-  }
-}
-
 // The result of a search by timestamp. Nothing when the search failed.
 std::optional<std::optional<Offset>> search(LogWorld& world, Log& log, Timestamp timestamp) {
   const auto begun = log.start_offset_for_time(timestamp, log.log_end());
@@ -61,33 +45,6 @@ std::optional<std::vector<AbortedTransaction>> aborted_of(LogWorld& world, Log& 
 }
 
 }  // namespace
-
-DiskImage DiskImage::of(Disk& disk) {
-  DiskImage image;
-  add_files(disk, "", image);
-  return image;
-}
-
-void DiskImage::write_to(Disk& disk) const {
-  for (const auto& [path, bytes] : files) {
-    const std::string directory(parent_path(path));
-    if (!directory.empty() && !disk.status(directory).ok()) {
-      ASSERT_TRUE(disk.make_directory(directory).ok());
-    }
-    const auto file = disk.create(path);
-    ASSERT_TRUE(file.ok()) << path;
-    ASSERT_TRUE((*file)->write(0, BytesView::of(bytes)).ok());
-  }
-  ASSERT_TRUE(disk.sync_all().ok());
-}
-
-std::vector<std::string> DiskImage::paths(std::string_view prefix, std::string_view suffix) const {
-  std::vector<std::string> found;
-  for (const auto& [path, bytes] : files) {
-    if (path.starts_with(prefix) && path.ends_with(suffix)) found.push_back(path);
-  }
-  return found;
-}
 
 std::vector<size_t> batch_bounds(std::string_view segment) {
   std::vector<size_t> bounds{0};

@@ -16,17 +16,11 @@
 #include <vector>
 
 #include "core/log/tests/log_testing.h"
+#include "core/sim/disk_image.h"
 
 namespace ottla::log_testing {
 
-// The files of a data directory, by path, without the journal's spare file.
-struct DiskImage {
-  std::map<std::string, std::string> files;
-
-  static DiskImage of(Disk& disk);
-  void write_to(Disk& disk) const;  // an empty disk; the files are durable
-  [[nodiscard]] std::vector<std::string> paths(std::string_view prefix, std::string_view suffix) const;
-};
+using sim::DiskImage;
 
 // The positions at which the batches of a segment start, and the end of the last one.
 std::vector<size_t> batch_bounds(std::string_view segment);

@@ -119,7 +119,7 @@ TEST_F(Explain, matches_the_nodes_in_a_thousand_random_states) {
           .node_count = 3,
           .settings = {{"min.insync.replicas", seed % 3 == 0 ? "2" : "1"},
                        {"ottla.default.durability", is_persisted_ ? "persisted" : "replicated"}}});
-    execute("topic orders replication_factor=3");
+    execute(seed % 5 == 0 ? "topic orders replication_factor=1" : "topic orders replication_factor=3");
     execute("writer orders every_ms=2");
     for (int state = 0; state < kStates && !HasFailure(); ++state) {
       if (prng.chance(1, 2)) disturb(prng);

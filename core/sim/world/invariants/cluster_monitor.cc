@@ -14,6 +14,13 @@ constexpr std::pair<std::string_view, const char*> kCounted[] = {
     {"repaired a damaged replica", "replicas repaired"},
     {"a disk is full, so its replicas", "full disks noticed"},
     {"a disk has failed. Its replicas", "failed disks noticed"},
+    {"is an older copy", "older copies noticed"},
+    {"the metadata log is missing", "lost metadata logs noticed"},
+    {"the leader lacks committed records", "truncations refused"},
+    {"a replica gives up records", "truncated records kept"},
+    {"the syncs of a disk hang", "stalled disks noticed"},
+    {"is cut off from the cluster, and", "isolated nodes noticed"},
+    {"the clock differs", "wrong clocks noticed"},
     {"rebuilds the replicas of dead nodes", "rebuilds of dead nodes"},
     {"moves replicas to balance", "automatic balances"}};
 
@@ -64,6 +71,11 @@ bool ClusterMonitor::observe(size_t node) {
       explains_loss(line) ? void(++log_counts_["losses reported of compacted batches"])
                           : invariants_.report_violation(line);
     }
+    const bool is_false_report =
+        (line.find("is an older copy") != std::string::npos && !restored.contains(id)) ||
+        (line.find("the leader lacks committed records") != std::string::npos && !may_forget_records);
+    if (is_false_report)
+      invariants_.report_violation("a false report of node " + std::to_string(id.value()) + ": " + line);
     if (line.find("set a stray partition aside") != std::string::npos) check_stray_replica(id, line);
   }
   seen.lines = count;

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -43,6 +44,10 @@ class ClusterMonitor {
   void lost_power(size_t node);
   // A log line that reports lost records is a violation, unless this accepts it.
   std::function<bool(const std::string& line)> explains_loss = [](const std::string&) { return false; };
+  // A node that reports an older copy of a directory is a violation, unless it is among these.
+  std::set<BrokerId> restored;
+  // The same for a leader that lacks committed records.
+  bool may_forget_records = false;
   // Whether a partition with several replicas depends on this node's disk alone, because the disks of others failed.
   [[nodiscard]] bool has_last_complete_replica(size_t node) const;
   // Whether no acknowledged record may be lost, because fewer than kMinIsr replicas are lost.

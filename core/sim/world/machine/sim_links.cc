@@ -136,6 +136,9 @@ std::string text_of(const PeerMessage& message) {
   if (std::holds_alternative<ShareStateRequest>(message.what)) return number + "load or save share-partitions";
   if (std::holds_alternative<DeadLettersRequest>(message.what)) return number + "write dead letters";
   if (std::holds_alternative<ShareResponse>(message.what)) return number + "share response";
+  if (std::holds_alternative<FencingRequest>(message.what)) return number + "am I fenced?";
+  if (const auto* response = std::get_if<FencingResponse>(&message.what))
+    return number + (response->is_fenced ? "fenced" : "not fenced");
   return number + text(std::get<TransactionCheckResult>(message.what));
 }
 
@@ -150,6 +153,11 @@ SimLinks::NodePair& SimLinks::pair_of(BrokerId first, BrokerId second) {
   return pair;
 }
 
+bool SimLinks::has_link(BrokerId node, BrokerId peer) const {
+  const auto pair = pairs_.find(std::minmax(node, peer));
+  return pair != pairs_.end() && pair->second.ends[node < peer ? 0 : 1].link != 0;
+}
+
 Duration SimLinks::latency(const NodePair& pair) {
   const Duration usual = Duration::from_us(prng_.between(20, 500));
   return pair.added_latency + (slow_one_in_ > 0 && prng_.chance(1, slow_one_in_) ? usual * 100 : usual);
@@ -157,6 +165,7 @@ Duration SimLinks::latency(const NodePair& pair) {
 
 void SimLinks::send(BrokerId from, PeerEnvelope envelope) {
   if (on_send) on_send(envelope.to, envelope.message);
+  if (!machines_.contains(envelope.to)) return;  // a node that has no id yet, or has never started
   NodePair& pair = pair_of(from, envelope.to);
   Endpoint& end = end_of(pair, from);
   if (end.link == 0 && pair.initiator == nullptr) open(pair, end);

@@ -56,6 +56,7 @@ class SimLinks {
   // Called once for a message that is about to be delivered. If it returns true, the events that are due now run first.
   std::function<bool(BrokerId from, BrokerId to, const PeerMessage& message)> on_arrival;
 
+  [[nodiscard]] bool has_link(BrokerId node, BrokerId peer) const;  // as `node` sees it
   [[nodiscard]] uint64_t delivered_count() const { return delivered_; }
 
  private:

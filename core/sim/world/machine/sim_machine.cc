@@ -97,6 +97,7 @@ bool SimMachine::start() {
   options.files_open_max = options_.files_open_max;
   options.schema_parser = &toy_parser();
   options.boot_id = "boot " + std::to_string(boots_);
+  if (cluster_.has_value()) cluster_->configure(options);
   has_power_ = true;
   is_in_broker_ = true;
   auto started = Broker::start(options, now(), wall_.at(clock_.now()));
@@ -110,6 +111,12 @@ bool SimMachine::start() {
   stopping_ = false;
   wake();
   return true;
+}
+
+void SimMachine::set_cluster(FoundCluster found) {
+  options_.node = found.self.id;
+  links_->add(options_.node, *this);
+  cluster_ = std::move(found);
 }
 
 void SimMachine::cut_power_after(uint64_t change_count, size_t disk) {
@@ -141,6 +148,31 @@ void SimMachine::replace_disks() {
   trace("gets new disks");
   OTTLA_ASSERT(broker_ == nullptr);
   for (auto& disk : disks_) disk = make_disk();
+}
+
+std::vector<DiskImage> SimMachine::copy_disks() {
+  std::vector<DiskImage> copies;
+  for (const auto& disk : disks_) copies.push_back(DiskImage::of(*disk));
+  return copies;
+}
+
+void SimMachine::restore_disks(const std::vector<DiskImage>& copies) {
+  replace_disks();
+  trace("gets files from a copy");
+  for (size_t at = 0; at < disks_.size(); ++at) copies[at].write_to(*disks_[at]);
+}
+
+void SimMachine::slow_down_syncs(Duration delay, Duration duration) {
+  trace("its syncs take " + std::to_string(delay.ms()) + " ms, " + pause_text(duration));
+  const auto sync_count = [this] {
+    uint64_t count = 0;
+    for (const auto& disk : disks_) {
+      for (const IoOperation operation : {IoOperation::sync, IoOperation::sync_directory, IoOperation::sync_all})
+        count += disk->counters().of(operation);
+    }
+    return count;
+  };
+  jobs_.slow_down_syncs(sync_count, delay, clock_.now() + duration);
 }
 
 void SimMachine::kill() {

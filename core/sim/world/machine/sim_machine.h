@@ -26,6 +26,8 @@
 #include <vector>
 
 #include "core/broker/broker.h"
+#include "core/broker/membership/cluster_search.h"
+#include "core/sim/disk_image.h"
 #include "core/sim/seeded_entropy.h"
 #include "core/sim/sim_disk.h"
 #include "core/sim/sim_jobs.h"
@@ -99,13 +101,18 @@ class SimMachine {
   // own. Until then the broker may still use the other disks, but nothing that it sends leaves the machine.
   void cut_power_after(uint64_t change_count, size_t disk = 0);
   std::function<void()> on_power_lost;
-  void replace_disks();           // by empty ones; the power is cut
-  void stop(Duration drain);      // running() becomes false when it is done
+  void replace_disks();                                      // by empty ones; the power is cut
+  void restore_disks(const std::vector<DiskImage>& copies);  // the same with these files
+  void stop(Duration drain);                                 // running() becomes false when it is done
   void pause(Duration duration);  // the process is stopped and continued; what comes in meanwhile waits
   void resume();                  // before the time is up
   // These two last beyond a restart. A slow process reacts to everything up to `delay` later; 0 ends that.
   void set_slow(Duration delay);
   void set_disks_full(bool are_full);  // as in Broker
+  // For `duration`, each sync of a job takes `delay` longer. If that is `duration` too, the disks hang.
+  void slow_down_syncs(Duration delay, Duration duration);
+  // The next start takes the node's id, its cluster and the voters from here, and not from the options.
+  void set_cluster(FoundCluster found);
   // Writes into the node's settings file, which is read at the next start.
   void write_setting(const std::string& name, const std::string& value) { options_.settings[name] = value; }
 
@@ -120,6 +127,7 @@ class SimMachine {
   Broker& broker() { return *broker_; }
   SimDisk& disk(size_t index = 0) { return *disks_[index]; }
   [[nodiscard]] size_t disk_count() const { return disks_.size(); }
+  std::vector<DiskImage> copy_disks();
   SimLog& log() { return log_; }
   SimJobs& jobs() { return jobs_; }
   SimWallClock& wall_clock() { return wall_; }
@@ -169,6 +177,7 @@ class SimMachine {
   SimLinks* links_;
   Prng prng_;
   Options options_;
+  std::optional<FoundCluster> cluster_;
   SimWallClock wall_;
   std::vector<std::unique_ptr<SimDisk>> disks_;
   SimLog log_;

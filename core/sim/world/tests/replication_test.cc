@@ -284,10 +284,8 @@ TEST_F(ThreeReplicas, use_the_min_isr_of_the_cluster_and_not_that_of_a_node) {
 }
 
 // The leader is isolated and replaced, and more is written elsewhere. Then a client with stale metadata sends it
-// DeleteRecords. Some clients find the new leader and succeed. Others reach only the old one, which must not return
-// OFFSET_OUT_OF_RANGE.
+// DeleteRecords. The old leader must not return OFFSET_OUT_OF_RANGE, and the client finds the new one in the end.
 TEST_F(ThreeReplicas, refuse_no_deletion_only_because_their_old_leader_knows_less) {
-  std::set<ErrorCode> outcomes;
   for (uint64_t seed = 1; seed <= 8; ++seed) {
     begin(seed);
     SimClient& client = world_->add_client();
@@ -309,12 +307,12 @@ TEST_F(ThreeReplicas, refuse_no_deletion_only_because_their_old_leader_knows_les
           return invariants_->acknowledged_count() >= enough;
         },
         Duration::from_s(60)));
-    outcomes.insert(delete_up_to(invariants_->observed_end_offset(kPartition)));
+    ASSERT_EQ(old.broker().readiness(), Readiness::ready) << "it knows that it is cut off";
+    EXPECT_EQ(delete_up_to(invariants_->observed_end_offset(kPartition)), ErrorCode::none) << "seed " << seed;
     world_->links().heal_all();
     EXPECT_EQ(delete_up_to(invariants_->observed_end_offset(kPartition)), ErrorCode::none) << "seed " << seed;
     check();
   }
-  EXPECT_EQ(outcomes, (std::set{ErrorCode::none, ErrorCode::not_leader_or_follower}));
 }
 
 // Sends a request to the coordinator that the client knows, and waits for the response.

@@ -52,6 +52,11 @@ constexpr const char* kRequiredEvents[] = {
     "automatic balances",
     "drains completed",
     "drains cancelled",
+    "older copies noticed",
+    "lost metadata logs noticed",
+    "stalled disks noticed",
+    "isolated nodes noticed",
+    "wrong clocks noticed",
     "quorum recoveries with one node",
     "quorum recoveries with all nodes",
 };

@@ -121,6 +121,7 @@ SimulationRun::SimulationRun(uint64_t seed, const RunOptions& options, WorldOpti
       replica_invariants_(world_, monitor_, invariants_),
       machines_(world_.machine_count()) {
   monitor_.explains_loss = [this](const std::string& line) { return damage_.explains_loss(line); };
+  monitor_.may_forget_records = damages_replicas_;
   disk_faults_ = (options_.disk_faults && prng_.chance(1, 4)) || has_disk_to_fail_;
   for (size_t node = 0; node < world_.machine_count(); ++node) {
     SimMachine& machine = world_.machine(node);
@@ -578,6 +579,11 @@ void SimulationRun::inject(Fault fault, size_t node) {
 // --- Cluster faults: they hit any machine or link at any moment, and wait for nothing
 
 void SimulationRun::start_cluster_faults() {
+  for (size_t node = 0; has_bad_disk_ && !replaces_disks_ && node < machines_.size(); ++node) {
+    SimMachine& machine = world_.machine(node);
+    machines_[node].old_copy = machine.copy_disks();
+    machines_[node].old_positions = machine.broker().journal_positions();
+  }
   cluster_faults_.emplace(world_, prng_.fork(), Duration::from_ms(5), cluster_fault_interval_max(),
                           [this] { inject_cluster_fault(); });
   if (damages_replicas_)
@@ -655,7 +661,7 @@ void SimulationRun::inject_cluster_fault() {
   const BrokerId there = world_.machine(other).options().node;
   if (has_bad_disk_ && !lost_disk() && prng_.chance(1, 2)) return lose_first_disk(node);
   if (has_disk_to_fail_ && prng_.chance(1, 2)) return fail_disk(node);
-  switch (prng_.below(13)) {
+  switch (prng_.below(15)) {
     case 0:
     case 1: return can_crash(node) ? kill(node) : void();
     case 2:
@@ -676,8 +682,23 @@ void SimulationRun::inject_cluster_fault() {
     case 9: links.refuse(here, true); return heal_later();
     case 10: ++outcome_.done["links dropped"]; return links.drop(here, there);
     case 11: return lose_first_disk(node);
+    case 12: {
+      const Duration duration = Duration::from_ms(prng_.between(100, 6'000));
+      ++outcome_.done["slow or hung syncs"];
+      return machine.slow_down_syncs(prng_.chance(1, 2) ? duration : duration / 10, duration);
+    }
+    case 13: return set_clock_wrong(node);
     default: return links.heal_all();
   }
+}
+
+void SimulationRun::set_clock_wrong(size_t node) {
+  const Duration error = Duration::from_s(int64_t{8} * 24 * 3600);
+  SimMachine& machine = world_.machine(node);
+  world_.trace().record(machine.options().node, "its clock is eight days ahead");
+  machine.wall_clock().jump(error);
+  world_.clock().after(Duration::from_ms(prng_.between(1, 6'000)),
+                       [&machine, error] { machine.wall_clock().jump(Duration() - error); });
 }
 
 void SimulationRun::heal_later() {
@@ -719,8 +740,28 @@ void SimulationRun::lose_disk(size_t node) {
   machines_[node].has_new_disk = true;
   ++outcome_.done[invariants_.acknowledged_count() > 0 ? "disks with records lost" : "disks lost"];
   power_cut(node);
-  world_.replace_disks(node);
+  if (!forget(node)) world_.replace_disks(node);
   record_failed_syncs(node);
+}
+
+// The node keeps its directories, but loses its metadata log. Where the controller can tell, the rest is an older copy.
+// (With its old votes it could break the quorum's invariants, which tests/gray_failure_test.cc shows.)
+bool SimulationRun::forget(size_t node) {
+  Machine& state = machines_[node];
+  if (state.old_copy.empty() || prng_.chance(1, 3)) return false;
+  SimMachine& machine = world_.machine(node);
+  const JournalPositions& all = monitor_.newest_image()->journal_positions();
+  const auto recorded = all.find(machine.options().node);
+  const auto is_behind = [&](const DirectoryPosition& old) {
+    const auto now = std::ranges::find(recorded->second, old.directory, &DirectoryPosition::directory);
+    return now != recorded->second.end() && old.position < now->position;
+  };
+  const bool restores = recorded != all.end() && std::ranges::all_of(state.old_positions, is_behind);
+  if (restores) monitor_.restored.insert(machine.options().node);
+  std::vector<DiskImage> files = restores ? state.old_copy : machine.copy_disks();
+  files[0].remove_folder(TopicPartition{std::string(kMetadataTopic), PartitionIndex(0)}.text());
+  machine.restore_disks(files);
+  return true;
 }
 
 void SimulationRun::damage_replica() {

@@ -96,6 +96,8 @@ class SimulationRun {
   struct Machine {
     uint64_t power_cuts = 0;
     uint64_t failed_syncs_recorded = 0;
+    std::vector<DiskImage> old_copy{};  // of its disks, from before the first fault
+    std::vector<DirectoryPosition> old_positions{};
     bool has_new_disk = false;
     bool has_failed_disk = false;    // until its next start
     bool power_cut_pending = false;  // its power ends with the next changes on a disk
@@ -135,6 +137,8 @@ class SimulationRun {
   void lose_first_disk(size_t node);
   void lose_next_disk();
   void lose_disk(size_t node);
+  bool forget(size_t node);
+  void set_clock_wrong(size_t node);
   void damage_replica();
   void fail_disk(size_t node);
   void force_quorum_recovery();

@@ -1,0 +1,40 @@
+// Decides whether this node may delete by time. Retention, compaction and the expiry of offsets, producers and
+// transactional ids all trust the wall clock, and what they delete is gone from every replica.
+//
+// The controller compares the clocks of the brokers, by their heartbeats. Without a majority to compare with, a node
+// distrusts its clock for a while after that has jumped against the monotonic clock.
+#pragma once
+
+#include "core/base/log_sink.h"
+#include "core/base/time.h"
+#include "core/controller/channel.h"
+
+namespace ottla {
+
+class ClockCheck {
+ public:
+  // The sink outlives this object.
+  explicit ClockCheck(LogSink& sink) : sink_(sink) {}
+
+  void tick(Instant now, Timestamp wall);
+  // The node has started in a cluster. It deletes nothing until the first comparison, or for a few seconds.
+  void await_comparison();
+  // `sent_at`: when the heartbeat was sent that this is the result of.
+  void on_comparison(const ClockComparison& comparison, Instant sent_at);
+
+  [[nodiscard]] bool is_trusted() const { return skew_ == Duration() && now_ >= awaited_until_; }
+  // By how much the clock is ahead of the majority's, or has jumped ahead. 0 unless it counts as wrong.
+  [[nodiscard]] Duration skew() const { return skew_; }
+  [[nodiscard]] bool has_jumped() const { return skew_ != Duration() && jumped_at_ != Instant::never(); }
+
+ private:
+  LogSink& sink_;
+  Instant now_;
+  Timestamp wall_;
+  Instant awaited_until_;
+  Instant jumped_at_ = Instant::never();  // never: no jump since the last comparison
+  Duration skew_;
+  bool is_compared_ = false;
+};
+
+}  // namespace ottla

@@ -1,0 +1,76 @@
+#include "core/broker/health/isolation_check.h"
+
+#include <utility>
+
+#include "core/broker/peers/peer_requests.h"
+#include "core/metadata/features.h"
+#include "core/model/settings_handles.h"
+#include "core/replica/replica_manager.h"
+
+namespace ottla {
+namespace {
+
+constexpr Duration kFencingRequestInterval = Duration::from_ms(250);
+constexpr Duration kFencingRequestTimeout = Duration::from_s(1);
+
+}  // namespace
+
+IsolationCheck::IsolationCheck(Services& services)
+    : services_(services),
+      session_timeout_(Duration::from_ms(services.settings->get(settings::kBrokerSessionTimeoutMs))) {
+  services.peer_requests->serve<FencingRequest>([this](const Requester& sender, const FencingRequest& request) {
+    const BrokerImage* broker = services_.image->find_broker(sender.node);
+    const bool is_fenced = services_.image->end() > request.metadata_end && (broker == nullptr || broker->fenced);
+    services_.peer_requests->respond(sender, FencingResponse{is_fenced});
+  });
+}
+
+// The wait for a peer begins with the first request. So a process that was paused takes nobody for silent.
+void IsolationCheck::tick(Instant confirmed_at, Duration election_timeout) {
+  const Instant now = services_.now;
+  if (now - confirmed_at < session_timeout_ || services_.image->feature(kOttlaVersion) < ottla_version::kGrayFailures) {
+    peers_.clear();
+    next_round_ = confirmed_at + session_timeout_ > now ? confirmed_at + session_timeout_ : Instant::never();
+    return set_doubted({});
+  }
+  if (now < next_round_ && !peers_.empty()) return;
+  next_round_ = now + kFencingRequestInterval;
+  std::vector<BrokerId> doubted;
+  size_t broker_count = 1;
+  bool is_fenced = false;
+  for (const auto& [id, broker] : services_.image->brokers()) {
+    if (id == services_.self || broker->directories.empty()) continue;
+    ++broker_count;
+    Peer& peer = peers_.try_emplace(id, Peer{now}).first->second;
+    if (!peer.is_asked) ask(id, peer);
+    is_fenced |= peer.says_fenced;
+    if (peer.says_fenced || now - peer.responded_at >= election_timeout * 2) doubted.push_back(id);
+  }
+  if (!is_fenced && 2 * doubted.size() < broker_count) doubted.clear();
+  set_doubted(std::move(doubted));
+}
+
+void IsolationCheck::ask(BrokerId id, Peer& peer) {
+  peer.is_asked = true;
+  services_.peer_requests->send<FencingResponse>(
+      id, {.timeout = kFencingRequestTimeout, .what = FencingRequest{services_.image->end()}},
+      [this, id](PeerRequests::Outcome<FencingResponse> outcome) {
+        const auto asked = peers_.find(id);
+        if (asked == peers_.end()) return;
+        asked->second.is_asked = false;
+        if (outcome.ok()) asked->second = {.responded_at = services_.now, .says_fenced = outcome->is_fenced};
+      });
+}
+
+void IsolationCheck::set_doubted(std::vector<BrokerId> brokers) {
+  if (brokers == doubted_) return;
+  if (doubted_.empty()) {
+    services_.sink->warn("is cut off from the cluster, and sends its clients to other nodes");
+  } else if (brokers.empty()) {
+    services_.sink->info("is not cut off from the cluster any more");
+  }
+  doubted_ = brokers;
+  services_.replicas->set_doubted(std::move(brokers));
+}
+
+}  // namespace ottla

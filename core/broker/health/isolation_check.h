@@ -1,0 +1,46 @@
+// Notices that this broker is cut off from its cluster. Its clients may still reach it, and would wait for minutes at a
+// leader that has long been replaced.
+//
+// A broker whose metadata the controller has not confirmed for a session asks the other brokers whether it is fenced.
+// It is isolated if one says so, or if at least half of all brokers have not responded for two election timeouts. So an
+// ordinary election isolates no broker, and neither does the loss of the quorum alone.
+//
+// An isolated broker refuses the partitions that one of those brokers could have taken (ReplicaManager::is_in_doubt()).
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "core/broker/services.h"
+
+namespace ottla {
+
+class IsolationCheck {
+ public:
+  // The services outlive this object.
+  explicit IsolationCheck(Services& services);
+
+  // `confirmed_at`: when the metadata were last known to be current.
+  void tick(Instant confirmed_at, Duration election_timeout);
+  [[nodiscard]] Instant next_deadline() const { return next_round_; }
+
+  [[nodiscard]] bool is_isolated() const { return !doubted_.empty(); }
+
+ private:
+  struct Peer {
+    Instant responded_at;  // or when it was first asked
+    bool says_fenced = false;
+    bool is_asked = false;
+  };
+
+  void ask(BrokerId id, Peer& peer);
+  void set_doubted(std::vector<BrokerId> brokers);
+
+  Services& services_;
+  const Duration session_timeout_;
+  std::map<BrokerId, Peer> peers_;  // empty while the metadata are current
+  std::vector<BrokerId> doubted_;
+  Instant next_round_ = Instant::never();
+};
+
+}  // namespace ottla

@@ -1,0 +1,335 @@
+// Nodes that run and are half broken: they have forgotten something, their syncs hang, they are cut off from the others,
+// or their clock is wrong.
+#include <array>
+
+#include "core/sim/world/tests/repair_testing.h"
+
+namespace ottla::sim {
+namespace {
+
+class GrayFailure : public Repair {
+ protected:
+  static constexpr const char* kMetadataFolder = "__cluster_metadata-0";
+  static constexpr Duration kEightDays = Duration::from_s(int64_t{8} * 24 * 3600);
+  using Order = std::array<size_t, 3>;
+
+  // Runs the test for each node, and for each order of stopping.
+  void for_all_orders(const std::function<void(size_t, const Order&)>& test) {
+    uint64_t seed = 0;
+    for (size_t node = 0; node < 3; ++node) {
+      Order order{0, 1, 2};
+      do {
+        SCOPED_TRACE("seed " + std::to_string(++seed));
+        ASSERT_NO_FATAL_FAILURE(begin(seed, {.partition_count = 3}));
+        ASSERT_NO_FATAL_FAILURE(test(node, order));
+      } while (std::next_permutation(order.begin(), order.end()) && !HasFailure());
+    }
+  }
+  void stop(size_t node) {
+    machine(node).stop(Duration::from_s(2));
+    ASSERT_TRUE(until([&] { return !machine(node).running(); }));
+  }
+  void stop_all(const Order& order) {
+    stop_writing();
+    for (const size_t node : order) stop(node);
+  }
+  void start_all() {
+    for (size_t node = 0; node < 3; ++node) ASSERT_TRUE(machine(node).start()) << machine(node).start_error();
+  }
+  void delete_folder(size_t node, std::string_view folder) {
+    std::vector<DiskImage> files = machine(node).copy_disks();
+    files[0].remove_folder(folder);
+    machine(node).restore_disks(files);
+  }
+  void expect_recovery() {
+    const auto is_ready = [&] { return machine(0).ready() && machine(1).ready() && machine(2).ready(); };
+    ASSERT_TRUE(until(is_ready));
+    world_->run(Duration::from_s(5));
+    ASSERT_TRUE(until([&] { return is_in_sync(); }));
+    expect_all_records();
+    EXPECT_TRUE(until([&] { return replicas_are_equal(); }));
+  }
+  // The node starts on this copy with the position of its journal now, so the controller cannot tell.
+  void restore_unnoticed(size_t node, const std::vector<DiskImage>& older) {
+    std::vector<DiskImage> files = machine(node).copy_disks();
+    files[0].remove_folder("t-0");
+    for (const std::string& path : older[0].paths("t-0/", "")) files[0].files[path] = older[0].files.at(path);
+    for (const std::string& path : files[0].paths("ottla.journal.", "")) files[0].files.erase(path);
+    files[0].files.erase("recovery-point-offset-checkpoint");
+    machine(node).restore_disks(files);
+  }
+  void cut_off(size_t node, bool sends, bool receives) {
+    for (size_t other = 0; other < 3; ++other) {
+      if (other != node && !sends) world_->links().cut(id_of(node), id_of(other));
+      if (other != node && !receives) world_->links().cut(id_of(other), id_of(node));
+    }
+  }
+  static BrokerId id_of(size_t node) { return BrokerId(static_cast<int32_t>(node) + 1); }
+  size_t controller() { return static_cast<size_t>(machine(0).broker().quorum().leader.value()) - 1; }
+  const PartitionImage& partition_at(size_t node) {
+    return machine(node).broker().image()->find_topic("t")->partitions[0];
+  }
+  // Moves the leader of t-0 there for good.
+  void elect(size_t node, bool is_unclean = false) {
+    ASSERT_TRUE(until([&] {
+      const ForcedElection election{image().find_topic("t")->id, PartitionIndex(0), id_of(node), is_unclean};
+      if (partition_at(node).leader == id_of(node)) return true;
+      for (size_t each = 0; each < 3; ++each)
+        machine(each).notify([election](Broker& broker) { broker.force_leader(election); });
+      return false;
+    }));
+  }
+  ErrorCode create_topic(const std::string& name, int16_t factor) {
+    std::optional<ErrorCode> result;
+    SimClient& client = world_->add_client();
+    client.client().admin().create_topic({.name = name, .partition_count = 1, .replication_factor = factor},
+                                         Duration::from_s(10),
+                                         [&](const TopicOutcome& outcome) { result = outcome.error; });
+    client.wakeup();
+    until([&] { return result.has_value(); });
+    return result.value_or(ErrorCode::request_timed_out);
+  }
+};
+
+// --- A node that has forgotten
+
+TEST_F(GrayFailure, a_deleted_partition_folder_is_copied_from_the_other_replicas) {
+  for_all_orders([&](size_t node, const Order& order) {
+    stop_all(order);
+    delete_folder(node, "t-0");
+    start_all();
+    expect_recovery();
+    EXPECT_EQ(machine(node).log().count_of("repaired a damaged replica"), 1U);
+    EXPECT_EQ(logged("the leader lacks committed records"), 0U);
+  });
+}
+
+TEST_F(GrayFailure, a_node_on_an_older_copy_leads_nothing_until_it_has_caught_up) {
+  for_all_orders([&](size_t node, const Order& order) {
+    const std::vector<DiskImage> older = machine(node).copy_disks();
+    world_->run(Duration::from_s(3));
+    stop_all(order);
+    machine(node).restore_disks(older);
+    start_all();
+    expect_recovery();
+    EXPECT_EQ(machine(node).log().count_of("is an older copy"), 1U);
+    EXPECT_EQ(logged("is an older copy"), 1U);
+    EXPECT_EQ(logged("the leader lacks committed records"), 0U);
+  });
+}
+
+TEST_F(GrayFailure, followers_keep_committed_records_from_a_leader_that_has_lost_them_unnoticed) {
+  size_t refusal_count = 0;
+  for_all_orders([&](size_t node, const Order& order) {
+    const std::vector<DiskImage> older = machine(node).copy_disks();
+    ASSERT_TRUE(keeps_writing());
+    stop_all(order);
+    restore_unnoticed(node, older);
+    start_all();
+    expect_recovery();
+    refusal_count += logged("the leader lacks committed records");
+    EXPECT_EQ(logged("gives up records"), 0U);
+  });
+  EXPECT_GT(refusal_count, 0U);
+}
+
+TEST_F(GrayFailure, a_node_without_its_metadata_log_helps_no_lagging_voter_to_lead) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {}));
+  stop(2);
+  ASSERT_EQ(create_topic("late", 2), ErrorCode::none);
+  stop_writing();
+  for (const size_t node : {0, 1}) machine(node).kill();
+  delete_folder(0, kMetadataFolder);
+  for (const size_t node : {0, 2}) ASSERT_TRUE(machine(node).start());
+  EXPECT_FALSE(until([&] { return machine(2).broker().quorum().leader != kNoBroker; }));
+  ASSERT_TRUE(machine(1).start());
+  expect_recovery();
+  EXPECT_NE(image().find_topic("late"), nullptr);
+  EXPECT_TRUE(machine(0).broker().quorum().is_voter);
+}
+
+TEST_F(GrayFailure, the_first_election_waits_a_moment_for_the_voter_that_has_all_metadata) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {}));
+  stop(2);
+  world_->run(Duration::from_s(2));
+  const std::vector<DiskImage> older = machine(0).copy_disks();
+  ASSERT_EQ(create_topic("late", 2), ErrorCode::none);
+  stop_writing();
+  for (const size_t node : {0, 1}) machine(node).kill();
+  machine(0).restore_disks(older);
+  for (const size_t node : {0, 2}) ASSERT_TRUE(machine(node).start());
+  world_->run(Duration::from_s(1));
+  ASSERT_TRUE(machine(1).start());
+  ASSERT_TRUE(until([&] { return machine(0).ready() && machine(1).ready() && machine(2).ready(); }));
+  EXPECT_NE(image().find_topic("late"), nullptr);
+}
+
+// Nothing can prevent this election. In every second run the two also use the number of an epoch again, and write more
+// in it than the third voter has.
+TEST_F(GrayFailure, a_voter_stays_out_and_keeps_its_metadata_if_the_majority_has_forgotten_them) {
+  for (uint64_t seed = 1; seed <= 6; ++seed) {
+    SCOPED_TRACE(seed);
+    ASSERT_NO_FATAL_FAILURE(begin(seed, {}));
+    stop_writing();
+    world_->run(Duration::from_s(3));
+    const std::vector<DiskImage> older = machine(0).copy_disks();
+    machine(2).kill();
+    if (seed % 2 == 0) {
+      for (const size_t node : {0, 1}) machine(node).kill();
+      for (const size_t node : {0, 1}) ASSERT_TRUE(machine(node).start());
+      ASSERT_TRUE(until([&] { return machine(0).ready() && machine(1).ready(); }));
+    }
+    world_->run(Duration::from_s(3));
+    ASSERT_EQ(create_topic("late", 2), ErrorCode::none);
+    world_->run(Duration::from_s(2));
+    for (const size_t node : {0, 1}) machine(node).cut_power();
+    machine(0).restore_disks(older);
+    for (const size_t node : {0, 2}) ASSERT_TRUE(machine(node).start());
+    ASSERT_TRUE(until([&] { return machine(0).ready() && machine(2).ready(); }));
+    world_->run(Duration::from_s(3));
+    for (int i = 0; i < 10; ++i) ASSERT_EQ(create_topic("other-" + std::to_string(i), 2), ErrorCode::none);
+    const auto segments = [&] {
+      return machine(1).copy_disks()[0].files.at(std::string(kMetadataFolder) + "/00000000000000000000.log");
+    };
+    const std::string before = segments();
+    ASSERT_TRUE(machine(1).start());
+    ASSERT_TRUE(until([&] { return machine(1).broker().failed().has_value(); }));
+    EXPECT_NE(machine(1).broker().failed()->text.find("`ottla quorum recover"), std::string::npos);
+    EXPECT_TRUE(segments() == before);
+  }
+}
+
+TEST_F(GrayFailure, records_that_an_unclean_election_takes_are_kept_for_seven_days_and_reported) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {.settings = {{"log.retention.hours", "1000"}}}));
+  const size_t stale = (controller() + 1) % 3;
+  const size_t other = (controller() + 2) % 3;
+  elect(other);
+  world_->links().cut(id_of(other), id_of(stale));
+  ASSERT_TRUE(until([&] { return partition_at(other).isr().size() == 2; }));
+  ASSERT_TRUE(keeps_writing());
+  stop_writing();
+  const std::string whole = machine(other).copy_disks()[0].files.at(kSegment);
+  elect(stale, true);
+  world_->links().heal_all();
+  ASSERT_TRUE(until([&] { return is_in_sync() && logged("gives up records") == 2; }));
+  const DiskImage files = machine(other).copy_disks()[0];
+  const std::vector<std::string> kept = files.paths("t-0.", ".log");
+  ASSERT_EQ(kept.size(), 1U);
+  const std::string& tail = files.files.at(kept[0]);
+  EXPECT_TRUE(whole.ends_with(tail));
+  EXPECT_EQ(BatchView::first_of(BytesView::of(tail))->base_offset(),
+            machine(stale).broker().replica(*image().find_topic("t"), PartitionIndex(0))->log_end());
+  EXPECT_EQ(count_files(other, kLossReportPrefix), 1U);
+  for (size_t node = 0; node < 3; ++node) machine(node).wall_clock().jump(kEightDays);
+  EXPECT_TRUE(until([&] { return count_files(other, "t-0.") + count_files(other, "-delete") == 0; }, 70));
+  EXPECT_EQ(count_files(other, kLossReportPrefix), 1U);
+}
+
+// --- A disk that hangs
+
+TEST_F(GrayFailure, a_leader_whose_syncs_hang_is_replaced_and_leads_again_later) {
+  for (uint64_t seed = 1; seed <= 6; ++seed) {
+    SCOPED_TRACE(seed);
+    ASSERT_NO_FATAL_FAILURE(begin(seed, {.disk_count = seed <= 4 ? 1U : 2U}));
+    const size_t hung = (controller() + seed % 2) % 3;
+    elect(hung);
+    ASSERT_TRUE(keeps_writing());
+    machine(hung).slow_down_syncs(Duration::from_s(30), Duration::from_s(30));
+    world_->run(Duration::from_s(1));
+    EXPECT_TRUE(keeps_writing(7));
+    EXPECT_NE(machine((hung + 1) % 3).broker().quorum().leader, id_of(hung));
+    world_->run(Duration::from_s(28));
+    EXPECT_NE(partition_at(hung).leader, id_of(hung)) << "its syncs have not been quick for long";
+    EXPECT_TRUE(until([&] { return partition_at(hung).leader == id_of(hung); }));
+    expect_all_records();
+  }
+}
+
+TEST_F(GrayFailure, storage_that_is_slow_for_all_nodes_causes_no_carousel_of_elections) {
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    SCOPED_TRACE(seed);
+    ASSERT_NO_FATAL_FAILURE(begin(seed, {}));
+    const LeaderEpoch before = partition().leader_epoch;
+    for (size_t node = 0; node < 3; ++node)
+      machine(node).slow_down_syncs(Duration::from_s(static_cast<int64_t>(1 + 2 * seed)), Duration::from_s(120));
+    world_->run(Duration::from_s(120));
+    EXPECT_LE(partition().leader_epoch, before + 1);
+    EXPECT_EQ(logged("is cut off"), 0U);
+    EXPECT_TRUE(keeps_writing());
+  }
+}
+
+// --- A leader that is cut off
+
+TEST_F(GrayFailure, an_isolated_leader_sends_its_clients_to_its_successor) {
+  for (uint64_t seed = 0; seed < 6 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    ASSERT_NO_FATAL_FAILURE(begin(seed + 1, {}));
+    const size_t isolated = (controller() + seed % 2) % 3;
+    elect(isolated);
+    ASSERT_TRUE(keeps_writing());
+    cut_off(isolated, seed / 2 == 1, seed / 2 == 2);
+    world_->run(Duration::from_s(1));
+    EXPECT_TRUE(keeps_writing(7));
+    EXPECT_TRUE(until([&] { return machine(isolated).broker().readiness() == Readiness::isolated; }, 3));
+    EXPECT_EQ(logged("is cut off from the cluster, and"), 1U);
+    world_->links().heal_all();
+    EXPECT_TRUE(until([&] { return machine(isolated).broker().readiness() == Readiness::ready; }));
+    expect_recovery();
+  }
+}
+
+TEST_F(GrayFailure, a_leader_that_lacks_only_the_controller_learns_from_another_broker_that_it_is_fenced) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {}));
+  const size_t isolated = (controller() + 1) % 3;
+  elect(isolated);
+  world_->links().cut(id_of(isolated), id_of(controller()));
+  world_->links().cut(id_of(controller()), id_of(isolated));
+  EXPECT_TRUE(until([&] { return machine(isolated).broker().readiness() == Readiness::isolated; }, 3));
+  EXPECT_TRUE(keeps_writing(5));
+}
+
+TEST_F(GrayFailure, neither_an_election_nor_the_end_of_the_other_processes_isolates_a_node) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {}));
+  const size_t first = controller();
+  machine(first).cut_power();
+  world_->run(Duration::from_s(10));
+  ASSERT_TRUE(machine(first).start());
+  expect_recovery();
+  machine(0).kill();
+  machine(1).kill();
+  world_->run(Duration::from_s(20));
+  EXPECT_EQ(logged("is cut off"), 0U);
+}
+
+// --- A clock that is wrong
+
+TEST_F(GrayFailure, a_node_whose_clock_is_ahead_deletes_no_records) {
+  for (const bool restarts : {false, true}) {
+    ASSERT_NO_FATAL_FAILURE(
+        begin(1, {.settings = {{"log.retention.check.interval.ms", "100"}, {"log.initial.task.delay.ms", "0"}}}));
+    const size_t wrong = leader();
+    if (restarts) stop(wrong);
+    machine(wrong).wall_clock().jump(kEightDays);
+    if (restarts) {
+      ASSERT_TRUE(machine(wrong).start());
+    }
+    world_->run(Duration::from_s(20));
+    EXPECT_EQ(leader(), wrong);
+    EXPECT_EQ(machine(wrong).log().count_of("the clock differs"), 1U);
+    EXPECT_EQ(logged("the clock differs"), 1U);
+    EXPECT_EQ(logged("deleted old segments"), 0U);
+    expect_all_records();
+  }
+}
+
+TEST_F(GrayFailure, a_single_node_trusts_its_clock_an_hour_after_a_jump) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {.node_count = 1, .factor = 1}));
+  stop_writing();
+  machine(0).wall_clock().jump(kEightDays);
+  EXPECT_FALSE(until([&] { return logged("deleted old segments") > 0; }, 3500));
+  EXPECT_TRUE(until([&] { return logged("deleted old segments") > 0; }, 500));
+}
+
+}  // namespace
+}  // namespace ottla::sim
