@@ -99,5 +99,27 @@ TEST(ReplicaRules, let_a_single_replica_wait_for_its_broker) {
   EXPECT_EQ(choose_leader(partition), BrokerId(1));
 }
 
+TEST(ReplicaRules, replace_a_stalled_leader_only_by_a_replica_that_is_not_stalled) {
+  for (const bool is_other_stalled : {false, true}) {
+    std::array replicas{
+        ReplicaStatus{.broker = BrokerId(1), .in_sync = true, .available = true, .stalled = true},
+        ReplicaStatus{.broker = BrokerId(2), .in_sync = true, .available = true, .stalled = is_other_stalled}};
+    LeaderAndIsr partition{.replicas = replicas, .leader = BrokerId(1)};
+    remove_stalled_leader(partition);
+    EXPECT_EQ(replicas[0].in_sync, is_other_stalled);
+    EXPECT_EQ(choose_leader(partition), BrokerId(is_other_stalled ? 1 : 2));
+  }
+}
+
+TEST(ReplicaRules, let_a_witness_outside_the_isr_give_way_to_one_inside) {
+  std::array replicas{ReplicaStatus{.broker = BrokerId(1), .in_sync = true, .available = true},
+                      ReplicaStatus{.broker = BrokerId(2), .available = true},
+                      ReplicaStatus{.broker = BrokerId(3), .in_sync = true, .available = true}};
+  LeaderAndIsr partition{.replicas = replicas, .leader = BrokerId(1)};
+  on_leader_forgot(partition, BrokerId(2));
+  EXPECT_EQ(partition.leader, kNoBroker);
+  EXPECT_EQ(choose_leader(partition), BrokerId(3));
+}
+
 }  // namespace
 }  // namespace ottla
