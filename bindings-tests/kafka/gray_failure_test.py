@@ -88,7 +88,7 @@ def test_a_node_that_has_forgotten_loses_no_record(fault, tmp_path):
             assert nodes.run("consume", "t") == numbers(0, 3300), (id, order)
             assert nodes.total("ottla_loss_reports") == 0
             logs = [node.data / "t-0/00000000000000000000.log" for node in nodes]
-            assert eventually(lambda: len({log.read_bytes() for log in logs}) == 1)
+            assert eventually(lambda: len({log.exists() and log.read_bytes() for log in logs}) == 1)
             assert ("older copy" in ottla(nodes.address, "cluster")) == (fault is restore)
 
 
