@@ -150,7 +150,7 @@ ottla_module(cluster/net  USES core/base core/model core/io core/os core/client 
 ottla_module(cluster/http USES core/base core/model core/os core/http core/broker cluster/net LINKS ottla_llhttp)
 ottla_module(cluster/schema USES core/base core/model core/json core/registry LINKS ottla_protobuf ottla_re2)
 ottla_module(cluster/rpc  USES core/base core/model core/http core/io core/os core/metadata core/broker cluster/net LINKS ottla_capnp)
-ottla_module(cluster/admin USES core/base core/balance core/model core/os core/wire core/access core/client core/json cluster/net)
+ottla_module(cluster/admin USES core/base core/balance core/model core/os core/wire core/access core/client core/json cluster/net TEST_USES core/log core/metadata core/broker core/sim core/sim/world)
 ottla_module(cluster/client USES core/base core/model core/os core/record core/wire core/client core/json core/http core/registry cluster/net cluster/admin cluster/http cluster/schema LINKS nlohmann_json::nlohmann_json TEST_USES core/broker cluster/node cluster/embedded)
 ottla_module(cluster/console USES core/base core/model core/os core/record core/wire core/access core/client core/json core/http core/registry cluster/net cluster/http cluster/schema cluster/admin cluster/client LINKS ottla_re2)
 ottla_module(cluster/node USES core/base core/model core/http core/registry cluster/http cluster/schema core/io core/os core/metadata core/access core/broker cluster/net cluster/rpc core/client cluster/console LINKS spdlog::spdlog nlohmann_json::nlohmann_json TEST_USES core/wire core/sim core/sim/world cluster/faults)

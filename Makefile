@@ -80,6 +80,7 @@ long = $(then)@ulimit -n "$$(ulimit -Hn)"; $(pytest) -s -rs -o faulthandler_time
 stress.sim = $(call seeds,core_sim_world_test,Simulation.violates_no_invariant_in_any_seed,10000,1001)
 stress.sim-disks = $(call seeds,core_sim_world_test,Simulation.violates_no_invariant_in_any_seed,10000,1001,OTTLA_DISKS=1)
 stress.sim-queues = $(call seeds,core_sim_world_test,ShareSimulation.violates_no_invariant_in_any_seed,10000,1001)
+stress.sim-gray = $(call seeds,cluster_admin_test,DiagnosisSimulation.*,10000,1001)
 stress.sim-schemas = $(call seeds,core_sim_world_test,Simulation.violates_no_invariant_of_the_schema_registry,1000,1001)
 stress.histories = $(call seeds,core_log_test,LogHistory.random_histories_violate_no_invariant,100000,1000000)
 stress.fuzz = @.ci/setup build clang$(then)@.ci/build fuzz$(then)@.ci/fuzz build/fuzz $(or $(COUNT),60)

@@ -288,6 +288,17 @@ def test_a_share_fetch_acquires_and_acknowledges_nothing_where_it_fails(cluster,
 # --- Kinds of faults
 
 
+@pytest.mark.parametrize("fault", [{"error": "REQUEST_TIMED_OUT"}, {"disconnect": True}], ids=["timeout", "disconnect"])
+def test_a_change_of_a_topic_does_not_fail_because_its_own_attempt_took_effect(cluster, fault):
+    cluster.inject("CreateTopics", applied=True, times=1, **fault)
+    assert len(cluster.create_topic("c", partitions=3).partitions()) == 3
+    cluster.inject("DeleteTopics", applied=True, times=1, **fault)
+    cluster.admin.run("delete_topic", {"topic": "c"})
+    cluster.inject("CreateTopics", times=1, **fault)
+    with pytest.raises(ottla.TopicExistsError, match="may have taken effect"):
+        cluster.create_topic("a", partitions=3)  # it has two
+
+
 def test_errors_are_used_oldest_first_and_applied_on_request(cluster, wire):
     slow = cluster.inject("Produce", delay=0.001)
     cluster.inject("Produce", error="not_enough_replicas", times=2)
@@ -522,3 +533,12 @@ def test_faults_work_with_tls_and_sasl_and_the_log_has_no_secrets(mechanism):
         [altered] = cluster.requests("IncrementalAlterConfigs")
         assert [config.value for config in altered.resources[0].configs] == ["[hidden]", "[hidden]", "5"]
         assert "hush" not in str(cluster._fault("requests"))
+
+
+def test_a_commit_without_a_response_is_not_reported_as_failed(cluster):
+    settings = {"bootstrap.servers": cluster.bootstrap_servers, "max.block.ms": 1000, "request.timeout.ms": 1200}
+    with ottla.connect(settings) as kafka, kafka.transactional("x") as producer:
+        cluster.inject("EndTxn", drop="response", times=1)
+        with pytest.raises(ottla.TimedOutError, match="may or may not be committed"), producer.transaction() as out:
+            out.send("a", b"tea")
+    assert [record.value for record in cluster.topic("a").read()] == [b"tea"]

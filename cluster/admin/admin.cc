@@ -19,6 +19,12 @@ std::string target_text(const ClientTarget& to) {
   return "the cluster";
 }
 
+Error with_unknown_outcome(Error error, const Route& route) {
+  if (route.is_change) error.caveat = "The request may still take effect";
+  error.is_final = !route.is_idempotent;
+  return error;
+}
+
 // The error of a request that has no usable response.
 Error send_error(ErrorCode code, const wire::Message& message, const Route& route) {
   const std::string target = target_text(route.to);
@@ -29,9 +35,7 @@ Error send_error(ErrorCode code, const wire::Message& message, const Route& rout
   Error error(code, target + (code == ErrorCode::timed_out   ? " does not respond"
                               : code == ErrorCode::malformed ? " sent a response that cannot be decoded"
                                                              : " has closed the connection"));
-  if (route.is_change) error.caveat = "The request may still take effect";
-  error.is_final = !route.is_idempotent;
-  return error;
+  return with_unknown_outcome(std::move(error), route);
 }
 
 // The attempts of one call of Admin::retry().
@@ -156,6 +160,10 @@ FutureState::Ptr Admin::send_untyped(const wire::Message& message, Route route, 
           FutureState::Ptr value = read(**reply);
           if (value == nullptr) throw send_error(ErrorCode::malformed, message, route);
           return Future<Done>(std::move(value));
+        })
+        .recover([route](const Error& error) -> Done {
+          // The node has stopped waiting for the controller or for replicas. That is no refusal.
+          throw error.code == ErrorCode::request_timed_out ? with_unknown_outcome(error, route) : error;
         })
         .state();
   };

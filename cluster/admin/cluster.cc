@@ -347,22 +347,33 @@ Future<std::vector<LogDirectory>> fetch_log_directories(Admin admin, int32_t nod
   return describe_log_directories(admin, node, nullptr, false);
 }
 
-Future<std::vector<LogDirectory>> inspect_log_directories(Admin admin, const ClusterDescription& cluster) {
+Future<ClusterDescription> inspect_nodes(Admin admin, ClusterDescription described) {
   using Directories = std::vector<LogDirectory>;
+  const auto cluster = std::make_shared<ClusterDescription>(std::move(described));
   const PartitionsByTopic none = std::make_shared<PartitionsByTopic::element_type>();
+  ClientNetwork* const network = &admin.scheduler->client().network();
   std::vector<Future<Directories>> nodes;
-  for (const auto& [id, broker] : cluster.brokers) {
-    if (broker.endpoint.host.empty() || cluster.unreachable.contains(id)) continue;
-    admin.scheduler->client().network().add_broker(BrokerId(id), broker.endpoint);
+  for (const auto& [number, broker] : cluster->brokers) {
+    const int32_t id = number;
+    if (broker.endpoint.host.empty() || cluster->unreachable.contains(id)) continue;
+    network->add_broker(BrokerId(id), broker.endpoint);
     // A fenced node may still run, and know what is wrong with it.
-    const Admin brief = admin.within(broker.is_up ? Duration::from_s(1) : Duration::from_ms(200)).once();
-    nodes.push_back(
-        describe_log_directories(brief, id, none, false).recover([](const Error&) { return Directories(); }));
+    Admin brief = admin.within(broker.is_up ? Duration::from_s(1) : Duration::from_ms(200)).once();
+    brief.node = BrokerId(id);
+    const auto ask = [=](const ClusterDescription& its) -> Future<Directories> {
+      if (its.id == cluster->id) return describe_log_directories(brief, id, none, false);
+      cluster->foreign_clusters[id] = its.id;
+      return Directories();
+    };
+    const auto asked = broker.is_up ? ask(*cluster) : describe_brokers(brief).then(ask);
+    nodes.push_back(asked.recover([=](const Error&) {
+      if (cluster->brokers.at(id).is_up && !network->is_reachable(BrokerId(id))) cluster->unresponsive.insert(id);
+      return Directories();
+    }));
   }
-  return when_all(nodes).then([](const std::vector<Directories>& each) {
-    Directories all;
-    for (const Directories& some : each) all.insert(all.end(), some.begin(), some.end());
-    return all;
+  return when_all(nodes).then([cluster](const std::vector<Directories>& each) {
+    for (const Directories& some : each) std::ranges::copy(some, std::back_inserter(cluster->directories));
+    return std::move(*cluster);
   });
 }
 
@@ -391,6 +402,7 @@ Future<std::vector<LogDirectory>> describe_log_directories(Admin admin, int32_t 
           directories.back().is_stalled = result.ottla_is_stalled;
           directories.back().is_restored = result.ottla_is_restored;
           directories.back().sync_age_ms = result.ottla_sync_age_ms;
+          directories.back().slow_sync_ms = result.ottla_slow_sync_ms;
           directories.back().is_isolated = response.ottla_is_isolated;
           directories.back().has_clock_jumped = response.ottla_has_clock_jumped;
           directories.back().clock_skew_ms = response.ottla_clock_skew_ms;

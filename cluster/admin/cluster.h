@@ -87,6 +87,7 @@ struct LogDirectory {
   bool is_stalled = false;
   bool is_restored = false;
   int64_t sync_age_ms = 0;
+  int64_t slow_sync_ms = 0;
   // These are about its node, like broker_epoch.
   bool is_isolated = false;
   bool has_clock_jumped = false;
@@ -104,6 +105,9 @@ struct ClusterDescription {
   std::set<int32_t> unreachable;          // brokers that accept no connection; only probed if the quorum has no leader
   int16_t finalizable_level = 0;          // of ottla.version, if all nodes support a higher one (inspect_cluster)
   std::vector<LogDirectory> directories;  // without their replicas, of the nodes that have answered (inspect_cluster)
+  std::set<int32_t> unresponsive;  // brokers that are up, and to which this client gets no connection (inspect_cluster)
+  // For brokers that are down: the id of another cluster that runs at their address (inspect_cluster).
+  std::map<int32_t, std::string> foreign_clusters;
   // Advertised names that the caller's machine cannot resolve. A lookup blocks, so this module leaves it to the caller.
   std::set<std::string> unresolved_hosts;
 
@@ -138,7 +142,8 @@ Future<std::vector<LogDirectory>> fetch_log_directories(Admin admin, int32_t nod
 using PartitionsByTopic = std::shared_ptr<const std::map<std::string, std::vector<int32_t>>>;
 Future<std::vector<LogDirectory>> describe_log_directories(Admin admin, int32_t node, PartitionsByTopic partitions,
                                                            bool scrubs);
-// Of all nodes, without their replicas. A node that does not answer within a second is left out, and a fenced one sooner.
-Future<std::vector<LogDirectory>> inspect_log_directories(Admin admin, const ClusterDescription& cluster);
+// Adds what only each node itself can tell. A node that does not answer within a second is left out, and a fenced one
+// sooner.
+Future<ClusterDescription> inspect_nodes(Admin admin, ClusterDescription described);
 
 }  // namespace ottla::admin

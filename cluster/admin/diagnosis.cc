@@ -303,6 +303,28 @@ void find_unknown_names(const ClusterDescription& cluster, std::vector<Diagnosis
   }
 }
 
+// The controller hears from these nodes, so it moves no partition away from them.
+void find_unresponsive(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  Nodes nodes;
+  for (const int32_t id : cluster.unresponsive) {
+    if (!cluster.unresolved_hosts.contains(cluster.brokers.at(id).endpoint.host)) nodes.insert(id);
+  }
+  if (nodes.empty()) return;
+  found.push_back({capital(nodes_text(nodes)) + (nodes.size() == 1 ? " is" : " are") +
+                       " up for the controller, but cannot be reached from this machine.",
+                   "Clients here wait for the partitions that are led there. Unless a node has just stopped, check "
+                   "advertised.listeners, the network and the firewalls."});
+}
+
+void find_foreign_clusters(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  for (const auto& [id, other] : cluster.foreign_clusters) {
+    found.push_back({"Another cluster, " + other + ", runs at the address of " + nodes_text({id}) +
+                         ". Clients that connect there first write to that cluster.",
+                     "If the node has started without its volume, stop it, and mount the volume. With ottla.join, a "
+                     "node bootstraps no cluster on an empty directory."});
+  }
+}
+
 // How many machines these nodes are on, and how many of them are on the fullest one.
 std::pair<size_t, size_t> count_machines(const ClusterDescription& cluster, std::span<const int32_t> nodes) {
   std::vector<std::string_view> named;
@@ -368,6 +390,9 @@ void find_bad_disks(const ClusterDescription& cluster, std::vector<Diagnosis>& f
       found.push_back({disk + age + (directory.is_stalled ? " Other nodes lead its partitions, where they can." : ""),
                        "Look at the device and at the kernel's log. The node takes its partitions back when its syncs "
                        "are quick again."});
+    } else if (directory.slow_sync_ms > 0) {
+      found.push_back({disk + " is slow: a sync has just taken " + time_text(directory.slow_sync_ms) + ".",
+                       "Writes wait for such syncs. Look at the device, and at what else uses it.", true});
     }
     for (const ReplicaDamage& damage : directory.damage) by_state[damage.state].push_back(&damage);
   }
@@ -591,6 +616,7 @@ std::vector<Diagnosis> diagnose(const ClusterDescription& cluster) {
   std::vector<Diagnosis> found;
   find_bad_disks(cluster, found);
   find_sick_nodes(cluster, found);
+  find_foreign_clusters(cluster, found);
   std::ranges::move(diagnose_partitions(cluster), std::back_inserter(found));
   if (cluster.quorum.has_value()) {
     diagnose_changed_node_ids(cluster, found);
@@ -600,6 +626,7 @@ std::vector<Diagnosis> diagnose(const ClusterDescription& cluster) {
   find_restored(cluster, found);
   find_cordoned(cluster, found);
   find_unknown_names(cluster, found);
+  find_unresponsive(cluster, found);
   find_shared_machines(cluster, found);
   find_unfinalized_upgrade(cluster, found);
   mark_as_advice(found, first_advice);
@@ -621,12 +648,11 @@ Future<ClusterDescription> inspect_cluster(Admin admin) {
     return finalizable
         .then([admin, cluster](int16_t level) {
           cluster->finalizable_level = level;
-          return inspect_log_directories(admin, *cluster);
+          return inspect_nodes(admin, std::move(*cluster));
         })
-        .then([admin, cluster](std::vector<LogDirectory> directories) -> Future<ClusterDescription> {
-          cluster->directories = std::move(directories);
-          if (!cluster->quorum.has_value()) return std::move(*cluster);
-          return mark_moves(admin, std::move(*cluster));
+        .then([admin](ClusterDescription inspected) -> Future<ClusterDescription> {
+          if (!inspected.quorum.has_value()) return inspected;
+          return mark_moves(admin, std::move(inspected));
         });
   });
 }

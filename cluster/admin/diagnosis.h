@@ -13,8 +13,8 @@ namespace ottla::admin {
 struct Diagnosis {
   std::string what;
   std::string remedy;
-  // All runs as it was set up, and may stay so: too few voters, replicas or voters that share a machine, names that only
-  // this machine cannot resolve, an upgrade that is not finalized, moves and cordons. Advice does not count for a cluster's health.
+  // All runs as it was set up, and may stay so: too few voters, replicas or voters that share a machine, nodes that only
+  // this machine cannot resolve or reach, an upgrade that is not finalized, moves, cordons and slow syncs. Advice does not count for a cluster's health.
   bool is_advice = false;
 };
 void write(const Diagnosis& diagnosis, JsonWriter& json);

@@ -86,6 +86,7 @@ void write(const HeartbeatResult& value, peer::ControllerResponse::Builder respo
   to.setMayShutDown(may_shut_down);
   to.setIsClockCompared(clock.is_decided);
   to.setClockSkewNs(clock.skew.ns());
+  to.setIsClockOutvoted(clock.is_outvoted);
 }
 void write(const AlterPartitionResult& value, peer::ControllerResponse::Builder response) {
   const auto& [errors] = value;
@@ -205,7 +206,8 @@ std::optional<ControllerResponse> read_response(peer::ControllerResponse::Reader
           HeartbeatResult{.caught_up = heartbeat.getCaughtUp(),
                           .fenced = heartbeat.getFenced(),
                           .may_shut_down = heartbeat.getMayShutDown(),
-                          .clock = {heartbeat.getIsClockCompared(), Duration::from_ns(heartbeat.getClockSkewNs())}};
+                          .clock = {heartbeat.getIsClockCompared(), Duration::from_ns(heartbeat.getClockSkewNs()),
+                                    heartbeat.getIsClockOutvoted()}};
       return response;
     }
     case peer::ControllerResponse::PRODUCER_IDS: {

@@ -489,6 +489,7 @@ struct ControllerResponse {
       mayShutDown @8 :Bool;
       isClockCompared @13 :Bool;
       clockSkewNs @14 :Int64;  # 0: a majority agrees with the broker's clock
+      isClockOutvoted @15 :Bool;  # the skew is that from a majority
     }
     producerIds :group {
       first @9 :Int64;

@@ -13,6 +13,7 @@
 #include "core/broker/fetch/fetch_sessions.h"
 #include "core/broker/file_budget.h"
 #include "core/broker/health/clock_check.h"
+#include "core/broker/health/directory_health.h"
 #include "core/broker/health/isolation_check.h"
 #include "core/broker/limit_monitor.h"
 #include "core/broker/metadata_cache.h"
@@ -168,10 +169,7 @@ void Broker::Parts::open(OpenDirectories opened) {
   directories = std::make_unique<OpenDirectories>(std::move(opened));
   make_replicas();
   const SettingValues& node = *options.settings;
-  for (const OpenDirectory& directory : directories->directories) {
-    if (!options.ephemeral) disk_monitors.emplace_back(*directory.logs, node, *jobs, now);
-    stalls.emplace_back(milliseconds(node, settings::kReplicaLagTimeMaxMs));
-  }
+  directory_health = std::make_unique<DirectoryHealth>(*this, options.ephemeral);
   OpenDirectory& first = directories->directories.front();
   const bool is_new_voter = !directories->voter.is_zero();  // it has lost a metadata log, so it bootstraps no cluster
   quorum = std::make_unique<Quorum>(
@@ -188,6 +186,7 @@ void Broker::Parts::open(OpenDirectories opened) {
                     .may_vote = has_role(node, "controller"),
                     .machine = std::string(node.find(settings::kMachine).value_or("")),
                     .append_size_max = options.metadata_append_size_max,
+                    .first_election_wait = milliseconds(node, settings::kFirstElectionWaitMs),
                     .turn_work_max = options.turn_work_max,
                     .recovery = directories->recovery},
       *first.logs, *jobs, *options.sink, now, wall);
@@ -333,6 +332,8 @@ void Broker::tick(Instant now, Timestamp wall) {
   Parts& p = *parts_;
   p.append_queue->flush();
   p.now = now;
+  p.clock->tick(now, wall);
+  const Timestamp own_wall = std::exchange(wall, p.clock->corrected_wall());
   p.wall = wall;
   p.limit_monitor->tick(now);
   p.budget.renew();
@@ -343,11 +344,8 @@ void Broker::tick(Instant now, Timestamp wall) {
   p.quorum_requests->tick(now);
   p.route->tick(now);
   p.peer_requests->tick();
-  p.registration->tick(now, wall);
-  if (p.stage < Parts::Stage::closing) p.watch_disks();
-  if (p.stage == Parts::Stage::ready && p.image->brokers().size() > 1) p.watch_syncs();
-  p.watch_isolation();
-  p.clock->tick(now, wall);
+  p.registration->tick(now, own_wall);
+  p.check_health();
   const bool is_clock_trusted =
       p.clock->is_trusted() || (p.options.time_advances != nullptr && p.options.time_advances->count() > 0);
   p.groups->set_clock_trusted(is_clock_trusted);
@@ -373,80 +371,21 @@ void Broker::tick(Instant now, Timestamp wall) {
   p.connections.admit_waiting();
 }
 
-void Broker::Parts::watch_disks() {
-  constexpr Duration kDiskUsageInterval = Duration::from_s(30);
-  bool has_changed = false;
-  for (size_t at = 0; at < disk_monitors.size(); ++at) {
-    DiskMonitor& monitor = disk_monitors[at];
-    if (directories->directories[at].logs->has_failed()) continue;
-    has_changed |= monitor.tick(now);
-    replicas->set_critical(at, monitor.is_critical() || are_disks_set_full);
-    if (monitor.failure().empty()) continue;
-    const std::string_view name = options.disks[at]->name();
-    if (at == 0 && !failure.has_value()) {
-      failure = StartError{"the disk of " + std::string(name) +
-                           " has failed, and it holds the metadata log: " + monitor.failure()};
-    }
-    if (at == 0 || image->feature(kOttlaVersion) < ottla_version::kRepair) continue;
-    sink->error("a disk has failed. Its replicas are rebuilt in the other data directories, if other nodes have them",
-                {{"directory", name}, {"error", monitor.failure()}});
-    replicas->fail_directory(at);
-    has_changed = true;
-  }
-  if (has_changed) report_directories();
-  if (now < next_disk_usage || image->brokers().size() < 2 || !settings->get(settings::kBalanceAuto)) return;
-  next_disk_usage = now + kDiskUsageInterval;
-  DiskUsage usage = replicas->disk_usage();
-  usage.free_size = disk_monitors.empty() ? INT64_MAX : 0;
-  for (const DiskMonitor& monitor : disk_monitors) usage.free_size += monitor.plannable_size();
-  registration->set_usage(std::move(usage));
-}
-
-void Broker::Parts::watch_syncs() {
-  constexpr Duration kResignationInterval = Duration::from_s(2);
-  if (image->feature(kOttlaVersion) < ottla_version::kGrayFailures) return;
-  for (size_t at = 0; at < stalls.size(); ++at) {
-    const auto is_outpaced = [&] { return (at == 0 && quorum->is_outpaced()) || replicas->is_outpaced(at); };
-    if (!stalls[at].tick(now, directories->directories[at].logs->oldest_sync_began(), is_outpaced)) continue;
-    if (stalls[at].is_stalled()) {
-      sink->error("the syncs of a disk hang, so other nodes take over what it leads",
-                  {{"directory", options.disks[at]->name()}});
-    } else {
-      sink->info("the syncs of a disk are quick again", {{"directory", options.disks[at]->name()}});
-    }
-    report_directories();
-    registration->hurry();
-  }
-  if (!stalls[0].is_stalled() || !stalls[0].is_slow() || now < next_resignation) return;
-  if (quorum->leader() != self || !quorum->is_outpaced()) return;
-  next_resignation = now + kResignationInterval;
-  quorum->resign();
-}
-
-void Broker::Parts::watch_isolation() {
-  if (stage != Stage::ready || image->brokers().size() < 2 || quorum->has_lost_majority()) irreplaceable_at = now;
-  isolation->tick(std::max(registration->confirmed_at(), irreplaceable_at), raft::kElectionTimeout);
-}
-
-void Broker::Parts::report_directories() {
-  std::vector<Uuid> working;
-  std::vector<Uuid> full;
-  std::vector<Uuid> stalled;
-  for (size_t at = 0; at < directories->directories.size(); ++at) {
-    const OpenDirectory& directory = directories->directories[at];
-    if (directory.logs->has_failed()) continue;
-    working.push_back(directory.id);
-    if (are_disks_set_full || (!disk_monitors.empty() && disk_monitors[at].is_full())) full.push_back(directory.id);
-    if (stalls[at].is_stalled()) stalled.push_back(directory.id);
-  }
-  registration->set_directories(std::move(working), std::move(full), std::move(stalled));
+void Broker::Parts::check_health() {
+  if (stage < Stage::closing) directory_health->watch_disks(*registration);
+  if (!failure.has_value() && !directory_health->fatal_error().empty())
+    failure = StartError{directory_health->fatal_error()};
+  if (stage == Stage::ready) directory_health->watch_syncs(*registration, *quorum);
+  const bool may_be_replaced = stage == Stage::ready && image->brokers().size() > 1 && !quorum->has_lost_majority();
+  isolation->tick(registration->confirmed_at(), may_be_replaced, raft::kElectionTimeout);
+  if (isolation->is_isolated()) parking->stop_awaiting_image();
 }
 
 void Broker::set_disks_full(bool are_full) {
   Parts& p = *parts_;
   if (std::exchange(p.are_disks_set_full, are_full) == are_full) return;
   for (size_t at = 0; at < p.options.disks.size(); ++at) p.replicas->set_critical(at, are_full);
-  p.report_directories();
+  p.directory_health->report(*p.registration);
   p.registration->hurry();
 }
 
@@ -500,9 +439,7 @@ void Broker::completed(JobId id, JobResult result) {
   if (p.password_checks->completed(id, *result)) return;
   if (p.schema_registry != nullptr && p.schema_registry->jobs().completed(*result)) return;
   if (p.controller->completed(id, *result)) return;
-  for (DiskMonitor& monitor : p.disk_monitors) {
-    if (monitor.completed(id, *result, p.now)) return;
-  }
+  if (p.directory_health->completed(id, *result)) return;
   p.cold_reads->ended(id);
   p.parking->job_ended(id, *result);
   if (!p.quorum->completed(id, *result)) p.replicas->completed(id, std::move(result));
@@ -828,15 +765,10 @@ Instant Broker::next_deadline() const {
   if (p.interceptor != nullptr) next = std::min(next, p.interceptor->next_deadline());
   if (p.schema_registry != nullptr) next = std::min(next, p.schema_registry->next_deadline());
   if (p.stage == Parts::Stage::ready) next = std::min(next, p.group_lag->next_deadline());
-  if (p.stage == Parts::Stage::ready && p.image->brokers().size() > 1) {
-    next = std::min(next, p.isolation->next_deadline());
-    for (size_t at = 0; at < p.stalls.size() && p.image->feature(kOttlaVersion) >= ottla_version::kGrayFailures; ++at)
-      next = std::min(next, p.stalls[at].next_deadline(p.directories->directories[at].logs->oldest_sync_began()));
-  }
+  if (p.stage == Parts::Stage::ready && p.image->brokers().size() > 1)
+    next = std::min({next, p.isolation->next_deadline(), p.directory_health->next_sync_deadline()});
   if (p.time_catch_up != nullptr && ready()) next = std::min(next, p.time_catch_up->next_deadline());
-  for (const DiskMonitor& monitor : p.disk_monitors) {
-    if (p.stage < Parts::Stage::closing) next = std::min(next, monitor.next_deadline());
-  }
+  if (p.stage < Parts::Stage::closing) next = std::min(next, p.directory_health->next_disk_deadline());
   // The stop may have waited for the last response to be sent, which the host reports after the turn.
   if (p.stage == Parts::Stage::draining) next = p.drained() ? p.now : std::min(next, p.drain_until);
   if (p.stage == Parts::Stage::controlled_shutdown) {

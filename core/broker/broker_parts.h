@@ -24,7 +24,6 @@
 #include "core/controller/controller_runtime.h"
 #include "core/raft/quorum.h"
 #include "core/replica/data_directories.h"
-#include "core/replica/disk_monitor.h"
 #include "core/replica/replica_manager.h"
 
 namespace ottla {
@@ -55,10 +54,7 @@ struct Broker::Parts final : RequestSink, Services {
   void make_registration(const Incarnation& incarnation);
   [[nodiscard]] ShutdownKind last_shutdown() const;
 
-  void watch_disks();
-  void watch_syncs();
-  void watch_isolation();
-  void report_directories();
+  void check_health();
   void take_committed(const MetadataDelta& delta);
   bool dispatch_controller_replies();
   bool take_change_events();
@@ -91,10 +87,6 @@ struct Broker::Parts final : RequestSink, Services {
   std::unique_ptr<Registration> registration;
   std::unique_ptr<GroupLagMonitor> group_lag;
   std::unique_ptr<TimeCatchUp> time_catch_up;  // only in a test cluster
-  std::vector<DiskMonitor> disk_monitors;      // by data directory; none if those are ephemeral
-  Instant next_disk_usage;
-  Instant next_resignation;  // of a controller whose syncs hang
-  Instant irreplaceable_at;  // the last time that no other node could have replaced this one
   InitialCatchUp initial_catch_up;
   bool has_done_its_part = false;                         // see Readiness
   std::vector<ReplicationEnvelope> replication_messages;  // for other brokers; empty between two turns

@@ -22,7 +22,7 @@ PartitionAccess access_replica(Services& services, const TopicImage* topic, Part
   const PartitionAccess access = access_leader(services, topic, index, client_epoch);
   if (access.error != ErrorCode::not_leader_or_follower) return access;
   Replica* replica = services.replicas->find(access.number);
-  if (replica == nullptr || replica->leader() == kNoBroker || replica->is_in_doubt()) return access;
+  if (replica == nullptr || replica->leader() == kNoBroker || replica->is_leader_uncertain()) return access;
   return {.error = ErrorCode::none, .replica = replica, .number = access.number};
 }
 
@@ -30,7 +30,7 @@ CurrentLeader find_current_leader(const Services& services, const TopicImage& to
                                   ListenerId listener) {
   CurrentLeader hint;
   const PartitionImage* partition = topic.find(index);
-  if (partition == nullptr || services.replicas->is_in_doubt(*partition)) return hint;
+  if (partition == nullptr || services.replicas->is_leader_uncertain(*partition)) return hint;
   hint.leader_id = partition->leader.value();
   hint.leader_epoch = partition->leader_epoch.value();
   const BrokerImage* leader = services.image->find_broker(partition->leader);

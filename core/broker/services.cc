@@ -12,6 +12,7 @@
 #include "core/broker/fetch/fetch_read.h"
 #include "core/broker/fetch/fetch_sessions.h"
 #include "core/broker/health/clock_check.h"
+#include "core/broker/health/directory_health.h"
 #include "core/broker/health/isolation_check.h"
 #include "core/broker/limit_monitor.h"
 #include "core/broker/metadata_cache.h"

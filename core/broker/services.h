@@ -12,7 +12,6 @@
 #include "core/base/turn_budget.h"
 #include "core/broker/broker.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/health/stall_check.h"
 #include "core/broker/job_queue.h"
 #include "core/broker/purgatory.h"
 #include "core/metadata/image.h"
@@ -27,6 +26,7 @@ class BatchValidator;
 class ClockCheck;
 class ColdReads;
 class DenialLog;
+class DirectoryHealth;
 struct FetchScratch;
 class FetchSessions;
 class GroupCoordinators;
@@ -118,8 +118,8 @@ struct Services {
 
   // --- Created when the data directories are open. Tests of handlers create only those that they need.
   std::unique_ptr<OpenDirectories> directories;
-  std::vector<StallCheck> stalls;                         // by directory
-  std::unique_ptr<ReplicaManager> replicas;               // runs the directories, the metadata log's included
+  std::unique_ptr<ReplicaManager> replicas;  // runs the directories, the metadata log's included
+  std::unique_ptr<DirectoryHealth> directory_health;
   std::unique_ptr<TransactionRouter> transaction_router;  // to other nodes; null in a single-node cluster
   std::unique_ptr<FetchSessions> fetch_sessions;          // a parked fetch leaves its session when it is destroyed
   std::unique_ptr<Purgatory> parking;

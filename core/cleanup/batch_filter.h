@@ -116,7 +116,7 @@ class BatchFilter {
 
 // Appends a batch that has the offsets, epoch and largest timestamp of the one with this header, and no records,
 // producer or transaction. It ends a compacted segment whose last records are gone. The segment's end offset is then
-// stored in its own bytes and need not be taken from the next segment's name.
+// stored in its own bytes and need not be taken from the next segment's name. It also marks the bounds of leader epochs.
 BytesView append_placeholder(BytesView header, BytesBuffer& out);
 
 }  // namespace ottla

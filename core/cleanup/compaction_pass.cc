@@ -244,13 +244,22 @@ void CompactionPass::copy_batch(const BatchView& batch) {
     return;
   }
   dropped_header_.clear();
-  if (outcome->kept.empty()) {
-    dropped_header_.append(batch.bytes().first(batch_format::kHeaderSize));
-  } else {
+  if (!outcome->kept.empty()) {
     keep(outcome->kept);
     if (outcome->still_aborted.has_value()) content_->append_aborted(*outcome->still_aborted);
+  } else if (is_at_epoch_bound(batch)) {
+    keep(append_placeholder(batch.bytes(), out_));
+  } else {
+    dropped_header_.append(batch.bytes().first(batch_format::kHeaderSize));
   }
   if (!outcome->verbatim) changed_ = true;
+}
+
+// A replica that copies this log learns the leader epochs from its batches. As a leader, it needs them exactly. Otherwise
+// a follower could keep records that were never committed, or truncate committed ones unnoticed.
+bool CompactionPass::is_at_epoch_bound(const BatchView& batch) const {
+  return std::ranges::binary_search(input_.epoch_bounds, batch.base_offset()) ||
+         std::ranges::binary_search(input_.epoch_bounds, batch.next_offset());
 }
 
 void CompactionPass::keep(BytesView batch) {

@@ -53,6 +53,7 @@ struct CompactionInput {
   Offset read_from{INT64_MAX};              // where followers still replicate (batch_filter.h)
   std::vector<AbortedTransaction> aborted;  // all transactions that touch the sources
   LastRecordsOfProducers producers;
+  std::vector<Offset> epoch_bounds{};  // where one leader epoch ends and the next begins, in ascending order
   LogSettingsPtr settings;
   Timestamp now = Timestamp::none();
   RecordAges ages{};
@@ -114,6 +115,7 @@ class CompactionPass {
 
   void map_batch(const BatchView& batch);
   void copy_batch(const BatchView& batch);
+  [[nodiscard]] bool is_at_epoch_bound(const BatchView& batch) const;
   void keep(BytesView batch);
   IoResult<> open_source(SegmentScan::Visitor& visitor);
   // After the scan has stopped: whether it read the whole source and found it as it was written.

@@ -192,6 +192,8 @@ bool Compactor::start_pass(Log& log, const CompactionRange& range, Offset read_f
                                              .epoch = producer.epoch,
                                              .last_unknown = above && below < Offset(0)};
   }
+  const std::vector<EpochStart>& epochs = log.epochs().lines();
+  for (size_t i = 1; i < epochs.size(); ++i) input.epoch_bounds.push_back(epochs[i].start_offset);
   input.settings = std::make_shared<const LogSettings>(log.settings());
   input.now = wall;
   if (const RecordAges* ages = log.record_ages()) input.ages = *ages;

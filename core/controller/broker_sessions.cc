@@ -80,18 +80,22 @@ void BrokerSessions::on_heartbeat(const BrokerHeartbeat& heartbeat) {
 ClockComparison BrokerSessions::compare_clock(BrokerId broker) const {
   const std::optional<Timestamp>& own = sessions_.at(broker).clock_origin;
   if (!own.has_value()) return {};
-  size_t agreeing_count = 0;
-  size_t differing_count = 0;
-  Duration skew;
+  const auto count_agreeing = [this](Timestamp origin) {
+    return static_cast<size_t>(std::ranges::count_if(sessions_, [&](const auto& entry) {
+      const std::optional<Timestamp>& other = entry.second.clock_origin;
+      return other.has_value() && !exceeds_clock_tolerance(origin - *other);
+    }));
+  };
+  std::vector<Timestamp> differing;
   for (const auto& [id, session] : sessions_) {
-    if (!session.clock_origin.has_value()) continue;
-    const bool differs = exceeds_clock_tolerance(*own - *session.clock_origin);
-    ++(differs ? differing_count : agreeing_count);
-    if (differs) skew = *own - *session.clock_origin;
+    if (session.clock_origin.has_value() && exceeds_clock_tolerance(*own - *session.clock_origin))
+      differing.push_back(*session.clock_origin);
   }
   const size_t count = std::max<size_t>(sessions_.size(), 2);
-  if (2 * differing_count >= count) return {.is_decided = true, .skew = skew};
-  return {.is_decided = 2 * agreeing_count > count};
+  if (2 * differing.size() < count) return {.is_decided = 2 * count_agreeing(*own) > count};
+  const auto median = differing.begin() + std::ssize(differing) / 2;
+  std::ranges::nth_element(differing, median);
+  return {.is_decided = true, .skew = *own - *median, .is_outvoted = 2 * count_agreeing(*median) > count};
 }
 
 JournalPositions BrokerSessions::new_positions(const MetadataImage& image) const {

@@ -105,8 +105,9 @@ struct BrokerRegistered {
 };
 // A broker's clock, compared with those of the others.
 struct ClockComparison {
-  bool is_decided = false;  // enough brokers have reported theirs
-  Duration skew{};          // by how much it is ahead of those that it differs from; 0: a majority agrees with it
+  bool is_decided = false;   // enough brokers have reported theirs
+  Duration skew{};           // by how much it is ahead of those that it differs from; 0: a majority agrees with it
+  bool is_outvoted = false;  // a majority agrees with each other, and `skew` is the difference from them
 };
 inline bool exceeds_clock_tolerance(Duration difference) {
   constexpr Duration kTolerance = Duration::from_s(60);

@@ -138,6 +138,8 @@ void PartitionChangeBuilder::elect(bool allow_unclean, BrokerId best) {
     if (replica == nullptr) return;
     next = replica->broker;
     is_clean_ = false;
+    // The others have another history from here on. Elections between the two would look clean, and truncate silently.
+    for (ReplicaStatus& other : replicas_) other.in_sync = other.in_elr = false;
   }
   if (next == kNoBroker) return;
   lead(now_, next);

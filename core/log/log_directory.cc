@@ -119,14 +119,18 @@ Log& LogDirectory::add(std::unique_ptr<Log> log) {
   return added;
 }
 
+Uuid LogDirectory::unique_of(const TopicPartition& partition) {
+  return unique_of_log(find(partition)->manifest().id.value(), Uuid::random(entropy_));
+}
+
 LogResult<> LogDirectory::remove(const TopicPartition& partition) {
-  OTTLA_TRY_DONE(detach(partition, deleted_directory_name(partition, Uuid::random(entropy_))));
+  OTTLA_TRY_DONE(detach(partition, deleted_directory_name(partition, unique_of(partition))));
   folders_.start_deletion();
   return {};
 }
 
 LogResult<std::string> LogDirectory::mark_stray(const TopicPartition& partition) {
-  std::string stray = stray_directory_name(partition, Uuid::random(entropy_));
+  std::string stray = stray_directory_name(partition, unique_of(partition));
   OTTLA_TRY_DONE(detach(partition, stray));
   return stray;
 }

@@ -157,6 +157,7 @@ class LogDirectory final : public LogHost {
   IoResult<> recover(Instant now);
   Log& add(std::unique_ptr<Log> log);
   LogResult<> detach(const TopicPartition& partition, const std::string& folder);
+  Uuid unique_of(const TopicPartition& partition);  // for the name of its detached folder
   bool dispatch(JobId id, JobResult& result);
   void advance_shutdown();
   LogNumber next_number() { return LogNumber(next_number_++); }

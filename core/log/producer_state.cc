@@ -148,8 +148,8 @@ bool ProducerState::is_verified(ProducerId producer, ProducerEpoch epoch, Verifi
 }
 
 void ProducerState::drop_verification(ProducerId producer, VerificationGuard guard) {
-  const Verification* given = verifications_.find(producer);
-  if (given != nullptr && given->guard == guard) verifications_.erase(producer);
+  Verification* given = verifications_.find(producer);
+  if (given != nullptr && given->guard == guard && --given->holder_count == 0) verifications_.erase(producer);
 }
 
 LogResult<> ProducerState::check_verified(ProducerId producer, ProducerEpoch epoch, VerificationGuard guard) const {
@@ -252,6 +252,7 @@ VerificationGuard ProducerState::start_verification(ProducerId producer, Produce
   }
   if (epoch < given->epoch) return VerificationGuard(0);
   if (epoch > given->epoch) *given = {VerificationGuard(next_guard_++), epoch};
+  ++given->holder_count;
   return given->guard;
 }
 

@@ -120,7 +120,8 @@ class ProducerState {
   // epoch is an old one. Many producers may start a verification and never return. So when producers_max guards are
   // out, all are forgotten, and batches that bring one fail with invalid_transaction.
   VerificationGuard start_verification(ProducerId producer, ProducerEpoch epoch);
-  // The coordinator did not confirm, so the guard is invalid.
+  // The coordinator did not confirm one request. The guard ends when all requests that got it have dropped it, because
+  // a producer's retry shares it with the attempt before.
   void drop_verification(ProducerId producer, VerificationGuard guard);
   // Whether a producer with this `guard` (0: none) may write to a transaction here now. Fails with
   // invalid_producer_epoch or invalid_transaction. For callers whose batches do not go through check(), which does the
@@ -214,6 +215,7 @@ class ProducerState {
   struct Verification {
     VerificationGuard guard{0};
     ProducerEpoch epoch = kNoProducerEpoch;
+    uint32_t holder_count = 0;
   };
   struct OpenTransaction {
     Offset first_offset;

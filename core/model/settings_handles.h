@@ -110,6 +110,7 @@ inline constexpr IntegerSetting kBalanceDeadNodeMs{SettingScope::node, "ottla.ba
 inline constexpr IntegerSetting kBalanceDelayMs{SettingScope::node, "ottla.balance.delay.ms"};
 inline constexpr IntegerSetting kJournalFileBytes{SettingScope::node, "ottla.journal.file.bytes"};
 inline constexpr IntegerSetting kDiskReserveBytes{SettingScope::node, "ottla.disk.reserve.bytes"};
+inline constexpr IntegerSetting kFirstElectionWaitMs{SettingScope::node, "ottla.quorum.first.election.wait.ms"};
 inline constexpr IntegerSetting kScrubRate{SettingScope::node, "ottla.scrub.bytes.per.second"};
 inline constexpr IntegerSetting kScrubIntervalMs{SettingScope::node, "ottla.scrub.interval.ms"};
 inline constexpr ListSetting kCordonedLogDirs{SettingScope::node, "cordoned.log.dirs"};

@@ -82,7 +82,7 @@ void Quorum::forget_leader() {
 // committed records. So the first election after a start gives the other voters a moment to come up and to win it.
 bool Quorum::awaits_all_voters() {
   if (epoch() != kNoLeaderEpoch || granting_voters_.count() == voters().count()) return false;
-  first_election_at_ = std::min(first_election_at_, context_.now + context_.options.election_timeout);
+  first_election_at_ = std::min(first_election_at_, context_.now + context_.options.first_election_wait);
   if (context_.now >= first_election_at_) return false;
   context_.election_timer.expire_by(first_election_at_);
   return true;
@@ -546,8 +546,8 @@ void Quorum::resign() {
   if (auto* role = as<raft::Leader>()) role->resign();
 }
 
-bool Quorum::is_outpaced() const {
-  return committed_end() > durable_end() || (as<raft::Leader>() != nullptr && as<raft::Leader>()->is_outpaced());
+bool Quorum::has_synced_less() const {
+  return committed_end() > durable_end() || (as<raft::Leader>() != nullptr && as<raft::Leader>()->has_synced_less());
 }
 
 // --- LeadershipCheck

@@ -91,7 +91,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   void resign();
 
   // Whether other voters have synced records that this node has written and not synced.
-  [[nodiscard]] bool is_outpaced() const;
+  [[nodiscard]] bool has_synced_less() const;
 
   // Why the quorum has failed for good; empty if it has not.
   [[nodiscard]] const std::string& failure() const { return context_.failure; }

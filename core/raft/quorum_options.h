@@ -34,6 +34,7 @@ struct QuorumOptions {
   size_t target_voter_count = 3;  // up to this count, the leader promotes observers as soon as they have caught up
   // A follower waits this long for its leader, and a leader for a majority.
   Duration election_timeout = raft::kElectionTimeout;
+  Duration first_election_wait = raft::kElectionTimeout;  // ottla.quorum.first.election.wait.ms
   int64_t turn_work_max = kTurnWorkDefault;
   // Where the log begins again after a forced recovery; 0 if there was none. A log that ends below it names the old
   // voters, so the node starts no election until it has the leader's snapshot.

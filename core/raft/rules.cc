@@ -80,6 +80,11 @@ bool log_matches(const LogPosition& follower, const EpochEnd& leader_end) {
   return follower.end == Offset(0) || (leader_end.epoch == follower.epoch && leader_end.end_offset >= follower.end);
 }
 
+// Voters that have forgotten an epoch may elect a second leader in it.
+bool is_reused_epoch(uint32_t leader_epoch_id, uint32_t follower_epoch_id) {
+  return leader_epoch_id != 0 && follower_epoch_id != 0 && leader_epoch_id != follower_epoch_id;
+}
+
 // Only what diverges is truncated: the leader may count the rest already. The response to an older request may come
 // from before the leader wrote what the follower has acknowledged since.
 std::optional<Offset> truncation_offset(const LogPosition& requested, const LogPosition& now,
@@ -87,6 +92,9 @@ std::optional<Offset> truncation_offset(const LogPosition& requested, const LogP
   if (requested != now) return std::nullopt;
   return std::max(Offset(0), std::min(leader_end.end_offset, own_end.end_offset));
 }
+
+// Only uncommitted records may diverge. If more do, the voters that have elected this leader have forgotten some.
+bool may_truncate_to(Offset end, Offset committed_end) { return end >= committed_end; }
 
 // --- Leading
 

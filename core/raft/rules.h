@@ -3,6 +3,7 @@
 // model checker can run them in every order of events (model_check_testing.h). rules.cc has the reason for each rule.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <span>
 
@@ -78,11 +79,16 @@ bool needs_snapshot(const LogPosition& follower, Offset log_start, LeaderEpoch b
 // True if the follower's log is a prefix of the leader's. `leader_end` is where the follower's last epoch ends in the
 // leader's log.
 bool log_matches(const LogPosition& follower, const EpochEnd& leader_end);
+// Whether the follower's last epoch and the leader's epoch of that number are different ones. An id is 0 if it is not
+// known (MetadataLog::epoch_id()).
+bool is_reused_epoch(uint32_t leader_epoch_id, uint32_t follower_epoch_id);
 // Where a follower truncates a log that does not match; it sends a new request then. `leader_end` is from the leader's
 // response, and `own_end` is where that epoch ends in the follower's log. Returns nullopt for the response to an older
 // request.
 std::optional<Offset> truncation_offset(const LogPosition& requested, const LogPosition& now,
                                         const EpochEnd& leader_end, const EpochEnd& own_end);
+// Whether the follower may truncate its log to `end`. If not, it stops.
+bool may_truncate_to(Offset end, Offset committed_end);
 
 // --- Leading
 

@@ -52,17 +52,12 @@ std::optional<ReplicationRequest::Partition> PartitionFollower::take_request(Log
                                        .is_durable = log.durable_end() >= log.log_end()};
 }
 
-// What the leader has deleted does not count. A leader that has copied a compacted log does not know the epochs without
-// a batch, so there only the leader's end of the epoch proves a difference. After an unclean election no proof
-// is needed, because the follower only keeps a copy.
-std::optional<Offset> PartitionFollower::find_divergence(const ReplicationResponse::Partition& response, const Log& log,
-                                                         bool is_unclean) const {
+// What the leader has deleted does not count.
+std::optional<Offset> PartitionFollower::find_divergence(const ReplicationResponse::Partition& response,
+                                                         const Log& log) const {
   using Verdict = ReplicationResponse::Verdict;
   if (response.verdict != Verdict::diverged && response.verdict != Verdict::needs_full_truncation) return std::nullopt;
-  const EpochEnd& leader_end = response.epoch_end;
-  const Offset end = log.settings().compacts && !is_unclean
-                         ? leader_end.end_offset
-                         : truncation_point(log.log_end(), leader_end, log.epoch_end(leader_end.epoch));
+  const Offset end = truncation_point(log.log_end(), response.epoch_end, log.epoch_end(response.epoch_end.epoch));
   const Offset offset = std::max({end, log.log_start(), response.log_start});
   return offset < log.log_end() ? std::optional(offset) : std::nullopt;
 }

@@ -29,8 +29,8 @@ class PartitionFollower {
     return response.stream.number == stream_ && stream_ != StreamNumber();
   }
   // The first offset at which the response would take records that differ from the leader's; none if it takes none.
-  [[nodiscard]] std::optional<Offset> find_divergence(const ReplicationResponse::Partition& response, const Log& log,
-                                                      bool is_unclean) const;
+  [[nodiscard]] std::optional<Offset> find_divergence(const ReplicationResponse::Partition& response,
+                                                      const Log& log) const;
   void on_response(const ReplicationResponse::Partition& response, Log& log, Instant now);
   // Appends the batches. Returns false if they belong to an older stream, or if the follower has to send a new request.
   bool on_batches(const ReplicationBatches::Partition& data, Log& log, Timestamp wall, Instant now);

@@ -19,11 +19,11 @@ std::string_view text(ReplicaState state) {
   OTTLA_UNREACHABLE("a state without a text");
 }
 
-bool ReplicaContext::is_in_doubt(const PartitionImage& partition) const {
-  if (doubted.empty()) return false;
-  const auto is_doubted = [this](BrokerId id) { return std::ranges::binary_search(doubted, id); };
-  if (partition.leader != self) return is_doubted(partition.leader);
-  return std::ranges::any_of(partition.isr(), is_doubted) || std::ranges::any_of(partition.elr(), is_doubted);
+bool ReplicaContext::is_leader_uncertain(const PartitionImage& partition) const {
+  if (cut_off_from.empty()) return false;
+  const auto is_cut_off_from = [this](BrokerId id) { return std::ranges::binary_search(cut_off_from, id); };
+  if (partition.leader != self) return is_cut_off_from(partition.leader);
+  return std::ranges::any_of(partition.isr(), is_cut_off_from) || std::ranges::any_of(partition.elr(), is_cut_off_from);
 }
 
 Replica::Replica(ReplicaContext& context, Log& log, const TopicId& topic_id)
@@ -51,9 +51,11 @@ ErrorCode Replica::check_leader(LeaderEpoch claimed) const {
   if (state() == ReplicaState::failed) return ErrorCode::kafka_storage_error;
   if (claimed != kNoLeaderEpoch) {
     if (claimed < leader_epoch_) return ErrorCode::fenced_leader_epoch;
-    if (claimed > leader_epoch_) return ErrorCode::unknown_leader_epoch;
+    // Clients wait at a broker that does not know their epoch yet. An isolated one will not learn it.
+    if (claimed > leader_epoch_)
+      return context_.cut_off_from.empty() ? ErrorCode::unknown_leader_epoch : ErrorCode::not_leader_or_follower;
   }
-  return is_leader() && !hands_over() && !is_in_doubt_ ? ErrorCode::none : ErrorCode::not_leader_or_follower;
+  return is_leader() && !hands_over() && !is_leader_uncertain_ ? ErrorCode::none : ErrorCode::not_leader_or_follower;
 }
 
 bool Replica::has_min_isr() const { return as_leader_ != nullptr ? as_leader_->has_min_isr() : in_isr_; }
@@ -155,7 +157,7 @@ void Replica::apply_image(const PartitionImage& image, const TopicSettings& sett
     epoch_begun_ = false;
     blocked_.reset();
   }
-  is_in_doubt_ = context_.is_in_doubt(image);
+  is_leader_uncertain_ = context_.is_leader_uncertain(image);
   last_unclean_epoch_ = image.last_unclean_epoch;
   leader_ = image.leader;
   leader_epoch_ = image.leader_epoch;
@@ -339,7 +341,7 @@ bool Replica::may_truncate(const ReplicationResponse::Partition& response) {
   if (!as_follower_->is_current(response) || response.verdict == ReplicationResponse::Verdict::not_ready) return true;
   const LeaderEpoch last_epoch =
       log_.log_end() > log_.log_start() ? log_.epochs().at(log_.log_end() - 1) : kNoLeaderEpoch;
-  const std::optional<Offset> offset = as_follower_->find_divergence(response, log_, last_epoch < last_unclean_epoch_);
+  const std::optional<Offset> offset = as_follower_->find_divergence(response, log_);
   if (!offset.has_value()) {
     blocked_.reset();
     return true;

@@ -62,13 +62,13 @@ struct ReplicaContext {
   std::vector<LogNumber> changed;    // replicas that changed, each once, in the order in which they did
   std::vector<AlterIsrRequest> alter_isr_requests;  // to the controller
   std::vector<LogNumber> diverged;                  // followers that may not truncate their logs yet (replica_repair.h)
-  std::vector<BrokerId> doubted;                    // see ReplicaManager::set_doubted()
+  std::vector<BrokerId> cut_off_from;               // see ReplicaManager::set_cut_off_from()
   // When leaders and followers have to be polled, the earliest first. An entry counts if it is its replica's timer_.
   using Timer = std::pair<Instant, LogNumber>;
   std::priority_queue<Timer, std::vector<Timer>, std::greater<>> timers;
 
-  // As ReplicaManager::is_in_doubt().
-  [[nodiscard]] bool is_in_doubt(const PartitionImage& partition) const;
+  // As ReplicaManager::is_leader_uncertain().
+  [[nodiscard]] bool is_leader_uncertain(const PartitionImage& partition) const;
 };
 
 class Replica {
@@ -88,7 +88,9 @@ class Replica {
   [[nodiscard]] LeaderEpoch leader_epoch() const { return leader_epoch_; }
   [[nodiscard]] BrokerId leader() const { return leader_; }
   [[nodiscard]] bool is_leader() const { return leader_ == context_.self; }
-  [[nodiscard]] bool is_in_doubt() const { return is_in_doubt_; }  // see ReplicaManager::is_in_doubt()
+  [[nodiscard]] bool is_leader_uncertain() const {
+    return is_leader_uncertain_;
+  }  // see ReplicaManager::is_leader_uncertain()
 
   // Why a client's request has to be refused, if so: not_leader_or_follower, kafka_storage_error, or, for a request
   // that names a leader epoch (`claimed` is not -1), fenced_leader_epoch or unknown_leader_epoch. While the log is
@@ -202,7 +204,7 @@ class Replica {
   LeaderEpoch last_unclean_epoch_ = kNoLeaderEpoch;
   int32_t partition_epoch_ = -1;
   int32_t min_isr_ = 1;
-  bool is_in_doubt_ = false;
+  bool is_leader_uncertain_ = false;
   bool in_isr_ = false;                             // this broker is in the ISR
   bool is_isr_large_enough_ = false;                // for min.insync.replicas
   std::unique_ptr<PartitionLeader> as_leader_;      // while it leads and there are other replicas

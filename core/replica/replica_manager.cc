@@ -727,14 +727,14 @@ void ReplicaManager::on_alter_isr_result(const AlterIsrRequest& request, AlterIs
   replica->mark_changed();
 }
 
-void ReplicaManager::set_doubted(std::vector<BrokerId> brokers) {
-  context_.doubted = std::move(brokers);
+void ReplicaManager::set_cut_off_from(std::vector<BrokerId> brokers) {
+  context_.cut_off_from = std::move(brokers);
   image_->for_each_topic([this](const TopicImage& topic) { return apply_again(topic), true; });
 }
 
 // --- Disks and damage
 
-bool ReplicaManager::is_outpaced(size_t directory) const {
+bool ReplicaManager::has_synced_less(size_t directory) const {
   return std::ranges::any_of(replicas_, [&](const std::unique_ptr<Replica>& replica) {
     return replica->as_leader_ != nullptr && directory_of(replica->number()) == directory &&
            replica->log().settings().persisted && replica->as_leader_->has_follower_beyond(replica->log().synced_end());

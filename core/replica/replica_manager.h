@@ -155,14 +155,16 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
   std::vector<ReplicaLogInfo> log_infos();
 
   // Sets the brokers that may know newer metadata than this one, which is cut off from them. They are sorted.
-  void set_doubted(std::vector<BrokerId> brokers);
+  void set_cut_off_from(std::vector<BrokerId> brokers);
   // Whether one of them leads the partition, or could have taken it from this broker. Its replica serves no client then.
-  [[nodiscard]] bool is_in_doubt(const PartitionImage& partition) const { return context_.is_in_doubt(partition); }
+  [[nodiscard]] bool is_leader_uncertain(const PartitionImage& partition) const {
+    return context_.is_leader_uncertain(partition);
+  }
 
   // --- Disks and damage
 
   // Whether a follower in the ISR has synced more than a persisted leader in this directory. It looks at each replica.
-  [[nodiscard]] bool is_outpaced(size_t directory) const;
+  [[nodiscard]] bool has_synced_less(size_t directory) const;
   // Of the directories that work and have kept their journals.
   [[nodiscard]] std::vector<DirectoryPosition> journal_positions() const;
   // Whether less than half of the directory's reserve is left. Its owner watches that (disk_monitor.h).

@@ -152,25 +152,33 @@ void on_follower_failure(LeaderAndIsr& partition, BrokerId broker, ReplicaFailur
   partition.new_epoch = true;  // for a failed follower
 }
 
-// The rest of the ISR may have followed the leader, and would be elected in its place. A follower outside the ISR and the
-// ELR may lack committed records too, so it gives way to both. Its election does not count as unclean, because a
-// replica that has still more must be able to refuse it in turn.
+// The rest of the ISR may have followed the leader. If one of them were elected, the former leader would join its ISR,
+// and the two would take turns for ever.
+//
+// A follower outside the ISR and the ELR may lack committed records too. So it gives way to the ELR, and to members of
+// the ISR that are down. Its election does not count as unclean, because a replica that has still more must be able to
+// refuse it in turn.
 void on_leader_forgot(LeaderAndIsr& partition, BrokerId follower) {
   const ReplicaStatus& witness = *find_replica(partition, follower);
   const bool is_complete = witness.in_sync || witness.in_elr;
   on_broker_restart(partition, partition.leader, ShutdownKind::disk_lost);
-  if (!is_complete && std::ranges::any_of(partition.replicas, &ReplicaStatus::in_sync)) return;
   for (const ReplicaStatus& replica : partition.replicas) {
-    if (replica.in_sync && replica.broker != follower)
+    if (replica.in_sync && replica.broker != follower && (is_complete || replica.available))
       on_broker_restart(partition, replica.broker, ShutdownKind::disk_lost);
   }
-  if (!is_complete && std::ranges::any_of(partition.replicas, &ReplicaStatus::in_elr)) return;
+  const auto is_electable = [](const ReplicaStatus& replica) { return replica.in_sync || replica.in_elr; };
+  if (!is_complete && std::ranges::any_of(partition.replicas, is_electable)) return;
   lead(partition, follower);
   partition.on_disk &= is_complete;
 }
 
 // It leaves the ISR at once, or its successor would wait for it just as long again.
+//
+// Disks that are equally slow finish their syncs at different times, so each may look stalled in turn. If most replicas
+// do, the storage is slow for all, and another election would not help.
 void remove_stalled_leader(LeaderAndIsr& partition) {
+  const auto stalled_count = static_cast<size_t>(std::ranges::count_if(partition.replicas, &ReplicaStatus::stalled));
+  if (2 * stalled_count > partition.replicas.size()) return;
   const ReplicaStatus* leader = find_replica(partition, partition.leader);
   const auto can_succeed = [](const ReplicaStatus& other) {
     return other.in_sync && other.available && !other.stalled;

@@ -232,7 +232,8 @@ class TransactionalProducer:
             code, interruption = await self._end(True, has_offsets=records is not None)
             if code:
                 reason = None if self._producer is None else self._producer._native.result_reason()
-                text = with_reason(f"the transaction of {self._id} is not committed", reason)
+                outcome = "may or may not be committed" if code == ErrorCode.TIMED_OUT else "is not committed"
+                text = with_reason(f"the transaction of {self._id} {outcome}", reason)
                 raise interruption or error_with(code, text)
         except BaseException as error:
             await self._abort(records, error)

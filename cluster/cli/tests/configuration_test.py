@@ -57,7 +57,7 @@ def test_variables_override_the_file_and_arguments_override_them(start, tmp_path
         assert output_of("cluster", "--bootstrap-server", address).startswith("Cluster 4L6g3nShT-eMCtK--X86sw")
         assert log.startswith("{")
     with start("--env", *words, **variables | {"CLUSTER_ID": "another"}) as (line, _, log):
-        assert line == "" and "belongs to cluster 4L6g3nShT-eMCtK--X86sw, not to another" in log
+        assert line == "" and "is another, and this node's cluster is 4L6g3nShT-eMCtK--X86sw" in log
     with start(*words, "--data", "other", **variables) as (line, address, _):
         assert "data in other," in line and setting(address, "log.retention.hours") == "2"
 

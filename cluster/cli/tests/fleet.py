@@ -41,11 +41,12 @@ def shifted_clock(offset):
     return {"LD_PRELOAD": library, "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
 
 
-def hanging_syncs(flag):
-    """The environment of a process whose syncs hang while that file exists."""
+def hanging_syncs(flag, folder="/", each_ms=10**9):
+    """The environment of a process whose syncs in `folder` hang while that file exists, each for at most so long."""
     library, source = flag.with_suffix(".so"), pathlib.Path(__file__).with_name("hang_syncs.c")
     subprocess.run([os.environ.get("CC", "cc"), "-shared", "-fPIC", "-o", library, source], check=True)
-    return {"LD_PRELOAD": str(library), "HANG_SYNCS": str(flag)}
+    limits = {"HANG_SYNCS_IN": os.path.realpath(folder), "HANG_SYNCS_MS": str(each_ms)}
+    return {"LD_PRELOAD": str(library), "HANG_SYNCS": str(flag), **limits}
 
 
 def with_environment(variables):

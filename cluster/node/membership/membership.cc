@@ -105,7 +105,6 @@ Result<NodeOrigin, StartError> find_membership(Loop& loop, const NodeOptions& op
   if (responds) links.set_self(self);
   OTTLA_TRY(const FoundCluster found, responds ? while_responding(loop, options, clients, controllers, run) : run());
   found.configure(broker);
-  if (seeds.empty() && !is_initial_voter) broker.cluster_id.reset();  // the broker reads it from its directories
   for (const auto& [id, address] : found.addresses) links.add(id, address);
   keep_id(node, found.self.id);
   return owner.has_value() ? NodeOrigin::rejoined : found.has_existed ? NodeOrigin::joined : NodeOrigin::bootstrapped;

@@ -90,8 +90,8 @@ struct Draft {
   std::vector<Bytes> pieces{};  // encoded topics
   size_t topic_count = 0;       // in the pieces
   bool has_failed_topic = false;
-  bool names_self = false;        // as a leader
-  bool withholds_leader = false;  // this broker, which is cut off from its cluster
+  bool names_self = false;    // as a leader
+  bool may_be_stale = false;  // see ClusterView
 };
 
 // The codec writes whole messages. These two know what surrounds the topics of a response, to cut and to join them.
@@ -148,8 +148,8 @@ class ResponseBuilder {
     }
     const bool hides_self = view_.is_isolated() && !draft_.names_self;
     add_brokers(hides_self ? services_.self : kNoBroker);
-    // A client may ask the same connection for ever. Tools that list all topics keep theirs.
-    if (draft_.withholds_leader && draft_.wanted) context_.close_after_response();
+    // Tools that list all topics keep their connection.
+    if (draft_.may_be_stale && draft_.wanted) context_.close_after_response();
     response_.cluster_id = std::string_view(services_.cluster_id);
     response_.controller_id = hides_self ? kNoBroker.value() : view_.controller(services_.self).value();
     if (request_.include_cluster_authorized_operations)
@@ -203,6 +203,7 @@ class ResponseBuilder {
     size_t count = 0;
     view_.for_each_listed([&](const BrokerImage& broker, const ListenerImage& endpoint) {
       if (broker.id == except) return;
+      if (request_.ottla_omit_fenced_brokers && broker.fenced && broker.id != services_.self) return;
       auto& result = brokers[count++];
       result.node_id = broker.id.value();
       result.host = std::string_view(endpoint.host);
@@ -321,7 +322,7 @@ class ResponseBuilder {
   void describe(const PartitionImage& partition, Response::Partition& result) {
     result.leader_id = view_.leader(partition).value();
     draft_.names_self |= result.leader_id == services_.self.value();
-    draft_.withholds_leader |= view_.is_isolated() && result.leader_id != partition.leader.value();
+    draft_.may_be_stale |= view_.may_be_stale(partition);
     result.leader_epoch = partition.leader_epoch.value();
     result.replica_nodes = to_broker_ids(partition.replicas(), arena_);
     result.isr_nodes = to_broker_ids(partition.isr(), arena_);

@@ -64,6 +64,7 @@ Response::Coordinator find(const Services& services, RequestContext& context, co
   if (topic == nullptr) return refuse(ErrorCode::coordinator_not_available);
   const ClusterView view = ClusterView::of(services, context);
   const PartitionImage& partition = *topic->find(coordinating_partition(key.view(), topic->partitions.size()));
+  if (view.may_be_stale(partition)) context.close_after_response();
   const ListenerImage* endpoint = view.endpoint(view.leader(partition));
   if (endpoint == nullptr) return refuse(ErrorCode::coordinator_not_available);
   result.node_id = partition.leader.value();

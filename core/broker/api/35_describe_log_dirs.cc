@@ -13,6 +13,7 @@
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/health/clock_check.h"
+#include "core/broker/health/directory_health.h"
 #include "core/broker/health/isolation_check.h"
 #include "core/broker/request_steps.h"
 #include "core/controller/replica_placer.h"
@@ -121,7 +122,11 @@ class DirectoryListing {
     result.ottla_is_full = self != nullptr && std::ranges::binary_search(self->full, directories_[directory].id);
     result.ottla_is_restored =
         self != nullptr && std::ranges::binary_search(self->restored, directories_[directory].id);
-    result.ottla_is_stalled = directory < services_->stalls.size() && services_->stalls[directory].is_stalled();
+    if (services_->directory_health != nullptr) {
+      const StallCheck& syncs = services_->directory_health->stalls()[directory];
+      result.ottla_is_stalled = syncs.is_stalled();
+      result.ottla_slow_sync_ms = syncs.slow_sync_time(services_->now).ms();
+    }
     const Instant sync_began = std::min(directories_[directory].logs->oldest_sync_began(), services_->now);
     result.ottla_sync_age_ms = (services_->now - sync_began).ms();
     result.ottla_scrub_left = static_cast<int32_t>(services_->replicas->scrubber(directory).requested_count());

@@ -41,9 +41,13 @@ BrokerId ClusterView::controller(BrokerId self) const {
 }
 
 BrokerId ClusterView::leader(const PartitionImage& partition) const {
-  if (is_isolated() && partition.leader == isolated_->self && isolated_->replicas->is_in_doubt(partition))
+  if (is_isolated() && partition.leader == isolated_->self && isolated_->replicas->is_leader_uncertain(partition))
     return kNoBroker;
   return endpoint(partition.leader) == nullptr ? kNoBroker : partition.leader;
+}
+
+bool ClusterView::may_be_stale(const PartitionImage& partition) const {
+  return is_isolated() && partition.replicas().size() > 1 && leader(partition) != isolated_->self;
 }
 
 ErrorCode ClusterView::no_leader_error(const PartitionImage& partition, bool names_listeners) const {

@@ -33,6 +33,9 @@ class ClusterView {
 
   [[nodiscard]] const MetadataImage& image() const { return image_; }
   [[nodiscard]] bool is_isolated() const { return isolated_ != nullptr; }
+  // Whether this broker is isolated, and the partition may have got another leader. A client may ask the same connection
+  // for ever, so that is closed after such a response.
+  [[nodiscard]] bool may_be_stale(const PartitionImage& partition) const;
 
   // The address of a broker. Null if the broker is unknown, fenced or dead, or does not have the listener.
   [[nodiscard]] const ListenerImage* endpoint(BrokerId broker) const;

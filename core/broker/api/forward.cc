@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "core/broker/health/isolation_check.h"
 #include "core/broker/metrics.h"
 #include "core/broker/quotas/mutation_charge.h"
+#include "core/wire/messages/55_describe_quorum.h"
 
 namespace ottla {
 namespace {
@@ -40,6 +42,8 @@ class DelayedForward final : public Parked {
     return true;
   }
 
+  [[nodiscard]] bool needs_image() const override { return false; }
+
   bool on_response(const ControllerResponse& reply) override {
     mutations_.settle(reply, context_.get());
     if (reply.error == ErrorCode::none) {
@@ -63,6 +67,11 @@ class DelayedForward final : public Parked {
 
 void forward(Services& services, RequestContextPtr context, const void* request, int64_t timeout_ms,
              ForwardErrorResponder refuse) {
+  const bool is_change = context->header().api_key != wire::DescribeQuorumRequest::kApi.key;
+  if (is_change && services.isolation->is_isolated()) {
+    return refuse(*context, request, ErrorCode::not_controller,
+                  "This broker is cut off from the cluster. Ask another one.");
+  }
   const Duration wait = std::max(Duration::from_ms(timeout_ms), kControllerWaitMin);
   ForwardedRequest forwarded;
   forwarded.api_key = context->header().api_key;

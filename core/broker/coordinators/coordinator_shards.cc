@@ -167,7 +167,7 @@ std::string CoordinatorShards::error() const {
 
 CoordinatorShards::Access CoordinatorShards::access(const TopicImage& topic, PartitionIndex index) {
   const PartitionImage& partition = *topic.find(index);
-  if (stopped_ || partition.leader != options_.self || options_.replicas->is_in_doubt(partition))
+  if (stopped_ || partition.leader != options_.self || options_.replicas->is_leader_uncertain(partition))
     return {ErrorCode::not_coordinator};
   Shard* found = shard(topic, index);
   if (found == nullptr) return {ErrorCode::coordinator_not_available};

@@ -18,6 +18,7 @@ void ClockCheck::tick(Instant now, Timestamp wall) {
     // A second jump may have put the clock right.
     skew_ = exceeds_clock_tolerance(skew_ + jump) ? skew_ + jump : Duration();
     jumped_at_ = now;
+    correction_ = Duration();
     if (skew_ == Duration()) return sink_.info("the clock is right again");
     sink_.warn("the clock has jumped, so nothing is deleted by time for an hour, or until most other nodes confirm it",
                {{"seconds", jump.s()}});
@@ -35,6 +36,9 @@ void ClockCheck::on_comparison(const ClockComparison& comparison, Instant sent_a
   if (!comparison.is_decided || (jumped_at_ != Instant::never() && sent_at < jumped_at_)) return;
   is_compared_ = true;
   awaited_until_ = Instant();
+  // Each comparison differs by the delays of the heartbeats, and the time must not go back and forth with them.
+  const Duration wanted = comparison.is_outvoted ? comparison.skew : Duration();
+  if (!comparison.is_outvoted || exceeds_clock_tolerance(wanted - correction_)) correction_ = wanted;
   const bool had_jumped = has_jumped();
   jumped_at_ = Instant::never();
   const bool was_wrong = std::exchange(skew_, comparison.skew) != Duration();

@@ -3,6 +3,9 @@
 //
 // The controller compares the clocks of the brokers, by their heartbeats. Without a majority to compare with, a node
 // distrusts its clock for a while after that has jumped against the monotonic clock.
+//
+// A node whose clock a majority contradicts works with the majority's time. Otherwise it would refuse records as too new,
+// and write timestamps by which other nodes delete offsets and abort transactions.
 #pragma once
 
 #include "core/base/log_sink.h"
@@ -25,6 +28,8 @@ class ClockCheck {
   [[nodiscard]] bool is_trusted() const { return skew_ == Duration() && now_ >= awaited_until_; }
   // By how much the clock is ahead of the majority's, or has jumped ahead. 0 unless it counts as wrong.
   [[nodiscard]] Duration skew() const { return skew_; }
+  // The time of the last tick that the node works with.
+  [[nodiscard]] Timestamp corrected_wall() const { return wall_ + (Duration() - correction_); }
   [[nodiscard]] bool has_jumped() const { return skew_ != Duration() && jumped_at_ != Instant::never(); }
 
  private:
@@ -34,6 +39,7 @@ class ClockCheck {
   Instant awaited_until_;
   Instant jumped_at_ = Instant::never();  // never: no jump since the last comparison
   Duration skew_;
+  Duration correction_;
   bool is_compared_ = false;
 };
 

@@ -1,5 +1,6 @@
 #include "core/broker/health/isolation_check.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/broker/peers/peer_requests.h"
@@ -26,16 +27,18 @@ IsolationCheck::IsolationCheck(Services& services)
 }
 
 // The wait for a peer begins with the first request. So a process that was paused takes nobody for silent.
-void IsolationCheck::tick(Instant confirmed_at, Duration election_timeout) {
+void IsolationCheck::tick(Instant confirmed_at, bool may_be_replaced, Duration election_timeout) {
   const Instant now = services_.now;
+  if (!may_be_replaced) replaceable_since_ = now;
+  confirmed_at = std::max(confirmed_at, replaceable_since_);
   if (now - confirmed_at < session_timeout_ || services_.image->feature(kOttlaVersion) < ottla_version::kGrayFailures) {
     peers_.clear();
     next_round_ = confirmed_at + session_timeout_ > now ? confirmed_at + session_timeout_ : Instant::never();
-    return set_doubted({});
+    return set_cut_off_from({});
   }
   if (now < next_round_ && !peers_.empty()) return;
   next_round_ = now + kFencingRequestInterval;
-  std::vector<BrokerId> doubted;
+  std::vector<BrokerId> cut_off_from;
   size_t broker_count = 1;
   bool is_fenced = false;
   for (const auto& [id, broker] : services_.image->brokers()) {
@@ -44,10 +47,10 @@ void IsolationCheck::tick(Instant confirmed_at, Duration election_timeout) {
     Peer& peer = peers_.try_emplace(id, Peer{now}).first->second;
     if (!peer.is_asked) ask(id, peer);
     is_fenced |= peer.says_fenced;
-    if (peer.says_fenced || now - peer.responded_at >= election_timeout * 2) doubted.push_back(id);
+    if (peer.says_fenced || now - peer.responded_at >= election_timeout * 2) cut_off_from.push_back(id);
   }
-  if (!is_fenced && 2 * doubted.size() < broker_count) doubted.clear();
-  set_doubted(std::move(doubted));
+  if (!is_fenced && 2 * cut_off_from.size() < broker_count) cut_off_from.clear();
+  set_cut_off_from(std::move(cut_off_from));
 }
 
 void IsolationCheck::ask(BrokerId id, Peer& peer) {
@@ -62,15 +65,15 @@ void IsolationCheck::ask(BrokerId id, Peer& peer) {
       });
 }
 
-void IsolationCheck::set_doubted(std::vector<BrokerId> brokers) {
-  if (brokers == doubted_) return;
-  if (doubted_.empty()) {
+void IsolationCheck::set_cut_off_from(std::vector<BrokerId> brokers) {
+  if (brokers == cut_off_from_) return;
+  if (cut_off_from_.empty()) {
     services_.sink->warn("is cut off from the cluster, and sends its clients to other nodes");
   } else if (brokers.empty()) {
     services_.sink->info("is not cut off from the cluster any more");
   }
-  doubted_ = brokers;
-  services_.replicas->set_doubted(std::move(brokers));
+  cut_off_from_ = brokers;
+  services_.replicas->set_cut_off_from(std::move(brokers));
 }
 
 }  // namespace ottla

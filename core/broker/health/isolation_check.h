@@ -5,7 +5,7 @@
 // It is isolated if one says so, or if at least half of all brokers have not responded for two election timeouts. So an
 // ordinary election isolates no broker, and neither does the loss of the quorum alone.
 //
-// An isolated broker refuses the partitions that one of those brokers could have taken (ReplicaManager::is_in_doubt()).
+// An isolated broker refuses the partitions that one of those brokers could have taken (ReplicaManager::is_leader_uncertain()).
 #pragma once
 
 #include <map>
@@ -20,11 +20,12 @@ class IsolationCheck {
   // The services outlive this object.
   explicit IsolationCheck(Services& services);
 
-  // `confirmed_at`: when the metadata were last known to be current.
-  void tick(Instant confirmed_at, Duration election_timeout);
+  // `confirmed_at`: when the metadata were last known to be current. `may_be_replaced`: the broker serves, and other
+  // nodes could take over from it.
+  void tick(Instant confirmed_at, bool may_be_replaced, Duration election_timeout);
   [[nodiscard]] Instant next_deadline() const { return next_round_; }
 
-  [[nodiscard]] bool is_isolated() const { return !doubted_.empty(); }
+  [[nodiscard]] bool is_isolated() const { return !cut_off_from_.empty(); }
 
  private:
   struct Peer {
@@ -34,12 +35,13 @@ class IsolationCheck {
   };
 
   void ask(BrokerId id, Peer& peer);
-  void set_doubted(std::vector<BrokerId> brokers);
+  void set_cut_off_from(std::vector<BrokerId> brokers);
 
   Services& services_;
   const Duration session_timeout_;
   std::map<BrokerId, Peer> peers_;  // empty while the metadata are current
-  std::vector<BrokerId> doubted_;
+  std::vector<BrokerId> cut_off_from_;
+  Instant replaceable_since_;
   Instant next_round_ = Instant::never();
 };
 

@@ -1,8 +1,8 @@
 // Notices that the syncs of a data directory hang.
 //
 // A directory is stalled when one sync is still unfinished replica.lag.time.max.ms after another replica was seen to
-// have synced more than this node. That compares the disk with others. So storage that is slow for all nodes stalls
-// none of them, and causes no elections. The stall ends when the syncs have been quick for a while.
+// have synced more than this node, or when slow syncs follow each other for that long. Storage that is slow for all nodes may stall several of them, and then the controller
+// moves no more leaders (remove_stalled_leader()). The stall ends when the syncs have been quick for a while.
 #pragma once
 
 #include <algorithm>
@@ -14,24 +14,26 @@ namespace ottla {
 
 class StallCheck {
  public:
+  static constexpr Duration kNotableSync = Duration::from_ms(1'500);
   static constexpr Duration kRecoveryTime = Duration::from_s(10);
 
   explicit StallCheck(Duration lag_max)
       : lag_max_(lag_max), interval_(std::clamp(lag_max / 4, Duration::from_ms(10), Duration::from_ms(250))) {}
 
-  // `sync_began`: of the oldest unfinished sync; never() if there is none. `is_outpaced()` says whether another replica
+  // `sync_began`: of the oldest unfinished sync; never() if there is none. `has_synced_less()` says whether another replica
   // has synced more. It is called only while a sync is slow. Returns whether is_stalled() has changed.
-  template <class IsOutpaced>
-  bool tick(Instant now, Instant sync_began, IsOutpaced is_outpaced) {
-    if (std::exchange(sync_began_, sync_began) != sync_began) outpaced_at_ = Instant::never();
+  template <class HasSyncedLess>
+  bool tick(Instant now, Instant sync_began, HasSyncedLess has_synced_less) {
+    if (sync_began != sync_began_) on_other_sync(now, sync_began);
+    if (sync_began != Instant::never() && now - sync_began >= kNotableSync) notable_ = {sync_began, now};
     is_slow_ = sync_began != Instant::never() && now - sync_began >= lag_max_ / 3;
     if (is_slow_) slow_at_ = now;
     if (now >= next_deadline(sync_began)) {
       looked_at_ = now;
-      if (!is_stalled_ && outpaced_at_ == Instant::never() && is_outpaced()) outpaced_at_ = now;
+      if (!is_stalled_ && behind_since_ == Instant::never() && has_synced_less()) behind_since_ = now;
     }
-    const bool is_stalled = is_stalled_ ? now - slow_at_ < kRecoveryTime
-                                        : outpaced_at_ != Instant::never() && now - outpaced_at_ >= lag_max_;
+    const bool lags = is_slow_ && behind_since_ != Instant::never() && now - behind_since_ >= lag_max_;
+    const bool is_stalled = is_stalled_ ? now - slow_at_ < kRecoveryTime : lags;
     return std::exchange(is_stalled_, is_stalled) != is_stalled;
   }
   // While no sync runs, heartbeats cause enough turns.
@@ -42,11 +44,33 @@ class StallCheck {
   [[nodiscard]] bool is_stalled() const { return is_stalled_; }
   [[nodiscard]] bool is_slow() const { return is_slow_; }  // a sync is, at this moment
 
+  // How long the latest sync of at least kNotableSync has taken, if that was a moment ago; otherwise 0. Such syncs delay
+  // clients, also when they cause no failover.
+  [[nodiscard]] Duration slow_sync_time(Instant now) const {
+    return now - notable_.end < kNotableSync * 2 ? notable_.end - notable_.start : Duration();
+  }
+
  private:
+  struct Interval {
+    Instant start;
+    Instant end;
+  };
+
+  // A record that comes during one sync also waits for the next. So the lag goes on if one slow sync follows another.
+  void on_other_sync(Instant now, Instant sync_began) {
+    const Instant before = std::exchange(sync_began_, sync_began);
+    const bool goes_on =
+        before == Instant::never() ? sync_began - changed_at_ < interval_ : now - before >= lag_max_ / 2;
+    if (!goes_on) behind_since_ = Instant::never();
+    changed_at_ = now;
+  }
+
   Duration lag_max_;
   Duration interval_;
   Instant sync_began_ = Instant::never();
-  Instant outpaced_at_ = Instant::never();  // during that sync
+  Instant changed_at_;  // when sync_began_ was set
+  Instant behind_since_ = Instant::never();
+  Interval notable_;  // of the latest notable sync
   Instant looked_at_;
   Instant slow_at_;
   bool is_slow_ = false;

@@ -8,6 +8,7 @@
 #include "core/broker/coordinators/transaction_coordinators.h"
 #include "core/broker/fetch/fetch_sessions.h"
 #include "core/broker/health/clock_check.h"
+#include "core/broker/health/directory_health.h"
 #include "core/broker/health/isolation_check.h"
 #include "core/broker/monitoring/prometheus_page.h"
 #include "core/broker/produce/schema_lookup.h"
@@ -272,7 +273,7 @@ void write_health_metrics(std::string& text, const Services& services) {
            "Times that a replica on this node had committed records which its leader lacked, and kept them.",
            services.replicas->repair().refused_count());
   page.one("ottla_directories_stalled", "gauge", "Data directories whose syncs hang, or did a moment ago.",
-           std::ranges::count_if(services.stalls, &StallCheck::is_stalled));
+           std::ranges::count_if(services.directory_health->stalls(), &StallCheck::is_stalled));
   Instant oldest = services.now;
   for (const ReplicaManager::Directory& directory : services.replicas->directories())
     oldest = std::min(oldest, directory.logs->oldest_sync_began());

@@ -12,6 +12,8 @@ namespace {
 constexpr Duration kRetryDelay = Duration::from_ms(20);
 // A broker's own requests are safe to retry, so it need not wait long for a response that may be lost.
 constexpr Duration kInternalTimeout = Duration::from_s(2);
+// A replaced controller that still runs responds at once, and says whether the request is safe to retry.
+constexpr Duration kReplacedControllerWait = Duration::from_s(1);
 
 Duration timeout_of(const ControllerRequest& request) {
   const auto* forwarded = std::get_if<ForwardedRequest>(&request.what);
@@ -41,7 +43,7 @@ void ControllerRouter::tick(Instant now) {
   now_ = now;
   for (auto at = pending_.begin(); at != pending_.end();) {
     const auto& [id, pending] = *at++;
-    if (pending.deadline > now) continue;
+    if (std::min(pending.deadline, pending.attempt_deadline) > now) continue;
     if (pending.sent_to == kNoBroker) {
       complete_request(id, refusal(ErrorCode::not_controller, "No controller was found in time."));
     } else {
@@ -55,7 +57,7 @@ Instant ControllerRouter::next_deadline() const {
   Instant next = Instant::never();
   for (const auto& [id, pending] : pending_) {
     const bool is_held = pending.sent_to == kNoBroker && pending.next_try > now_;
-    next = std::min(next, is_held ? std::min(pending.next_try, pending.deadline) : pending.deadline);
+    next = std::min(next, std::min(pending.deadline, is_held ? pending.next_try : pending.attempt_deadline));
   }
   return next;
 }
@@ -86,6 +88,8 @@ bool ControllerRouter::turn() {
       options_.peers->cancel(pending.attempt);
       pending.sent_to = kNoBroker;
       pending.deadline = now_ + kInternalTimeout;
+    } else if (sent_to_previous_controller) {
+      pending.attempt_deadline = std::min(pending.attempt_deadline, now_ + kReplacedControllerWait);
     }
     if (pending.sent_to != kNoBroker || pending.next_try > now_) continue;
     send_to(controller_now, id, pending);
@@ -124,6 +128,7 @@ void ControllerRouter::take(uint64_t id, ControllerResponse response) {
   if (response.error != ErrorCode::not_controller) return complete_request(id, std::move(response));
   PendingRequest& pending = pending_.at(id);
   pending.sent_to = kNoBroker;
+  pending.attempt_deadline = Instant::never();
   pending.next_try = now_ + kRetryDelay;
 }
 

@@ -4,7 +4,8 @@
 // A client's request is sent again only if nobody can have acted on it: it was never sent, or the receiver was not
 // the controller. If the link ends before the response is there, the response is request_timed_out, because the request
 // may have arrived. A client that got not_controller instead would retry, and then learn that the topic
-// which it created exists already.
+// which it created exists already. The response is the same if the controller is replaced and then stays silent for a
+// second. It may be paused, and the client would wait for its whole timeout.
 //
 // A broker's own requests are idempotent. So they go to a new controller at once, even if the old one has not
 // responded. The old one may be paused, and the new one elects only brokers whose heartbeat it has received. But the
@@ -65,6 +66,8 @@ class ControllerRouter final : public ControllerChannel {
     Instant next_try;
     BrokerId sent_to = kNoBroker;  // the node that may have received it
     uint64_t attempt = 0;          // its correlation id, if that is another node
+    // Of the wait for that node, once it is not the controller any more.
+    Instant attempt_deadline = Instant::never();
   };
 
   void serve(const Requester& requester, ControllerRequest request);

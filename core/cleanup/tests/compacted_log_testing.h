@@ -78,6 +78,7 @@ class CompactedLog {
     world.run_until_idle();
   }
 
+  void for_each_batch(Log& log, const std::function<void(const BatchView&)>& visit);
   // The newest committed value of each key.
   ByKey committed();
   // The transaction markers by offset: true where they commit.
@@ -97,8 +98,6 @@ class CompactedLog {
             .sequence = Sequence(sequence),
             .transactional = transactional};
   }
-
-  void for_each_batch(Log& log, const std::function<void(const BatchView&)>& visit);
 
   std::map<int64_t, std::string> committed_by_offset(Log& log);
 

@@ -39,6 +39,27 @@ TEST(CompactorTruncation, new_segments_can_take_the_names_of_originals_after_a_t
   EXPECT_EQ(compacted.world.read(compacted.ready()).values, before);
 }
 
+TEST(CompactorTruncation, a_copy_of_a_compacted_log_knows_where_each_leader_epoch_ends) {
+  CompactedLog compacted;
+  LogWorld& world = compacted.world;
+  for (const int32_t epoch : {1, 3, 4, 7}) {
+    world.epoch = LeaderEpoch(epoch);
+    ASSERT_TRUE(compacted.log().begin_epoch(world.epoch).ok());
+    for (int i = 0; i < 5; ++i) compacted.put({"k=" + std::to_string(i)});
+    ASSERT_TRUE(compacted.log().roll().ok());
+    compacted.merge_up_to(100'000);
+    world.run_until_idle();
+    compacted.compact();
+  }
+  ASSERT_EQ(world.read(compacted.log()).values.size(), 1U);
+  Log& copy = world.create("copy");
+  compacted.for_each_batch(compacted.log(), [&](const BatchView& batch) {
+    EXPECT_TRUE(copy.append_as_follower(Bytes::copy_of(batch.bytes()), world.wall).ok());
+  });
+  for (int32_t epoch = 1; epoch <= 7; ++epoch)
+    EXPECT_EQ(copy.epoch_end(LeaderEpoch(epoch)), compacted.log().epoch_end(LeaderEpoch(epoch))) << "epoch " << epoch;
+}
+
 TEST(CompactorTruncation, a_partition_recreated_waits_for_the_pass_over_the_old_one) {
   uint64_t waited = 0;
   for (int steps = 1; steps < 60; ++steps) {

@@ -270,6 +270,24 @@ TEST(Network, hedges_requests_when_a_broker_becomes_unresponsive) {
   }
 }
 
+TEST(Network, stops_waiting_for_an_unresponsive_broker_that_is_fenced_but_still_listed) {
+  FakeCluster cluster(7, with_two_addresses());
+  cluster.broker().nodes = {7, 8};
+  cluster.broker().hosts = {"broker", "other"};
+  cluster.broker().create_topic("t", 1);
+  cluster.client().metadata().add_topic("t");
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.client().network().ready(BrokerId(7)); }));
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.client().network().ready(BrokerId(8)); }));
+  cluster.unresponsive_host = "other";
+  cluster.broker().is_last_node_fenced = true;
+  ErrorCode result = ErrorCode::none;
+  cluster.client().admin().call<wire::MetadataRequest, wire::MetadataResponse>(
+      Duration::from_s(30), [](auto&, auto&, auto) {}, [&](ErrorCode error, const auto&) { result = error; },
+      wire::kVersionLast, BrokerId(8));
+  cluster.run(Duration::from_ms(2500));
+  EXPECT_EQ(result, ErrorCode::transport);
+}
+
 // The unresponsive leader's connection is closed as soon as the cluster has removed it, long before the request
 // timeout.
 TEST(Producer, fails_over_to_the_new_leader_when_the_old_one_is_unresponsive) {

@@ -122,6 +122,14 @@ TEST(PartitionChange, elects_uncleanly_only_where_that_is_enabled) {
   EXPECT_EQ(elected->recovering, true);
 }
 
+TEST(PartitionChange, an_unclean_election_empties_the_elr) {
+  const PartitionImage partition = partition_of({"", {1}, kNone, {}, What::active, kNone, "", {2}});
+  const auto elected =
+      change(partition, {{BrokerId(3)}}, {.min_isr_size = 2, .allow_unclean = true}, {What::election}).value();
+  EXPECT_EQ(elected.isr, std::vector{BrokerId(3)});
+  EXPECT_EQ(elected.elr, std::vector<BrokerId>());
+}
+
 TEST(PartitionChange, elects_the_most_complete_replica_if_that_is_known) {
   const PartitionImage partition = partition_of({"", {}, kNone, {}, What::active, kNone, ""});
   const LiveBrokers live{{BrokerId(1)}, {BrokerId(3)}};

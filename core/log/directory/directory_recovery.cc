@@ -65,22 +65,19 @@ class DirectoryRecovery {
   }
 
   // Whether a crash has come between the rename that removes a log and the journal's record of that. The folder is
-  // deleted only after the record (detached_folders.h).
-  [[nodiscard]] bool was_renamed(const TopicPartition& partition) const {
-    const auto has_folder = [&](const std::string& example, bool is_stray) {
-      const std::string_view prefix = std::string_view(example).substr(0, example.rfind('.') + 1);
-      const std::string_view suffix = std::string_view(example).substr(example.rfind('-'));
-      auto entry =
+  // deleted only after the record (detached_folders.h). Its name tells it from the folder of an earlier log. A damaged log
+  // that was being set aside has no such name, so it counts as missing, and as damaged again.
+  [[nodiscard]] bool was_renamed(const LogManifest& log) const {
+    constexpr size_t kRandomDigits = 16;
+    const auto has_folder = [&](const std::string& example) {
+      const std::string_view prefix = std::string_view(example).substr(0, example.rfind('-') - kRandomDigits);
+      const auto entry =
           std::ranges::lower_bound(entries_, prefix, {}, [](const auto& each) { return std::string_view(each.name); });
-      for (; entry != entries_.end() && entry->name.starts_with(prefix); ++entry) {
-        if (entry->name.size() == example.size() && entry->name.ends_with(suffix) &&
-            !(is_stray && truncation_time(entry->name).has_value()))
-          return true;
-      }
-      return false;
+      return entry != entries_.end() && entry->name.starts_with(prefix);
     };
-    return has_folder(deleted_directory_name(partition, Uuid()), false) ||
-           (!host_.started_clean && has_folder(stray_directory_name(partition, Uuid()), true));
+    const Uuid unique = unique_of_log(log.id.value(), Uuid());
+    return has_folder(deleted_directory_name(log.partition, unique)) ||
+           has_folder(stray_directory_name(log.partition, unique));
   }
 
   IoResult<> find_logs(bool was_stopped) {
@@ -112,7 +109,7 @@ class DirectoryRecovery {
         host_.marks.hit(Mark::new_directory_created);
         OTTLA_TRY_DONE(disk_.make_directory(partition.text()));
         add_known(log);
-      } else if (was_renamed(partition)) {
+      } else if (was_renamed(log.manifest)) {
         host_.journal.append_removal(log.manifest);
       } else if (partition.topic == kMetadataTopic) {
         host_.has_lost_metadata_log = true;

@@ -59,6 +59,8 @@ std::string deleted_directory_name(const TopicPartition& partition, const Uuid& 
 bool is_deleted_directory(std::string_view name);
 // "topic-7.<32 hex digits>-stray": the partition directory of a partition that does not belong to this broker.
 std::string stray_directory_name(const TopicPartition& partition, const Uuid& unique);
+// The `unique` part for the folder of the log with this number in the journal. Its second half is that of `random`.
+Uuid unique_of_log(uint64_t log, Uuid random);
 // The name of a stray one that keeps truncated batches (tail_copy.h), and the time that it was made at.
 std::string truncated_directory_name(const TopicPartition& partition, Timestamp time);
 std::optional<Timestamp> truncation_time(std::string_view name);

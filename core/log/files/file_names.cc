@@ -98,6 +98,11 @@ std::string stray_directory_name(const TopicPartition& partition, const Uuid& un
   return suffixed_directory_name(partition, unique, kStrayDirectorySuffix);
 }
 
+Uuid unique_of_log(uint64_t log, Uuid random) {
+  store_be(random.bytes.data(), log);
+  return random;
+}
+
 std::string truncated_directory_name(const TopicPartition& partition, Timestamp time) {
   Uuid unique;
   std::ranges::copy(kTruncatedTag, unique.bytes.begin());

@@ -204,6 +204,16 @@ TEST(ProducerState, checks_a_guard_as_it_checks_a_batch) {
   EXPECT_EQ(error(3, guard), LogError::invalid_transaction);
 }
 
+TEST(ProducerState, keeps_a_guard_until_all_its_requests_have_dropped_it) {
+  ProducerState producers;
+  const VerificationGuard guard = producers.start_verification(ProducerId(1), ProducerEpoch(3));
+  ASSERT_EQ(producers.start_verification(ProducerId(1), ProducerEpoch(3)), guard);
+  producers.drop_verification(ProducerId(1), guard);
+  EXPECT_TRUE(producers.check_verified(ProducerId(1), ProducerEpoch(3), guard).ok());
+  producers.drop_verification(ProducerId(1), guard);
+  EXPECT_FALSE(producers.has_verifications());
+}
+
 TEST(ProducerState, forgets_all_guards_when_there_are_too_many) {
   Partition p(3);
   const VerificationGuard first = p.state.start_verification(ProducerId(1), ProducerEpoch(0));

@@ -78,6 +78,10 @@ node("ottla.metrics.listener", string, nullptr,
 node("ottla.metrics.partitions.max", int32, "0",
      "Number of partitions whose size, offsets and lags are listed in the metrics. They are taken in the order of their names.")
     .between(0, 10000),
+node("ottla.quorum.first.election.wait.ms", int32, "1500",
+     "Time for which the first election of the metadata quorum after a start waits for all voters, so that the one with "
+     "the newest metadata wins. Raise it for the start of a cluster that was restored from snapshots.")
+    .between(0, 86400000),
 node("ottla.replication.catch.up.bytes.per.second", int64, kNever,
      "Maximum rate at which a node sends batches to all followers that are not in the ISR. What producers write to "
      "their partitions meanwhile is sent in addition, so they always catch up.")

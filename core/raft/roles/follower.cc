@@ -59,11 +59,10 @@ void Follower::on_stream_response(const StreamResponse& response) {
   if (const auto end = truncation_offset(response.requested, position, response.epoch_end, own)) truncate_to(*end);
 }
 
-// Only uncommitted records may diverge. If more do, the voters that have elected this leader have forgotten some. Then
-// an operator must decide which log is the right one.
+// If the leader lacks committed records, an operator must decide which log is the right one.
 void Follower::truncate_to(Offset end) {
   const Offset committed_end = context_.log.known_committed_end();
-  if (end < committed_end) {
+  if (!may_truncate_to(end, committed_end)) {
     return context_.fail(
         "the log of leader " + std::to_string(leader_.value()) + " lacks records that were committed here: " +
         std::to_string(end.value()) + " to " + std::to_string(committed_end.value()) +

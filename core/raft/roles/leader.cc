@@ -101,7 +101,7 @@ void Leader::on_high_watermark() {
 
 // --- Liveness
 
-bool Leader::is_outpaced() const {
+bool Leader::has_synced_less() const {
   return std::ranges::any_of(replicas_, [&](const ReplicaState& replica) {
     return is_streaming(replica) && voters().has(replica.node) && replica.synced_end > context_.log.durable_end();
   });
@@ -257,8 +257,7 @@ void Leader::on_stream_request(BrokerId from, const StreamRequest& request) {
   if (request.node.id != from || log == nullptr || !has_begun()) return;
 
   // Another epoch of that number has nothing in common with this log's.
-  const uint32_t epoch_id = context_.log.epoch_id(request.log.epoch);
-  const bool is_other_epoch = epoch_id != 0 && request.epoch_id != 0 && epoch_id != request.epoch_id;
+  const bool is_other_epoch = is_reused_epoch(context_.log.epoch_id(request.log.epoch), request.epoch_id);
   const EpochEnd epoch_end = log->epochs().end_of(request.log.epoch + (is_other_epoch ? -1 : 0), log->log_end());
   const std::vector<SnapshotId>& retained = context_.log.snapshots().retained();
   const auto at_start = std::ranges::find(retained, log->log_start(), &SnapshotId::end);

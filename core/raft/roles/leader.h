@@ -51,7 +51,7 @@ class Leader {
 
   // Check quorum: false if a majority has not responded within the election timeout.
   [[nodiscard]] bool has_quorum() const;
-  [[nodiscard]] bool is_outpaced() const;  // a voter has synced more of the log than this node
+  [[nodiscard]] bool has_synced_less() const;  // a voter has synced more of the log than this node
   void postpone_timeouts(Duration time);
   // The newest leadership check that a majority has acknowledged.
   [[nodiscard]] uint64_t confirmed_check() const;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
+#include <utility>
 
 #include "core/raft/tests/model_state_testing.h"
 
@@ -57,7 +58,7 @@ bool can_make_progress(const State& s, const ModelOptions& options) {
         if (node.id != me.id && votes_for(node, me, grants_vote)) vote(node, me);
       }
       if (!has_votes(me, then.nodes)) continue;
-      lead(me, options);
+      lead(me, false, options);
     }
     me.synced_end = me.log.end;
     for (Node& node : then.nodes) {
@@ -70,7 +71,23 @@ bool can_make_progress(const State& s, const ModelOptions& options) {
   return false;
 }
 
+bool do_logs_match(const State& s) {
+  for (const Node& a : s.nodes) {
+    for (const Node& b : s.nodes) {
+      for (int at = common_end(a.log, b.log); at < std::min(a.log.end, b.log.end); ++at) {
+        if (a.log.entries[at] == b.log.entries[at]) return false;
+      }
+    }
+  }
+  return true;
+}
+
 const char* violated_invariant(const State& s, const ModelOptions& options) {
+  for (const Node& me : s.nodes) {
+    if (me.log.end < me.stored_end) return "a node truncates below its committed offset";
+    if (me.role == Role::stopped && s.restored == 0) return "a node stops, and none was restored";
+  }
+  if (s.restored != 0) return do_logs_match(s) ? nullptr : "two logs differ before an entry that both have";
   if (s.forked != 0) return "two histories are committed";
   for (const Node& a : s.nodes) {
     for (const Node& b : s.nodes) {
@@ -96,6 +113,23 @@ void faults(const State& s, const Node& me, const ModelOptions& options, auto st
   if (me.role != Role::follower || me.reported_empty != Bits()) step(me, " restarts", restart);
   if (may_lose_disk(s, me.id, options)) step(me, " loses disk", lose_disk);
   if (me.synced_end < me.log.end) step(me, " syncs", [](Node& then) { then.synced_end = then.log.end; });
+}
+
+// What was committed before the restore is not tracked any more, because no invariant is left that needs it.
+void copy_or_restore(const State& s, const Node& me, auto emit) {
+  if (s.restored != 0 || is_empty(me)) return;
+  State next = s;
+  if (is_empty(s.copy)) {
+    next.copy = me;
+    restart(next.copy);
+    emit(name(me.id) + " is copied", next);
+  } else if (s.copy.id == me.id) {
+    next.nodes[me.id] = std::exchange(next.copy, {});
+    next.restored = 1;
+    next.committed = {};
+    next.committed_in = 0;
+    emit(name(me.id) + " is restored", next);
+  }
 }
 
 void bootstrap_cluster(const State& s, const Node& me, const ModelOptions& options, auto step) {
@@ -124,13 +158,13 @@ void elect(const State& s, const Node& me, const ModelOptions& options, auto ste
     }
   }
   if (me.role == Role::candidate && has_votes(me, s.nodes))
-    step(me, " leads", [&](Node& then) { lead(then, options); });
+    step(me, " leads", [&](Node& then) { lead(then, s.restored != 0, options); });
 }
 
 void write(const State& s, const Node& me, const ModelOptions& options, auto step) {
   if (me.role != Role::leader || me.log.end == options.entries) return;
   const auto appends = [&](const std::string& what, Bits next) {
-    step(me, what, [&](Node& then) { append(then, {me.epoch, next}, options); });
+    step(me, what, [&](Node& then) { append(then, next, s.restored != 0, options); });
   };
   if (options.appends) appends(" appends", {});
   const Leadership leader = leadership(me, options);
@@ -170,8 +204,7 @@ void messages(const State& s, const Node& from, const Node& me, const ModelOptio
     if (!end.has_value()) return;
     step(me, " truncates late", [&](Node& then) {
       enter(then, from.epoch, from.epoch == me.epoch ? me.voted : Bits());
-      then.log.truncate(std::max(1, static_cast<int>(end->value())));
-      then.synced_end = then.log.end;
+      truncate_or_stop(then, std::max(Offset(1), *end));
     });
     return;
   }
@@ -190,6 +223,8 @@ void steps(const State& s, const ModelOptions& options, auto emit) {
   for (int id = 0; id < options.configured + options.joiners; ++id) {
     const Node& me = s.nodes[id];
     faults(s, me, options, step);
+    if (options.restores) copy_or_restore(s, me, emit);
+    if (me.role == Role::stopped) continue;  // until it restarts
     bootstrap_cluster(s, me, options, step);
     elect(s, me, options, step);
     write(s, me, options, step);
@@ -231,7 +266,7 @@ std::string text(Bits those) {
 }
 
 std::string text(const Node& me) {
-  constexpr const char* kRoles[] = {" in ", " campaigns ", " leads "};
+  constexpr const char* kRoles[] = {" in ", " campaigns ", " leads ", " stops in "};
   std::string all = text(only(me)) + kRoles[static_cast<int>(me.role)] + std::to_string(me.epoch) + ":";
   for (int i = 0; i < me.log.end; ++i) {
     const Entry& entry = me.log.entries[i];
@@ -243,7 +278,7 @@ std::string text(const Node& me) {
 }  // namespace
 
 explore_testing::SearchResult check_model(const ModelOptions& options) {
-  constexpr uint64_t kStatesMax = 10'000'000;  // 1.6 GB
+  constexpr uint64_t kStatesMax = 10'000'000;  // 1.9 GB
   const auto next = [&](const State& s, auto emit) { steps(s, options, emit); };
   explore_testing::SearchResult result = explore_testing::explore(
       start(options), next, [&](const State& s) { return violated_invariant(s, options); }, kStatesMax);

@@ -1,5 +1,6 @@
 // Model checks the quorum's rules (rules.h) in every order of a few nodes, messages and faults: bootstrap, joining,
-// elections, replication and truncation, commits, changes of voters, restarts, lost disks, late messages.
+// elections, replication and truncation, commits, changes of voters, restarts, lost disks, late messages, and a voter
+// that is restored from an older copy.
 //
 // The rules are the real ones. The nodes around them are models: a log is a list of epochs. There is no time, so a node
 // may campaign at any moment, and whatever can happen may also wait. A request and its response are one step. Nothing
@@ -12,7 +13,14 @@
 //   no loss       a new leader has all that was committed
 //   liveness      once all nodes are up and connected, one can lead and commit. This is played through in every
 //                 state
-// The last two hold while disks are lost one at a time, and never the only voter's nor one of two.
+//   no false stop no node stops because its leader lacks committed records
+// The last three hold while disks are lost one at a time, and never the only voter's nor one of two. A lost metadata
+// folder is a lost disk here, because the node takes a new voter id.
+//
+// Once a voter was restored, none of these holds. What remains:
+//   no truncation below a node's stored committed offset. The node stops instead
+//   log matching  logs that have the same entry are equal up to it, even if an epoch's number is used twice
+// Snapshots are not modelled.
 #pragma once
 
 #include <string>
@@ -35,6 +43,8 @@ struct ModelOptions {
   bool removals = false;      // an operator removes voters
   bool late = false;          // one message comes late, and as often as it likes
   bool syncs_late = false;    // the leader sends what is not on its own disk yet
+  bool stores = false;        // nodes store their committed offset
+  bool restores = false;      // one node comes back with an older copy of its disk, under the same voter id
   int voters_max = 3;         // up to which the cluster adds voters by itself
 };
 

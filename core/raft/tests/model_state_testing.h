@@ -27,8 +27,9 @@ struct Bits {
 };
 
 struct Entry {
-  uint8_t epoch = 0;
-  Bits voters;  // from here on; none: as before
+  uint8_t epoch : 7 = 0;
+  bool is_after_restore : 1 = false;  // its epoch began after the restore. That tells two epochs of one number apart
+  Bits voters;                        // from here on; none: as before
   bool operator==(const Entry&) const = default;
 };
 
@@ -49,7 +50,7 @@ struct Position {
   bool operator==(const Position&) const = default;
 };
 
-enum class Role : uint8_t { follower, candidate, leader };
+enum class Role : uint8_t { follower, candidate, leader, stopped };
 
 struct Node {
   uint8_t id = 0;
@@ -59,6 +60,7 @@ struct Node {
   Bits voted;
   ModelLog log;
   uint8_t synced_end = 0;  // below log.end only while it leads, and syncs late
+  uint8_t stored_end = 0;  // its stored committed offset
   // In its memory.
   Role role = Role::follower;
   uint8_t committed_end = 0;  // what it has committed in this epoch; 0: nothing yet
@@ -73,6 +75,8 @@ struct State {
   ModelLog committed;               // the most that ever was
   uint8_t committed_in = 0;         // the epoch of the leader that did it
   uint8_t forked = 0;               // something else is committed in its place
+  Node copy;                        // of one node's disk; empty until it is taken, and after it is restored
+  uint8_t restored = 0;
 };
 
 // --- The model in the types of the rules
@@ -140,6 +144,13 @@ inline EpochEnd end_of(const ModelLog& log, LeaderEpoch epoch) {
   while (end > 0 && log.entries[end - 1].epoch > epoch.value()) --end;
   if (end == 0) return {};
   return {.epoch = LeaderEpoch(log.entries[end - 1].epoch), .end_offset = Offset(end)};
+}
+
+// As MetadataLog::epoch_id().
+inline uint32_t epoch_id(const ModelLog& log, LeaderEpoch epoch) {
+  const Entry* entry = std::find_if(log.entries, log.entries + log.end,
+                                    [&](const Entry& candidate) { return candidate.epoch == epoch.value(); });
+  return entry == log.entries + log.end ? 0 : 1 + entry->is_after_restore;
 }
 
 // Up to where two logs are the same.
@@ -226,8 +237,9 @@ inline void enter(Node& me, int epoch, Bits voted) {
   me.voted = voted;
 }
 
-inline void append(Node& me, Entry entry, const ModelOptions& options) {
-  me.log.append(entry);
+inline void append(Node& me, Bits voters, bool is_restored, const ModelOptions& options) {
+  const uint32_t id = epoch_id(me.log, LeaderEpoch(me.epoch));
+  me.log.append({static_cast<uint8_t>(me.epoch & 0x7f), id == 0 ? is_restored : id == 2, voters});
   if (!options.syncs_late) me.synced_end = me.log.end;
 }
 
@@ -245,7 +257,7 @@ inline void bootstrap(Node& me, const ModelOptions& options) {
   enter(me, 1, only(me));
   me.role = Role::leader;
   me.log.cluster = only(me).bits;
-  append(me, {me.epoch, first}, options);
+  append(me, first, false, options);
 }
 
 inline void campaign(Node& me, int epoch) {
@@ -255,19 +267,29 @@ inline void campaign(Node& me, int epoch) {
 
 inline void vote(Node& me, const Node& candidate) { enter(me, candidate.epoch, only(candidate)); }
 
-inline void lead(Node& me, const ModelOptions& options) {
+inline void lead(Node& me, bool is_restored, const ModelOptions& options) {
   me.role = Role::leader;
-  append(me, {me.epoch, {}}, options);
+  append(me, {}, is_restored, options);
 }
 
-// Truncates the follower's log until it is a prefix of the leader's.
+// As Follower::truncate_to().
+inline void truncate_or_stop(Node& me, Offset end) {
+  if (may_truncate_to(end, Offset(me.stored_end))) {
+    me.log.truncate(static_cast<int>(end.value()));
+  } else {
+    me.role = Role::stopped;
+  }
+  me.synced_end = me.log.end;
+}
+
+// Truncates the follower's log until it is a prefix of the leader's. The responses are Leader::on_stream_request()'s.
 inline void match_leader(Node& me, const ModelLog& leader) {
-  for (;;) {
+  while (me.role != Role::stopped) {
     const LogPosition now = position(me.log);
-    const EpochEnd leader_end = end_of(leader, now.epoch);
-    if (log_matches(now, leader_end)) return;
-    me.log.truncate(
-        static_cast<int>(truncation_offset(now, now, leader_end, end_of(me.log, leader_end.epoch))->value()));
+    const bool is_other_epoch = is_reused_epoch(epoch_id(leader, now.epoch), epoch_id(me.log, now.epoch));
+    const EpochEnd leader_end = end_of(leader, now.epoch + (is_other_epoch ? -1 : 0));
+    if (!is_other_epoch && log_matches(now, leader_end)) return;
+    truncate_or_stop(me, *truncation_offset(now, now, leader_end, end_of(me.log, leader_end.epoch)));
   }
 }
 
@@ -275,9 +297,11 @@ inline void match_leader(Node& me, const ModelLog& leader) {
 inline void follow(Node& me, const Node& leader, int end) {
   enter(me, leader.epoch, leader.epoch == me.epoch ? me.voted : Bits());
   match_leader(me, leader.log);
+  if (me.role == Role::stopped) return;
   me.log.cluster = leader.log.cluster;
   while (me.log.end < end) me.log.append(leader.log.entries[me.log.end]);
   me.synced_end = me.log.end;
+  me.stored_end = std::max(me.stored_end, std::min(leader.stored_end, me.log.end));
 }
 
 inline void lose_disk(Node& me) {
@@ -290,6 +314,8 @@ inline void lose_disk(Node& me) {
 
 inline void commit(State& s, Node& leader, const ModelOptions& options) {
   leader.committed_end = static_cast<uint8_t>(committed_end(leader, s.nodes, options));
+  if (options.stores) leader.stored_end = std::max(leader.stored_end, leader.committed_end);
+  if (s.restored != 0) return;
   const auto has_replica = [&](const Node& node) { return node.log.cluster == s.committed.cluster; };
   if (std::none_of(s.nodes, s.nodes + kNodes, has_replica)) {
     s.committed = {};

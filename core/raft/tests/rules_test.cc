@@ -66,6 +66,7 @@ TEST(Rules, keep_their_invariants_in_every_order) {
       {"three", {.bootstrapped = true, .epochs = 4, .entries = 5, .appends = true}},
       {"three, late", {.bootstrapped = true, .epochs = 4, .late = true}},
       {"three, disks", {.bootstrapped = true, .epochs = 4, .entries = 5, .disks = 2}},
+      {"three, one restored", {.bootstrapped = true, .entries = 3, .stores = true, .restores = true}},
       {"one grows", {.configured = 1, .joiners = 2, .epochs = 4, .entries = 5, .disks = 2}},
       {"one grows, removals", {.configured = 1, .joiners = 2, .entries = 5, .disks = 1, .removals = true}},
       {"one grows, removals, synced late",

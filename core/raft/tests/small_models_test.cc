@@ -25,7 +25,18 @@ TEST(SmallModel, three_bootstrap_and_lose_one_disk) { expect_small_model_holds({
 
 TEST(SmallModel, voters_are_removed) { expect_small_model_holds({.bootstrapped = true, .removals = true}); }
 
-TEST(SmallModel, a_voter_loses_its_disk) { expect_small_model_holds({.bootstrapped = true, .disks = 1}); }
+TEST(SmallModel, a_voter_loses_its_disk) {
+  expect_small_model_holds({.bootstrapped = true, .disks = 1, .stores = true});
+}
+
+TEST(SmallModel, a_voter_is_restored) {
+  expect_small_model_holds({.bootstrapped = true, .entries = 2, .stores = true, .restores = true});
+}
+
+TEST(SmallModel, a_restored_voter_uses_an_epoch_again) {
+  expect_small_model_holds(
+      {.bootstrapped = true, .epochs = 2, .entries = 3, .appends = true, .stores = true, .restores = true});
+}
 
 TEST(SmallModel, two_join_a_leader_that_syncs_late) {
   expect_small_model_holds({.configured = 1, .joiners = 2, .syncs_late = true});

@@ -8,6 +8,8 @@
 namespace ottla {
 namespace {
 
+using replica_testing::Restores;
+
 void expect_model_holds(const replica_testing::ModelOptions& options) {
   const auto result = replica_testing::check_model(options);
   ASSERT_TRUE(result.invariant.empty()) << describe("counterexample after", result);
@@ -28,6 +30,23 @@ TEST(ReplicationModel, reassignments) { expect_model_holds({.reassignments = tru
 TEST(ReplicationModel, min_isr_changes) { expect_model_holds({.power_cuts = false, .min_changes = true}); }
 
 TEST(ReplicationModel, durability_changes) { expect_model_holds({.durability_changes = true}); }
+
+TEST(ReplicationModel, noticed_restores) {
+  expect_model_holds({.records = 2, .power_cuts = false, .restores = Restores::noticed, .delays = false});
+}
+
+// Two histories need two records.
+TEST(ReplicationModel, unnoticed_restores) {
+  expect_model_holds({.records = 2, .power_cuts = false, .restores = Restores::unnoticed, .delays = false});
+}
+
+TEST(ReplicationModel, unclean_elections) {
+  expect_model_holds({.records = 2, .power_cuts = false, .unclean_elections = true, .delays = false});
+}
+
+TEST(ReplicationModel, unnoticed_restores_and_unclean_elections) {
+  expect_model_holds({.restores = Restores::unnoticed, .unclean_elections = true, .delays = false});
+}
 
 // With two records there are too many states to visit all, so this visits those that the shortest traces reach.
 TEST(ReplicationModel, two_records) {

@@ -44,6 +44,7 @@ void advance(State& s, int b) {
       Readable& readable = s.readable[offset];
       if (readable.record.id == 0) readable = {broker.log[offset], partition.leader_epoch, 0};
       if (offset < synced) readable.on_disk = 1;
+      s.committed |= 1 << broker.log[offset].id;
     }
   }
   for (int id = 1; id <= s.produced; ++id) {
@@ -59,7 +60,7 @@ void advance(State& s, int b) {
 }
 
 void begin_epoch(Broker& broker) {
-  broker.follows = broker.pending_isr = broker.followers = broker.outdated = 0;
+  broker.follows = broker.refuses = broker.pending_isr = broker.followers = broker.outdated = 0;
   for (Ends& reported : broker.reported) reported = packed(ends_in_new_epoch(ends(reported)));
 }
 
@@ -73,6 +74,47 @@ void write(State& s, const Partition& partition) {
   if (s.request.under_way) s.brokers[latest(s).leader].pending_isr = 0;
   s.request = {};
   s.versions[++s.latest] = partition;
+}
+
+void apply_metadata(State& s, int b) {
+  const int epoch = image(s, b).leader_epoch;
+  ++s.brokers[b].image;
+  s.brokers[b].pending_isr = 0;
+  if (image(s, b).leader_epoch != epoch) begin_epoch(s.brokers[b]);
+  if (!has(image(s, b).assigned, b)) cut(s.brokers[b], 0);
+  advance(s, b);
+}
+
+int matching_end(const ModelLog& log, const ModelLog& leaders) {
+  const int end = log_end(log);
+  const EpochEnd there = end_of(leaders, end > 0 ? log[end - 1].epoch : 0);
+  return static_cast<int>(truncation_point(Offset(end), there, end_of(log, there.epoch.value())).value());
+}
+
+void follow(State& s, int b, int l) {
+  s.brokers[b].follows = 1;
+  s.brokers[l].followers |= only(b);
+  s.brokers[l].outdated &= ~only(b);
+  s.brokers[l].reported[b] = packed(ends_to_report(ends(s.brokers[b]), image(s, b).persisted));
+  advance(s, l);
+}
+
+// Without delays all brokers have the latest metadata, and the leader knows the ends of each log that matches its own.
+void settle(State& s) {
+  for (int b = 0; b < kBrokers; ++b) {
+    if (s.brokers[b].image < s.latest) apply_metadata(s, b);
+  }
+  const int l = latest(s).leader;
+  for (int b = 0; b < kBrokers && is_leader(s, l); ++b) {
+    const Broker& broker = s.brokers[b];
+    if (b != l && broker.incarnation == up && matching_end(broker.log, s.brokers[l].log) == log_end(broker.log))
+      follow(s, b, l);
+  }
+}
+
+// Whether a record of this log from `offset` on was ever committed.
+bool has_committed(const State& s, const ModelLog& log, int offset) {
+  return std::any_of(log + offset, log + kRecordsMax, [&](Record record) { return has(s.committed, record.id); });
 }
 
 // Whether the invariants must hold when this node loses its memory, or its disk, as well.
@@ -106,6 +148,10 @@ class World {
       : now_(now), options_(options), fault_free_(fault_free), emit_(emit) {}
 
   void everything() {
+    if (!options_.delays) {
+      if (now_.request.under_way) return handle_request();
+      if (alive() != kAllBrokers) return start(std::countr_one(alive()));
+    }
     const bool has_room =
         now_.latest + 1 < (fault_free_ ? kVersionsMax : options_.versions);  // else a broker has to catch up first
     if (has_room) controller();
@@ -132,6 +178,7 @@ class World {
   void can(Text text, Change change) {
     State next = now_;
     change(next);
+    if (!options_.delays) settle(next);
     emit_(text, normalize(next, options_));
   }
 
@@ -174,8 +221,15 @@ class World {
     if (now_.request.under_way) handle_request();
     if (!partition.has_leader) decides({"the controller finds a leader"}, partition);
     if (!partition.has_leader) recover();
+    for (int b = 0; b < kBrokers; ++b) {
+      if (!now_.brokers[b].refuses || image(now_, b).leader_epoch != partition.leader_epoch) continue;
+      decides({"the controller gets the refusal of %d", b},
+              changed([&](auto& state) { on_leader_forgot(state, id(b)); }));
+    }
     if (fault_free_) return;
     for (int b = 0; b < kBrokers; ++b) {
+      if (options_.unclean_elections && !has(partition.in_sync | partition.in_elr, b))
+        elect_uncleanly({"an operator elects %d uncleanly", b}, b);
       if (!has(partition.in_sync, b)) continue;
       // Perhaps wrongly: it keeps leading until it gets the metadata.
       decides({"the controller fences %d", b}, changed([&](auto& state) { remove_from_isr(state, id(b)); }));
@@ -210,11 +264,18 @@ class World {
       if (now_.brokers[b].incarnation != up || now_.brokers[b].image < now_.latest) return;
       if (most < 0 || is_more_complete(log_info(b), log_info(most))) most = b;
     }
-    const Partition led = changed([&](auto& state) {
-      ottla::lead(state, id(most));
+    elect_uncleanly({"the controller lets %d lead, which is the most complete", most}, most);
+  }
+
+  // As PartitionChangeBuilder::elect(), which leaves no other replica in the ISR or the ELR.
+  void elect_uncleanly(Text text, int b) {
+    Partition led = changed([&](auto& state) {
+      for (int other = 0; other < kBrokers; ++other) on_broker_restart(state, id(other), ShutdownKind::disk_lost);
+      ottla::lead(state, id(b));
       state.on_disk = false;
     });
-    can({"the controller lets %d lead, which is the most complete", most}, [&](State& next) { write(next, led); });
+    if (options_.is_lossy()) led.last_unclean_epoch = led.leader_epoch;  // otherwise it must lose nothing
+    can(text, [&](State& next) { write(next, led); });
   }
 
   void handle_request() {
@@ -265,13 +326,14 @@ class World {
     decides({next.persisted ? "the topic becomes persisted" : "the topic becomes replicated"}, next, policies);
   }
 
-  void crashes(Text text, int b, Liveness end, int log_left) {
+  // The high watermark is stored lazily, so the next incarnation may find any older one. For a loss, 0 is the worst.
+  void crashes(Text text, int b, Liveness end, int log_left, int high_watermark = 0) {
     can(text, [&](State& next) {
       Broker& broker = next.brokers[b];
       cut(broker, log_left);
       begin_epoch(broker);
       std::fill_n(broker.reported, kBrokers, Ends{});
-      broker.high_watermark = 0;  // the worst that its next incarnation can find in a checkpoint
+      broker.high_watermark = static_cast<uint8_t>(high_watermark);
       broker.incarnation = end;
       const bool loses = end == power_lost && !(options_.persisted && !options_.durability_changes);
       if (end == disk_lost || loses) next.lost |= only(b);
@@ -292,6 +354,23 @@ class World {
     if (options_.disk_losses && broker.incarnation <= killed && is_tolerated(now_, b, disk_lost)) {
       crashes({"%d loses its disk", b}, b, disk_lost, 0);
     }
+    if (options_.restores == Restores::none && !options_.unclean_elections) return;
+    for (int stored = 1; stored <= broker.high_watermark && broker.incarnation == up; ++stored) {
+      crashes({"%d is killed, and has stored high watermark %d", b, stored - 1}, b, killed, end, stored);
+    }
+    if (options_.restores != Restores::none && broker.incarnation <= killed) restores(b);
+  }
+
+  // The controller takes an older copy for a lost disk if it notices it, and otherwise for an intact log.
+  void restores(int b) {
+    const Broker& broker = now_.brokers[b];
+    const Liveness how = options_.restores == Restores::noticed ? disk_lost : killed;
+    if (how == disk_lost && !is_tolerated(now_, b, how)) return;
+    for (int left = 0; left <= log_end(broker.log); ++left) {
+      for (int stored = 0; stored <= std::min<int>(left, broker.high_watermark); ++stored) {
+        crashes({"%d is restored with log end %d", b, left - 1}, b, how, left, stored);
+      }
+    }
   }
 
   void start(int b) {
@@ -311,11 +390,7 @@ class World {
 
   void applies_metadata(int b) {
     State next = now_;
-    ++next.brokers[b].image;
-    next.brokers[b].pending_isr = 0;
-    if (image(next, b).leader_epoch != image(now_, b).leader_epoch) begin_epoch(next.brokers[b]);
-    if (!has(image(next, b).assigned, b)) cut(next.brokers[b], 0);
-    advance(next, b);
+    apply_metadata(next, b);
     const bool begins = is_leader(next, b) && !is_leader(now_, b);
     emit_(Text{begins ? "%d begins to lead" : "%d gets new metadata", b}, normalize(next, options_));
   }
@@ -395,24 +470,36 @@ class World {
   }
 
   void open_stream(int b, int l) {
+    const int point = matching_end(now_.brokers[b].log, now_.brokers[l].log);
+    if (point < log_end(now_.brokers[b].log)) return diverges(b, l, point);
+    can({"%d follows %d", b, l}, [&](State& next) { follow(next, b, l); });
+  }
+
+  // As Replica::may_truncate(). A follower that has refused asks again, while its refusal may still be on its way.
+  void diverges(int b, int l, int point) {
     const Broker& broker = now_.brokers[b];
-    const int end = log_end(broker.log);
-    const EpochEnd there = end_of(now_.brokers[l].log, end > 0 ? broker.log[end - 1].epoch : 0);
-    const EpochEnd own = end_of(broker.log, there.epoch.value());
-    const int point = static_cast<int>(truncation_point(Offset(end), there, own).value());
-    if (point < end) {
-      can({"%d truncates its log", b}, [&](State& next) {
-        next.truncated_readable = point < broker.high_watermark;
-        cut(next.brokers[b], point);
+    const int last_unclean_epoch = image(now_, b).last_unclean_epoch;
+    const TruncationVerdict verdict =
+        judge_truncation({.offset = Offset(point),
+                          .own_high_watermark = Offset(broker.high_watermark),
+                          .own_last_epoch = LeaderEpoch(broker.log[log_end(broker.log) - 1].epoch),
+                          .leader_high_watermark = Offset(now_.brokers[l].high_watermark),
+                          .last_unclean_epoch = LeaderEpoch(last_unclean_epoch)});
+    const bool may_have_forgotten = options_.restores == Restores::unnoticed;
+    const bool loses_committed = has_committed(now_, broker.log, point);
+    if (verdict == TruncationVerdict::refuse) {
+      return can({"%d refuses to truncate", b}, [&](State& next) {
+        next.brokers[b].refuses = 1;
+        if (!may_have_forgotten || !loses_committed) next.mistake = false_refusal;
       });
-      return;
     }
-    can({"%d follows %d", b, l}, [&](State& next) {
-      next.brokers[b].follows = 1;
-      next.brokers[l].followers |= only(b);
-      next.brokers[l].outdated &= ~only(b);
-      next.brokers[l].reported[b] = packed(ends_to_report(ends(broker), image(now_, b).persisted));
-      advance(next, l);
+    const bool keeps_copy = verdict == TruncationVerdict::keep_copy;
+    can({keeps_copy ? "%d keeps a copy, and truncates its log" : "%d truncates its log", b}, [&](State& next) {
+      const bool has_two_histories = loses_committed && has_committed(now_, now_.brokers[l].log, point);
+      if (keeps_copy && last_unclean_epoch == 0 && !has_two_histories) next.mistake = false_report;
+      const bool knows_of_loss = point < broker.high_watermark || (last_unclean_epoch != 0 && !may_have_forgotten);
+      if (!keeps_copy && loses_committed && knows_of_loss) next.mistake = silent_truncation;
+      cut(next.brokers[b], point);
     });
   }
 
@@ -443,15 +530,18 @@ bool recovers(State s, const ModelOptions& options) {
   return !moved && partition.has_leader && partition.in_sync == partition.assigned && all_readable;
 }
 
-const char* violation(const State& s) {
+const char* violation(const State& s, const ModelOptions& options) {
   if (s.false_ack) return "a producer gets an acknowledgement of a record that is gone";
-  if (s.truncated_readable) return "a follower truncates what was readable";
+  if (s.mistake == silent_truncation) return "a follower truncates committed records, and keeps no copy";
+  if (s.mistake == false_refusal) return "a follower refuses a leader that has forgotten nothing";
+  if (s.mistake == false_report) return "a follower reports a loss that need not be";
   for (int b = 0; b < kBrokers; ++b) {
     const Broker& broker = s.brokers[b];
     for (int offset = 0; offset < kRecordsMax; ++offset) {
       const Readable& readable = s.readable[offset];
       const Record here = broker.log[offset];
-      if (offset < broker.high_watermark && !(here == readable.record)) return "logs differ below the high watermark";
+      const bool is_committed = options.is_lossy() ? has(s.committed, here.id) : here == readable.record;
+      if (offset < broker.high_watermark && !is_committed) return "logs differ below the high watermark";
       const bool must = readable.record.id != 0 && is_leader(s, b) && image(s, b).leader_epoch > readable.epoch;
       if (must && !(here == readable.record)) return "a later leader lacks an acknowledged record";
       for (int other = 0; other < b; ++other) {
@@ -476,11 +566,12 @@ explore_testing::SearchResult check_model(const ModelOptions& options, uint64_t 
                        .in_elr = 0,
                        .min_isr = 2,
                        .assigned = kAllBrokers,
-                       .on_disk = options.persisted};
+                       .on_disk = options.persisted,
+                       .last_unclean_epoch = 0};
   const auto steps = [&](const State& s, auto emit) { World(s, options, false, emit).everything(); };
   uint64_t looked_at = 0;  // the states on its way to recovery are checked with it
   const auto is_broken = [&](const State& s) -> const char* {
-    if (const char* policy = violation(s)) return policy;
+    if (const char* policy = violation(s, options)) return policy;
     if (++looked_at % 32 != 0 || recovers(s, options)) return nullptr;
     return "the partition does not recover";
   };

@@ -32,6 +32,12 @@ State normalize(State s, const ModelOptions& options) {
   std::fill(s.versions + s.latest + 1, s.versions + kVersionsMax, Partition{});
   for (Broker& broker : s.brokers) broker.image -= oldest;
 
+  if (options.is_lossy()) {
+    std::fill_n(s.readable, kRecordsMax, Readable{});
+    std::fill_n(s.waiting, kRecordsMax, Waiting{});
+    s.lost = 0;
+  }
+
   const auto each_epoch = [&](auto visit) {
     for (int v = 0; v <= s.latest; ++v) s.versions[v].leader_epoch = visit(s.versions[v].leader_epoch);
     for (Broker& broker : s.brokers) {
@@ -47,7 +53,10 @@ State normalize(State s, const ModelOptions& options) {
     used |= 1U << epoch;
     return static_cast<uint8_t>(epoch);
   });
-  each_epoch([&](int epoch) { return static_cast<uint8_t>(std::popcount(used & ((1U << epoch) - 1))); });
+  const auto rank = [&](int epoch) { return static_cast<uint8_t>(std::popcount(used & ((1U << epoch) - 1))); };
+  each_epoch(rank);
+  // It matters only which epochs are below the unclean one.
+  for (int v = 0; v <= s.latest; ++v) s.versions[v].last_unclean_epoch = rank(s.versions[v].last_unclean_epoch);
   return s;
 }
 

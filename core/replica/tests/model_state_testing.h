@@ -41,7 +41,7 @@ struct Ends {
 struct Partition {
   uint8_t leader : 2, has_leader : 1, leader_epoch : 4, persisted : 1;  // has_leader 0: `leader` was the last
   uint8_t in_sync : 3, in_elr : 3, min_isr : 2;
-  uint8_t assigned : 3, on_disk : 5;
+  uint8_t assigned : 3, on_disk : 1, last_unclean_epoch : 4;
 };
 
 enum Liveness : uint8_t { up, killed, power_lost, disk_lost };
@@ -49,8 +49,8 @@ enum Liveness : uint8_t { up, killed, power_lost, disk_lost };
 struct Broker {
   ModelLog log;
   Ends reported[kBrokers];  // to this leader, in its epoch; by itself too
-  uint8_t synced_end : 2, high_watermark : 2, incarnation : 2,
-      follows : 2;                      // follows: its log agrees with its leader's
+  uint8_t synced_end : 2, high_watermark : 2, incarnation : 2;
+  uint8_t follows : 1, refuses : 1;     // its log agrees with its leader's; it has sent a refusal to the controller
   uint8_t image : 4, pending_isr : 4;   // the version that it goes by, and the ISR that it has requested
   uint8_t followers : 4, outdated : 4;  // who has a stream from it, and who of them has started again since, unnoticed
 };
@@ -69,6 +69,9 @@ struct Readable {
   uint8_t epoch : 4, on_disk : 4;
 };
 
+// What a follower has done wrong when its log and its leader's differed.
+enum Mistake : uint8_t { no_mistake, silent_truncation, false_refusal, false_report };
+
 struct State {
   Broker brokers[kBrokers];
   Partition versions[kVersionsMax];
@@ -76,7 +79,8 @@ struct State {
   Readable readable[kRecordsMax];
   Waiting waiting[kRecordsMax];
   uint8_t latest : 4, produced : 4;
-  uint8_t lost : 4, false_ack : 2, truncated_readable : 2;  // lost: whose power or disk went, until it is in sync again
+  uint8_t lost : 4, false_ack : 2, mistake : 2;  // lost: whose power or disk went, until it is in sync again
+  uint8_t committed;                             // a bit for each record that was ever below a leader's high watermark
 };
 
 inline const Partition& latest(const State& s) { return s.versions[s.latest]; }

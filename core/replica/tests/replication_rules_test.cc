@@ -111,14 +111,25 @@ TEST(ReplicaRules, replace_a_stalled_leader_only_by_a_replica_that_is_not_stalle
   }
 }
 
-TEST(ReplicaRules, let_a_witness_outside_the_isr_give_way_to_one_inside) {
-  std::array replicas{ReplicaStatus{.broker = BrokerId(1), .in_sync = true, .available = true},
-                      ReplicaStatus{.broker = BrokerId(2), .available = true},
+TEST(ReplicaRules, keep_a_stalled_leader_if_most_replicas_are_stalled) {
+  std::array replicas{ReplicaStatus{.broker = BrokerId(1), .in_sync = true, .available = true, .stalled = true},
+                      ReplicaStatus{.broker = BrokerId(2), .in_sync = true, .available = true, .stalled = true},
                       ReplicaStatus{.broker = BrokerId(3), .in_sync = true, .available = true}};
-  LeaderAndIsr partition{.replicas = replicas, .leader = BrokerId(1)};
-  on_leader_forgot(partition, BrokerId(2));
-  EXPECT_EQ(partition.leader, kNoBroker);
-  EXPECT_EQ(choose_leader(partition), BrokerId(3));
+  LeaderAndIsr partition{.replicas = replicas, .leader = BrokerId(2)};
+  remove_stalled_leader(partition);
+  EXPECT_EQ(partition.leader, BrokerId(2));
+}
+
+TEST(ReplicaRules, let_a_witness_outside_the_isr_give_way_only_to_a_member_that_is_down) {
+  for (const bool is_down : {false, true}) {
+    std::array replicas{ReplicaStatus{.broker = BrokerId(1), .in_sync = true, .available = true},
+                        ReplicaStatus{.broker = BrokerId(2), .available = true},
+                        ReplicaStatus{.broker = BrokerId(3), .in_sync = true, .available = !is_down}};
+    LeaderAndIsr partition{.replicas = replicas, .leader = BrokerId(1)};
+    on_leader_forgot(partition, BrokerId(2));
+    EXPECT_EQ(partition.leader, is_down ? kNoBroker : BrokerId(2));
+    EXPECT_EQ(replicas[2].in_sync, is_down);
+  }
 }
 
 }  // namespace

@@ -86,6 +86,17 @@ std::vector<ClientEndpoint> World::addresses() const {
   return all;
 }
 
+void World::cut_clients(size_t index) {
+  trace_.record(machine(index).options().node, "is cut off from the clients");
+  cut_.insert(addresses()[index]);
+}
+
+void World::heal_clients() {
+  if (std::exchange(cut_, {}).empty()) return;
+  trace_.record("the network", "lets the clients reach all nodes again");
+  for (SimClient& client : clients_) client.wakeup();
+}
+
 SimClient& World::add_client(const std::string& name, std::vector<ClientEndpoint> bootstrap) {
   return clients_.emplace_back(*this, prng_.next(), name, std::move(bootstrap));
 }
@@ -177,6 +188,7 @@ void SimClient::drop_connections(const std::function<bool(const Connection&)>& w
 }
 
 void SimClient::connect(ClientConnectionId id, const ClientEndpoint& to) {
+  if (world_.is_cut_from_clients(to)) return void(connecting_.emplace(id, to));
   const SimConnectionPtr socket = world_.connect(to);
   if (socket == nullptr) {
     refused_.push_back(id);
@@ -202,8 +214,9 @@ void SimClient::turn() {
   for (const ClientConnectionId id : std::exchange(refused_, {})) client_.network().disconnected(id);
   for (const ClientConnectionId id : std::exchange(connected_, {})) client_.network().connected(id);
   for (auto at = connections_.begin(); at != connections_.end();) {
-    take(*at);
-    if (!at->socket->to_client.at_end() && !at->socket->lost) {
+    const bool is_cut = world_.is_cut_from_clients(at->to);
+    if (!is_cut) take(*at);
+    if (is_cut || (!at->socket->to_client.at_end() && !at->socket->lost)) {
       ++at;
       continue;
     }
@@ -220,6 +233,7 @@ void SimClient::turn() {
   if (on_turn) on_turn();
   client_.tick(world_.clock().now());
   client_.take_effects(effects_);
+  for (const auto& [id, endpoint] : std::exchange(connecting_, {})) connect(id, endpoint);
   for (const auto& [id, endpoint] : effects_.connect) connect(id, endpoint);
   for (auto& [id, bytes] : effects_.outputs) {
     for (Connection& connection : connections_) {
@@ -227,6 +241,7 @@ void SimClient::turn() {
     }
   }
   for (const ClientConnectionId id : effects_.close) {
+    connecting_.erase(id);
     connections_.remove_if([&](Connection& connection) {
       if (connection.id != id) return false;
       connection.socket->to_client.on_arrival = nullptr;
@@ -236,6 +251,7 @@ void SimClient::turn() {
     });
   }
   for (Connection& connection : connections_) {
+    if (world_.is_cut_from_clients(connection.to)) continue;
     connection.unsent.erase(0, connection.socket->to_broker.write(BytesView::of(connection.unsent)));
   }
   world_.clock().cancel(timer_);

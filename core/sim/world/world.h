@@ -13,6 +13,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -67,6 +68,7 @@ class SimClient {
   Client client_;
   ClientEffects effects_;
   std::list<Connection> connections_;
+  std::map<ClientConnectionId, ClientEndpoint> connecting_;  // to machines that are cut off
   std::vector<ClientConnectionId> refused_;
   std::vector<ClientConnectionId> connected_;
   uint64_t connected_count_ = 0;
@@ -112,6 +114,11 @@ class World {
   }
   [[nodiscard]] uint64_t trace_hash() const;
 
+  // No bytes pass between the clients and this machine, and neither side is notified. Its links are not affected.
+  void cut_clients(size_t index);
+  void heal_clients();
+  [[nodiscard]] bool is_cut_from_clients(const ClientEndpoint& address) const { return cut_.contains(address); }
+
   // Where clients find the machines.
   [[nodiscard]] std::vector<ClientEndpoint> addresses() const;
   // Connects to the machine with this address. Null if there is none, or if its broker does not listen.
@@ -128,6 +135,7 @@ class World {
   SimLinks links_;
   std::vector<std::unique_ptr<SimMachine>> machines_;
   uint8_t formatted_ = 0;  // data directories of the cluster
+  std::set<ClientEndpoint> cut_;
   std::list<SimClient> clients_;
 };
 

@@ -91,6 +91,7 @@ struct DescribeLogDirsResponse {
     int64_t ottla_sync_age_ms = 0;   // of the oldest unfinished sync
     bool ottla_is_stalled = false;   // its syncs hang, or did a moment ago
     bool ottla_is_restored = false;  // it was an older copy when the broker started
+    int64_t ottla_slow_sync_ms = 0;  // how long a slow sync has taken a moment ago
 
     static constexpr auto fields() {
       using M = LogDir;
@@ -105,7 +106,8 @@ struct DescribeLogDirsResponse {
                           field<&M::ottla_damage>(since(2)).tagged(kFirstOttlaTag + 2),
                           field<&M::ottla_sync_age_ms>(since(2)).tagged(kFirstOttlaTag + 3),
                           field<&M::ottla_is_stalled>(since(2)).tagged(kFirstOttlaTag + 4),
-                          field<&M::ottla_is_restored>(since(2)).tagged(kFirstOttlaTag + 5));
+                          field<&M::ottla_is_restored>(since(2)).tagged(kFirstOttlaTag + 5),
+                          field<&M::ottla_slow_sync_ms>(since(2)).tagged(kFirstOttlaTag + 6));
     }
   };
 

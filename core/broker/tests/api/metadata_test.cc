@@ -276,6 +276,10 @@ TEST(Metadata, waits_for_the_new_leader_when_a_node_has_just_gone) {
   const auto response = broker.response<Response>();
   EXPECT_EQ(response.topics[0].partitions[0].leader_id, 1);
   EXPECT_EQ(response.brokers.size(), 2U) << "librdkafka would lose the partition with its old leader";
+  Names without_fenced({"t"});
+  without_fenced.request.ottla_omit_fenced_brokers = true;
+  broker.send(without_fenced.request, 13);
+  EXPECT_EQ(broker.response<Response>().brokers.size(), 1U) << "Ottla's client would go on waiting for a paused node";
   broker.pass(NodeLiveness::kListedMax);
   broker.send(Names({"t"}).request, 13);
   EXPECT_EQ(broker.response<Response>().brokers.size(), 1U);

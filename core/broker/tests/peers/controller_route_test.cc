@@ -131,6 +131,34 @@ TEST_F(Route, retries_only_its_own_requests_when_an_unresponsive_controller_is_r
   EXPECT_EQ(replies[0].response.error, ErrorCode::none);
 }
 
+TEST_F(Route, waits_only_a_second_for_a_controller_that_was_replaced) {
+  route.send(forwarded(30'000));
+  local.leader_now = kOther;
+  ASSERT_EQ(turn().size(), 1U);
+  pass(2'000);
+  local.leader_now = kThird;
+  EXPECT_TRUE(turn().empty());
+  EXPECT_EQ(route.next_deadline(), now + Duration::from_s(1));
+  pass(999);
+  EXPECT_TRUE(turn().empty());
+  EXPECT_EQ(next_error(), std::nullopt);
+  pass(1);
+  EXPECT_EQ(next_error(), ErrorCode::request_timed_out);
+}
+
+TEST_F(Route, gives_the_next_controller_the_rest_of_the_time_if_the_replaced_one_refuses) {
+  route.send(forwarded(30'000));
+  local.leader_now = kOther;
+  const uint64_t correlation_id = turn().at(0).message.correlation_id;
+  local.leader_now = kThird;
+  EXPECT_TRUE(turn().empty());
+  peers.receive(kOther, {.correlation_id = correlation_id, .what = response(ErrorCode::not_controller)});
+  pass(100);
+  EXPECT_EQ(turn().at(0).to, kThird);
+  pass(10'000);
+  EXPECT_EQ(next_error(), std::nullopt);
+}
+
 // Its sender may have retried at another controller meanwhile, and relies on that one's refusal.
 TEST_F(Route, refuses_a_request_for_an_earlier_epoch) {
   route.send(heartbeat(1));

@@ -238,6 +238,19 @@ TEST_F(CoordinatorElsewhere, may_time_out_or_lose_its_link) {
   EXPECT_THAT(host.read("a", false), IsEmpty());
 }
 
+TEST_F(CoordinatorElsewhere, may_confirm_a_retry_after_the_check_of_the_first_attempt_has_timed_out) {
+  send(11);
+  host.take_message();
+  host.pass(Duration::from_ms(1'500));
+  host.client = host.connect();
+  send(11);
+  const PeerMessage retry = host.take_message();
+  host.pass(Duration::from_s(1));
+  respond(retry, ErrorCode::none);
+  EXPECT_EQ(produce_error(), ErrorCode::none);
+  EXPECT_THAT(host.read("a", false), ElementsAre("value"));
+}
+
 // A coordinator that was replaced still considers the transaction open. A batch written on its approval would
 // belong to a transaction that nobody ends.
 TEST_F(CoordinatorElsewhere, is_fenced_once_a_newer_one_has_ended_a_transaction) {

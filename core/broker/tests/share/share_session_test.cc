@@ -57,6 +57,15 @@ TEST_F(ShareSessionTest, a_session_ends_with_its_own_connection_only) {
   EXPECT_EQ(bob.fetched(), "0-0x3");
 }
 
+// As in Kafka, a request names its session only by the group and the member.
+TEST_F(ShareSessionTest, a_late_last_request_from_an_old_connection_ends_the_next_session) {
+  ShareMember again(host, "ann");
+  EXPECT_EQ(again.fetch(9), "0-3x2 4-5x1");
+  ann.request.share_session_epoch = -1;
+  EXPECT_EQ(ann.fetch(9), "");
+  EXPECT_EQ(again.fetch(1), "request:SHARE_SESSION_NOT_FOUND");
+}
+
 TEST_F(ShareSessionTest, the_next_request_ends_the_wait_of_a_fetch) {
   bob.fetch(2);
   ann.start_fetch(1);

@@ -15,6 +15,7 @@ constexpr std::pair<std::string_view, const char*> kCounted[] = {
     {"a disk is full, so its replicas", "full disks noticed"},
     {"a disk has failed. Its replicas", "failed disks noticed"},
     {"is an older copy", "older copies noticed"},
+    {"a partition directory is missing", "deleted folders noticed"},
     {"the metadata log is missing", "lost metadata logs noticed"},
     {"the leader lacks committed records", "truncations refused"},
     {"a replica gives up records", "truncated records kept"},

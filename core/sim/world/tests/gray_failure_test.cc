@@ -3,6 +3,7 @@
 #include <array>
 
 #include "core/sim/world/tests/repair_testing.h"
+#include "core/wire/messages/19_create_topics.h"
 
 namespace ottla::sim {
 namespace {
@@ -104,6 +105,22 @@ TEST_F(GrayFailure, a_deleted_partition_folder_is_copied_from_the_other_replicas
   });
 }
 
+TEST_F(GrayFailure, the_stray_folder_of_an_earlier_log_hides_no_deleted_folder) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {}));
+  stop_writing();
+  stop(0);  // so that its folder is durable
+  ASSERT_TRUE(machine(0).start());
+  ASSERT_TRUE(until([&] { return machine(0).ready(); }));
+  machine(0).kill();
+  std::vector<DiskImage> files = machine(0).copy_disks();
+  files[0].files[stray_directory_name(partitions_[0], Uuid{{0xab}}) + "/partition.metadata"] = "";
+  files[0].remove_folder("t-0");
+  machine(0).restore_disks(files);
+  ASSERT_TRUE(machine(0).start());
+  expect_recovery();
+  EXPECT_EQ(machine(0).log().count_of("a partition directory is missing"), 1U);
+}
+
 TEST_F(GrayFailure, a_node_on_an_older_copy_leads_nothing_until_it_has_caught_up) {
   for_all_orders([&](size_t node, const Order& order) {
     const std::vector<DiskImage> older = machine(node).copy_disks();
@@ -131,6 +148,23 @@ TEST_F(GrayFailure, followers_keep_committed_records_from_a_leader_that_has_lost
     EXPECT_EQ(logged("gives up records"), 0U);
   });
   EXPECT_GT(refusal_count, 0U);
+}
+
+// The other two are the ISR by then, and both lack the records.
+TEST_F(GrayFailure, a_follower_that_returns_late_with_the_only_committed_records_is_elected) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {}));
+  const std::vector<DiskImage> older = machine(0).copy_disks();
+  stop(1);
+  ASSERT_TRUE(keeps_writing());
+  stop_writing();
+  world_->run(Duration::from_s(3));
+  for (const size_t node : {2, 0}) stop(node);
+  restore_unnoticed(0, older);
+  for (const size_t node : {0, 1}) ASSERT_TRUE(machine(node).start());
+  world_->run(Duration::from_s(15));
+  ASSERT_TRUE(machine(2).start());
+  expect_recovery();
+  EXPECT_EQ(logged("the leader lacks committed records"), 1U);
 }
 
 TEST_F(GrayFailure, a_node_without_its_metadata_log_helps_no_lagging_voter_to_lead) {
@@ -162,6 +196,32 @@ TEST_F(GrayFailure, the_first_election_waits_a_moment_for_the_voter_that_has_all
   ASSERT_TRUE(machine(1).start());
   ASSERT_TRUE(until([&] { return machine(0).ready() && machine(1).ready() && machine(2).ready(); }));
   EXPECT_NE(image().find_topic("late"), nullptr);
+}
+
+// As docs/operating/backups.md says. Each snapshot has a topic more than the one before.
+TEST_F(GrayFailure, a_cluster_goes_on_from_snapshots_of_different_moments) {
+  for_all_orders([&](size_t last_started, const Order& order) {
+    std::array<std::vector<DiskImage>, 3> snapshots;
+    for (const size_t node : order) {
+      ASSERT_EQ(create_topic("before-" + std::to_string(node), 3), ErrorCode::none);
+      ASSERT_TRUE(keeps_writing());
+      world_->run(Duration::from_ms(world_->prng().between(0, 1'500)));
+      if (node == order.back()) stop_writing();
+      snapshots[node] = machine(node).copy_disks();
+    }
+    for (size_t node = 0; node < 3; ++node) {
+      machine(node).cut_power();
+      machine(node).restore_disks(snapshots[node]);
+      machine(node).write_setting("ottla.quorum.first.election.wait.ms", "600000");
+    }
+    for (const size_t later : {1, 2, 3}) {
+      ASSERT_TRUE(machine((last_started + later) % 3).start());
+      world_->run(Duration::from_s(10));
+    }
+    expect_recovery();
+    EXPECT_NE(image().find_topic("before-" + std::to_string(order.back())), nullptr);
+    EXPECT_EQ(logged("gives up records"), 0U);
+  });
 }
 
 // Nothing can prevent this election. In every second run the two also use the number of an epoch again, and write more
@@ -245,6 +305,36 @@ TEST_F(GrayFailure, a_leader_whose_syncs_hang_is_replaced_and_leads_again_later)
   }
 }
 
+// No single sync lasts replica.lag.time.max.ms, but a write that waits for two would time out again and again.
+TEST_F(GrayFailure, a_leader_whose_syncs_are_all_slow_is_replaced) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {}));
+  const size_t slow = (controller() + 1) % 3;
+  elect(slow);
+  machine(slow).slow_down_syncs(Duration::from_ms(2'500), Duration::from_s(60));
+  EXPECT_TRUE(until([&] { return partition_at((slow + 1) % 3).leader != id_of(slow); }, 8));
+}
+
+TEST_F(GrayFailure, a_node_whose_syncs_hang_refuses_to_create_a_topic_at_once) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {}));
+  const size_t hung = (controller() + 1) % 3;
+  elect(hung);
+  machine(hung).slow_down_syncs(Duration::from_s(60), Duration::from_s(60));
+  ASSERT_TRUE(until([&] { return logged("is cut off from the cluster, and") > 0; }));
+  SimClient& client = world_->add_client("admin", {world_->addresses()[hung]});
+  std::optional<ErrorCode> result;
+  wire::CreateTopicsRequest::Topic topic;
+  topic.name = "late";
+  client.client().admin().call<wire::CreateTopicsRequest, wire::CreateTopicsResponse>(
+      Duration::from_s(5), [&](auto& request, auto&, auto) { request.topics = std::span(&topic, 1); },
+      [&](ErrorCode error, const auto& response) {
+        result = error != ErrorCode::none ? error : error_from_wire(response.topics[0].error_code);
+      },
+      wire::kVersionLast, BrokerId(-2));  // the bootstrap address
+  client.wakeup();
+  ASSERT_TRUE(until([&] { return result.has_value(); }, 3));
+  EXPECT_EQ(result, ErrorCode::not_controller);
+}
+
 TEST_F(GrayFailure, storage_that_is_slow_for_all_nodes_causes_no_carousel_of_elections) {
   for (uint64_t seed = 1; seed <= 4; ++seed) {
     SCOPED_TRACE(seed);
@@ -321,6 +411,15 @@ TEST_F(GrayFailure, a_node_whose_clock_is_ahead_deletes_no_records) {
     EXPECT_EQ(logged("deleted old segments"), 0U);
     expect_all_records();
   }
+}
+
+TEST_F(GrayFailure, a_leader_whose_clock_is_behind_takes_records_by_the_time_of_the_majority) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {}));
+  const size_t wrong = leader();
+  machine(wrong).wall_clock().jump(Duration() - kEightDays);
+  world_->run(Duration::from_s(2));
+  EXPECT_TRUE(keeps_writing(5));
+  EXPECT_EQ(leader(), wrong);
 }
 
 TEST_F(GrayFailure, a_single_node_trusts_its_clock_an_hour_after_a_jump) {

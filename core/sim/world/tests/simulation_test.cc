@@ -53,6 +53,8 @@ constexpr const char* kRequiredEvents[] = {
     "drains completed",
     "drains cancelled",
     "older copies noticed",
+    "deleted folders noticed",
+    "nodes cut off from clients",
     "lost metadata logs noticed",
     "stalled disks noticed",
     "isolated nodes noticed",

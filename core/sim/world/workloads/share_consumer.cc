@@ -251,10 +251,11 @@ void RawShareConsumer::end_call(ErrorCode error) {
       invariants_.report_violation(name_ + " got no response to the acknowledgements of " + partition(index).text());
     settle(index, error);
   }
-  // The request may still arrive. So it may acquire records later, and the next session needs another member id.
+  // The request may still arrive. It would end or advance this member's next session, so that needs another member id.
+  if (is_local(error) && call_->is_on_wire) ++incarnation_;
+  // A fetch may also acquire records then.
   if (is_local(error) && call_->records_max > 0) {
     for (const int32_t index : fetched_) shares_.fetch_failed(partition(index), clock_.now() + Duration::from_s(1));
-    ++incarnation_;
   }
   call_.reset();
 }

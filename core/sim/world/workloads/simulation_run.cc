@@ -115,6 +115,8 @@ SimulationRun::SimulationRun(uint64_t seed, const RunOptions& options, WorldOpti
       recovers_quorum_(options.replication_factor > 1 && seed % 10 == 8),
       has_bad_disk_(has_bad_disk(seed, options)),
       replaces_disks_(has_rolling_disk_replacement(seed, options)),
+      deletes_folders_(seed % 15 == 5),
+      cuts_clients_(seed % 4 == 3),
       damages_replicas_(damages_replicas(seed, options)),
       has_disk_to_fail_(fails_a_disk(seed, options)),
       damage_(world_, monitor_),
@@ -267,6 +269,7 @@ void SimulationRun::stop_faults() {
   if (aimed_faults_.has_value()) aimed_faults_->stop();
   minor_faults_.reset();
   world_.links().heal_all();
+  world_.heal_clients();
   for (size_t node = 0; node < world_.machine_count(); ++node) {
     SimMachine& machine = world_.machine(node);
     for (size_t i = 0; i < machine.disk_count(); ++i) {
@@ -688,7 +691,7 @@ void SimulationRun::inject_cluster_fault() {
       return machine.slow_down_syncs(prng_.chance(1, 2) ? duration : duration / 10, duration);
     }
     case 13: return set_clock_wrong(node);
-    default: return links.heal_all();
+    default: return cuts_clients_ ? cut_clients(node) : links.heal_all();
   }
 }
 
@@ -699,6 +702,12 @@ void SimulationRun::set_clock_wrong(size_t node) {
   machine.wall_clock().jump(error);
   world_.clock().after(Duration::from_ms(prng_.between(1, 6'000)),
                        [&machine, error] { machine.wall_clock().jump(Duration() - error); });
+}
+
+void SimulationRun::cut_clients(size_t node) {
+  ++outcome_.done["nodes cut off from clients"];
+  world_.cut_clients(node);
+  world_.clock().after(Duration::from_ms(prng_.between(1, 6'000)), [this] { world_.heal_clients(); });
 }
 
 void SimulationRun::heal_later() {
@@ -740,8 +749,24 @@ void SimulationRun::lose_disk(size_t node) {
   machines_[node].has_new_disk = true;
   ++outcome_.done[invariants_.acknowledged_count() > 0 ? "disks with records lost" : "disks lost"];
   power_cut(node);
-  if (!forget(node)) world_.replace_disks(node);
+  if (deletes_folders_) {
+    delete_folders(node);
+  } else if (!forget(node)) {
+    world_.replace_disks(node);
+  }
   record_failed_syncs(node);
+}
+
+// The folders of some partitions that have other replicas are gone.
+void SimulationRun::delete_folders(size_t node) {
+  SimMachine& machine = world_.machine(node);
+  std::vector<DiskImage> files = machine.copy_disks();
+  for (const TopicPartition& name : partitions_) {
+    const PartitionImage* partition = monitor_.find(name);
+    if (partition == nullptr || partition->replicas().size() < 3 || prng_.chance(1, 3)) continue;
+    for (DiskImage& disk : files) disk.remove_folder(name.text());
+  }
+  machine.restore_disks(files);
 }
 
 // The node keeps its directories, but loses its metadata log. Where the controller can tell, the rest is an older copy.

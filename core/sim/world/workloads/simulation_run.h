@@ -133,10 +133,12 @@ class SimulationRun {
   void lose_last_messages(size_t node);
   void inject_cluster_fault();
   void heal_later();
+  void cut_clients(size_t node);
   void isolate(size_t node);
   void lose_first_disk(size_t node);
   void lose_next_disk();
   void lose_disk(size_t node);
+  void delete_folders(size_t node);
   bool forget(size_t node);
   void set_clock_wrong(size_t node);
   void damage_replica();
@@ -145,7 +147,9 @@ class SimulationRun {
 
   // One of the first cluster faults wipes a disk. Only in some runs, because after it a majority is harder to find.
   const bool has_bad_disk_;
-  const bool replaces_disks_;  // see has_rolling_disk_replacement()
+  const bool replaces_disks_;   // see has_rolling_disk_replacement()
+  const bool deletes_folders_;  // instead of wiping the disk
+  const bool cuts_clients_;
   const bool damages_replicas_;
   bool has_disk_to_fail_;  // one of several on a machine
   ReplicaDamage damage_;

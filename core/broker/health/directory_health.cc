@@ -1,0 +1,125 @@
+#include "core/broker/health/directory_health.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/broker/peers/registration.h"
+#include "core/metadata/features.h"
+#include "core/model/settings_handles.h"
+#include "core/raft/quorum.h"
+#include "core/replica/data_directories.h"
+#include "core/replica/replica_manager.h"
+
+namespace ottla {
+
+DirectoryHealth::DirectoryHealth(Services& services, bool is_ephemeral) : services_(services) {
+  for (const OpenDirectory& directory : services.directories->directories) {
+    if (!is_ephemeral) disks_.emplace_back(*directory.logs, *services.settings, *services.jobs, services.now);
+    stalls_.emplace_back(Duration::from_ms(services.settings->get(settings::kReplicaLagTimeMaxMs)));
+  }
+}
+
+LogDirectory& DirectoryHealth::logs(size_t directory) const {
+  return *services_.directories->directories[directory].logs;
+}
+
+void DirectoryHealth::report(Registration& registration) const {
+  std::vector<Uuid> working;
+  std::vector<Uuid> full;
+  std::vector<Uuid> stalled;
+  for (size_t at = 0; at < stalls_.size(); ++at) {
+    if (logs(at).has_failed()) continue;
+    const Uuid& id = services_.directories->directories[at].id;
+    working.push_back(id);
+    if (services_.are_disks_set_full || (!disks_.empty() && disks_[at].is_full())) full.push_back(id);
+    if (stalls_[at].is_stalled()) stalled.push_back(id);
+  }
+  registration.set_directories(std::move(working), std::move(full), std::move(stalled));
+}
+
+// --- Space and failure
+
+void DirectoryHealth::watch_disks(Registration& registration) {
+  bool has_changed = false;
+  for (size_t at = 0; at < disks_.size(); ++at) {
+    DiskMonitor& disk = disks_[at];
+    if (logs(at).has_failed()) continue;
+    has_changed |= disk.tick(services_.now);
+    services_.replicas->set_critical(at, disk.is_critical() || services_.are_disks_set_full);
+    if (disk.failure().empty()) continue;
+    const std::string_view name = logs(at).disk.name();
+    if (at == 0)
+      fatal_error_ =
+          "the disk of " + std::string(name) + " has failed, and it holds the metadata log: " + disk.failure();
+    if (at == 0 || services_.image->feature(kOttlaVersion) < ottla_version::kRepair) continue;
+    services_.sink->error(
+        "a disk has failed. Its replicas are rebuilt in the other data directories, if other nodes have them",
+        {{"directory", name}, {"error", disk.failure()}});
+    services_.replicas->fail_directory(at);
+    has_changed = true;
+  }
+  if (has_changed) report(registration);
+  report_usage(registration);
+}
+
+void DirectoryHealth::report_usage(Registration& registration) {
+  constexpr Duration kUsageInterval = Duration::from_s(30);
+  if (services_.now < next_usage_ || services_.image->brokers().size() < 2) return;
+  if (!services_.settings->get(settings::kBalanceAuto)) return;
+  next_usage_ = services_.now + kUsageInterval;
+  DiskUsage usage = services_.replicas->disk_usage();
+  usage.free_size = disks_.empty() ? INT64_MAX : 0;
+  for (const DiskMonitor& disk : disks_) usage.free_size += disk.plannable_size();
+  registration.set_usage(std::move(usage));
+}
+
+Instant DirectoryHealth::next_disk_deadline() const {
+  Instant next = Instant::never();
+  for (const DiskMonitor& disk : disks_) next = std::min(next, disk.next_deadline());
+  return next;
+}
+
+bool DirectoryHealth::completed(JobId id, const Job& result) {
+  return std::ranges::any_of(disks_, [&](DiskMonitor& disk) { return disk.completed(id, result, services_.now); });
+}
+
+// --- Syncs
+
+bool DirectoryHealth::compares_syncs() const {
+  return services_.image->brokers().size() > 1 &&
+         services_.image->feature(kOttlaVersion) >= ottla_version::kGrayFailures;
+}
+
+void DirectoryHealth::watch_syncs(Registration& registration, Quorum& quorum) {
+  constexpr Duration kResignationInterval = Duration::from_s(2);
+  if (!compares_syncs()) return;
+  const Instant now = services_.now;
+  for (size_t at = 0; at < stalls_.size(); ++at) {
+    const auto has_synced_less = [&] {
+      return (at == 0 && quorum.has_synced_less()) || services_.replicas->has_synced_less(at);
+    };
+    if (!stalls_[at].tick(now, logs(at).oldest_sync_began(), has_synced_less)) continue;
+    if (stalls_[at].is_stalled()) {
+      services_.sink->error("the syncs of a disk hang, so other nodes take over what it leads",
+                            {{"directory", logs(at).disk.name()}});
+    } else {
+      services_.sink->info("the syncs of a disk are quick again", {{"directory", logs(at).disk.name()}});
+    }
+    report(registration);
+    registration.hurry();
+  }
+  if (!stalls_[0].is_stalled() || !stalls_[0].is_slow() || now < next_resignation_) return;
+  if (quorum.leader() != services_.self || !quorum.has_synced_less()) return;
+  next_resignation_ = now + kResignationInterval;
+  quorum.resign();
+}
+
+Instant DirectoryHealth::next_sync_deadline() const {
+  Instant next = Instant::never();
+  if (!compares_syncs()) return next;
+  for (size_t at = 0; at < stalls_.size(); ++at)
+    next = std::min(next, stalls_[at].next_deadline(logs(at).oldest_sync_began()));
+  return next;
+}
+
+}  // namespace ottla
