@@ -444,7 +444,7 @@ void find_restored(const ClusterDescription& cluster, std::vector<Diagnosis>& fo
     if (!directory.is_restored) continue;
     found.push_back({capital(nodes_text({directory.node})) + " has started on an older copy of " + directory.path + ".",
                      "Its replicas count again once they have caught up from the other nodes. A partition that has no "
-                     "other replica lacks the newer records."});
+                     "other replica lacks the newer records. This note ends with the node's next start."});
   }
 }
 

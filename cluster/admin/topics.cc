@@ -1,6 +1,5 @@
 #include "cluster/admin/topics.h"
 
-#include "cluster/admin/settings.h"
 #include "cluster/net/socket.h"
 #include "core/wire/messages/03_metadata.h"
 #include "core/wire/messages/19_create_topics.h"
@@ -88,35 +87,6 @@ Future<ChangedTopic> await_metadata(Admin admin, const std::string& topic, bool 
                        [exists](const Metadata& metadata) { return lacks_topic(metadata) != exists; })
       .recover([](const Error&) { return Metadata(); })
       .then([topic](const Metadata&) { return ChangedTopic{topic}; });
-}
-
-// Whether this refusal may be the effect of an earlier attempt, whose outcome is unknown.
-bool may_be_own_effect(const Error& error, ErrorCode refusal) { return error.code == refusal && !error.caveat.empty(); }
-
-// Fails with `refusal`, unless the topic has the partitions, replicas and settings that were asked for.
-Future<Done> confirm_creation(Admin admin, const NewTopic& wanted, const Error& refusal) {
-  return await_metadata(admin.within(kMetadataLagMax), wanted.name, true)
-      .then([admin](const ChangedTopic& found) { return fetch_metadata(admin, {found.name}); })
-      .then([admin, wanted, refusal](const Metadata& metadata) -> Future<std::vector<SettingInfo>> {
-        const std::vector<TopicSummary> found = summarize_topics(metadata.partitions);
-        const auto fits = [](int64_t asked, auto actual) { return asked < 0 || std::cmp_equal(asked, actual); };
-        if (found.empty() || !fits(wanted.partition_count, found[0].partitions) ||
-            !fits(wanted.replication_factor, found[0].replication_factor)) {
-          throw Error(refusal);
-        }
-        std::vector<std::string> names;
-        for (const auto& [name, value] : wanted.settings) names.push_back(name);
-        if (names.empty()) return std::vector<SettingInfo>();
-        return fetch_topic_settings(admin, {wanted.name}, std::move(names));
-      })
-      .then([wanted, refusal](const std::vector<SettingInfo>& settings) {
-        for (const auto& [name, value] : wanted.settings) {
-          const auto found = std::ranges::find(settings, name, &SettingInfo::name);
-          if (found == settings.end() || found->value != value) throw Error(refusal);
-        }
-        return Done();
-      })
-      .recover([refusal](const Error&) -> Done { throw Error(refusal); });
 }
 
 Future<Done> delete_records_at(Admin admin, Route route, const std::string& topic,
@@ -210,7 +180,7 @@ std::vector<TopicSummary> summarize_topics(std::span<const PartitionInfo> partit
 Future<ChangedTopic> create_topic(Admin admin, NewTopic topic, bool may_exist) {
   using Request = wire::CreateTopicsRequest;
   const std::string name = topic.name;
-  const auto build = [topic](Request& request, wire::Arena& arena) {
+  const auto build = [topic = std::move(topic)](Request& request, wire::Arena& arena) {
     const auto configs = arena.array<Request::Config>(topic.settings.size());
     size_t count = 0;
     for (const auto& [key, value] : topic.settings) {
@@ -230,12 +200,9 @@ Future<ChangedTopic> create_topic(Admin admin, NewTopic topic, bool may_exist) {
     }
     return Done();
   };
-  return admin.send<Request, wire::CreateTopicsResponse>({.is_change = true}, build, read)
-      .recover([admin, topic = std::move(topic)](const Error& error) {
-        if (!may_be_own_effect(error, ErrorCode::topic_already_exists)) throw Error(error);
-        return confirm_creation(admin, topic, error);
-      })
-      .then([admin, name](Done) { return await_metadata(admin.within(kMetadataLagMax), name, true); });
+  return admin.send<Request, wire::CreateTopicsResponse>({.is_change = true}, build, read).then([admin, name](Done) {
+    return await_metadata(admin.within(kMetadataLagMax), name, true);
+  });
 }
 
 Future<ChangedTopic> delete_topic(Admin admin, std::string topic, bool may_be_missing) {
@@ -251,12 +218,7 @@ Future<ChangedTopic> delete_topic(Admin admin, std::string topic, bool may_be_mi
     }
     return Done();
   };
-  const auto sent = admin.send<Request, wire::DeleteTopicsResponse>({.is_change = true}, build, read);
-  const auto accept_own_effect = [](const Error& error) {
-    if (!may_be_own_effect(error, ErrorCode::unknown_topic_or_partition)) throw Error(error);
-    return Done();
-  };
-  return sent.recover(accept_own_effect).then([admin, topic](Done) {
+  return admin.send<Request, wire::DeleteTopicsResponse>({.is_change = true}, build, read).then([admin, topic](Done) {
     return await_metadata(admin.within(kMetadataLagMax), topic, false).then([admin](const ChangedTopic& deleted) {
       admin.scheduler->client().metadata().forget_topic(deleted.name);
       return deleted;

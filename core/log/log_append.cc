@@ -203,7 +203,9 @@ void Log::apply_appended(const BatchHeader& header, const std::optional<Producer
   OTTLA_ASSERT(segment.dirty && placed.last_offset - segment.base() <= INT32_MAX, segment.base(), placed.last_offset);
   segment.append(placed, settings_->index_interval);
   const LeaderEpoch epoch(load_be<int32_t>(header.data() + batch_format::kLeaderEpoch));
-  if (epoch > epochs_.latest() && epochs_.assign(epoch, placed.base_offset)) pending_seal_.set_dirty(true);
+  // The first epoch begins with the log, also if compaction has removed its first batches.
+  const Offset epoch_start = epochs_.empty() && log_start() == log_end_ ? log_end_ : placed.base_offset;
+  if (epoch > epochs_.latest() && epochs_.assign(epoch, epoch_start)) pending_seal_.set_dirty(true);
   log_end_ = placed.last_offset + 1;
   if (producer.has_value() && producers_.displaces_another(producer->producer_id)) {
     report_limit(host_.sink, Limit::producers, directory());

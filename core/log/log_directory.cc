@@ -146,11 +146,11 @@ LogResult<> LogDirectory::set_aside_damaged(const TopicPartition& partition, con
 LogResult<> LogDirectory::detach(const TopicPartition& partition, const std::string& folder) {
   const Log* log = find(partition);
   OTTLA_ASSERT(log != nullptr);
-  if (const auto renamed = disk.rename(partition.text(), folder); !renamed.ok())
-    return Failure(LogError(renamed.error()));
+  const auto renamed = disk.rename(partition.text(), folder);
+  if (!renamed.ok() && renamed.error() != IoError::not_found) return Failure(LogError(renamed.error()));
   journal.append_removal(log->manifest());
   logs_.erase(*log, journal.next_frame());
-  folders_.add(folder);
+  if (renamed.ok()) folders_.add(folder);
   rounds_.request_frame(JobPriority::sync);
   return {};
 }

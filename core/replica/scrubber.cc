@@ -76,7 +76,14 @@ bool Scrubber::continue_log(LogMaintenance::ReplicaLookup& lookup, Instant now) 
   if (log->state() == LogState::dormant && log->ends_known() && log->size() == 0) return false;
   if (lookup.replica_of(*log) == nullptr) return false;
   if (log->state() != LogState::ready) return true;
-  if (!cursor.end.has_value()) cursor.end = log->log_end();
+  if (!cursor.end.has_value()) {
+    // Open files can still be read and written after somebody has deleted them.
+    if (const auto folder = logs_.disk.status(log->directory()); !folder.ok() && folder.error() == IoError::not_found) {
+      log->quarantine(describe(folder.error(), log->directory()));
+      return false;
+    }
+    cursor.end = log->log_end();
+  }
 
   // Retention and compaction may have removed the cursor's segment.
   size_t index = 0;

@@ -64,7 +64,7 @@ std::string tagged_frame(uint32_t tags) {
   body.append(2, '\0');             // nothing is created, nothing authorized
   append_unsigned_varint(body, tags);
   for (uint32_t tag = 0; tag < tags; ++tag) {
-    append_unsigned_varint(body, 1000 + tag);
+    append_unsigned_varint(body, 2000 + tag);  // beyond those of Ottla
     append_unsigned_varint(body, 0);
   }
   return frame_of(3, 12, body);

@@ -1,5 +1,6 @@
 #include "core/broker/health/clock_check.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace ottla {
@@ -19,6 +20,7 @@ void ClockCheck::tick(Instant now, Timestamp wall) {
     skew_ = exceeds_clock_tolerance(skew_ + jump) ? skew_ + jump : Duration();
     jumped_at_ = now;
     correction_ = Duration();
+    outvoted_since_ = Instant::never();
     if (skew_ == Duration()) return sink_.info("the clock is right again");
     sink_.warn("the clock has jumped, so nothing is deleted by time for an hour, or until most other nodes confirm it",
                {{"seconds", jump.s()}});
@@ -26,6 +28,17 @@ void ClockCheck::tick(Instant now, Timestamp wall) {
     skew_ = Duration();
     sink_.info("trusts the clock again, an hour after its jump");
   }
+}
+
+// When all clocks jump together, the first broker to report is compared with what the others reported before. So a
+// majority counts only after a while. The correction outlasts the majority, because nodes restart. It ignores small
+// changes, which are the delays of the heartbeats.
+void ClockCheck::update_correction(const ClockComparison& comparison) {
+  constexpr Duration kConfirmationTime = Duration::from_s(3);
+  outvoted_since_ = comparison.is_outvoted ? std::min(outvoted_since_, now_) : Instant::never();
+  if (comparison.skew == Duration()) correction_ = Duration();
+  if (!comparison.is_outvoted || now_ - outvoted_since_ < kConfirmationTime) return;
+  if (exceeds_clock_tolerance(comparison.skew - correction_)) correction_ = comparison.skew;
 }
 
 void ClockCheck::await_comparison() {
@@ -36,9 +49,7 @@ void ClockCheck::on_comparison(const ClockComparison& comparison, Instant sent_a
   if (!comparison.is_decided || (jumped_at_ != Instant::never() && sent_at < jumped_at_)) return;
   is_compared_ = true;
   awaited_until_ = Instant();
-  // Each comparison differs by the delays of the heartbeats, and the time must not go back and forth with them.
-  const Duration wanted = comparison.is_outvoted ? comparison.skew : Duration();
-  if (!comparison.is_outvoted || exceeds_clock_tolerance(wanted - correction_)) correction_ = wanted;
+  update_correction(comparison);
   const bool had_jumped = has_jumped();
   jumped_at_ = Instant::never();
   const bool was_wrong = std::exchange(skew_, comparison.skew) != Duration();

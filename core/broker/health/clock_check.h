@@ -33,6 +33,8 @@ class ClockCheck {
   [[nodiscard]] bool has_jumped() const { return skew_ != Duration() && jumped_at_ != Instant::never(); }
 
  private:
+  void update_correction(const ClockComparison& comparison);
+
   LogSink& sink_;
   Instant now_;
   Timestamp wall_;
@@ -40,6 +42,7 @@ class ClockCheck {
   Instant jumped_at_ = Instant::never();  // never: no jump since the last comparison
   Duration skew_;
   Duration correction_;
+  Instant outvoted_since_ = Instant::never();
   bool is_compared_ = false;
 };
 

@@ -111,7 +111,12 @@ void DirectoryHealth::watch_syncs(Registration& registration, Quorum& quorum) {
   if (!stalls_[0].is_stalled() || !stalls_[0].is_slow() || now < next_resignation_) return;
   if (quorum.leader() != services_.self || !quorum.has_synced_less()) return;
   next_resignation_ = now + kResignationInterval;
-  quorum.resign();
+  // As for a partition (remove_stalled_leader()), storage that is slow for all gains nothing by an election.
+  const auto stalled_count = std::ranges::count_if(quorum.voters(), [this](const Voter& voter) {
+    const BrokerImage* broker = services_.image->find_broker(voter.id);
+    return voter.id == services_.self || (broker != nullptr && !broker->fenced && !broker->stalled.empty());
+  });
+  if (2 * static_cast<size_t>(stalled_count) <= quorum.voters().count()) quorum.resign();
 }
 
 Instant DirectoryHealth::next_sync_deadline() const {

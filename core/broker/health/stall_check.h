@@ -30,7 +30,7 @@ class StallCheck {
     if (is_slow_) slow_at_ = now;
     if (now >= next_deadline(sync_began)) {
       looked_at_ = now;
-      if (!is_stalled_ && behind_since_ == Instant::never() && has_synced_less()) behind_since_ = now;
+      if (!is_stalled_) behind_since_ = has_synced_less() ? std::min(behind_since_, now) : Instant::never();
     }
     const bool lags = is_slow_ && behind_since_ != Instant::never() && now - behind_since_ >= lag_max_;
     const bool is_stalled = is_stalled_ ? now - slow_at_ < kRecoveryTime : lags;

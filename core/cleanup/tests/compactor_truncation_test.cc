@@ -56,7 +56,7 @@ TEST(CompactorTruncation, a_copy_of_a_compacted_log_knows_where_each_leader_epoc
   compacted.for_each_batch(compacted.log(), [&](const BatchView& batch) {
     EXPECT_TRUE(copy.append_as_follower(Bytes::copy_of(batch.bytes()), world.wall).ok());
   });
-  for (int32_t epoch = 1; epoch <= 7; ++epoch)
+  for (int32_t epoch = 0; epoch <= 7; ++epoch)
     EXPECT_EQ(copy.epoch_end(LeaderEpoch(epoch)), compacted.log().epoch_end(LeaderEpoch(epoch))) << "epoch " << epoch;
 }
 

@@ -77,7 +77,7 @@ class DirectoryRecovery {
     };
     const Uuid unique = unique_of_log(log.id.value(), Uuid());
     return has_folder(deleted_directory_name(log.partition, unique)) ||
-           has_folder(stray_directory_name(log.partition, unique));
+           (!host_.started_clean && has_folder(stray_directory_name(log.partition, unique)));
   }
 
   IoResult<> find_logs(bool was_stopped) {

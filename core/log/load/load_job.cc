@@ -289,7 +289,9 @@ void LoadJob::visit(const BatchView& batch, SegmentContent& content) {
   if (!has_matched_ || batch.leader_epoch() < LeaderEpoch(0)) return;
   // The manifest has the epochs of what it lists. Its last one may have begun without a batch, and counts no more.
   if (batch.leader_epoch() < known_.epochs.latest()) known_.epochs.truncate_end(known_.end());
-  known_.epochs.assign(batch.leader_epoch(), batch.base_offset());
+  const bool is_first =
+      known_.epochs.empty() && log_.segments.empty() && content.empty();  // as in Log::apply_appended()
+  known_.epochs.assign(batch.leader_epoch(), is_first ? content.base() : batch.base_offset());
 }
 
 // A batch whose offset is damaged could pass for the first one to remove. So the chunks up to the one that holds the

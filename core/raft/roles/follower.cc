@@ -67,9 +67,10 @@ void Follower::truncate_to(Offset end) {
         "the log of leader " + std::to_string(leader_.value()) + " lacks records that were committed here: " +
         std::to_string(end.value()) + " to " + std::to_string(committed_end.value()) +
         ". A voter was probably restored from an older copy while this node was down. This node stays out, and has " +
-        "changed nothing. To keep its metadata, stop all nodes and run `ottla quorum recover --data " +
-        std::string(context_.directory.disk.name()) +
-        "`. To keep those of the others, move this node's data directories away, and start it with empty ones");
+        "changed nothing. It may have the only copy of acknowledged records. To keep its metadata and records, stop " +
+        "all nodes and run `ottla quorum recover --data " + std::string(context_.directory.disk.name()) +
+        "`. To give them up for those of the others, move this node's data directories away, and start it with empty " +
+        "ones");
   }
   context_.sink.info("truncates records that the leader of the metadata quorum does not have",
                      {{"epoch", epoch_.value()}, {"log_end", context_.log.end().value()}, {"end", end.value()}});

@@ -242,6 +242,7 @@ TEST_F(CoordinatorElsewhere, may_confirm_a_retry_after_the_check_of_the_first_at
   send(11);
   host.take_message();
   host.pass(Duration::from_ms(1'500));
+  host.take_messages();
   host.client = host.connect();
   send(11);
   const PeerMessage retry = host.take_message();

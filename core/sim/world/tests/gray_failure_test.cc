@@ -105,6 +105,15 @@ TEST_F(GrayFailure, a_deleted_partition_folder_is_copied_from_the_other_replicas
   });
 }
 
+TEST_F(GrayFailure, a_scrub_finds_a_folder_that_was_deleted_under_its_running_leader) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {}));
+  SimMachine& victim = machine(leader());
+  for (const std::string& path : victim.copy_disks()[0].paths("t-0/", "")) ASSERT_TRUE(victim.disk().unlink(path).ok());
+  ASSERT_TRUE(victim.disk().remove_directory("t-0").ok());
+  ASSERT_TRUE(until([&] { return victim.log().count_of("repaired a damaged replica") == 1; }));
+  expect_recovery();
+}
+
 TEST_F(GrayFailure, the_stray_folder_of_an_earlier_log_hides_no_deleted_folder) {
   ASSERT_NO_FATAL_FAILURE(begin(1, {}));
   stop_writing();
@@ -344,6 +353,7 @@ TEST_F(GrayFailure, storage_that_is_slow_for_all_nodes_causes_no_carousel_of_ele
       machine(node).slow_down_syncs(Duration::from_s(static_cast<int64_t>(1 + 2 * seed)), Duration::from_s(120));
     world_->run(Duration::from_s(120));
     EXPECT_LE(partition().leader_epoch, before + 1);
+    EXPECT_LE(logged("leads the metadata quorum"), 3U);
     EXPECT_EQ(logged("is cut off"), 0U);
     EXPECT_TRUE(keeps_writing());
   }
@@ -417,9 +427,28 @@ TEST_F(GrayFailure, a_leader_whose_clock_is_behind_takes_records_by_the_time_of_
   ASSERT_NO_FATAL_FAILURE(begin(1, {}));
   const size_t wrong = leader();
   machine(wrong).wall_clock().jump(Duration() - kEightDays);
-  world_->run(Duration::from_s(2));
+  world_->run(Duration::from_s(5));
+  EXPECT_TRUE(keeps_writing(5));
+  stop((wrong + 1) % 3);  // the two that are left have no majority of clocks
+  world_->run(Duration::from_s(5));
   EXPECT_TRUE(keeps_writing(5));
   EXPECT_EQ(leader(), wrong);
+}
+
+TEST_F(GrayFailure, clocks_that_jump_together_are_not_corrected) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {.settings = {{"log.message.timestamp.type", "LogAppendTime"}}}));
+  for (size_t node = 0; node < 3; ++node) machine(node).wall_clock().jump(kEightDays);
+  world_->run(Duration::from_ms(100));
+  const Offset after_jump = machine(leader()).broker().replica(*image().find_topic("t"), PartitionIndex(0))->log_end();
+  const Timestamp jumped_to = machine(leader()).wall_clock().at(world_->clock().now()) + Duration::from_s(-1);
+  world_->run(Duration::from_s(5));
+  size_t count = 0;
+  for_each_stored_batch(machine(leader()), partitions_[0], [&](const BatchView& batch, const BatchPlace&) {
+    if (batch.base_offset() < after_jump) return;
+    ++count;
+    EXPECT_GE(batch.max_timestamp(), jumped_to);
+  });
+  EXPECT_GT(count, 0U);
 }
 
 TEST_F(GrayFailure, a_single_node_trusts_its_clock_an_hour_after_a_jump) {
