@@ -378,7 +378,6 @@ void Broker::Parts::check_health() {
   if (stage == Stage::ready) directory_health->watch_syncs(*registration, *quorum);
   const bool may_be_replaced = stage == Stage::ready && image->brokers().size() > 1 && !quorum->has_lost_majority();
   isolation->tick(registration->confirmed_at(), may_be_replaced, raft::kElectionTimeout);
-  if (isolation->is_isolated()) parking->stop_awaiting_image();
 }
 
 void Broker::set_disks_full(bool are_full) {

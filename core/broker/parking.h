@@ -69,8 +69,6 @@ class Parked {
   [[nodiscard]] virtual bool abandoned() const { return false; }
   // The controller has responded, and the image has caught up with the response.
   virtual bool on_response(const ControllerResponse&) { return wake(Wake::completed, LogNumber(0)); }
-  // If not, it also gets the controller's response when the image cannot catch up.
-  [[nodiscard]] virtual bool needs_image() const { return true; }
   // The job that it waits for has ended.
   virtual bool job_ended(const Job&) { return wake(Wake::completed, LogNumber(0)); }
 };

@@ -258,18 +258,6 @@ void Purgatory::image_reached(Offset image_end) {
   }
 }
 
-void Purgatory::stop_awaiting_image() {
-  for (ImageWaiter& waiter : std::exchange(wait_for_image_, {})) {
-    const Entry* entry = find(waiter.id);
-    if (entry == nullptr) continue;
-    if (entry->parked == nullptr || entry->parked->needs_image()) {
-      wait_for_image_.push_back(std::move(waiter));
-    } else {
-      wake_with(waiter.id, [&](Parked& parked) { return parked.on_response(waiter.response); });
-    }
-  }
-}
-
 // --- Time
 
 void Purgatory::tick(Instant now) {

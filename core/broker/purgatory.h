@@ -38,8 +38,6 @@ class Purgatory final : public Parking {
   // The controller has answered. The request is woken when the image has caught up with the response.
   void on_response(ControllerReply reply, Offset image_end);
   void image_reached(Offset image_end);
-  // The image will not catch up soon. Passes on the responses of the requests that can do without it.
-  void stop_awaiting_image();
   // Wakes the requests that were left to a later turn, as far as the budget goes.
   void wake_deferred();
   void tick(Instant now);

@@ -745,8 +745,9 @@ std::vector<DirectoryPosition> ReplicaManager::journal_positions() const {
   std::vector<DirectoryPosition> positions;
   for (const auto& [logs, id] : directories_) {
     const JournalPosition position = logs->journal.position();
-    if (!logs->has_failed() && (!logs->has_lost_journal || position != JournalPosition()))
-      positions.push_back({id, position});
+    // After a clean stop the logs are complete without the journal. After a crash, whole logs may be missing.
+    const bool is_unknown = logs->has_lost_journal && logs->started_clean && position == JournalPosition();
+    if (!logs->has_failed() && !is_unknown) positions.push_back({id, position});
   }
   return positions;
 }

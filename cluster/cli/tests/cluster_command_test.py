@@ -172,11 +172,12 @@ def test_reports_the_problem_and_its_remedy(state, problem, remedy):
     node.close()
 
 
-@pytest.mark.parametrize("port, is_reported", [(9003, True), (9004, False)])
+@pytest.mark.parametrize("port, is_reported", [(1, True), (2, False)])
 def test_notices_a_node_that_came_back_under_a_new_id(port, is_reported):
     state = cluster_state(
         [replica(1), replica(2), replica(3)], [replica(4)], partitions=[(1, [1, 2, 3], [1, 2])], fenced=[3]
     )
+    state["DescribeCluster"]["brokers"][2]["port"] = 1
     state["DescribeCluster"]["brokers"][3]["port"] = port
     node = FakeNode(state)
     assert (

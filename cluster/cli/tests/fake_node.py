@@ -10,6 +10,7 @@ import threading
 from node_program import OTTLA
 
 NOW = 1_700_000_000_000
+OWN_PORT = 0  # a broker with this port is the fake node itself
 VERSIONS = {
     2: ("ListOffsets", 9),
     3: ("Metadata", 13),
@@ -56,7 +57,7 @@ def quorum(voters, observers=()):
 def cluster_state(voters, observers=(), partitions=(), fenced=(), min_isr=1):
     """The responses of a node. A partition is its leader, its replicas and its ISR."""
     ids = [each["replicaId"] for each in [*voters, *observers]]
-    brokers = [{"brokerId": id, "host": "10.0.0.1", "port": 9000 + id, "isFenced": id in fenced} for id in ids]
+    brokers = [{"brokerId": id, "host": "127.0.0.1", "port": OWN_PORT, "isFenced": id in fenced} for id in ids]
     described = [
         {"partitionIndex": index, "leaderId": leader, "replicaNodes": replicas, "isrNodes": isr}
         for index, (leader, replicas, isr) in enumerate(partitions)
@@ -116,7 +117,14 @@ class FakeNode:
             self.frames[api] = frame
             if api in self.responses:
                 with contextlib.suppress(ConnectionError):  # a command may end before its last response
-                    connection.sendall(encode(api, version, correlation, self.responses[api]))
+                    connection.sendall(encode(api, version, correlation, self.body_of(api)))
+
+    def body_of(self, api):
+        body = self.responses[api]
+        if api != "DescribeCluster" or "brokers" not in body:
+            return body
+        own = {"port": int(self.address.rpartition(":")[2])}
+        return body | {"brokers": [each | own if each["port"] == OWN_PORT else each for each in body["brokers"]]}
 
     def close(self):
         # A close alone does not end accept(). If the system restarted that call, it would take a client of the next

@@ -42,8 +42,6 @@ class DelayedForward final : public Parked {
     return true;
   }
 
-  [[nodiscard]] bool needs_image() const override { return false; }
-
   bool on_response(const ControllerResponse& reply) override {
     mutations_.settle(reply, context_.get());
     if (reply.error == ErrorCode::none) {

@@ -4,8 +4,7 @@
 //
 // When the controller cannot be reached, the broker refuses with the API's own function, `refuse`.
 //
-// The image of an isolated broker does not catch up, for example because its syncs hang. So it returns the responses
-// that it has at once, and refuses further changes.
+// The image of an isolated broker does not catch up, for example because its syncs hang. So it refuses changes.
 #pragma once
 
 #include <string_view>

@@ -68,21 +68,6 @@ TEST(Forward, returns_the_response_unchanged_when_the_image_has_caught_up) {
   EXPECT_EQ(broker.response<wire::CreateTopicsResponse>().topics[0].num_partitions, 17);
 }
 
-TEST(Forward, returns_the_response_when_the_image_cannot_catch_up) {
-  Handlers broker;
-  broker.send(Creation().request, 7);
-  BytesBuffer body;
-  ASSERT_TRUE(wire::encode(wire::CreateTopicsResponse(), 7, body).ok());
-  ControllerResponse reply;
-  reply.body = body.freeze();
-  reply.applied_end = broker.services.image->end() + 1;
-  broker.controller_responds(std::move(reply));
-  EXPECT_FALSE(broker.has_response());
-  broker.services.parking->stop_awaiting_image();
-  ASSERT_TRUE(broker.has_response());
-  EXPECT_TRUE(broker.response<wire::CreateTopicsResponse>().topics.empty()) << "it is the controller's";
-}
-
 TEST(Forward, waits_for_an_unresponsive_controller_until_the_requests_timeout) {
   Handlers broker;
   broker.send(Creation().request, 7);

@@ -152,7 +152,6 @@ void ReplicaInvariants::check_complete(BrokerId broker, const Replica& replica, 
                       std::to_string(log.log_end().value()) + ", and the high watermark was " +
                       std::to_string(partition.committed_end().value()));
   }
-  if (log.settings().compacts) return;  // a follower never learns the epochs of batches that were compacted away
   for (const EpochRange& range : partition.committed) {
     for (const Offset offset : {range.start, range.end - 1}) {
       if (offset < log.log_start() || log.epochs().at(offset) == range.epoch) continue;
