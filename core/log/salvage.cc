@@ -361,6 +361,12 @@ IoResult<> MendJob::note_change() {
 LoadResult<Job::Step> MendJob::advance() {
   if (!next_.has_value()) {
     OTTLA_TRY_DONE(note_change());
+    // The survey has skipped the segments below the log start, and the import would stop at their damage.
+    OTTLA_TRY(const PartitionFiles files, list_partition_directory(directory_));
+    for (const LogSurvey::Segment& segment : segments_of(files)) {
+      if (segment.offset_end <= survey_.log.log_start)
+        OTTLA_TRY_DONE(directory_.disk.unlink(directory_.path(segment.base, kLogSuffix)));
+    }
     next_ = 0;
     return Step::more;
   }

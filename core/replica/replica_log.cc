@@ -3,6 +3,19 @@
 #include <utility>
 
 namespace ottla {
+namespace {
+
+// Whether a reader of these batches has nothing more to read below `end`.
+bool reaches(BytesView batches, Offset end) {
+  if (batches.empty()) return true;
+  for (auto batch = BatchView::first_of(batches); batch.ok(); batch = BatchView::first_of(batches)) {
+    if (batch->next_offset() >= end) return true;
+    batches = batches.from(batch->size());
+  }
+  return false;
+}
+
+}  // namespace
 
 // append() comes here too: the transaction's version means nothing to a batch that is no marker.
 LogResult<ReplicatedLog::Appended> ReplicaLog::append_marker(LeaderEpoch expected_epoch, Bytes batch,
@@ -33,7 +46,18 @@ LogResult<std::optional<ReplicatedLog::Records>> ReplicaLog::read(Offset offset,
     deferred_read_ = offset;
     return std::optional<Records>();
   }
-  return reader_.read(replica_.log(), offset, replica_.high_watermark(), size_max);
+  // The observer may have read a value whose tombstone compaction has removed since. It gains the leadership anew.
+  const Offset removed_end = replica_.log().removed_tombstones_end();
+  if (load_.has_value() && offset < removed_end && load_->removed_tombstones_end < removed_end) {
+    notified_epoch_.reset();
+    reader_ = {};  // it may hold batches of the segments before
+    replica_.mark_changed();
+    return std::optional<Records>();
+  }
+  auto records = reader_.read(replica_.log(), offset, replica_.high_watermark(), size_max);
+  if (load_.has_value() && records.ok() && records->has_value() && reaches((*records)->batches, load_->end))
+    load_.reset();
+  return records;
 }
 
 std::optional<LeaderEpoch> ReplicaLog::leading() const {
@@ -49,6 +73,7 @@ void ReplicaLog::observe(Observer* observer) {
   notified_committed_ = Offset(0);
   notified_failure_ = false;
   deferred_read_.reset();
+  load_.reset();
   replica_.mark_changed();
 }
 
@@ -67,6 +92,8 @@ void ReplicaLog::notify_observer() {
   }
   if (observer_ != nullptr && epoch.has_value() && notified_epoch_ != epoch) {
     notified_epoch_ = epoch;
+    load_.reset();
+    if (log_start() < log_end()) load_ = Load{log_end(), replica_.log().removed_tombstones_end()};
     observer_->leadership_gained(*epoch, replica_.log_end());
   }
   if (observer_ != nullptr && replica_.high_watermark() > notified_committed_) {

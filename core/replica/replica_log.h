@@ -43,6 +43,12 @@ class ReplicaLog final : public ReplicatedLog {
   Offset notified_committed_;
   bool notified_failure_ = false;
   std::optional<Offset> deferred_read_;  // a read that came while the log was not ready
+  // While the observer reads the log after it has gained the leadership.
+  struct Load {
+    Offset end;
+    Offset removed_tombstones_end;  // of the log, when the load began
+  };
+  std::optional<Load> load_;
   RecordsReader reader_;
 };
 

@@ -25,6 +25,25 @@ class Listener final : public ReplicatedLog::Observer {
   std::vector<std::string> calls;
 };
 
+TEST(ReplicaLog, lets_its_observer_load_again_if_tombstones_ahead_of_it_were_removed) {
+  ReplicaWorld world(1);
+  world.create_topic("t", 1);
+  for (const char* value : {"a", "b", "c"}) ASSERT_TRUE(world.append("t", 0, {value}).ok());
+  world.settle();
+  Listener listener;
+  ReplicatedLog& log = world.find("t")->replicated();
+  log.observe(&listener);
+  world.take_change_events();
+  listener.calls.clear();
+  ASSERT_TRUE(log.read(Offset(0), 1).value().has_value());
+  world.find("t")->log().tombstones_removed_below(Offset(2));
+  EXPECT_FALSE(log.read(Offset(1), 1).value().has_value());
+  world.take_change_events();
+  EXPECT_EQ(listener.calls, (std::vector<std::string>{"leads 0 from 3"}));
+  EXPECT_TRUE(log.read(Offset(0), 1).value().has_value());
+  log.observe(nullptr);
+}
+
 TEST(ReplicaLog, calls_its_observer_only_from_take_notices) {
   ReplicaWorld world(19);
   world.create_topic("t", 1);

@@ -178,19 +178,25 @@ std::vector<TopicPartition> SimulationRun::partitions_of(std::string_view topic)
 void SimulationRun::create_topics(const std::vector<PermanentTopic>& topics) {
   SimClient& client = world_.add_client("creator");
   size_t made = 0;
+  // With a tiny replica.lag.time.max.ms, one slow sync makes the controller resign.
+  std::function<void(const NewTopic&, bool)> create = [&](const NewTopic& topic, bool may_exist) {
+    client.client().admin().create_topic(
+        topic, Duration::from_s(60), [&, topic, may_exist](const TopicOutcome& outcome) {
+          if (outcome.error == ErrorCode::request_timed_out) return create(topic, true);
+          ++made;
+          if (outcome.error != ErrorCode::none && !(may_exist && outcome.error == ErrorCode::topic_already_exists))
+            invariants_.report_violation("a topic was not created: " + std::string(error_name(outcome.error)) + " " +
+                                         outcome.message);
+        });
+  };
   for (const PermanentTopic& permanent : topics) {
     invariants_.add_topic(permanent.name, permanent.policy);
     if (options_.replication_factor > 1 && !permanent.policy.unclean) replica_invariants_.watch(permanent.name);
-    NewTopic topic{.name = permanent.name,
-                   .partition_count = permanent.partition_count,
-                   .replication_factor = permanent.replication_factor,
-                   .settings = permanent.settings};
-    client.client().admin().create_topic(std::move(topic), Duration::from_s(60), [&](const TopicOutcome& outcome) {
-      ++made;
-      if (outcome.error != ErrorCode::none)
-        invariants_.report_violation("a topic was not created: " + std::string(error_name(outcome.error)) + " " +
-                                     outcome.message);
-    });
+    const NewTopic topic{.name = permanent.name,
+                         .partition_count = permanent.partition_count,
+                         .replication_factor = permanent.replication_factor,
+                         .settings = permanent.settings};
+    create(topic, false);
     for (int32_t index = 0; index < permanent.partition_count; ++index) {
       partitions_.push_back({permanent.name, PartitionIndex(index)});
     }
@@ -757,13 +763,13 @@ void SimulationRun::lose_disk(size_t node) {
   record_failed_syncs(node);
 }
 
-// The folders of some partitions that have other replicas are gone.
+// The folders of some partitions are gone, whose records are on the disks of other replicas.
 void SimulationRun::delete_folders(size_t node) {
   SimMachine& machine = world_.machine(node);
   std::vector<DiskImage> files = machine.copy_disks();
   for (const TopicPartition& name : partitions_) {
     const PartitionImage* partition = monitor_.find(name);
-    if (partition == nullptr || partition->replicas().size() < 3 || prng_.chance(1, 3)) continue;
+    if (partition == nullptr || partition->replicas().size() < 3 || !partition->on_disk || prng_.chance(1, 3)) continue;
     for (DiskImage& disk : files) disk.remove_folder(name.text());
   }
   machine.restore_disks(files);
