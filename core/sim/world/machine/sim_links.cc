@@ -368,6 +368,9 @@ void SimLinks::process_ended(BrokerId node, bool closes_links) {
       pair.initiator = nullptr;
       discard_packets(end, pair.link);
       time_out(pair, other);
+    } else if (pair.initiator != nullptr) {
+      // The next process may get the link that is being opened, but not what this one had queued for it.
+      std::erase_if(end.sent, [link = pair.link](const Packet& packet) { return packet.link == link; });
     }
     if (!closes_links && other.link != 0 && other.link == end.link) time_out_later(pair, other);
     if (end.link != 0 && closes_links) {
