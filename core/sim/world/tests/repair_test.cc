@@ -115,7 +115,8 @@ TEST_F(Repair, keeps_a_damaged_folder_that_has_records_which_the_truncated_leade
   const size_t quarantined = leader();
   const size_t truncated = static_cast<size_t>(partition().replicas()[1].value()) - 1;
   machine(truncated).kill();
-  // It is imported. With an older journal, the controller would know that it lacks records.
+  // It is imported as after a clean stop. Otherwise the controller would know that it lacks records.
+  ASSERT_TRUE(machine(truncated).disk().create(kCleanShutdownFile).ok());
   for (const JournalFile& file : find_journal_files(machine(truncated).disk().list("").value()))
     ASSERT_TRUE(machine(truncated).disk().unlink(file.name()).ok());
   damage_records(truncated);
