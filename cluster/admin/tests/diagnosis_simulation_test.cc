@@ -174,7 +174,7 @@ class GrayRun {
     const auto state = std::make_shared<State>();
     SimClient* client = &world_.add_client(std::string(topic));
     client->client().metadata().add_topic("t");
-    tasks_.emplace_back(world_, prng_.fork(), Duration::from_ms(200), Duration::from_ms(400), [=, this] {
+    tasks_.emplace_back(world_, prng_.fork(), Duration::from_ms(200), Duration::from_ms(400), [=] {
       if (std::exchange(state->is_waiting, true)) return;
       const auto done = [=](ErrorCode error, const Response& response) {
         state->is_waiting = false;
