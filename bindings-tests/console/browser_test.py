@@ -350,6 +350,7 @@ def test_a_killed_leader_shows_and_a_lost_console_greys_the_page_and_recovers(tm
         nodes[2].stop(signal.SIGKILL)
         tab.sees("Node 2 is down. Writes go on").lacks("led by node 2")
         tab.audit().go("/").sees("degraded", "Start node 2 again", "Node 2 left the ISR of orders-0").audit()
+        tab.sees("The chart lacks the past of node 2")
         nodes[1].stop(signal.SIGKILL)
         tab.sees("This page shows the state of", "The console does not respond").sees(
             "Nodes up", within=".stale"

@@ -375,7 +375,7 @@ void Broker::Parts::check_health() {
   if (stage < Stage::closing) directory_health->watch_disks(*registration);
   if (!failure.has_value() && !directory_health->fatal_error().empty())
     failure = StartError{directory_health->fatal_error()};
-  if (stage == Stage::ready) directory_health->watch_syncs(*registration, *quorum);
+  if (stage == Stage::ready) directory_health->watch_syncs(*registration, *quorum, *controller->latest());
   const bool may_be_replaced = stage == Stage::ready && image->brokers().size() > 1 && !quorum->has_lost_majority();
   isolation->tick(registration->confirmed_at(), may_be_replaced, raft::kElectionTimeout);
 }

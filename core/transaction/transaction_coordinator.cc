@@ -248,6 +248,10 @@ void TransactionCoordinator::init_producer_id(std::string_view id, Duration time
 
 namespace {
 
+// Before v2 all transactions of a producer have the same epoch. A coordinator that was replaced without knowing it would
+// take a request of the next transaction for a repeat of the last one's, and confirm it. It cannot commit a record.
+bool repeats_are_written(int16_t client_version) { return client_version < kTransactionsV2; }
+
 // Whether the producer may add to a transaction now. While the last one is ending the error does not depend on id and
 // epoch: a v2 producer whose epoch is exhausted has its new id already, which becomes current only on completion.
 ErrorCode check_producer(const Transaction* txn, const ProducerIdAndEpoch& producer) {
@@ -276,7 +280,8 @@ void TransactionCoordinator::add_partitions(std::string_view id, const ProducerI
     std::set_union(txn->partitions.begin(), txn->partitions.end(), added.begin(), added.end(),
                    std::back_inserter(next.partitions));
     // All of them are in it already. The response still waits until the record that says so is committed.
-    if (next.partitions.size() == txn->partitions.size()) return respond(std::move(reply), ErrorCode::none);
+    if (next.partitions.size() == txn->partitions.size() && !repeats_are_written(client_version))
+      return respond(std::move(reply), ErrorCode::none);
   } else {
     next.partitions = std::move(added);
     next.started_at = wall_;
@@ -359,6 +364,7 @@ void TransactionCoordinator::end(std::string_view id, const ProducerIdAndEpoch& 
       v2 ? validate_end_txn_v2(*txn, producer, commit) : validate_end_txn(*txn, producer, commit);
   ErrorCode error = validation.error;
   if (error == ErrorCode::none && !validation.is_retry) error = prepare(id, *txn, commit, v2);
+  if (validation.is_retry && repeats_are_written(v2 ? client_version : 0)) error = write(id, *txn);
   if (error != ErrorCode::none) return respond(std::move(reply), error);
   const TransactionPtr next = find(id);
   ProducerIdAndEpoch continued{next->producer, next->epoch};

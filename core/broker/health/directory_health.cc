@@ -90,7 +90,7 @@ bool DirectoryHealth::compares_syncs() const {
          services_.image->feature(kOttlaVersion) >= ottla_version::kGrayFailures;
 }
 
-void DirectoryHealth::watch_syncs(Registration& registration, Quorum& quorum) {
+void DirectoryHealth::watch_syncs(Registration& registration, Quorum& quorum, const MetadataImage& latest) {
   constexpr Duration kResignationInterval = Duration::from_s(2);
   if (!compares_syncs()) return;
   const Instant now = services_.now;
@@ -112,8 +112,8 @@ void DirectoryHealth::watch_syncs(Registration& registration, Quorum& quorum) {
   if (quorum.leader() != services_.self || !quorum.has_synced_less()) return;
   next_resignation_ = now + kResignationInterval;
   // As for a partition (remove_stalled_leader()), storage that is slow for all gains nothing by an election.
-  const auto stalled_count = std::ranges::count_if(quorum.voters(), [this](const Voter& voter) {
-    const BrokerImage* broker = services_.image->find_broker(voter.id);
+  const auto stalled_count = std::ranges::count_if(quorum.voters(), [&](const Voter& voter) {
+    const BrokerImage* broker = latest.find_broker(voter.id);
     return voter.id == services_.self || (broker != nullptr && !broker->fenced && !broker->stalled.empty());
   });
   if (2 * static_cast<size_t>(stalled_count) <= quorum.voters().count()) quorum.resign();

@@ -22,8 +22,9 @@ class DirectoryHealth {
 
   void watch_disks(Registration& registration);
   [[nodiscard]] Instant next_disk_deadline() const;
-  // For a broker that serves. A controller whose first directory is stalled resigns.
-  void watch_syncs(Registration& registration, Quorum& quorum);
+  // For a broker that serves. A controller whose first directory is stalled resigns. It judges the other voters by
+  // `latest`, which has the records that are not committed, because it can commit none.
+  void watch_syncs(Registration& registration, Quorum& quorum, const MetadataImage& latest);
   [[nodiscard]] Instant next_sync_deadline() const;
   // False if the job belongs to another owner.
   bool completed(JobId id, const Job& result);

@@ -1,8 +1,10 @@
 // Notices that the syncs of a data directory hang.
 //
 // A directory is stalled when one sync is still unfinished replica.lag.time.max.ms after another replica was seen to
-// have synced more than this node, or when slow syncs follow each other for that long. Storage that is slow for all nodes may stall several of them, and then the controller
-// moves no more leaders (remove_stalled_leader()). The stall ends when the syncs have been quick for a while.
+// have synced more than this node, or when slow syncs follow each other for that long. Storage that is slow for all
+// nodes may stall several of them, and then the controller moves no more leaders (remove_stalled_leader()). The stall
+// ends when the syncs have been quick for kRecoveryTime. Until then a second hung disk looks like slow storage, so that
+// time is short.
 #pragma once
 
 #include <algorithm>
@@ -14,8 +16,9 @@ namespace ottla {
 
 class StallCheck {
  public:
-  static constexpr Duration kNotableSync = Duration::from_ms(1'500);
-  static constexpr Duration kRecoveryTime = Duration::from_s(10);
+  // A new leader needs several syncs in a row before it serves.
+  static constexpr Duration kSlowSyncMin = Duration::from_s(1);
+  static constexpr Duration kRecoveryTime = Duration::from_s(5);
 
   explicit StallCheck(Duration lag_max)
       : lag_max_(lag_max), interval_(std::clamp(lag_max / 4, Duration::from_ms(10), Duration::from_ms(250))) {}
@@ -25,7 +28,7 @@ class StallCheck {
   template <class HasSyncedLess>
   bool tick(Instant now, Instant sync_began, HasSyncedLess has_synced_less) {
     if (sync_began != sync_began_) on_other_sync(now, sync_began);
-    if (sync_began != Instant::never() && now - sync_began >= kNotableSync) notable_ = {sync_began, now};
+    if (sync_began != Instant::never() && now - sync_began >= kSlowSyncMin) reported_ = {sync_began, now};
     is_slow_ = sync_began != Instant::never() && now - sync_began >= lag_max_ / 3;
     if (is_slow_) slow_at_ = now;
     if (now >= next_deadline(sync_began)) {
@@ -44,10 +47,10 @@ class StallCheck {
   [[nodiscard]] bool is_stalled() const { return is_stalled_; }
   [[nodiscard]] bool is_slow() const { return is_slow_; }  // a sync is, at this moment
 
-  // How long the latest sync of at least kNotableSync has taken, if that was a moment ago; otherwise 0. Such syncs delay
+  // How long the latest sync of at least kSlowSyncMin has taken, if that was a moment ago; otherwise 0. Such syncs delay
   // clients, also when they cause no failover.
   [[nodiscard]] Duration slow_sync_time(Instant now) const {
-    return now - notable_.end < kNotableSync * 2 ? notable_.end - notable_.start : Duration();
+    return now - reported_.end < kSlowSyncMin * 3 ? reported_.end - reported_.start : Duration();
   }
 
  private:
@@ -70,7 +73,7 @@ class StallCheck {
   Instant sync_began_ = Instant::never();
   Instant changed_at_;  // when sync_began_ was set
   Instant behind_since_ = Instant::never();
-  Interval notable_;  // of the latest notable sync
+  Interval reported_;  // of the latest sync of at least kSlowSyncMin
   Instant looked_at_;
   Instant slow_at_;
   bool is_slow_ = false;

@@ -172,6 +172,23 @@ TEST(Transactions, accept_a_repeated_end_but_not_the_opposite_one) {
   }
 }
 
+// The requests may belong to the next transaction, which only the successor of this coordinator knows.
+TEST(Transactions, v1_are_not_confirmed_by_a_coordinator_that_cannot_commit) {
+  TransactionFixture fixture(1);
+  const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
+  const TestRequestPtr added = fixture.send_add("t", producer, {kA0});
+  EXPECT_FALSE(added->has_response());
+  fixture.run_until_idle();
+  EXPECT_EQ(added->error(), ErrorCode::none);
+  EXPECT_EQ(fixture.end("t", producer, true)->error(), ErrorCode::none);
+  const TestRequestPtr ended = fixture.send_end("t", producer, true);
+  EXPECT_FALSE(ended->has_response());
+  fixture.run_until_idle();
+  EXPECT_EQ(ended->error(), ErrorCode::none);
+  EXPECT_EQ(fixture.markers.requests().size(), 1U);
+  fixture.expect_replay_matches_at_every_batch();
+}
+
 // A v2 producer gets its response when the decision is committed. It may continue at once, and end its next transaction
 // before all markers of this one are written. PRODUCER_FENCED would be fatal to it.
 TEST(Transactions, v2_let_the_next_end_retry_while_markers_are_written) {

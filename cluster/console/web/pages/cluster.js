@@ -136,7 +136,9 @@ export default function cluster(page) {
   // A node that dies takes its part of the history with it, so the page keeps the highest sum for each moment.
   /** @type {Map<number, any>} */
   let seen = new Map();
-  const remember = (/** @type {any} */ { history }) => {
+  const reporters = new Set();
+  const remember = (/** @type {any} */ { history, nodes }) => {
+    for (const node of nodes) reporters.add(node.id);
     const highest = (/** @type {any} */ sample) => {
       const { bytesIn, bytesOut } = seen.get(sample.timestamp) ?? sample;
       return { ...sample, bytesIn: Math.max(bytesIn, sample.bytesIn), bytesOut: Math.max(bytesOut, sample.bytesOut) };
@@ -159,6 +161,9 @@ export default function cluster(page) {
       name,
       points: [...seen.values()].map((sample) => /** @type {[number, number]} */ ([sample.timestamp, sample[member]])),
     }));
+    const absent = (state.value?.nodes ?? []).filter(
+      (/** @type {any} */ { id, state }) => state !== "up" && !reporters.has(id),
+    );
     return [
       figures([
         ["Records in", `${format.short(sum("recordsIn"))}/s`],
@@ -166,6 +171,12 @@ export default function cluster(page) {
         ["Consumed", `${format.bytes(sum("bytesOut"))}/s`],
       ]),
       chart("Throughput", series, { text: (value) => `${format.bytes(value)}/s`, base: 1024 }),
+      absent.length > 0 &&
+        h(
+          "p.legend",
+          `The chart lacks the past of node ${absent.map((/** @type {any} */ node) => node.id).join(" and ")}, ` +
+            "which was down when this page was opened.",
+        ),
     ];
   };
   return () => [
