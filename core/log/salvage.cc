@@ -154,6 +154,15 @@ class IntactBatches {
   std::pair<int64_t, int64_t> skipped_;
 };
 
+void LogSurvey::align_start(const BatchView& batch) {
+  if (segments.empty() || segments.front().exists || segments.front().base != log.log_start) return;
+  if (batch.base_offset() >= log.log_start || batch.last_offset() < log.log_start) return;
+  if (!has_epoch(log.epochs, log.log_start, batch.leader_epoch())) return;
+  Segment& first = segments.front();
+  first.base = first.gaps.front().start = batch.base_offset();
+  if (!lacks(batch)) first.base = first.gaps.front().start = log.log_start;
+}
+
 // Two replicas that have the same leader epoch at an offset have the same record there.
 bool LogSurvey::lacks(const BatchView& batch) const {
   const auto holds = [&](const Gap& gap) {
@@ -322,7 +331,7 @@ LoadResult<Job::Step> ExtractJob::advance() {
     }
     // An empty batch of the log may stand for one that the folder still has.
     const auto known = found_.find(view.base_offset());
-    if (view.base_offset() < wanted_.start || known != found_.end() || view.record_count() == 0) continue;
+    if (view.last_offset() < wanted_.start || known != found_.end() || view.record_count() == 0) continue;
     found_size_ += batch.size();
     found_.emplace(view.base_offset(), std::move(batch));
     while (found_.size() > 1 && found_size_ > kExtractedSizeMax) {

@@ -64,6 +64,8 @@ struct LogSurvey {
   // Another replica has no damage in these ranges. If it lacks an offset there, compaction has removed that record.
   std::vector<OffsetRange> complete{};
 
+  // The log start may lie inside a batch. If the first segment is missing and this is that batch, the segment begins there.
+  void align_start(const BatchView& batch);
   // Whether a batch of another replica is one that this log has lost.
   [[nodiscard]] bool lacks(const BatchView& batch) const;
   [[nodiscard]] bool is_complete_elsewhere(OffsetRange range) const;

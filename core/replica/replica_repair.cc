@@ -366,6 +366,7 @@ void ReplicaRepair::on_response(BrokerId from, const RepairMessage& response) {
     const auto batch = BatchView::first_of(rest);
     if (!batch.ok()) return;
     rest = rest.from(batch->size());
+    salvage.survey->align_start(*batch);
     const bool is_lacking = salvage.survey->lacks(*batch);
     is_complete &= is_lacking;  // or that replica has diverged
     if (!is_lacking || salvage.donated.contains(batch->base_offset())) continue;

@@ -55,5 +55,34 @@ TEST(Survey, keeps_the_batches_behind_a_compaction_gap_at_the_recovery_point) {
   EXPECT_TRUE(job.survey().segments.empty());
 }
 
+TEST(Mending, restores_the_batch_that_the_log_start_lies_in) {
+  LogWorld world(1);
+  Log& log = world.create();
+  world.append(log, {"a", "b", "c"});
+  world.append(log, {"d"});
+  world.run_until_idle();
+  ExtractJob donor(world.disk, world.marks, {"t-0"}, {Offset(1), Offset(4)});
+  run_to_completion(donor);
+  const Bytes batches = donor.batches();
+  ASSERT_TRUE(world.disk.unlink("t-0/00000000000000000000.log").ok());
+  SurveyJob survey(world.disk, world.marks, {"t-0", log.topic_id(), Offset(1), Offset(4), log.epochs()});
+  run_to_completion(survey);
+
+  std::map<Offset, Bytes> donated;
+  for (BytesView rest = batches; !rest.empty();) {
+    const BatchView batch = BatchView::first_of(rest).value();
+    survey.survey().align_start(batch);
+    if (survey.survey().lacks(batch)) donated.emplace(batch.base_offset(), Bytes::copy_of(batch.bytes()));
+    rest = rest.from(batch.size());
+  }
+  MendJob mend(world.disk, world.marks, std::move(survey.survey()), std::move(donated), world.wall);
+  run_to_completion(mend);
+  EXPECT_EQ(mend.error(), "");
+  EXPECT_TRUE(mend.losses().empty());
+  ExtractJob mended(world.disk, world.marks, {"t-0"}, {Offset(0), Offset(4)});
+  run_to_completion(mended);
+  EXPECT_EQ(mended.batches().view().text(), batches.view().text());
+}
+
 }  // namespace
 }  // namespace ottla::log_testing
