@@ -169,7 +169,13 @@ void ClusterMonitor::lost_power(size_t node) {
   newest_->for_each_topic([&](const TopicImage& topic) {
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       if (!topic.partitions[i].has_replica(id)) continue;
-      lost_[{topic.name, PartitionIndex(static_cast<int32_t>(i))}][id] = broker->epoch;
+      const TopicPartition name{topic.name, PartitionIndex(static_cast<int32_t>(i))};
+      lost_[name][id] = broker->epoch;
+      // A replica that is being repaired has no records either, until it is in the ISR again.
+      for (const BrokerId other : topic.partitions[i].replicas()) {
+        if (std::ranges::count(topic.partitions[i].isr(), other) == 0 && was_damaged && was_damaged(name, other))
+          lost_[name].try_emplace(other, -1);
+      }
     }
     return true;
   });

@@ -44,6 +44,7 @@ class ClusterMonitor {
   void lost_power(size_t node);
   // A log line that reports lost records is a violation, unless this accepts it.
   std::function<bool(const std::string& line)> explains_loss = [](const std::string&) { return false; };
+  std::function<bool(const TopicPartition&, BrokerId)> was_damaged;
   // A node that reports an older copy of a directory is a violation, unless it is among these.
   std::set<BrokerId> restored;
   // The same for a leader that lacks committed records.
