@@ -69,7 +69,7 @@ bool ClusterMonitor::observe(size_t node) {
       if (line.find(fragment) != std::string::npos) ++log_counts_[what];
     }
     if (line.find("records are lost") != std::string::npos) {
-      explains_loss(line) ? void(++log_counts_["losses reported of compacted batches"])
+      explains_loss(line) ? void(++log_counts_["losses reported of compacted or uncommitted batches"])
                           : invariants_.report_violation(line);
     }
     const bool is_false_report =

@@ -37,6 +37,17 @@ void ReplicaInvariants::observe(BrokerId to, const PeerMessage& message) {
   }
 }
 
+bool ReplicaInvariants::is_uncommitted_loss(const std::string& line) const {
+  for (const Topic& topic : topics_) {
+    for (const Partition& partition : topic.partitions) {
+      const std::string words = "partition=" + partition.name.text() + " why=no replica had offsets ";
+      if (const size_t at = line.find(words); at != std::string::npos)
+        return Offset(std::stoll(line.substr(at + words.size()))) >= partition.committed_end();
+    }
+  }
+  return false;
+}
+
 void ReplicaInvariants::observe_proposals(const AlterPartition& request) {
   for (const AlterPartition::Partition& proposal : request.partitions) {
     for (Topic& topic : topics_) {

@@ -29,6 +29,8 @@ class ReplicaInvariants {
   void observe(size_t node);
   // Called when a node sends a message.
   void observe(BrokerId to, const PeerMessage& message);
+  // Whether this report of a loss is about a watched partition, and begins above all that was ever committed there.
+  [[nodiscard]] bool is_uncommitted_loss(const std::string& line) const;
 
  private:
   struct EpochRange {
