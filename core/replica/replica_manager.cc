@@ -114,7 +114,7 @@ Replica* ReplicaManager::get_or_create(const TopicImage& topic, PartitionIndex p
   reconcile(name);
   LogLocation location = locate(now->id, name);
   if (location.log == nullptr) location = create_log(*now, partition);
-  if (location.log == nullptr) return nullptr;
+  if (location.log == nullptr || is_misplaced(*image, location.directory)) return nullptr;
 
   Replica* replica = replicas_.emplace_back(std::make_unique<Replica>(context_, *location.log, now->id)).get();
   replica->index_ = replicas_.size() - 1;
@@ -149,6 +149,7 @@ Replica* ReplicaManager::find(const TopicId& id, PartitionIndex index) {
   const TopicImage* topic = image_->find_topic(id);
   const PartitionImage* image = topic == nullptr ? nullptr : topic->find(index);
   if (image == nullptr || !image->has_replica(options_.self)) return nullptr;
+  if (is_misplaced(*image, directory_of(replica->number()))) return nullptr;
   const bool is_current = image->partition_epoch == replica->partition_epoch_ &&
                           image->leader_epoch == replica->leader_epoch() &&
                           settings_of(*topic)->log.get() == &replica->log().settings();
@@ -470,6 +471,11 @@ void ReplicaManager::apply_partition(const TopicId& id, PartitionIndex index, Cr
   } else {
     leaderless_.erase({id, index});
   }
+  if (!image.adding().empty()) {
+    const LogLocation old = locate(id, {topic->name, index});
+    if (old.log != nullptr && is_misplaced(image, old.directory))
+      mark_stray(old.directory, *old.log, "added again, in another data directory");
+  }
   if (Replica* known = find_as_it_is(id, index)) return apply_image(*known, *topic, image);
 
   const TopicPartition partition{topic->name, index};
@@ -538,6 +544,14 @@ std::optional<size_t> ReplicaManager::choose_directory(const PartitionImage& ima
     if (directories_[at].logs->partition_count() < directories_[chosen].logs->partition_count()) chosen = at;
   }
   return chosen;
+}
+
+// A node may miss the image in which a replica was removed, before it was added again. Its old log must not join the ISR
+// from another directory than the image names, or the controller would not know what a failure of that disk takes.
+bool ReplicaManager::is_misplaced(const PartitionImage& image, size_t directory) const {
+  const auto has_self = [this](std::span<const BrokerId> ids) { return std::ranges::count(ids, options_.self) > 0; };
+  return has_self(image.adding()) && !has_self(image.isr()) && !has_self(image.elr()) &&
+         image.has_assigned_directory(options_.self) && choose_directory(image).value_or(directory) != directory;
 }
 
 ReplicaManager::LogLocation ReplicaManager::create_log(const TopicImage& topic, PartitionIndex index) {

@@ -235,6 +235,7 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
   LogLocation create_log(const TopicImage& topic, PartitionIndex index);
   // The directory for a new log, as an index; none if the one that the image names is not here.
   [[nodiscard]] std::optional<size_t> choose_directory(const PartitionImage& image) const;
+  [[nodiscard]] bool is_misplaced(const PartitionImage& image, size_t directory) const;
   TopicSettingsPtr settings_of(const TopicImage& topic);
 
   // --- Replication

@@ -223,6 +223,24 @@ TEST(ReplicaManager, replicates_a_partition_again_once_it_has_another_directory)
   EXPECT_EQ(world.replicas().in_use_count(), 1U);
 }
 
+// The node has missed the image without its replica.
+TEST(ReplicaManager, moves_a_replica_that_is_added_again_to_the_directory_that_the_image_names) {
+  ReplicaWorld world(9, {.disk_count = 2});
+  const TopicId topic = world.create_topic("t", 1, {}, world.open().directories[0].id);
+  world.assign("t", 0, {2, 1}, {2}, 2, world.open().directories[1].id);
+  EXPECT_EQ(directory_of(world.find("t")->number()), 0U) << "an operator may have moved its folder";
+  const std::vector<int32_t> adding{1};
+  wire::PartitionChangeRecord changed;
+  changed.partition_id = 0;
+  changed.topic_id = topic;
+  changed.adding_replicas = wire::Array<int32_t>(adding);
+  RecordList records;
+  records.add(changed);
+  world.change(records);
+  EXPECT_EQ(directory_of(world.find("t")->number()), 1U);
+  EXPECT_EQ(world.directory(0).partition_count(), 0U);
+}
+
 TEST(ReplicaManager, applies_changed_settings) {
   ReplicaWorld world(10);
   world.create_topic("t", 1, {{"ottla.durability", "replicated"}});

@@ -68,7 +68,9 @@ bool ClusterMonitor::observe(size_t node) {
     for (const auto& [fragment, what] : kCounted) {
       if (line.find(fragment) != std::string::npos) ++log_counts_[what];
     }
-    if (line.find("records are lost") != std::string::npos) {
+    // A node repeats the report at each start.
+    const size_t loss = line.find("records are lost");
+    if (loss != std::string::npos && loss_reports_.insert(line.substr(loss)).second) {
       explains_loss(line) ? void(++log_counts_["losses reported of compacted or uncommitted batches"])
                           : invariants_.report_violation(line);
     }

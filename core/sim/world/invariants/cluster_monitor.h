@@ -72,6 +72,7 @@ class ClusterMonitor {
   ClusterInvariants invariants_;
   std::vector<NodeSnapshot> snapshots_;
   ImagePtr newest_;
+  std::set<std::string> loss_reports_;
   std::map<std::string, uint64_t> log_counts_;  // by the counter's name
   // The nodes that count as lost, with the registration that has ended.
   std::map<TopicPartition, std::map<BrokerId, int64_t>> lost_;
