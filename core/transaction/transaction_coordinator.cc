@@ -364,7 +364,9 @@ void TransactionCoordinator::end(std::string_view id, const ProducerIdAndEpoch& 
       v2 ? validate_end_txn_v2(*txn, producer, commit) : validate_end_txn(*txn, producer, commit);
   ErrorCode error = validation.error;
   if (error == ErrorCode::none && !validation.is_retry) error = prepare(id, *txn, commit, v2);
-  if (validation.is_retry && repeats_are_written(v2 ? client_version : 0)) error = write(id, *txn);
+  if (repeats_are_written(v2 ? client_version : 0) && (validation.is_retry || error == ErrorCode::invalid_txn_state)) {
+    if (const ErrorCode unwritten = write(id, *txn); unwritten != ErrorCode::none) error = unwritten;
+  }
   if (error != ErrorCode::none) return respond(std::move(reply), error);
   const TransactionPtr next = find(id);
   ProducerIdAndEpoch continued{next->producer, next->epoch};

@@ -185,6 +185,10 @@ TEST(Transactions, v1_are_not_confirmed_by_a_coordinator_that_cannot_commit) {
   EXPECT_FALSE(ended->has_response());
   fixture.run_until_idle();
   EXPECT_EQ(ended->error(), ErrorCode::none);
+  const TestRequestPtr aborted = fixture.send_end("t", producer, false);
+  EXPECT_FALSE(aborted->has_response());
+  fixture.run_until_idle();
+  EXPECT_EQ(aborted->error(), ErrorCode::invalid_txn_state);
   EXPECT_EQ(fixture.markers.requests().size(), 1U);
   fixture.expect_replay_matches_at_every_batch();
 }

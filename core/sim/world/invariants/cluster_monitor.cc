@@ -68,6 +68,12 @@ bool ClusterMonitor::observe(size_t node) {
     for (const auto& [fragment, what] : kCounted) {
       if (line.find(fragment) != std::string::npos) ++log_counts_[what];
     }
+    if (const size_t at = line.find(" partition="); at != std::string::npos) {
+      const size_t begin = line.find('=', at) + 1;
+      const std::pair replica(line.substr(begin, line.find(' ', begin) - begin), world_.machine(node).options().node);
+      if (line.find("quarantined a partition") != std::string::npos) under_repair_.insert(replica);
+      if (line.find("repaired a damaged replica") != std::string::npos) under_repair_.erase(replica);
+    }
     // A node repeats the report at each start.
     const size_t loss = line.find("records are lost");
     if (loss != std::string::npos && loss_reports_.insert(line.substr(loss)).second) {
@@ -175,7 +181,7 @@ void ClusterMonitor::lost_power(size_t node) {
       lost_[name][id] = broker->epoch;
       // A replica that is being repaired has no records either, until it is in the ISR again.
       for (const BrokerId other : topic.partitions[i].replicas()) {
-        if (std::ranges::count(topic.partitions[i].isr(), other) == 0 && was_damaged && was_damaged(name, other))
+        if (std::ranges::count(topic.partitions[i].isr(), other) == 0 && under_repair_.contains({name.text(), other}))
           lost_[name].try_emplace(other, -1);
       }
     }

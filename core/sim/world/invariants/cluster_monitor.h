@@ -44,7 +44,6 @@ class ClusterMonitor {
   void lost_power(size_t node);
   // A log line that reports lost records is a violation, unless this accepts it.
   std::function<bool(const std::string& line)> explains_loss = [](const std::string&) { return false; };
-  std::function<bool(const TopicPartition&, BrokerId)> was_damaged;
   // A node that reports an older copy of a directory is a violation, unless it is among these.
   std::set<BrokerId> restored;
   // The same for a leader that lacks committed records.
@@ -73,7 +72,8 @@ class ClusterMonitor {
   std::vector<NodeSnapshot> snapshots_;
   ImagePtr newest_;
   std::set<std::string> loss_reports_;
-  std::map<std::string, uint64_t> log_counts_;  // by the counter's name
+  std::set<std::pair<std::string, BrokerId>> under_repair_;  // partitions by their text
+  std::map<std::string, uint64_t> log_counts_;               // by the counter's name
   // The nodes that count as lost, with the registration that has ended.
   std::map<TopicPartition, std::map<BrokerId, int64_t>> lost_;
   uint64_t isr_changes_ = 0;

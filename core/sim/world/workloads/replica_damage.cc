@@ -97,11 +97,6 @@ bool ReplicaDamage::has_intact_copy(const TopicPartition& partition, const Damag
   return found;
 }
 
-bool ReplicaDamage::has_hit(const TopicPartition& partition, BrokerId node) const {
-  return std::ranges::any_of(damaged_,
-                             [&](const auto& hit) { return hit.first.first == partition && hit.second.node == node; });
-}
-
 bool ReplicaDamage::explains_loss(const std::string& line) {
   const auto offset_after = [&](std::string_view words) {
     int64_t number = -1;

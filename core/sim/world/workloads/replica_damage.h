@@ -27,7 +27,6 @@ class ReplicaDamage {
   // Whether this report of a loss is about a damaged batch that compaction has changed or removed on all other replicas.
   // If those are damaged, too, no broker can know that. The workloads still check that no record is missing.
   bool explains_loss(const std::string& line);
-  [[nodiscard]] bool has_hit(const TopicPartition& partition, BrokerId node) const;
 
  private:
   struct Damaged {

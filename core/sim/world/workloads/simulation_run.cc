@@ -126,7 +126,6 @@ SimulationRun::SimulationRun(uint64_t seed, const RunOptions& options, WorldOpti
     // A deleted folder may have had the only copy of its last records.
     return damage_.explains_loss(line) || (deletes_folders_ && replica_invariants_.is_uncommitted_loss(line));
   };
-  monitor_.was_damaged = std::bind_front(&ReplicaDamage::has_hit, &damage_);
   monitor_.may_forget_records = damages_replicas_;
   disk_faults_ = (options_.disk_faults && prng_.chance(1, 4)) || has_disk_to_fail_;
   for (size_t node = 0; node < world_.machine_count(); ++node) {
