@@ -90,6 +90,7 @@ stress.hostile = $(with_tests)$(call long,bindings-tests/kafka/hostile_soak.py)
 stress.faults = $(with_java)$(call long,bindings-tests/kafka/fault_test.py bindings-tests/kafka/share_fault_test.py \
   cluster/cli/tests/power_cut_test.py)
 stress.gray = $(with_java)$(call long,bindings-tests/kafka/gray_failure_test.py)
+stress.kits = $(with_java)$(call long,cluster/testkits/tests)
 stress.chaos = $(with_tests)$(call long,bindings-tests/python/recipes_test.py)
 stress.sql-cases = $(with_tests)$(call long,--seed $(or $(SEED),1000000) bindings-tests/sql/oracle_test.py)
 stress.sql-faults = $(with_tests)$(call long,bindings-tests/sql/workers_test.py bindings-tests/sql/recovery_test.py)
@@ -122,6 +123,7 @@ package.wheel = $(wheel) $(PYTHONS)
 package.wheels = @.ci/setup build python portable$(then)@.ci/portable $(PROCESSORS)
 package.image = $(call program,image)
 package.deb = $(call program,deb)
+package.kits = @.ci/setup build java package$(then)@.ci/build release cluster_cli$(then)@cluster/testkits/package.py dist build/release/bin/ottla
 package.test = $(call with,java package deploy,java-clients)$(then)@$(pytest) cluster/deploy/tests
 
 docs: ## build the site in build/site, where a broken link fails; or serve it, update its generated pages, and more
@@ -135,6 +137,7 @@ define docs.update
 $(with_tests)
 @OTTLA_UPDATE=1 build/release/test/core_model_test --gtest_filter='Pages.*' --gtest_brief=1
 @$(pytest) --update bindings-tests/docs/reference_test.py bindings-tests/python/codes_test.py \
+  cluster/testkits/tests/sources_test.py \
   bindings-tests/kafka/authorization_test.py::test_the_acl_page_says_what_each_request_needs
 endef
 define docs.notebooks

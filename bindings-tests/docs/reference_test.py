@@ -17,7 +17,17 @@ import suite
 from pages import ROOT
 
 REFERENCE = ROOT / "docs/reference"
-PUBLIC_MODULES = ("", ".aio", ".cluster", ".connection", ".errors", ".plot", ".pytest_plugin", ".simulation")
+PUBLIC_MODULES = (
+    "",
+    ".aio",
+    ".cluster",
+    ".connection",
+    ".errors",
+    ".plot",
+    ".pytest_plugin",
+    ".simulation",
+    ".testcontainers",
+)
 
 
 def assert_current(name, source, generator, text):

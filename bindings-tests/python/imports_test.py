@@ -59,7 +59,7 @@ def test_a_cycle_is_found_however_it_is_written(tmp_path, text):
 
 def test_only_these_modules_are_public():
     public = {module for module in import_graph(PACKAGE) if not module.startswith(("_", "faults._"))}
-    assert public == {"aio", "cluster", "connection", "errors", "plot", "pytest_plugin", "simulation"}
+    assert public == {"aio", "cluster", "connection", "errors", "plot", "pytest_plugin", "simulation", "testcontainers"}
 
 
 def test_importing_the_package_loads_no_slow_module(script):

@@ -1,6 +1,7 @@
 #include "cluster/admin/text.h"
 
 #include <cctype>
+#include <ctime>
 
 namespace ottla::admin {
 
@@ -38,5 +39,13 @@ void write_offset(const std::optional<Offset>& offset, JsonWriter& json) {
 }
 
 void write_optional(std::optional<int64_t> number, JsonWriter& json) { number ? json.number(*number) : json.null(); }
+
+std::string time_of_day_text(int64_t ms) {
+  const time_t seconds = ms / 1000;
+  tm local{};
+  char text[16] = "";
+  if (::localtime_r(&seconds, &local) != nullptr) (void)std::strftime(text, sizeof(text), "%H:%M:%S.", &local);
+  return text + std::to_string(1000 + ms % 1000).substr(1);
+}
 
 }  // namespace ottla::admin

@@ -44,5 +44,7 @@ std::string to_json(const T& result) {
   write(result, json);
   return text;
 }
+// "14:03:59.120", in the local time zone, of milliseconds since 1970.
+std::string time_of_day_text(int64_t ms);
 
 }  // namespace ottla::admin

@@ -73,6 +73,7 @@ int run(int argc, char** argv) {
   program.require_subcommand(1);
   int exit_code = kDone;
   ottla::cli::add_node_command(program, exit_code);
+  ottla::cli::add_run_command(program, exit_code);
   ottla::cli::add_produce_command(program);
   ottla::cli::add_consume_command(program);
   ottla::cli::add_work_command(program);

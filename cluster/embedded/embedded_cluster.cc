@@ -91,6 +91,8 @@ struct EmbeddedCluster::Components {
   std::unique_ptr<LocalNodes> nodes;
   std::optional<console::Options> console_options;
   std::unique_ptr<console::Console> console;
+  bool has_own_process = false;
+  std::vector<std::unique_ptr<LocalName>> console_names;
 
   Result<void, ClusterError> choose_directory();
   Result<void, ClusterError> make_secure();
@@ -177,12 +179,13 @@ Result<void, ClusterError> EmbeddedCluster::Components::open_console(Loop& loop,
   if (!is_loopback(options.host))
     return Failure(
         ClusterError{ErrorCode::bad_setting, "ottla.console.listener: an embedded cluster expects a loopback address"});
-  options.link = console::Options::Link::framed;
+  options.link = has_own_process ? console::Options::Link::open : console::Options::Link::framed;
   options.simulate = simulate;
   auto opened = console::Console::open(loop, *jobs, sink, std::move(options));
   if (!opened.ok()) return Failure(ClusterError{opened.error().code, "the console: " + opened.error().text});
   console = std::move(*opened);
   console->offer(*faults);
+  if (has_own_process) console_names = publish_console(loop, sink, nodes->nodes(), console->url());
   return {};
 }
 
@@ -191,6 +194,7 @@ Result<void, ClusterError> EmbeddedCluster::Components::stop_nodes() {
   bool is_stopping = false;
   thread->run_until([&](Loop&) {
     if (faults) faults->close();
+    console_names.clear();
     console.reset();
     if (nodes == nullptr) return faults.reset(), true;
     if (const auto failed = nodes->failed()) failure.emplace(ClusterError{failed->code, failed->text});
@@ -224,6 +228,7 @@ Result<std::unique_ptr<EmbeddedCluster>, ClusterError> EmbeddedCluster::open(con
   std::vector<std::string> warnings;
   OTTLA_TRY(SettingValues settings, read_settings(options, warnings));
   std::unique_ptr<EmbeddedCluster> cluster(new EmbeddedCluster(std::move(settings), options));
+  cluster->components_->has_own_process = options.has_own_process;
   for (const std::string& warning : warnings) {
     cluster->sink_.warn("a setting has no effect", {{"text", warning}});
   }

@@ -232,6 +232,19 @@ std::string run_slow_follower(Context& context, const Arguments& given) {
   });
 }
 
+std::string run_leader(Context& context, const Arguments& given) {
+  const TopicPartition name{given.text("topic"), PartitionIndex(given.number<int32_t>("partition").value_or(0))};
+  BrokerId leader = kNoBroker;
+  context.wait([&](LocalNodes& nodes) -> std::string {
+    const Node* controller = find_controller(context, nodes);
+    if (controller == nullptr) return "there is no controller";
+    leader = ReplicaSurvey(context, nodes, *controller, name).partition().leader;
+    const bool runs = leader != kNoBroker && nodes.node(context.number_of(leader.value())) != nullptr;
+    return runs ? "" : name.text() + " has no leader";
+  });
+  return "{\"node\":" + std::to_string(leader.value()) + "}";
+}
+
 }  // namespace
 
 Subject leader_faults() {
@@ -239,6 +252,7 @@ Subject leader_faults() {
   const Parameter partition{"partition", Parameter::number, "The partition; by default 0.", Parameter::positional};
   const Parameter to{"to", Parameter::number, "The node that takes over; by default one that can."};
   return {{
+      {"leader", "Shows the leader of a partition. It waits for an election.", run_leader, {topic, partition}, false},
       {"move_leader",
        "Makes another in-sync replica the leader of a partition.",
        run_move_leader,

@@ -93,6 +93,10 @@ nav:
       - start/install.md
       - start/python.md
       - start/pytest.md
+      - start/testcontainers.md
+      - start/jvm.md
+      - start/go.md
+      - start/node.md
       - start/c.md
       - start/shell.md
   - Guides:
@@ -165,6 +169,7 @@ nav:
       - reference/settings.md
       - reference/admin.md
       - reference/faults.md
+      - reference/test-process.md
       - reference/fault-tools.md
       - reference/console-api.md
       - reference/errors.md

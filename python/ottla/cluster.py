@@ -245,6 +245,15 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         rest = rest or [peer.number for peer in self.nodes if peer.number != first]
         return NetworkPartition(self, [Fault(self, link) for link in self._fault("cut", node=first, others=rest)])
 
+    def fault(self, operation: str, /, **arguments: Any) -> Any:
+        """Runs any operation of docs/reference/faults.md by its name. `client_id` is clientId there.
+
+        >>> with ottla.Cluster() as cluster:
+        ...     cluster.fault("pause", node=1)["description"]
+        'node 1 is paused'
+        """
+        return self._fault(operation, **arguments)
+
     def wait(self, timeout: float = 30) -> None:
         """Waits until all replicas are in sync. The TimedOutError names an under-replicated partition and the reason.
 

@@ -41,6 +41,8 @@ void add_user_command(CLI::App& program);
 void add_acl_command(CLI::App& program);
 void add_quota_command(CLI::App& program);
 void add_completion_command(CLI::App& program);
+// It passes on the exit code of its command.
+void add_run_command(CLI::App& program, int& exit_code);
 // A node prints its errors itself, and sets the exit code (node/run_node.h).
 void add_node_command(CLI::App& program, int& exit_code);
 

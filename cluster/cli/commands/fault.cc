@@ -10,9 +10,9 @@
 #include <cctype>
 #include <cmath>
 #include <cstdio>
-#include <ctime>
 #include <memory>
 
+#include "cluster/admin/text.h"
 #include "cluster/cli/admin/fault_requests.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
@@ -91,19 +91,11 @@ void add_fault_option(CLI::App& command, const Parameter& parameter, JsonValue& 
 
 // --- Results
 
-std::string time_of_day_text(int64_t ms) {
-  const time_t seconds = ms / 1000;
-  tm local{};
-  char text[16] = "";
-  if (::localtime_r(&seconds, &local) != nullptr) (void)std::strftime(text, sizeof(text), "%H:%M:%S.", &local);
-  return text + std::to_string(1000 + ms % 1000).substr(1);
-}
-
 // Empty for an object, which only --json shows. Clients choose some of the texts, so control characters are replaced.
 std::string fault_cell(std::string_view name, const JsonValue* value) {
   if (value == nullptr) return "";
   if (value->is_boolean()) return value->is_true() ? "yes" : "no";
-  if (value->is_number() && name == "timeMs") return time_of_day_text(value->integer().value_or(0));
+  if (value->is_number() && name == "timeMs") return admin::time_of_day_text(value->integer().value_or(0));
   if (value->is_number() && name.ends_with("Ms")) return value->text() + " ms";
   std::string text = value->text();
   for (const JsonValue& element : value->elements()) text += (text.empty() ? "" : ", ") + fault_cell(name, &element);
@@ -141,6 +133,7 @@ void print_changed_fault(const JsonValue& fault, bool has_ended) {
 // Returns whether there was anything to print.
 bool print_fault_result(const faults::Operation& operation, const JsonValue& result) {
   const std::string_view name = operation.name;
+  if (name == "report") return std::printf("%s", result.find("text")->text().c_str()) > 0;
   const std::vector<JsonValue> rows = result.is_array() ? result.elements() : std::vector(1, result);
   if (rows.empty()) return false;
   const bool are_faults = rows.front().find("description") != nullptr;

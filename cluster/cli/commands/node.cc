@@ -5,9 +5,12 @@
 //   ottla node --secure --name kafka.example                     with TLS, SASL and ACLs
 //   ottla node --nodes 8                                         eight nodes for eight cores, each with its own loop
 //   ottla node --dev 3                                           three nodes at the ports 9092, 9093 and 9094
+//   ottla node --test --nodes 3                                  a temporary cluster for the tests of the parent process
 //   ottla node --config server.properties                        with a file of Kafka's settings
 //   ottla node --set listeners=PLAINTEXT://127.0.0.1:0           with one setting, which overrides the file's
 //   ottla node --env                                             with settings from KAFKA_* and OTTLA_*
+#include <unistd.h>
+
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -15,8 +18,8 @@
 
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/test_cluster.h"
 #include "cluster/faults/control.h"
-#include "cluster/node/config/environment.h"
 #include "cluster/node/node_threads.h"
 #include "cluster/node/run_node.h"
 #include "core/model/limits.h"
@@ -26,15 +29,7 @@ namespace ottla::cli {
 void add_node_command(CLI::App& program, int& exit_code) {
   CLI::App* command = program.add_subcommand("node", "Runs a node until SIGTERM or SIGINT.");
   auto source = std::make_shared<SettingsSource>();
-  command->add_option("--config", source->file, "A file of settings in Kafka's properties syntax.")->type_name("FILE");
-  command->add_option("--set", source->assignments, "One setting, which overrides the file's. May be repeated.")
-      ->type_name("NAME=VALUE")
-      ->allow_extra_args(false);
-  command->add_flag_callback(
-      "--env", [source] { source->environment = environment_of_process(); },
-      "Takes settings from the variables KAFKA_* and OTTLA_*, as the image apache/kafka does: KAFKA_NODE_ID is "
-      "node.id. "
-      "They override the file's, and --set overrides them.");
+  add_settings_options(*command, *source);
   command
       ->add_option(
           "--port", source->port,
@@ -83,7 +78,15 @@ void add_node_command(CLI::App& program, int& exit_code) {
       ->type_name("NUMBER")
       ->check(CLI::Range(size_t{1}, limits::kProcessNodesMax))
       ->excludes("--dev");
-  command->callback([source, data, join, secure, nodes, threads, &exit_code] {
+  CLI::Option* test =
+      command->add_flag("--test")
+          ->description(
+              "Runs a cluster for the tests of the parent process, in a temporary directory and at free ports. It "
+              "prints one line of JSON with its addresses, and ends when its input closes. --nodes sets its size.")
+          ->excludes("--dev", "--join", "--name");
+  auto topics = std::make_shared<std::vector<std::string>>();
+  add_topic_option(*command, *topics)->needs(test);
+  command->callback([source, data, join, secure, nodes, threads, test, topics, &exit_code] {
     if (*nodes > 1) source->assignments.insert(source->assignments.begin(), "ottla.balance.auto=false");
     if (data->has_value()) source->assignments.push_back("log.dirs=" + **data);
     if (!join->empty()) {
@@ -91,6 +94,10 @@ void add_node_command(CLI::App& program, int& exit_code) {
       source->assignments.push_back("ottla.join=" + *join);
     }
     if (*secure || !source->names.empty()) source->assignments.emplace_back("ottla.secure=true");
+    if (*test) {
+      exit_code = serve_test_cluster({*source, threads->value_or(1), *topics}, STDIN_FILENO, STDOUT_FILENO);
+      return;
+    }
     // A token is never passed on the command line, which every user of the machine can read.
     if (const char* token = std::getenv("OTTLA_TOKEN")) source->token = token;
     if (source->token_file == "-") source->token_file = "/dev/stdin";

@@ -3,11 +3,8 @@
 //   ottla work jobs --group workers -- ./resize.sh
 //
 // The command gets the job's value on its input, and its exit code is the job's outcome.
-#include <fcntl.h>
 #include <signal.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -21,11 +18,11 @@
 #include <future>
 #include <memory>
 #include <optional>
-#include <sstream>
 #include <vector>
 
 #include "cluster/admin/queues.h"
 #include "cluster/admin/topics.h"
+#include "cluster/cli/child_process.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/output.h"
 #include "cluster/cli/record_client.h"
@@ -54,25 +51,6 @@ struct WorkOptions {
 
 void print_warning(const std::string& text) { (void)std::fprintf(stderr, "ottla: %s\n", printable(text).c_str()); }
 
-bool is_executable_file(const std::string& path) {
-  struct stat status{};
-  return ::stat(path.c_str(), &status) == 0 && S_ISREG(status.st_mode) && ::access(path.c_str(), X_OK) == 0;
-}
-
-// A misspelt command must not cost a job an attempt.
-void check_executable(const std::string& name) {
-  if (name.find('/') != name.npos) {
-    if (is_executable_file(name)) return;
-    throw CommandError("cannot run " + name + ": it is not an executable file");
-  }
-  const char* path = std::getenv("PATH");
-  std::istringstream folders(path == nullptr ? "/bin:/usr/bin" : path);
-  for (std::string folder; std::getline(folders, folder, ':');) {
-    if (is_executable_file(folder.append(folder.empty() ? "" : "/").append(name))) return;
-  }
-  throw CommandError("cannot run " + name + ": it is not on the PATH");
-}
-
 // Unlike a pipe, a file takes a value of any size, whether or not the command reads it.
 FileDescriptor file_with(std::string_view bytes) {
   FileDescriptor file(::memfd_create("job", MFD_CLOEXEC));
@@ -92,37 +70,6 @@ std::vector<std::string> environment_of(const RecordColumns& jobs, size_t index,
     if (!std::string_view(*variable).starts_with("OTTLA_JOB_")) all.emplace_back(*variable);
   }
   return all;
-}
-
-std::vector<char*> pointers_to(std::vector<std::string>& texts) {
-  std::vector<char*> pointers(texts.size() + 1);
-  for (size_t i = 0; i < texts.size(); ++i) pointers[i] = texts[i].data();
-  return pointers;
-}
-
-// The command is killed when this process dies, because its job goes to another worker then.
-pid_t start_job_command(std::vector<std::string> command, std::vector<std::string> environment,
-                        std::string_view input) {
-  const auto failure = [&](int code) { return CommandError("cannot run " + command[0] + ": " + std::strerror(code)); };
-  const FileDescriptor file = file_with(input);
-  const std::vector<char*> arguments = pointers_to(command);
-  const std::vector<char*> variables = pointers_to(environment);
-  int ends[2];  // the child writes here why it could not run the command
-  if (::pipe2(ends, O_CLOEXEC) != 0) throw failure(errno);
-  const FileDescriptor errors(ends[0]);
-  const pid_t child = ::fork();
-  if (child == 0) {
-    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-    (void)::signal(SIGPIPE, SIG_DFL);
-    ::dup2(file.number(), STDIN_FILENO);
-    ::execvpe(arguments[0], arguments.data(), variables.data());
-    (void)!::write(ends[1], &errno, sizeof(errno));
-    ::_exit(EX_OSERR);
-  }
-  int error = errno;
-  ::close(ends[1]);
-  if (child < 0 || ::read(errors.number(), &error, sizeof(error)) > 0) throw failure(error);
-  return child;
 }
 
 // Returns the status as waitpid() reports it, or nothing if the child was killed at the time limit.
@@ -165,8 +112,8 @@ class JobRunner {
     using enum HeldRecords::Outcome;
     if (!key.error.empty()) return report(release, "the key does not decode: " + key.error);
     if (!value.error.empty()) return report(release, "the value does not decode: " + value.error);
-    const pid_t child =
-        start_job_command(options_.command, environment_of(jobs, index, key.bytes), value.bytes.value_or(""));
+    const pid_t child = start_child(options_.command, environment_of(jobs, index, key.bytes),
+                                    file_with(value.bytes.value_or("")).number());
     const std::optional<int> ended = await_job_command(child, time_max_);
     if (!ended) return report(release, "killed after max.poll.interval.ms");
     const int status = *ended;
@@ -218,8 +165,8 @@ void work(const WorkOptions& options) {
   if (options.group.empty()) throw CommandError("--group: expects the name of a group");
   if (options.queue.dead_letters == options.topic)
     throw CommandError("--dead-letters: expects another topic than that of the jobs");
-  check_executable(options.program);
-  (void)::signal(SIGCHLD, SIG_DFL);  // if the parent has ignored it, no exit code would be kept
+  check_executable(options.program);  // a misspelt command must not cost a job an attempt
+  (void)::signal(SIGCHLD, SIG_DFL);   // if the parent has ignored it, no exit code would be kept
   const ClientSettings settings = read_client_settings(options.client);
   const std::shared_ptr<SharedClient> client = connect_to_cluster(settings);
   set_up_queue(*client, options);
@@ -262,12 +209,7 @@ void add_work_command(CLI::App& program) {
       "OTTLA_JOB_OFFSET, OTTLA_JOB_ATTEMPT and OTTLA_JOB_KEY. Exit code 0 accepts the job, 65 rejects it, and any "
       "other retries it. The command is killed after max.poll.interval.ms, which is five minutes by default.");
   command->callback([options, command] {
-    // The arguments are no option of the parser, which would split one in brackets, such as "[ -f x ]", as a list.
-    options->command = command->remaining();
-    if (options->command.empty()) options->command = {"--"};
-    if (options->command[0] != "--")
-      throw CLI::ValidationError(options->command[0], "is no option of ottla work; the command follows after --");
-    options->command[0] = options->program;
+    options->command = command_after_dashes(*command, options->program);
     work(*options);
   });
 }

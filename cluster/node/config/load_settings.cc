@@ -30,16 +30,23 @@ class SettingsLoader {
  public:
   explicit SettingsLoader(const SettingsSource& source) : source_(source) {}
 
-  LoadedSettings load() && {
+  LoadedSettings load(bool adds_listeners) && {
     if (source_.file) load_file(*source_.file);
     if (source_.environment) load_environment(*source_.environment);
     for (const std::string& assignment : source_.assignments) assign(assignment);
     report_unknown_variables();
-    if (loaded_.errors.empty()) complete_listeners();
+    if (source_.port && is_set(settings::kListeners))
+      loaded_.errors.emplace_back("--port: the setting listeners names the ports; expects only one of the two");
+    if (adds_listeners && loaded_.errors.empty() && !is_set(settings::kListeners)) complete_listeners();
     return std::move(loaded_);
   }
 
  private:
+  template <class Setting>
+  [[nodiscard]] bool is_set(const Setting& setting) const {
+    return loaded_.values.source(setting.name) != ConfigSource::default_config;
+  }
+
   // `where` begins each message.
   void set(const std::string& where, std::string_view name, std::string_view text) {
     if (declares_built_in_provider(name, text)) return;
@@ -49,6 +56,7 @@ class SettingsLoader {
     if (!row.ok() && *value != text && row.error().code != ErrorCode::unknown_setting)
       return loaded_.errors.push_back(where + without_value(row.error().text, name, *value, text));
     if (!row.ok()) return loaded_.errors.push_back(where + row.error().text);
+    loaded_.given.emplace_back(name, *value);
     if (const std::string warning = setting_warning(**row, name); !warning.empty())
       loaded_.warnings.push_back(where + warning);
   }
@@ -96,12 +104,6 @@ class SettingsLoader {
 
   void complete_listeners() {
     SettingValues& node = loaded_.values;
-    const auto is_set = [&](const auto& setting) { return node.source(setting.name) != ConfigSource::default_config; };
-    if (is_set(settings::kListeners)) {
-      if (source_.port)
-        loaded_.errors.emplace_back("--port: the setting listeners names the ports; expects only one of the two");
-      return;
-    }
     const bool is_secure = SecuritySetup::is_enabled(node) || !source_.token.empty() || !source_.token_file.empty() ||
                            SecretsDirectory(secure_node_directory(first_directory(node))).exists();
     // In a container, loopback is out of the clients' reach.
@@ -141,7 +143,8 @@ LoadedSettings load_node_settings(const SettingsSource& source) {
   return loaded;
 }
 
-LoadedSettings read_node_settings(const SettingsSource& source) { return SettingsLoader(source).load(); }
+LoadedSettings read_given_settings(const SettingsSource& source) { return SettingsLoader(source).load(false); }
+LoadedSettings read_node_settings(const SettingsSource& source) { return SettingsLoader(source).load(true); }
 
 void validate_combined_settings(LoadedSettings& loaded) {
   if (!loaded.errors.empty()) return;

@@ -27,9 +27,12 @@ struct LoadedSettings {
   SettingValues values{SettingScope::node, SettingProfile::node};
   std::vector<std::string> errors;  // if there are any, the node must not start
   std::vector<std::string> warnings;
+  std::vector<std::pair<std::string, std::string>> given{};  // the names and their resolved values, in order
 };
 
-// Checks each value. Whether they fit together is another step, because a secure node first adds some.
+// Checks each value, and adds none.
+LoadedSettings read_given_settings(const SettingsSource& source);
+// Adds the listeners. Whether the values fit together is another step, because a secure node first adds some.
 LoadedSettings read_node_settings(const SettingsSource& source);
 void validate_combined_settings(LoadedSettings& loaded);
 // Both steps.

@@ -1,0 +1,74 @@
+"""The class that takes the place of Testcontainers' KafkaContainer."""
+
+import gc
+import weakref
+
+import ottla
+import pytest
+from ottla.testcontainers import KafkaContainer
+
+
+def test_the_variables_of_a_container_become_settings(tmp_path):
+    (tmp_path / "env").write_text('# ours\nKAFKA_NUM_PARTITIONS="3"\nexport KAFKA_HEAP_OPTS=-Xmx1G\n')
+    container = KafkaContainer("confluentinc/cp-kafka:7.6.0").with_kraft().with_env_file(tmp_path / "env")
+    container.with_envs(KAFKA_ADVERTISED_LISTENERS="PLAINTEXT://kafka:9092", KAFKA_BROKER_ID=1, TZ="UTC")
+    with container.with_cluster_id("MkU3OEVBNTcwNTJENDM2Qg"):
+        address = f"{container.get_container_host_ip()}:{container.get_exposed_port(9093)}"
+        assert address == container.get_bootstrap_server() and container.status == "running"
+        with ottla.connect(address) as kafka:
+            assert len(kafka.create_topic("orders").partitions()) == 3
+        assert "MkU3OEVBNTcwNTJENDM2Qg" in (container.cluster.data_directory / "meta.properties").read_text()
+        assert b"level=info" in container.get_logs()[0]
+    assert container.status == "not_started"
+
+
+def test_security_is_never_dropped_silently():
+    with pytest.raises(ottla.Error, match="keystore"):
+        KafkaContainer().with_env("KAFKA_LISTENER_SECURITY_PROTOCOL_MAP", "BROKER:PLAINTEXT,PLAINTEXT:SSL").start()
+    with pytest.raises(ottla.Error, match="sasl.jaas.config"):
+        KafkaContainer().with_env("KAFKA_LISTENER_NAME_PLAINTEXT_PLAIN_SASL_JAAS_CONFIG", "a required;").start()
+
+
+def test_it_runs_without_a_reference():
+    container = KafkaContainer().start()
+    address, reference = container.get_bootstrap_server(), weakref.ref(container)
+    del container
+    gc.collect()
+    with ottla.connect(address) as kafka:
+        assert kafka.topics() == []
+    reference().stop()
+
+
+def test_what_it_cannot_do_is_an_error():
+    with pytest.raises(ottla.Error, match="num.partitions"):
+        KafkaContainer().with_env("KAFKA_NUM_PARTITION", 3).start()
+    with pytest.raises(AttributeError, match="no with_network: .* not in Docker"):
+        KafkaContainer().with_network(None)
+    with pytest.raises(ValueError, match="only the port 9093"):
+        KafkaContainer().with_bind_ports(9092, 9092)
+    with pytest.raises(RuntimeError, match="call start"):
+        KafkaContainer().get_bootstrap_server()
+
+
+def test_a_failed_test_prints_the_faults(pytester):
+    pytester.makepyfile(
+        """
+        import pytest
+        from ottla.testcontainers import KafkaContainer
+
+        @pytest.fixture
+        def container():
+            with KafkaContainer() as started:
+                yield started
+
+        def test_with_a_fixture(container):
+            container.cluster.fault("pause", node=1)
+            assert False
+
+        def test_with_a_block():
+            with KafkaContainer() as container:
+                container.cluster.fault("kill", node=1)
+                assert False
+        """
+    )
+    pytester.runpytest_subprocess().stdout.fnmatch_lines(["*node 1 is paused", "*node 1 is killed"])

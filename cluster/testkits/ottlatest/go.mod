@@ -1,0 +1,3 @@
+module github.com/ottla/ottla/cluster/testkits/ottlatest
+
+go 1.21
