@@ -7,7 +7,7 @@ import pytest
 from node_program import OTTLA, ottla
 
 COMMANDS = (
-    "node, produce, consume, work, cluster, console, balance, scrub, quorum, upgrade, topic, schema, group, config,"
+    "node, run, produce, consume, work, cluster, console, balance, scrub, quorum, upgrade, topic, schema, group, config,"
     " transaction, health, invite, user, acl, quota, report, fault, demo, log, wire, completion"
 )
 

@@ -1,6 +1,7 @@
 #include "core/sim/world/invariants/replica_invariants.h"
 
 #include <algorithm>
+#include <charconv>
 
 #include "core/replica/replica.h"
 
@@ -41,8 +42,11 @@ bool ReplicaInvariants::is_uncommitted_loss(const std::string& line) const {
   for (const Topic& topic : topics_) {
     for (const Partition& partition : topic.partitions) {
       const std::string words = "partition=" + partition.name.text() + " why=no replica had offsets ";
-      if (const size_t at = line.find(words); at != std::string::npos)
-        return Offset(std::stoll(line.substr(at + words.size()))) >= partition.committed_end();
+      const size_t at = line.find(words);
+      if (at == std::string::npos) continue;
+      int64_t first = -1;
+      std::from_chars(line.data() + at + words.size(), line.data() + line.size(), first);
+      return Offset(first) >= partition.committed_end();
     }
   }
   return false;
