@@ -7,8 +7,8 @@ import pytest
 from node_program import OTTLA, ottla
 
 COMMANDS = (
-    "node, run, produce, consume, work, cluster, console, balance, scrub, quorum, upgrade, topic, schema, group, config,"
-    " transaction, health, invite, user, acl, quota, report, fault, demo, log, wire, completion"
+    "node, run, produce, consume, work, cluster, console, balance, scrub, quorum, upgrade, topic, schema, group,"
+    " config, transaction, health, invite, user, acl, quota, report, fault, demo, log, wire, completion"
 )
 
 
