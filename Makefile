@@ -90,6 +90,7 @@ stress.hostile = $(with_tests)$(call long,bindings-tests/kafka/hostile_soak.py)
 stress.faults = $(with_java)$(call long,bindings-tests/kafka/fault_test.py bindings-tests/kafka/share_fault_test.py \
   cluster/cli/tests/power_cut_test.py)
 stress.gray = $(with_java)$(call long,bindings-tests/kafka/gray_failure_test.py)
+stress.portable = $(call with,portable macos,)$(then)@.ci/macos test
 stress.kits = $(with_java)$(call long,cluster/testkits/tests)
 stress.chaos = $(with_tests)$(call long,bindings-tests/python/recipes_test.py)
 stress.sql-cases = $(with_tests)$(call long,--seed $(or $(SEED),1000000) bindings-tests/sql/oracle_test.py)
@@ -121,6 +122,7 @@ program = @.ci/setup build package$(then)@.ci/build release cluster_cli$(then)@c
 wheel = @.ci/setup build python$(then)@.ci/build release$(then)@.ci/wheel --of build/release --to dist
 package.wheel = $(wheel) $(PYTHONS)
 package.wheels = @.ci/setup build python portable$(then)@.ci/portable $(PROCESSORS)
+package.macos = @.ci/setup build python portable macos$(then)@.ci/macos build
 package.image = $(call program,image)
 package.deb = $(call program,deb)
 package.kits = @.ci/setup build java package$(then)@.ci/build release cluster_cli$(then)@cluster/testkits/package.py dist build/release/bin/ottla

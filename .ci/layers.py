@@ -37,6 +37,7 @@ ONLY_IN = [
         "iteration over a hash container is an order that depends on a hash: use core/base/hash_map.h, which has none",
     ),
     (r"^(immintrin|nmmintrin|wmmintrin|arm_acle|cpuid)\.h$", ["core/base"], "intrinsics only in core/base"),
+    (r"^(crt_externs|libproc|malloc)\.h$", ["core/os/system.cc"], "the systems differ only in core/os/system.cc"),
     (r"^(sys/auxv|asm/hwcap)\.h$", ["core/base"], "only core/base asks what the CPU can do"),
     (
         r"^sys/random\.h$",
@@ -58,6 +59,7 @@ ONLY_IN = [
     (r"^spdlog/", ["cluster/node"], "spdlog only in cluster/node; other modules log through LogSink"),
     (r"^(pybind11/|Python\.h$)", ["python"], "pybind11 only in python/"),
     (r"^nlohmann/", ["cluster", "core/json/json.cc"], "nlohmann/json only in cluster/; core reads JSON with core/json"),
+    (r"^fast_float/", ["core/base/real_chars.h", "python"], "fast_float only behind core/base/real_chars.h"),
     (r"^llhttp\.h$", ["cluster/http/parser.cc"], "llhttp only behind cluster/http/parser.h"),
     (r"^CLI/", ["cluster"], "CLI11 only in cluster/"),
     (r"^mutex$", ["cluster", "capi", "python", "core/os"], "no threads below cluster/; only core/os is called by them"),
@@ -125,6 +127,18 @@ CLUSTER_WORDS = [
         "use the loop of net/loop.h, which polls the system itself",
     ),
 ]
+# What macOS lacks, and the files that have its substitutes. No build here would notice it elsewhere.
+LINUX_WORDS = (
+    r"\b(accept4|pipe2|eventfd|epoll_\w+|sendfile|memfd_create|prctl|execvpe|fallocate|fdatasync|syncfs|"
+    r"preadv2|renameat2|getrandom|sigtimedwait|mallopt|fopencookie|pthread_setname_np|environ|SOCK_(CLOEXEC|NONBLOCK)|"
+    r"MSG_MORE|POLLRDHUP|SO_PEERCRED|TCP_(KEEPIDLE|USER_TIMEOUT))\b",
+    "macOS lacks this: use core/os/system.h, cluster/net/socket_calls.h or cluster/net/thread.h",
+)
+LINUX_WORDS_IN = (
+    "core/os/system.cc",
+    *(f"cluster/net/{name}.cc" for name in ("socket_calls", "thread", "local_name")),
+    *(f"cluster/cli/{name}.cc" for name in ("child_process", "output")),
+)
 # Handlers reach what a client names only through RequestAuthorizer, whose lookups require a permission.
 HANDLERS = ("core/broker/api/", "core/broker/fetch/fetch_read.", "core/broker/share/share_operation.")
 HANDLERS_EXEMPT = {"core/broker/api/internal_topics.cc": "it finds the coordinators' own topics only"}
@@ -360,12 +374,11 @@ def check_include_cycles(layers, graph):
 
 def check_words(layers):
     for module, path, file in layers.sources():
+        words = [] if path in LINUX_WORDS_IN else [LINUX_WORDS]
         if module.startswith("cluster/"):
-            words = CLUSTER_WORDS
+            words += CLUSTER_WORDS
         elif module.startswith("core/") and module != "core/os":
             words = CORE_WORDS
-        else:
-            continue
         code = without_comments_and_strings(file.read_text(encoding="utf-8"))
         for number, line in enumerate(code.splitlines(), 1):
             if re.match(r"\s*#\s*include\b", line):

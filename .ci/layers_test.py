@@ -159,6 +159,7 @@ def test_a_header_outside_its_module_of_cluster(tree, path, header, rule):
     "line, rule",
     [
         ("co_await next();", "no coroutines"),
+        ("::pipe2(ends, O_CLOEXEC);", "macOS lacks this"),
         ("co_return 1;", "no coroutines"),
         ("auto io = kj::setupAsyncIo();", "loop"),
         ("auto& executor = kj::getCurrentThreadExecutor();", "loop"),

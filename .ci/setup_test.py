@@ -123,3 +123,12 @@ def test_our_conda_environment_takes_the_place_of_apt(debian, headers, uses_apt)
 def test_an_unknown_group_is_answered_with_the_known_ones(system):
     done = system.setup("bild")
     assert done.returncode == 2 and "'bild'" in done.stderr and " build " in done.stderr
+
+
+def test_macos_gets_its_packages_from_homebrew(system):
+    system.variables["OSTYPE"] = "darwin24"
+    assert "Homebrew is missing" in system.setup("build").stderr
+    system.add(brew='[ "$2" = install ] && echo "$1" >> installed')
+    assert system.setup("build").returncode == 0 and system.installed == ["bundle"]
+    done = system.setup("build", "python", "test")
+    assert done.returncode == 1 and "this target needs Linux" in done.stderr

@@ -11,10 +11,18 @@ set_target_properties(ottla PROPERTIES VERSION "${PROJECT_VERSION}" SOVERSION "$
 target_link_libraries(ottla PRIVATE "$<LINK_LIBRARY:WHOLE_ARCHIVE,capi>")
 # The library exports only what ottla.map lists, binds its own calls to itself, and links no library that it does not call. So it
 # does not disturb other code in the process.
-target_link_options(ottla PRIVATE "LINKER:--version-script=${PROJECT_SOURCE_DIR}/capi/ottla.map"
-                                  LINKER:-Bsymbolic LINKER:--as-needed)
-if(NOT OTTLA_SANITIZE)
-  target_link_options(ottla PRIVATE LINKER:--no-undefined)  # the program provides the sanitizers' symbols
+if(APPLE)
+  file(STRINGS capi/ottla.map exported REGEX "^ +ottla_.*")
+  list(TRANSFORM exported REPLACE "^ +([a-z0-9_]+).*" "_\\1")
+  list(JOIN exported "\n" exported)
+  file(CONFIGURE OUTPUT "${PROJECT_BINARY_DIR}/exported.txt" CONTENT "${exported}\n")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS capi/ottla.map)
+  target_link_options(ottla PRIVATE "LINKER:-exported_symbols_list,${PROJECT_BINARY_DIR}/exported.txt" LINKER:-dead_strip_dylibs)
+else()
+  target_link_options(ottla PRIVATE "LINKER:--version-script=${PROJECT_SOURCE_DIR}/capi/ottla.map" LINKER:-Bsymbolic LINKER:--as-needed)
+  if(NOT OTTLA_SANITIZE)
+    target_link_options(ottla PRIVATE LINKER:--no-undefined)  # the program provides the sanitizers' symbols
+  endif()
 endif()
 target_include_directories(ottla INTERFACE "$<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/include>" "$<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>")
 

@@ -37,9 +37,16 @@ ottla_library(lz4 lz4frame.h liblz4-dev)
 ottla_library(zstd zstd.h libzstd-dev)
 ottla_library(snappy snappy-c.h libsnappy-dev)
 ottla_library(re2 re2/re2.h libre2-dev)
-find_path(OTTLA_ssl_INCLUDE openssl/ssl.h)  # its library is loaded when a connection needs it: cluster/net/open_ssl.h
-if(NOT OTTLA_ssl_INCLUDE)
-  string(APPEND missing " libssl-dev")
+add_library(ottla_ssl INTERFACE)
+if(APPLE)
+  ottla_package(OpenSSL libssl-dev 3)
+  target_link_libraries(ottla_ssl INTERFACE OpenSSL::SSL)
+else()
+  find_path(OTTLA_ssl_INCLUDE openssl/ssl.h)  # its library is loaded when a connection needs it: cluster/net/open_ssl.h
+  if(NOT OTTLA_ssl_INCLUDE)
+    string(APPEND missing " libssl-dev")
+  endif()
+  target_link_libraries(ottla_ssl INTERFACE ${CMAKE_DL_LIBS})
 endif()
 ottla_package(nlohmann_json nlohmann-json3-dev CONFIG)
 ottla_library(protobuf google/protobuf/descriptor.h libprotobuf-dev)
@@ -75,6 +82,7 @@ if(missing)
   message(FATAL_ERROR "Ottla is compiled here and needs libraries that are not installed.\n${where}"
                       "  On Debian and Ubuntu:        apt-get install g++${missing}\n"
                       "  On any Linux, without root:  conda env create -f environment.yml && conda activate ottla\n"
+                      "  On macOS:                    brew bundle --file ${PROJECT_SOURCE_DIR}/Brewfile\n"
                       "A build folder keeps its compiler, so remove ${PROJECT_BINARY_DIR} when you change the environment.")
 endif()
 

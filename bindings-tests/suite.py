@@ -7,6 +7,7 @@ import functools
 import os
 import pathlib
 import re
+import sys
 
 import pytest
 
@@ -78,7 +79,7 @@ def pytest_configure(config):
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_auto_num_workers():
     """The tests wait for two thirds of their time."""
-    return 2 * len(os.sched_getaffinity(0))
+    return 2 * (len(os.sched_getaffinity(0)) if sys.platform == "linux" else os.cpu_count())
 
 
 def deselect(config, items, is_unwanted):
@@ -89,3 +90,5 @@ def deselect(config, items, is_unwanted):
 def pytest_collection_modifyitems(config, items):
     if cmake_variable("OTTLA_SANITIZE"):
         deselect(config, items, lambda item: item.get_closest_marker("not_sanitized"))
+    if sys.platform != "linux":
+        deselect(config, items, lambda item: item.get_closest_marker("linux"))

@@ -20,7 +20,7 @@ jobs:
       options: --privileged  # buildah and the trial of the image make namespaces
     strategy:
       matrix:
-        step: [build x86_64, build aarch64, source]
+        step: [build x86_64, build aarch64, build macos, source]
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends git make bzip2 ca-certificates
       - uses: actions/checkout@v4

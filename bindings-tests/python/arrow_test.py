@@ -353,6 +353,7 @@ def test_a_member_commits_a_batch_only_after_it_has_come_back(kafka, topic, name
     assert kafka.group(name).offsets()[name, 0] == 2
 
 
+@pytest.mark.linux("it counts the context switches of one thread")
 def test_a_waiting_poll_sleeps_and_can_be_interrupted(consumer):
     before = resource.getrusage(resource.RUSAGE_THREAD).ru_nvcsw
     assert len(consumer.poll_arrow(0.3)) == 0

@@ -191,6 +191,7 @@ def test_a_wait_ends_when_the_cluster_closes():
 
 @pytest.mark.not_sanitized("it measures resident memory, and the sanitizer keeps what was freed")
 @pytest.mark.slow
+@pytest.mark.linux("it reads /proc")
 def test_a_leader_that_dies_a_hundred_times_takes_no_record_and_leaves_nothing_behind():
     def in_use():
         return len(os.listdir("/proc/self/fd")), int(

@@ -40,6 +40,7 @@ def test_the_package_has_the_licence():
     assert importlib.metadata.metadata("ottla")["License-Expression"] == "Apache-2.0"
 
 
+@pytest.mark.linux("the licences come from Debian")
 def test_the_package_has_the_licences_of_its_libraries():
     """Those that auditwheel put into the wheel, and those that are compiled in, which in a portable wheel are all."""
     files = importlib.metadata.files("ottla")
@@ -68,7 +69,8 @@ def test_the_package_has_the_licences_of_its_libraries():
 def test_the_package_has_no_superfluous_files():
     names = {file.name for file in PACKAGE.rglob("*") if file.is_file() and "__pycache__" not in file.parts}
     sources = {file.name for file in (ROOT / "python" / "ottla").rglob("*") if file.is_file()}
-    assert names - sources == {"ottla", next(PACKAGE.glob("_native*.so")).name, "libottla.so.0"}
+    library = "libottla.0.dylib" if sys.platform == "darwin" else "libottla.so.0"
+    assert names - sources == {"ottla", next(PACKAGE.glob("_native*.so")).name, library}
     files = [pathlib.Path(file.locate()) for file in importlib.metadata.files("ottla") if file.parts[0] != "ottla.libs"]
     assert sum(file.stat().st_size for file in files if file.exists()) < OWN_MIB_MAX << 20
 
@@ -98,6 +100,7 @@ def test_the_package_has_the_program(command, tmp_path):
         node.communicate()
 
 
+@pytest.mark.linux("it reads /proc")
 def test_an_import_starts_no_thread_and_opens_no_file():
     output = run(
         sys.executable,

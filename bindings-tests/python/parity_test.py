@@ -8,7 +8,10 @@ import pytest
 from helpers import ROOT
 from ottla import _native
 
-pytestmark = pytest.mark.not_sanitized("it checks the symbols of the wheel as it is shipped")
+pytestmark = [
+    pytest.mark.not_sanitized("it checks the symbols of the wheel as it is shipped"),
+    pytest.mark.linux(".ci/macho.py checks the files for macOS"),
+]
 
 PACKAGE = pathlib.Path(_native.__file__).parent
 

@@ -180,6 +180,7 @@ def test_the_error_of_a_failed_open_says_why(run):
     )
 
 
+@pytest.mark.linux("it reads /proc")
 def test_no_cluster_is_opened_if_no_test_uses_one(pytester):
     pytester.makepyfile("""
     import os

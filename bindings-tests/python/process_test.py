@@ -149,6 +149,7 @@ def resident_kib():
 
 @pytest.mark.not_sanitized("it measures resident memory, and the sanitizer keeps what was freed")
 @pytest.mark.slow
+@pytest.mark.linux("it reads /proc")
 def test_many_clusters_leave_the_process_as_it_was(temporary):
     def cycle():
         with ottla.Cluster(log=lambda level, line: None) as cluster:
@@ -170,6 +171,7 @@ def test_many_clusters_leave_the_process_as_it_was(temporary):
 
 @pytest.mark.not_sanitized("it measures resident memory, and the sanitizer keeps what was freed")
 @pytest.mark.slow
+@pytest.mark.linux("it reads /proc")
 def test_a_thousand_connections_leave_the_process_as_it_was(script):
     servers = script(
         "import ottla\nwith ottla.Cluster() as cluster:\n    print(cluster.bootstrap_servers)\n    input()"

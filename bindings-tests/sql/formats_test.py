@@ -420,6 +420,7 @@ def test_a_date_is_read_as_duckdb_writes_it(db):
 
 
 @pytest.mark.not_sanitized("it measures memory")
+@pytest.mark.linux("it reads /proc")
 def test_structs_ten_deep_need_little_memory():
     script = """
 import ottla, re

@@ -28,17 +28,27 @@ std::optional<Duration> parse_duration(std::string text) {
   return Duration::from_s(*count) * kSeconds[unit];
 }
 
+// "Z", "+02", "+0200" or "+02:00", in seconds. The strptime() of macOS reads only the third.
+std::optional<int64_t> parse_zone(std::string text) {
+  if (text == "Z") return 0;
+  if (text.size() == 6 && text[3] == ':') text.erase(3, 1);
+  if (text.size() == 3) text += "00";
+  if (text.size() != 5 || (text[0] != '+' && text[0] != '-') || text.find_first_not_of("0123456789", 1) != text.npos)
+    return std::nullopt;
+  const int64_t digits = read_integer(text.substr(1)).value_or(0);
+  if (digits % 100 >= 60) return std::nullopt;
+  return (text[0] == '-' ? -60 : 60) * (digits / 100 * 60 + digits % 100);
+}
+
 std::optional<Timestamp> parse_timestamp(const std::string& text) {
   for (const char* format : {"%Y-%m-%d", "%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"}) {
-    for (const char* zone : {"", "%z"}) {
-      std::tm time{};
-      time.tm_isdst = -1;  // the system knows whether daylight saving time applies
-      const char* end = ::strptime(text.c_str(), std::string(format).append(zone).c_str(), &time);
-      if (end == nullptr || *end != '\0') continue;
-      const long offset = time.tm_gmtoff;
-      const std::time_t seconds = *zone == '\0' ? std::mktime(&time) : ::timegm(&time) - offset;
-      return since_1970(int64_t{seconds} * 1000);
-    }
+    std::tm time{};
+    time.tm_isdst = -1;  // the system knows whether daylight saving time applies
+    const char* end = ::strptime(text.c_str(), format, &time);
+    if (end == nullptr) continue;
+    if (*end == '\0') return since_1970(int64_t{std::mktime(&time)} * 1000);
+    if (const auto zone = parse_zone(std::string(trim_whitespace(end))))
+      return since_1970((::timegm(&time) - *zone) * 1000);
   }
   return std::nullopt;
 }

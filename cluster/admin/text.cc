@@ -22,12 +22,6 @@ std::string nodes_text(const std::set<int32_t>& ids) {
   return text;
 }
 
-std::string lower_case(std::string_view text) {
-  std::string lowered(text);
-  for (char& c : lowered) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return lowered;
-}
-
 void write_ids(std::span<const int32_t> ids, JsonWriter& json) {
   json.begin_array();
   for (const int32_t id : ids) json.number(id);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "cluster/admin/future.h"
+#include "core/base/ascii.h"
 #include "core/base/json_writer.h"
 #include "core/model/ids.h"
 
@@ -21,7 +22,6 @@ std::string count_text(size_t count, std::string_view thing);
 // "node 3", "nodes 2 and 3", "nodes 1, 2 and 3". Of more than twelve, the rest are counted: "... and 30 more".
 std::string nodes_text(const std::set<int32_t>& ids);
 // Kafka's words for states begin with capitals; ours do not.
-std::string lower_case(std::string_view text);
 
 void write_ids(std::span<const int32_t> ids, JsonWriter& json);
 // A number, or null.

@@ -1,9 +1,8 @@
 #include "cluster/cli/child_process.h"
 
-#include <fcntl.h>
 #include <signal.h>
-#include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -11,7 +10,12 @@
 #include <sstream>
 
 #include "cluster/cli/commands/commands.h"
-#include "core/os/file_descriptor.h"
+#include "core/os/os_error.h"
+#include "core/os/system.h"
+
+#if !OTTLA_PORTABLE
+#include <sys/prctl.h>
+#endif
 
 namespace ottla::cli {
 namespace {
@@ -25,6 +29,38 @@ std::vector<char*> pointers_to(std::vector<std::string>& texts) {
   std::vector<char*> pointers(texts.size() + 1);
   for (size_t i = 0; i < texts.size(); ++i) pointers[i] = texts[i].data();
   return pointers;
+}
+
+void kill_child(pid_t child) {
+  ::kill(child, SIGKILL);
+  (void)retry_interrupted([&] { return ::waitpid(child, nullptr, 0); });
+}
+
+pid_t start_child(std::vector<std::string> command, std::vector<std::string> environment, int input) {
+  const auto failure = [&](int code) { return CommandError("cannot run " + command[0] + ": " + std::strerror(code)); };
+  const std::vector<char*> arguments = pointers_to(command);
+  std::vector<char*> variables = pointers_to(environment);
+  std::optional<os::Pipe> errors = os::open_pipe();  // the child writes here why it could not run the command
+  if (!errors) throw failure(errno);
+  const pid_t child = ::fork();
+  if (child == 0) {
+#if !OTTLA_PORTABLE
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+#endif
+    (void)::signal(SIGPIPE, SIG_DFL);
+    sigset_t none;
+    sigemptyset(&none);
+    ::sigprocmask(SIG_SETMASK, &none, nullptr);
+    ::dup2(input, STDIN_FILENO);
+    os::environment() = variables.data();
+    ::execvp(arguments[0], arguments.data());
+    (void)!::write(errors->input.number(), &errno, sizeof(errno));
+    ::_exit(EX_OSERR);
+  }
+  int error = errno;
+  errors->input = FileDescriptor();
+  if (child < 0 || ::read(errors->output.number(), &error, sizeof(error)) > 0) throw failure(error);
+  return child;
 }
 
 }  // namespace
@@ -54,29 +90,26 @@ void check_executable(const std::string& name) {
   throw CommandError("cannot run " + name + ": it is not on the PATH");
 }
 
-pid_t start_child(std::vector<std::string> command, std::vector<std::string> environment, int input) {
-  const auto failure = [&](int code) { return CommandError("cannot run " + command[0] + ": " + std::strerror(code)); };
-  const std::vector<char*> arguments = pointers_to(command);
-  const std::vector<char*> variables = pointers_to(environment);
-  int ends[2];  // the child writes here why it could not run the command
-  if (::pipe2(ends, O_CLOEXEC) != 0) throw failure(errno);
-  const FileDescriptor errors(ends[0]);
-  const pid_t child = ::fork();
-  if (child == 0) {
-    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-    (void)::signal(SIGPIPE, SIG_DFL);
-    sigset_t none;
-    sigemptyset(&none);
-    ::sigprocmask(SIG_SETMASK, &none, nullptr);
-    ::dup2(input, STDIN_FILENO);
-    ::execvpe(arguments[0], arguments.data(), variables.data());
-    (void)!::write(ends[1], &errno, sizeof(errno));
-    ::_exit(EX_OSERR);
+ChildProcess::ChildProcess(std::vector<std::string> command, std::vector<std::string> environment, int input)
+    : id_(start_child(std::move(command), std::move(environment), input)) {
+#if OTTLA_PORTABLE
+  try {
+    std::optional<os::Pipe> pipe = os::open_pipe();
+    if (!pipe) throw CommandError(std::string("cannot watch the command: ") + std::strerror(errno));
+    // The signals of a terminal reach the watcher, too, and this process may survive them.
+    watcher_ = start_child(
+        {"/bin/sh", "-c", "trap '' HUP INT QUIT TERM; read -r _; kill -KILL $0 2> /dev/null", std::to_string(id_)}, {},
+        pipe->output.number());
+    watcher_input_ = std::move(pipe->input);
+  } catch (const CommandError&) {
+    kill_child(id_);
+    throw;
   }
-  int error = errno;
-  ::close(ends[1]);
-  if (child < 0 || ::read(errors.number(), &error, sizeof(error)) > 0) throw failure(error);
-  return child;
+#endif
+}
+
+ChildProcess::~ChildProcess() {
+  if (watcher_ != 0) kill_child(watcher_);
 }
 
 }  // namespace ottla::cli

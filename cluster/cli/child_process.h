@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "core/os/file_descriptor.h"
+
 namespace ottla::cli {
 
 // The program and its arguments, for a subcommand that allows extras.
@@ -15,8 +17,23 @@ std::vector<std::string> command_after_dashes(const CLI::App& subcommand, const 
 // Throws a CommandError unless this names a program, by its path or on the PATH.
 void check_executable(const std::string& name);
 
-// Starts a command with these variables, each as NAME=VALUE, and with the descriptor `input` as its standard input. It is
-// killed when this process dies. Throws a CommandError if it cannot be run.
-pid_t start_child(std::vector<std::string> command, std::vector<std::string> environment, int input);
+// A command that is killed when this process dies. Its owner waits for it, and destroys this object then.
+class ChildProcess {
+ public:
+  // Starts it with these variables, each as NAME=VALUE, and with the descriptor `input` as its standard input. Throws a
+  // CommandError if it cannot be run.
+  ChildProcess(std::vector<std::string> command, std::vector<std::string> environment, int input);
+  ChildProcess(const ChildProcess&) = delete;
+  ChildProcess& operator=(const ChildProcess&) = delete;
+  ~ChildProcess();
+
+  [[nodiscard]] pid_t id() const { return id_; }
+
+ private:
+  const pid_t id_;
+  // Only Linux kills a child with its parent. Elsewhere a shell does it, when its input ends.
+  pid_t watcher_ = 0;
+  FileDescriptor watcher_input_;
+};
 
 }  // namespace ottla::cli

@@ -17,7 +17,8 @@ struct EscapedStream {
   FILE* original = nullptr;
   char begun[3] = {};  // a character that the end of the stream's buffer has cut
   size_t begun_size = 0;
-  std::mutex mutex{};  // the C library locks the stream, too, but the thread sanitizer cannot see that
+  // The C library locks the stream, too, but the thread sanitizer cannot see that. On macOS a mutex has a destructor.
+  std::mutex& mutex = *new std::mutex;
 };
 EscapedStream escaped_output{STDOUT_FILENO};
 EscapedStream escaped_error{STDERR_FILENO};
@@ -40,7 +41,14 @@ ssize_t write_escaped(void* cookie, const char* bytes, size_t size) {
 
 void replace_stream(FILE*& file, EscapedStream& stream, int buffering) {
   stream.original = file;
+#ifdef __APPLE__
+  const auto write = [](void* cookie, const char* bytes, int size) {
+    return write_escaped(cookie, bytes, static_cast<size_t>(size)) == size ? size : -1;
+  };
+  file = ::funopen(&stream, nullptr, write, nullptr, nullptr);
+#else
   file = ::fopencookie(&stream, "w", {nullptr, write_escaped, nullptr, nullptr});
+#endif
   OTTLA_ASSERT(file != nullptr);
   (void)std::setvbuf(file, nullptr, buffering, 0);
 }

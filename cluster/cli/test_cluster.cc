@@ -10,7 +10,6 @@
 
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/embedded/embedded_cluster.h"
-#include "cluster/net/socket.h"
 #include "cluster/node/config/endpoints.h"
 #include "cluster/node/config/environment.h"
 #include "cluster/node/node_program.h"
@@ -20,6 +19,7 @@
 #include "core/model/settings_handles.h"
 #include "core/model/settings_load.h"
 #include "core/os/os_error.h"
+#include "core/os/system.h"
 
 namespace ottla::cli {
 namespace {
@@ -155,7 +155,7 @@ int serve_test_cluster(const TestClusterOptions& options, int input, int output)
   if (::isatty(input) == 0) (void)::setsid();
   (void)::signal(SIGPIPE, SIG_IGN);
   const std::future<void> stop = watch_end_of_tests(input);
-  raise_descriptor_limit();
+  os::raise_descriptor_limit();
 
   std::unique_ptr<EmbeddedCluster> cluster;
   try {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cluster/admin/text.h"
+#include "core/base/ascii.h"
 
 namespace ottla::admin {
 struct Diagnosis;
@@ -17,7 +18,6 @@ struct Diagnosis;
 namespace ottla::cli {
 
 using admin::count_text;
-using admin::lower_case;
 
 // Columns as wide as their widest cell, with two spaces between them. Numbers are right-aligned.
 //

@@ -1,10 +1,8 @@
 #include "cluster/client/event_queue.h"
 
-#include <sys/eventfd.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <chrono>
+
+#include "core/os/posix_clock.h"
 
 namespace ottla {
 
@@ -49,31 +47,30 @@ void EventQueue::add(const std::vector<Delivery>& deliveries) {
 void EventQueue::notify(bool was_empty) {
   if (!was_empty) return;
   added_.notify_all();
-  const uint64_t one = 1;
-  if (descriptor_.is_open()) (void)!::write(descriptor_.number(), &one, sizeof(one));
+  if (wakeup_) wakeup_->set();
 }
 
 bool EventQueue::take(Events& events, Instant deadline) {
   events.clear();
-  const std::chrono::steady_clock::time_point until{std::chrono::nanoseconds(deadline.ns())};
   std::unique_lock lock(mutex_);
-  // The system would sleep for 50 microseconds even if the deadline has just passed.
-  if (events_.tags.empty() && std::chrono::steady_clock::now() >= until) return false;
-  if (!added_.wait_until(lock, until, [&] { return !events_.tags.empty(); })) return false;
+  if (events_.tags.empty()) {
+    // The system would sleep for 50 microseconds even if the deadline has just passed.
+    const auto left = time_until(deadline);
+    if (left.count() == 0 || !added_.wait_for(lock, left, [&] { return !events_.tags.empty(); })) return false;
+  }
   std::swap(events, events_);
   reserved_ -= events.tags.size();
-  uint64_t count = 0;
-  // NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): the descriptor does not block
-  if (descriptor_.is_open()) (void)!::read(descriptor_.number(), &count, sizeof(count));
+  if (wakeup_) wakeup_->clear();
   return true;
 }
 
 int EventQueue::descriptor() {
   const std::lock_guard lock(mutex_);
-  if (!descriptor_.is_open()) {
-    descriptor_ = FileDescriptor(::eventfd(events_.tags.empty() ? 0 : 1, EFD_NONBLOCK | EFD_CLOEXEC));
-  }
-  return descriptor_.number();
+  if (wakeup_) return wakeup_->descriptor();
+  wakeup_ = os::Wakeup::open();
+  if (!wakeup_) return -1;
+  if (!events_.tags.empty()) wakeup_->set();
+  return wakeup_->descriptor();
 }
 
 }  // namespace ottla

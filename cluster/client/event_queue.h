@@ -6,13 +6,14 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "core/base/time.h"
 #include "core/client/producer/producer.h"
-#include "core/os/file_descriptor.h"
+#include "core/os/system.h"
 
 namespace ottla {
 
@@ -54,7 +55,7 @@ class EventQueue {
   std::mutex mutex_;  // guards everything below
   std::condition_variable added_;
   Events events_;
-  FileDescriptor descriptor_;
+  std::optional<os::Wakeup> wakeup_;
 };
 
 // Whoever waits for an event: a queue with a reserved slot, and the event's tag.

@@ -1,8 +1,5 @@
 #include "cluster/client/shared_client.h"
 
-#include <sys/eventfd.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <chrono>
 #include <cstring>
@@ -11,7 +8,6 @@
 
 #include "cluster/admin/admin.h"
 #include "cluster/net/socket.h"
-#include "cluster/net/thread_without_signals.h"
 #include "core/os/posix_clock.h"
 #include "core/wire/messages/03_metadata.h"
 
@@ -29,18 +25,18 @@ std::string text_of(const ClientEndpoint& endpoint) { return address_text(endpoi
 }  // namespace
 
 Result<std::shared_ptr<SharedClient>, ClientError> SharedClient::start(Client::Options options) {
-  FileDescriptor wakeup(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
-  if (!wakeup.is_open()) return Failure(no_resources("no descriptor is left", std::strerror(errno)));
-  std::shared_ptr<SharedClient> made(new SharedClient(std::move(options), std::move(wakeup)));
+  std::optional<os::Wakeup> wakeup = os::Wakeup::open();
+  if (!wakeup) return Failure(no_resources("no descriptor is left", std::strerror(errno)));
+  std::shared_ptr<SharedClient> made(new SharedClient(std::move(options), std::move(*wakeup)));
   try {
-    made->thread_ = start_thread_without_signals([self = made.get()] { self->run(); });
+    made->thread_ = Thread([self = made.get()] { self->run(); });
   } catch (const std::system_error& error) {
     return Failure(no_resources("no thread is left", error.what()));
   }
   return made;
 }
 
-SharedClient::SharedClient(Client::Options options, FileDescriptor wakeup)
+SharedClient::SharedClient(Client::Options options, os::Wakeup wakeup)
     : bootstrap_(options.network.bootstrap), wakeup_(std::move(wakeup)) {
   client_.emplace(ClientHost::with_entropy(std::move(options)));
   host_.emplace(*client_, static_cast<ClientHost::LockHooks*>(this));
@@ -74,7 +70,7 @@ void SharedClient::run() {
 }
 
 int SharedClient::sleep(std::vector<pollfd>& sockets, int ms) {
-  sockets.push_back({wakeup_.number(), POLLIN, 0});
+  sockets.push_back({wakeup_.descriptor(), POLLIN, 0});
   if (const Instant next = scheduler_->next_deadline(); next != Instant::never()) {
     ms = static_cast<int>(std::clamp<int64_t>((next - monotonic_now() + Duration::from_ns(999'999)).ms(), 0, ms));
   }
@@ -86,19 +82,14 @@ int SharedClient::sleep(std::vector<pollfd>& sockets, int ms) {
   const int found = ::poll(sockets.data(), sockets.size(), ms);
   mutex_.lock();
   asleep_ = false;
-  if (std::exchange(turn_requested_, false)) {
-    uint64_t count = 0;
-    // NOLINTNEXTLINE(clang-analyzer-unix.BlockInCriticalSection): the descriptor does not block
-    (void)!::read(wakeup_.number(), &count, sizeof(count));
-  }
+  if (std::exchange(turn_requested_, false)) wakeup_.clear();
   sockets.pop_back();
   return found;
 }
 
 void SharedClient::wake() {
   if (std::exchange(turn_requested_, true) || !asleep_) return;
-  const uint64_t one = 1;
-  (void)!::write(wakeup_.number(), &one, sizeof(one));
+  wakeup_.set();
 }
 
 bool SharedClient::Locked::await_turn(Instant deadline) {
@@ -107,10 +98,9 @@ bool SharedClient::Locked::await_turn(Instant deadline) {
 }
 
 bool SharedClient::Locked::await_activity(Instant deadline) {
-  const std::chrono::steady_clock::time_point until{std::chrono::nanoseconds(deadline.ns())};
   const uint64_t seen = shared_.turns_;
   ++shared_.waiting_;
-  const bool turned = shared_.turned_.wait_until(lock_, until, [&] { return shared_.turns_ != seen; });
+  const bool turned = shared_.turned_.wait_for(lock_, time_until(deadline), [&] { return shared_.turns_ != seen; });
   --shared_.waiting_;
   return turned;
 }

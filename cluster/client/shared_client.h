@@ -14,15 +14,15 @@
 #include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "cluster/client/event_queue.h"
 #include "cluster/net/client_host.h"
+#include "cluster/net/thread.h"
 #include "core/base/result.h"
 #include "core/client/client.h"
 #include "core/model/errors.h"
-#include "core/os/file_descriptor.h"
+#include "core/os/system.h"
 
 namespace ottla {
 
@@ -81,7 +81,7 @@ class SharedClient final : ClientHost::LockHooks {
   void notify_connected(Waiter waiter);
 
  private:
-  SharedClient(Client::Options options, FileDescriptor wakeup);
+  SharedClient(Client::Options options, os::Wakeup wakeup);
 
   void run();
   void wake();
@@ -93,8 +93,8 @@ class SharedClient final : ClientHost::LockHooks {
   [[nodiscard]] std::string connect_error_text();
 
   const std::vector<ClientEndpoint> bootstrap_;
-  const FileDescriptor wakeup_;  // an eventfd that interrupts poll()
-  std::mutex mutex_;             // guards everything below
+  const os::Wakeup wakeup_;  // interrupts poll()
+  std::mutex mutex_;         // guards everything below
   std::optional<Client> client_;
   std::optional<ClientHost> host_;
   std::unique_ptr<admin::Scheduler> scheduler_;
@@ -107,7 +107,7 @@ class SharedClient final : ClientHost::LockHooks {
   bool asleep_ = false;
   bool turn_requested_ = false;
   bool stopping_ = false;
-  std::thread thread_;
+  Thread thread_;
 };
 
 // Looks up the offset for a timestamp, and waits for the response. For `latest` it is the last stable offset.

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "cluster/admin/operations.h"
+#include "core/base/ascii.h"
 
 namespace ottla::console {
 namespace {
@@ -94,8 +95,7 @@ Rows::Rows(const admin::Arguments& given, size_t total)
 bool passes_filter(std::string_view name, const std::string& filter) {
   if (filter.size() > name.size()) return false;
   // Unlike find(), this takes linear time.
-  return ::memmem(admin::lower_case(name).data(), name.size(), admin::lower_case(filter).data(), filter.size()) !=
-         nullptr;
+  return ::memmem(lower_case(name).data(), name.size(), lower_case(filter).data(), filter.size()) != nullptr;
 }
 
 }  // namespace ottla::console

@@ -1,12 +1,9 @@
 #include "cluster/console/workers.h"
 
-#include <pthread.h>
-
 #include <chrono>
 #include <system_error>
 
 #include "cluster/admin/error.h"
-#include "cluster/net/thread_without_signals.h"
 
 namespace ottla::console {
 
@@ -16,19 +13,19 @@ Workers::~Workers() {
     is_stopping_ = true;
   }
   posted_.notify_all();
-  for (Thread& worker : threads_) worker.thread.join();
+  for (Worker& worker : threads_) worker.thread.join();
 }
 
 void Workers::post(const std::string& owner, std::function<void()> job) {
   const std::lock_guard lock(mutex_);
-  threads_.remove_if([](Thread& worker) {
+  threads_.remove_if([](Worker& worker) {
     if (worker.has_ended) worker.thread.join();
     return worker.has_ended;
   });
   if (idle_count_ <= waiting_count_ && threads_.size() < threads_max_) {
-    Thread& added = threads_.emplace_back();
+    Worker& added = threads_.emplace_back();
     try {
-      added.thread = start_thread_without_signals([this, &added] { work(added); });
+      added.thread = Thread([this, &added] { work(added); });
     } catch (const std::system_error& error) {
       threads_.pop_back();
       if (threads_.empty())
@@ -48,12 +45,10 @@ void Workers::release(std::shared_ptr<void> object) {
   }
 }
 
-void Workers::work(Thread& self) {
+void Workers::work(Worker& self) {
   constexpr std::chrono::seconds kIdleMax{10};
-  (void)::pthread_setname_np(::pthread_self(), "ottla-console");
-  // When such a thread wakes, it does not preempt a broker in its turn. The threads of its clients inherit that.
-  const sched_param priority{};
-  (void)::pthread_setschedparam(::pthread_self(), SCHED_BATCH, &priority);
+  name_this_thread("ottla-console");
+  run_this_thread_as_batch();  // it must not preempt a broker in its turn
   std::unique_lock lock(mutex_);
   const auto may_run = [this](std::string_view, const Job& job) {
     const auto running = running_.find(job.owner);

@@ -9,8 +9,8 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <thread>
 
+#include "cluster/net/thread.h"
 #include "core/base/fair_queue.h"
 
 namespace ottla::console {
@@ -33,11 +33,11 @@ class Workers {
     std::string owner;
     std::function<void()> run;
   };
-  struct Thread {
-    std::thread thread;
+  struct Worker {
+    Thread thread;
     bool has_ended = false;
   };
-  void work(Thread& self);
+  void work(Worker& self);
 
   const size_t threads_max_;
   const size_t owner_max_;
@@ -46,7 +46,7 @@ class Workers {
   FairQueue<Job> jobs_;
   size_t waiting_count_ = 0;
   std::map<std::string, size_t> running_;  // by owner
-  std::list<Thread> threads_;
+  std::list<Worker> threads_;
   size_t idle_count_ = 0;
   bool is_stopping_ = false;
 };

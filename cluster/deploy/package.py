@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Packs a compiled program, on Debian. The program may be for x86_64 or aarch64, whatever this machine is.
+Of a program for macOS it makes only the archive.
 
 package.py image|deb|archive PROGRAM FOLDER    writes one file into FOLDER, and prints its path
 package.py licenses FOLDER                     the same for the licenses of all third-party code
@@ -41,7 +42,7 @@ LIBRARIES = {
     "zlib": "zlib1g-dev",
     "Zstandard": "libzstd-dev",
     "glibc (only in the image)": "libc6",
-    "OpenSSL (only in the image)": "libssl3",
+    "OpenSSL (only in the image, and for macOS)": "libssl3",
     "Mozilla's CA certificates (only in the image)": "ca-certificates",
 }
 
@@ -118,7 +119,9 @@ class Program:
     def __init__(self, path):
         self.path = path
         with open(path, "rb") as file:
-            self.processor = {62: "x86_64", 183: "aarch64"}[file.read(20)[18]]  # e_machine
+            header = file.read(20)
+        self.system = "macos" if header.startswith(b"\xcf\xfa\xed\xfe") else "linux"
+        self.processor = "aarch64" if self.system == "macos" else {62: "x86_64", 183: "aarch64"}[header[18]]  # e_machine
         self.architecture = ARCHITECTURES[self.processor]
 
     def install(self, path):
@@ -235,7 +238,7 @@ def deb(program, work, folder):
 
 
 def archive(program, work, folder):
-    name = f"ottla-{VERSION}-linux-{program.processor}"
+    name = f"ottla-{VERSION}-{program.system}-{program.processor}"
     program.install(work / name / "ottla")
     shutil.copy(ROOT / "LICENSE", work / name)
     put(work / name / LICENSES, licenses_text())

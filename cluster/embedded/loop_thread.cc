@@ -8,7 +8,6 @@
 #include <system_error>
 #include <utility>
 
-#include "cluster/net/thread_without_signals.h"
 #include "core/base/assert.h"
 
 namespace ottla {
@@ -18,7 +17,7 @@ Result<std::unique_ptr<LoopThread>, std::string> LoopThread::start() {
   std::promise<std::string> started;
   std::string failure;
   try {
-    made->thread_ = start_thread_without_signals([&, self = made.get()] { self->run(started); });
+    made->thread_ = Thread([&, self = made.get()] { self->run(started); });
   } catch (const std::system_error& error) {
     failure = std::string("cannot start a thread: ") + error.what();
   }

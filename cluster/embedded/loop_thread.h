@@ -7,10 +7,10 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "cluster/net/loop.h"
+#include "cluster/net/thread.h"
 #include "core/base/result.h"
 
 namespace ottla {
@@ -43,7 +43,7 @@ class LoopThread {
   bool stopping_ = false;
   Loop* loop_ = nullptr;
   std::vector<std::unique_ptr<Request>> requests_;  // used only by the loop's thread
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace ottla

@@ -4,13 +4,12 @@
 #include <bit>
 #include <mutex>
 #include <system_error>
-#include <thread>
 #include <vector>
 
 #include "cluster/admin/groups.h"
 #include "cluster/faults/chaos_schedule.h"
 #include "cluster/faults/context.h"
-#include "cluster/net/thread_without_signals.h"
+#include "cluster/net/thread.h"
 #include "cluster/node/local/under_replicated.h"
 #include "core/model/topic_name.h"
 #include "core/os/posix_entropy.h"
@@ -63,7 +62,7 @@ class ChaosRun : public std::enable_shared_from_this<ChaosRun> {
                                  .key = "chaos"});
     id_ = fault.id;
     try {
-      thread_ = start_thread_without_signals([this] { run_rounds(); });
+      thread_ = Thread([this] { run_rounds(); });
     } catch (const std::system_error& error) {
       (void)registry_.take(id_);
       throw Error(ErrorCode::invalid_state, std::string("cannot start a thread for chaos: ") + error.what());
@@ -77,7 +76,7 @@ class ChaosRun : public std::enable_shared_from_this<ChaosRun> {
   void stop() {
     is_stopped_ = true;
     const std::lock_guard lock(mutex_);
-    if (thread_.joinable()) thread_.join();
+    thread_.join();
   }
 
  private:
@@ -167,7 +166,7 @@ class ChaosRun : public std::enable_shared_from_this<ChaosRun> {
   std::atomic<bool> has_begun_ = false;
   std::atomic<bool> is_stopped_ = false;
   std::mutex mutex_;  // guards thread_
-  std::thread thread_;
+  Thread thread_;
   // These belong to the thread, and to end() after it.
   ChaosSchedule schedule_;
   std::vector<FaultId> lasting_;

@@ -8,6 +8,7 @@
 #include "cluster/faults/requests/interceptor.h"
 #include "cluster/faults/requests/layouts.h"
 #include "cluster/node/registry_port.h"
+#include "core/base/ascii.h"
 #include "core/broker/api/served.h"
 #include "core/model/edit_distance.h"
 #include "core/model/quoted.h"
@@ -49,9 +50,9 @@ intercept::Interception& interception(const Context& context) { return *context.
 // Suggests the nearest name. One that contains the given text is preferred to one that needs more than two edits.
 [[noreturn]] void refuse_name(const std::string& kind, const std::string& name,
                               const std::vector<std::string_view>& known) {
-  const std::string given = admin::lower_case(name);
+  const std::string given = lower_case(name);
   const auto rank = [&](std::string_view candidate) {
-    const std::string lower = admin::lower_case(candidate);
+    const std::string lower = lower_case(candidate);
     const size_t edits = edit_distance(given, lower, 64);
     return std::pair(edits > 2 && lower.find(given) == lower.npos, edits);
   };

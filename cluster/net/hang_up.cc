@@ -1,12 +1,15 @@
 #include "cluster/net/hang_up.h"
 
+#include <fcntl.h>
 #include <poll.h>
 
 namespace ottla {
 
 bool has_hung_up(int descriptor) {
-  pollfd watched{descriptor, 0, 0};  // errors and hang-ups are reported without being asked for
-  return ::poll(&watched, 1, 0) > 0;
+  // macOS reports a hang-up only to those who ask for an event, and POLLNVAL for devices such as /dev/null.
+  pollfd watched{descriptor, POLLOUT, 0};
+  return ::fcntl(descriptor, F_GETFD) < 0 ||
+         (::poll(&watched, 1, 0) > 0 && (watched.revents & (POLLHUP | POLLERR)) != 0);
 }
 
 }  // namespace ottla

@@ -242,7 +242,7 @@ bool Host::try_hand_off_to_peer_transport(ClientSocket& connection) {
     peers_->take(std::move(socket));
     return true;
   }
-  connection.may_be_peer = fits && (seen.size == 0 || connection.wait_for_more());
+  connection.may_be_peer = fits && (seen.size == 0 || connection.wait_for_more(seen.size));
   return connection.may_be_peer;
 }
 

@@ -1,13 +1,12 @@
 #include "cluster/net/job_threads.h"
 
-#include "cluster/net/thread_without_signals.h"
 #include "core/base/assert.h"
 
 namespace ottla {
 // The delegated constructor completes the object first. So when a thread cannot be created, the destructor ends the
 // others.
 JobThreads::JobThreads(size_t count) : JobThreads(WithoutThreads(), count) {
-  for (size_t i = 0; i < count; ++i) threads_.push_back(start_thread_without_signals([this] { work(); }));
+  for (size_t i = 0; i < count; ++i) threads_.emplace_back([this] { work(); });
 }
 
 JobThreads::~JobThreads() {
@@ -17,7 +16,7 @@ JobThreads::~JobThreads() {
     stopping_ = true;
   }
   added_.notify_all();
-  for (std::thread& thread : threads_) thread.join();
+  for (Thread& thread : threads_) thread.join();
 }
 
 void JobThreads::work() {

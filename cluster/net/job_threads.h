@@ -12,10 +12,10 @@
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <thread>
 #include <utility>
 #include <vector>
 
+#include "cluster/net/thread.h"
 #include "core/io/job.h"
 #include "core/io/job_scheduler.h"
 
@@ -47,7 +47,7 @@ class JobThreads {
   std::condition_variable stepped_;
   JobScheduler<Entry> scheduler_;
   bool stopping_ = false;
-  std::vector<std::thread> threads_;
+  std::vector<Thread> threads_;
 };
 
 // Only the owner's thread may use a submitter.

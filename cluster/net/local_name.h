@@ -1,5 +1,6 @@
 // A name under which the user's other processes on this machine find a short text. It is a Unix socket with an abstract
-// name. So it belongs to a network namespace as a port does, needs no file, and ends with its process.
+// name. So it belongs to a network namespace as a port does, needs no file, and ends with its process. macOS
+// has no such names. There the socket is a file in /tmp, which the next owner replaces if a killed process has left it.
 #pragma once
 
 #include <memory>
@@ -17,11 +18,13 @@ class LocalName {
   static std::unique_ptr<LocalName> publish(Loop& loop, const std::string& name, std::string text);
   // Blocks for some seconds at most. Anybody can take a name, so only a process of this user or of root counts.
   static std::optional<std::string> find(const std::string& name);
+  ~LocalName();
 
  private:
-  LocalName(Loop& loop, FileDescriptor socket, std::string text);
+  LocalName(Loop& loop, std::string path, FileDescriptor socket, std::string text);
   kj::Promise<void> serve();
 
+  const std::string path_;
   const FileDescriptor socket_;
   const std::string text_;
   kj::UnixEventPort::FdObserver observer_;

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/net/socket_calls.h"
 #include "core/base/assert.h"
 #include "core/os/posix_clock.h"
 
@@ -16,12 +17,13 @@ namespace {
 
 sigset_t sigpipe_set() {
   sigset_t set;
-  ::sigemptyset(&set);
-  ::sigaddset(&set, SIGPIPE);
+  sigemptyset(&set);
+  sigaddset(&set, SIGPIPE);
   return set;
 }
 
-std::mutex sigpipe_action_mutex;  // one for the process, as the action is
+// One for the process, as the action is. It is never destroyed, because a fork may come after the destructors.
+std::mutex& sigpipe_action_mutex = *new std::mutex;
 // Forks wait for the mutex. The system removes these handlers when the library is unloaded.
 [[maybe_unused]] const int atfork_registration =
     ::pthread_atfork([] { sigpipe_action_mutex.lock(); },  //
@@ -33,7 +35,7 @@ Loop::SigpipeGuard::SigpipeGuard() : lock_(sigpipe_action_mutex) {
   const sigset_t pipe = sigpipe_set();
   sigset_t before;
   OTTLA_ASSERT(::pthread_sigmask(SIG_BLOCK, &pipe, &before) == 0);
-  was_blocked_ = ::sigismember(&before, SIGPIPE) == 1;
+  was_blocked_ = sigismember(&before, SIGPIPE) == 1;
   OTTLA_ASSERT(::sigaction(SIGPIPE, nullptr, &action_) == 0);
 }
 
@@ -42,10 +44,8 @@ Loop::SigpipeGuard::~SigpipeGuard() {
   if (lock_.owns_lock()) restore_action();
   if (was_blocked_) return;
   // A signal that arrived while it was blocked was caused by this loop, so it must not reach the program now.
+  os::discard_pending_sigpipe();
   const sigset_t pipe = sigpipe_set();
-  const timespec at_once{};
-  while (::sigtimedwait(&pipe, nullptr, &at_once) == SIGPIPE) {
-  }
   (void)::pthread_sigmask(SIG_UNBLOCK, &pipe, nullptr);
 }
 

@@ -9,6 +9,10 @@ namespace ottla {
 namespace {
 
 Result<OpenSsl, std::string> load_once() {
+#ifdef __APPLE__
+  OpenSsl functions;
+#define OTTLA_FIND(name) functions.name = &::name;
+#else
   // It also loads libcrypto, where dlsym() then finds what belongs to that.
   void* library = ::dlopen("libssl.so.3", RTLD_NOW | RTLD_LOCAL);
   if (library == nullptr) {
@@ -20,6 +24,7 @@ Result<OpenSsl, std::string> load_once() {
 #define OTTLA_FIND(name)                                                                \
   functions.name = reinterpret_cast<decltype(functions.name)>(::dlsym(library, #name)); \
   if (functions.name == nullptr) return Failure(std::string("this machine's OpenSSL has no " #name));
+#endif
   OTTLA_OPEN_SSL_FUNCTIONS(OTTLA_FIND)
 #undef OTTLA_FIND
   return functions;

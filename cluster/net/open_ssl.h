@@ -1,5 +1,5 @@
 // OpenSSL, loaded when the first TLS connection needs it. So a node without TLS starts as fast as if there were none,
-// uses no more memory, and runs on machines that lack it.
+// uses no more memory, and runs on machines that lack it. No Mac has it, so there it is linked.
 #pragma once
 
 #include <openssl/bio.h>

@@ -1,20 +1,24 @@
 #include "cluster/net/output_queue.h"
 
-#include <sys/sendfile.h>
-#include <sys/socket.h>
 #include <sys/uio.h>
 
 #include <algorithm>
 #include <cerrno>
 
+#include "cluster/net/socket_calls.h"
 #include "core/base/assert.h"
-#include "core/os/os_error.h"
 
 namespace ottla {
 namespace {
 
 constexpr size_t kGatheredMax = 64;
-constexpr size_t kCopiedMax = size_t{64} * 1024;  // at a time, from a file without a descriptor
+constexpr size_t kCopiedMax = size_t{64} * 1024;  // at a time, where the system cannot send from the file
+
+// Each turn of a loop uses it for one connection after the other.
+std::vector<uint8_t>& copy_buffer() {
+  thread_local std::vector<uint8_t> buffer;
+  return buffer;
+}
 
 }  // namespace
 
@@ -31,8 +35,7 @@ OutputQueue::Sent OutputQueue::send(int socket, size_t size_max) {
   return {State::empty, total};
 }
 
-// Sends as many outputs from memory as one call takes. If a slice follows, MSG_MORE makes the bytes wait for it, so
-// that a response and its records leave in full packets.
+// Sends as many outputs from memory as one call takes. If a slice follows, the bytes wait for it.
 int64_t OutputQueue::send_bytes(int socket) {
   iovec parts[kGatheredMax];
   size_t count = 0;
@@ -41,31 +44,20 @@ int64_t OutputQueue::send_bytes(int socket) {
     const BytesView bytes = outputs_[at].bytes.view().from(at == first_ ? skipped_ : 0);
     parts[count] = {const_cast<uint8_t*>(bytes.data()), bytes.size()};
   }
-  msghdr message{};
-  message.msg_iov = parts;
-  message.msg_iovlen = count;
-  const int flags = MSG_NOSIGNAL | (at < outputs_.size() ? MSG_MORE : 0);
-  return retry_interrupted([&] { return ::sendmsg(socket, &message, flags); });
+  return os::send_parts(socket, {parts, count}, at < outputs_.size());
 }
 
 int64_t OutputQueue::send_slice(int socket, size_t size_max) {
   const FileSlice rest = outputs_[first_].slice.from(static_cast<int64_t>(skipped_));
   const size_t wanted = std::min(static_cast<size_t>(rest.size), size_max);
   const int file = rest.file->descriptor();
-  int64_t sent = 0;
-  if (file >= 0) {
-    off_t position = rest.position;
-    sent = retry_interrupted([&] { return ::sendfile(socket, file, &position, wanted); });
-  } else {
-    std::vector<uint8_t> copy(std::min(wanted, kCopiedMax));
-    const auto read = rest.file->read(rest.position, copy);
-    if (!read.ok()) {
-      errno = EIO;
-      return -1;
-    }
-    sent = *read == 0 ? 0 : retry_interrupted([&] { return ::send(socket, copy.data(), *read, MSG_NOSIGNAL); });
+  int64_t sent = file < 0 ? -1 : os::send_file(socket, file, rest.position, wanted);
+  if (file < 0 || (sent < 0 && errno == ENOSYS)) {
+    const BytesView copy = next_bytes(copy_buffer());
+    const size_t size = std::min(copy.size(), wanted);
+    sent = size == 0 ? 0 : os::send_bytes(socket, copy.data(), size);
   }
-  if (sent == 0) {  // the file is shorter than the slice
+  if (sent == 0) {  // the file is shorter than the slice, or cannot be read
     errno = EIO;
     return -1;
   }
@@ -83,11 +75,10 @@ BytesView OutputQueue::next_bytes(std::vector<uint8_t>& buffer) const {
 }
 
 OutputQueue::Sent OutputQueue::send(TlsSession& tls, size_t size_max) {
-  thread_local std::vector<uint8_t> buffer;  // each turn of a loop uses it for one connection after the other
   size_t total = 0;
   while (!empty()) {
     if (total >= size_max) return {State::more, total};
-    BytesView bytes = next_bytes(buffer);
+    BytesView bytes = next_bytes(copy_buffer());
     if (bytes.empty()) return errno = EIO, Sent{State::broken, total};
     const bool more_follows = first_ + 1 < outputs_.size() || skipped_ + bytes.size() < outputs_[first_].size();
     while (!bytes.empty()) {

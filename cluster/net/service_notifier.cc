@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdlib>
 
+#include "cluster/net/socket_calls.h"
 #include "core/model/settings.h"
 
 namespace ottla {
@@ -23,7 +24,7 @@ ServiceNotifier::ServiceNotifier(Loop& loop) : loop_(loop), address_(variable_or
   loop_.add_handler(*this);
   if (address_.empty() || address_.size() > sizeof(sockaddr_un::sun_path)) return;
   if (address_.front() == '@') address_.front() = '\0';  // an abstract name
-  socket_ = FileDescriptor(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  socket_ = os::open_socket(AF_UNIX, SOCK_DGRAM);
   const int64_t timeout_us = read_integer(variable_or_empty("WATCHDOG_USEC")).value_or(0);
   const bool is_watched = read_integer(variable_or_empty("WATCHDOG_PID")).value_or(::getpid()) == ::getpid();
   if (timeout_us <= 0 || timeout_us > INT64_MAX / 1000 || !is_watched) return;

@@ -4,7 +4,6 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 
 #include <cerrno>
@@ -12,8 +11,10 @@
 #include <memory>
 #include <vector>
 
+#include "cluster/net/socket_calls.h"
+#include "cluster/net/tcp_probe.h"
 #include "core/base/assert.h"
-#include "core/os/os_error.h"
+#include "core/os/system.h"
 
 namespace ottla {
 namespace {
@@ -39,16 +40,16 @@ Failure<NetError> failed(const char* what, const std::string& host, uint16_t por
                           code_of(code)});
 }
 
-void set(int socket, int level, int name, int value) { (void)::setsockopt(socket, level, name, &value, sizeof(value)); }
-
 Result<FileDescriptor, NetError> bind_to(const addrinfo& address, const std::string& host, uint16_t port,
                                          const SocketOptions& options) {
-  FileDescriptor socket(::socket(address.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_TCP));
+  FileDescriptor socket = os::open_socket(address.ai_family, SOCK_STREAM);
   if (!socket.is_open()) return failed("open a socket for", host, port);
-  set(socket.number(), SOL_SOCKET, SO_REUSEADDR, kOn);
+  os::set_socket_option(socket.number(), SOL_SOCKET, SO_REUSEADDR, kOn);
   // Accepted sockets inherit this size. It must be set before the handshake, which fixes the window's scale.
-  if (options.receive_buffer >= 0) set(socket.number(), SOL_SOCKET, SO_RCVBUF, options.receive_buffer);
-  if (address.ai_family == AF_INET6) set(socket.number(), IPPROTO_IPV6, IPV6_V6ONLY, host.empty() ? 0 : kOn);
+  if (options.receive_buffer >= 0)
+    os::set_socket_option(socket.number(), SOL_SOCKET, SO_RCVBUF, options.receive_buffer);
+  if (address.ai_family == AF_INET6)
+    os::set_socket_option(socket.number(), IPPROTO_IPV6, IPV6_V6ONLY, host.empty() ? 0 : kOn);
   if (::bind(socket.number(), address.ai_addr, address.ai_addrlen) != 0) return failed("bind", host, port);
   if (::listen(socket.number(), options.backlog) != 0) return failed("listen at", host, port);
   return socket;
@@ -62,6 +63,11 @@ std::string address_text(const std::string& host, uint16_t port) {
 }
 
 Result<FileDescriptor, NetError> listen_at(const std::string& host, uint16_t port, const SocketOptions& options) {
+  // With SO_REUSEADDR, macOS would bind one address beside a program that listens at all of them, and take its clients.
+  if (OTTLA_PORTABLE && port != 0 && accepts_connections(host.empty() ? "127.0.0.1" : host, port)) {
+    errno = EADDRINUSE;
+    return failed("bind", host, port);
+  }
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
@@ -125,10 +131,8 @@ ClientAddress address_of(const sockaddr_storage& from) {
 Result<AcceptedSocket, AcceptError> accept_from(const FileDescriptor& listening, const SocketOptions& options) {
   sockaddr_storage from{};
   socklen_t size = sizeof(from);
-  const int number = retry_interrupted([&] {
-    size = sizeof(from);
-    return ::accept4(listening.number(), reinterpret_cast<sockaddr*>(&from), &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
-  });
+  FileDescriptor socket = os::accept_socket(listening.number(), reinterpret_cast<sockaddr*>(&from), &size);
+  const int number = socket.number();
   if (number < 0) {
     switch (errno) {
       case EAGAIN: return Failure(AcceptError::none_waiting);
@@ -139,10 +143,10 @@ Result<AcceptedSocket, AcceptError> accept_from(const FileDescriptor& listening,
       default: return Failure(AcceptError::gone);
     }
   }
-  AcceptedSocket accepted{FileDescriptor(number), address_of(from)};
-  set(number, IPPROTO_TCP, TCP_NODELAY, kOn);
-  set(number, SOL_SOCKET, SO_KEEPALIVE, kOn);
-  if (options.send_buffer >= 0) set(number, SOL_SOCKET, SO_SNDBUF, options.send_buffer);
+  AcceptedSocket accepted{std::move(socket), address_of(from)};
+  os::set_socket_option(number, IPPROTO_TCP, TCP_NODELAY, kOn);
+  os::set_socket_option(number, SOL_SOCKET, SO_KEEPALIVE, kOn);
+  if (options.send_buffer >= 0) os::set_socket_option(number, SOL_SOCKET, SO_SNDBUF, options.send_buffer);
   return accepted;
 }
 
@@ -180,29 +184,13 @@ Result<SocketAddress, NetError> look_up(const std::string& host, uint16_t port) 
 }
 
 Result<FileDescriptor, int> connect_to(const SocketAddress& to, Duration timeout) {
-  FileDescriptor socket(::socket(to.address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_TCP));
+  FileDescriptor socket = os::open_socket(to.address.ss_family, SOCK_STREAM);
   if (!socket.is_open()) return Failure(errno);
-  set(socket.number(), IPPROTO_TCP, TCP_NODELAY, kOn);
-  set_keepalive_timeout(socket, timeout);
+  os::set_socket_option(socket.number(), IPPROTO_TCP, TCP_NODELAY, kOn);
+  os::set_tcp_timeout(socket.number(), timeout);
   const auto* address = reinterpret_cast<const sockaddr*>(&to.address);
   if (::connect(socket.number(), address, to.size) != 0 && errno != EINPROGRESS) return Failure(errno);
   return socket;
-}
-
-// The first option covers a connection with unacknowledged data, and the others an idle one.
-void set_keepalive_timeout(const FileDescriptor& socket, Duration timeout) {
-  set(socket.number(), IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(timeout.ms()));
-  set(socket.number(), SOL_SOCKET, SO_KEEPALIVE, kOn);
-  set(socket.number(), IPPROTO_TCP, TCP_KEEPIDLE, kOn);
-  set(socket.number(), IPPROTO_TCP, TCP_KEEPINTVL, kOn);
-  set(socket.number(), IPPROTO_TCP, TCP_KEEPCNT, static_cast<int>(timeout.s()) - 1);
-}
-
-void raise_descriptor_limit() {
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  limit.rlim_cur = limit.rlim_max;
-  (void)::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
 }  // namespace ottla

@@ -62,11 +62,5 @@ Result<SocketAddress, NetError> look_up(const std::string& host, uint16_t port);
 // fails. It also breaks when the other machine is unresponsive for `timeout`. That is a whole number of seconds.
 // Returns errno if it cannot even begin.
 Result<FileDescriptor, int> connect_to(const SocketAddress& to, Duration timeout);
-// Sets the same timeout on an accepted socket.
-void set_keepalive_timeout(const FileDescriptor& socket, Duration timeout);
-
-// Raises the process's soft limit on descriptors to its hard limit. The soft limit protects programs that use select(),
-// so a library must not call this.
-void raise_descriptor_limit();
 
 }  // namespace ottla

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "cluster/net/socket_calls.h"
 #include "core/os/os_error.h"
 
 namespace ottla {
@@ -63,10 +64,16 @@ StreamSocket::Read StreamSocket::read(std::span<uint8_t> into) {
   return got;
 }
 
-StreamSocket::Read StreamSocket::peek(std::span<uint8_t> into) { return receive(into, MSG_PEEK); }
+StreamSocket::Read StreamSocket::peek(std::span<uint8_t> into) {
+  if (std::exchange(has_low_water_mark_, false)) os::set_socket_option(descriptor(), SOL_SOCKET, SO_RCVLOWAT, 1);
+  return receive(into, MSG_PEEK);
+}
 
-bool StreamSocket::wait_for_more() {
+bool StreamSocket::wait_for_more(size_t seen_size) {
   if (is_at_end()) return false;
+  // Where KJ uses poll(), the bytes that were seen would end every wait at once.
+  os::set_socket_option(descriptor(), SOL_SOCKET, SO_RCVLOWAT, static_cast<int>(seen_size) + 1);
+  has_low_water_mark_ = true;
   wait_until_readable();
   return true;
 }

@@ -35,8 +35,9 @@ class StreamSocket {
   Read read(std::span<uint8_t> into);
   // Reads, but leaves the bytes where they are. It does not decrypt them.
   Read peek(std::span<uint8_t> into);
-  // Call it after a peek() that returned too little. Returns false if no more can come.
-  bool wait_for_more();
+  // Call it after a peek() that returned too little, and peek() again when the socket is readable. Returns false if no
+  // more can come.
+  bool wait_for_more(size_t seen_size);
   // True also before the first read.
   [[nodiscard]] bool readable() const { return readable_; }
 
@@ -73,6 +74,7 @@ class StreamSocket {
 
   bool readable_ = true;
   bool writable_ = true;
+  bool has_low_water_mark_ = false;
   int error_ = 0;
   OutputQueue output_;
   FileDescriptor socket_;            // declared before the observer, which must go first

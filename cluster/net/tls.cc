@@ -6,6 +6,7 @@
 #include <climits>
 
 #include "cluster/net/open_ssl.h"
+#include "cluster/net/socket_calls.h"
 #include "core/base/assert.h"
 #include "core/model/quoted.h"
 #include "core/os/os_error.h"
@@ -151,9 +152,8 @@ struct SocketBio {
   }
   static int send(BIO* bio, const char* bytes, int size) {
     const TlsSession::Wire& wire = wire_of(bio);
-    const int flags = MSG_NOSIGNAL | (wire.more_follows ? MSG_MORE : 0);
-    const auto send = [&] { return ::send(wire.socket, bytes, static_cast<size_t>(size), flags); };
-    return transfer(bio, retry_interrupted(send), BIO_FLAGS_WRITE);
+    return transfer(bio, os::send_bytes(wire.socket, bytes, static_cast<size_t>(size), wire.more_follows),
+                    BIO_FLAGS_WRITE);
   }
   static int receive(BIO* bio, char* into, int size) {
     TlsSession::Wire& wire = wire_of(bio);

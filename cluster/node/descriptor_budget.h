@@ -3,12 +3,11 @@
 // from the others. A node that runs short gets slower: it opens files more often, and new clients wait until others leave.
 #pragma once
 
-#include <sys/resource.h>
-
 #include <algorithm>
 #include <cstddef>
 
 #include "core/model/limits.h"
+#include "core/os/system.h"
 
 namespace ottla {
 
@@ -38,13 +37,7 @@ struct DescriptorBudget {
     return {.files_max = files, .clients_max = clients, .http_max = http};
   }
 
-  static DescriptorBudget of_this_process(size_t node_count) {
-    constexpr rlim_t kUsualLimit = 1024;
-    constexpr rlim_t kUnlimited = rlim_t{1} << 30;
-    rlimit limit{};
-    if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) limit.rlim_cur = kUsualLimit;
-    return of(std::min(limit.rlim_cur, kUnlimited), node_count);
-  }
+  static DescriptorBudget of_this_process(size_t node_count) { return of(os::descriptor_limit(), node_count); }
 };
 
 }  // namespace ottla

@@ -1,7 +1,5 @@
 #include "cluster/node/node_threads.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <atomic>
 #include <chrono>
@@ -13,7 +11,7 @@
 #include <thread>
 
 #include "cluster/net/service_notifier.h"
-#include "cluster/net/thread_without_signals.h"
+#include "cluster/net/thread.h"
 #include "cluster/node/config/divide_settings.h"
 #include "cluster/node/config/endpoints.h"
 #include "cluster/node/descriptor_budget.h"
@@ -32,7 +30,6 @@ namespace {
 // A controller that was just elected needs a moment to fetch the CA keys.
 constexpr Duration kInvitationWaitMax = Duration::from_s(30);
 constexpr std::chrono::milliseconds kInvitationRetryDelay(200);
-constexpr size_t kThreadNameSizeMax = 15;  // Linux's limit
 
 // What the threads share. The main thread sleeps in `loop`.
 struct Process {
@@ -66,9 +63,7 @@ class NodeThread final : public NodeSupervisor {
     std::error_code ignored;  // the node's start reports it
     has_data_ = std::filesystem::exists(directory_ + "/meta.properties", ignored);
   }
-  ~NodeThread() {
-    if (thread_.joinable()) thread_.join();
-  }
+  ~NodeThread() { thread_.join(); }
 
   // --- For the main thread
 
@@ -76,7 +71,7 @@ class NodeThread final : public NodeSupervisor {
   void start(const SettingsSource& source, const FirstNode* first) {
     ++process_.running_count;
     try {
-      thread_ = start_thread_without_signals([this, source, first] {
+      thread_ = Thread([this, source, first] {
         int code = kNodeFailed;
         try {
           code = run(source, first);
@@ -119,8 +114,7 @@ class NodeThread final : public NodeSupervisor {
   // The thread gets its name only now, because the job threads would have inherited it.
   void on_started(const Node& node, BrokerId id, const SecuritySetup* secure) override {
     sink_.set_id(id);
-    const std::string name = "ottla-node-" + std::to_string(id.value());
-    (void)::pthread_setname_np(::pthread_self(), name.substr(0, kThreadNameSizeMax).c_str());
+    name_this_thread("ottla-node-" + std::to_string(id.value()));
     as_first_node_.address = node.peer_address();
     as_first_node_.registry = node.registry_address();
     if (secure != nullptr) {
@@ -201,7 +195,7 @@ class NodeThread final : public NodeSupervisor {
   std::optional<RegistryAddress> registry_elsewhere_;
   ReadyLine ready_line_;
   int exit_code_ = kNodeStopped;
-  std::thread thread_;
+  Thread thread_;
 };
 
 // The main thread: it starts the nodes, waits for a signal or a failure, and stops them.

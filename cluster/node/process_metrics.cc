@@ -1,33 +1,17 @@
 #include "cluster/node/process_metrics.h"
 
-#include <dirent.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include <cstdio>
 #include <memory>
 
+#include "core/os/system.h"
+
 namespace ottla {
 namespace {
 
 Duration duration_of(const timeval& time) { return Duration::from_s(time.tv_sec) + Duration::from_us(time.tv_usec); }
-
-// From /proc/self/statm; 0 where that does not exist.
-int64_t resident_bytes() {
-  const std::unique_ptr<FILE, int (*)(FILE*)> file(std::fopen("/proc/self/statm", "re"), std::fclose);
-  long size = 0;
-  long resident = 0;
-  if (file == nullptr || std::fscanf(file.get(), "%ld %ld", &size, &resident) != 2) return 0;
-  return resident * ::sysconf(_SC_PAGESIZE);
-}
-
-int open_descriptors() {
-  const std::unique_ptr<DIR, int (*)(DIR*)> directory(::opendir("/proc/self/fd"), ::closedir);
-  if (directory == nullptr) return 0;
-  int count = -3;  // ".", ".." and the directory itself
-  while (::readdir(directory.get()) != nullptr) ++count;
-  return count;
-}
 
 }  // namespace
 
@@ -117,8 +101,8 @@ void write_process_metrics(PrometheusPage& page) {
   (void)::getrusage(RUSAGE_SELF, &usage);
   page.one("process_cpu_seconds_total", "counter", "Processor time used, in user and system mode.",
            duration_of(usage.ru_utime) + duration_of(usage.ru_stime));
-  page.one("process_resident_memory_bytes", "gauge", "Resident memory.", resident_bytes());
-  page.one("process_open_fds", "gauge", "Open file descriptors.", open_descriptors());
+  page.one("process_resident_memory_bytes", "gauge", "Resident memory.", os::resident_size());
+  page.one("process_open_fds", "gauge", "Open file descriptors.", os::open_descriptor_count());
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
     page.one("process_max_fds", "gauge", "Maximum number of open file descriptors.", limit.rlim_cur);

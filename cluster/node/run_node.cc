@@ -1,6 +1,5 @@
 #include "cluster/node/run_node.h"
 
-#include <malloc.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -25,21 +24,13 @@
 #include "core/model/settings_load.h"
 #include "core/os/posix_clock.h"
 #include "core/os/posix_entropy.h"
+#include "core/os/system.h"
 
 namespace ottla {
 namespace {
 
 constexpr size_t kJobThreads = 6;  // syncs, cold reads and compaction wait for the disk most of the time
 constexpr Duration kDrainMax = Duration::from_s(5);
-
-// By default the heap returns large free blocks to the system. The page faults at the next use of such a block take
-// longer than the work on it, so here the heap keeps them. There are few arenas, because each keeps free memory of its
-// own. But loops that share an arena would wait for each other.
-void set_up_heap(size_t loop_count) {
-  (void)::mallopt(M_MMAP_THRESHOLD, 64 * 1024 * 1024);
-  (void)::mallopt(M_TRIM_THRESHOLD, 16 * 1024 * 1024);
-  if (loop_count == 1) (void)::mallopt(M_ARENA_MAX, 2);
-}
 
 std::string joined(const std::vector<std::string>& parts) {
   std::string text;
@@ -249,8 +240,8 @@ class NodeRunner {
 }  // namespace
 
 void set_up_process(size_t loop_count) {
-  set_up_heap(loop_count);
-  raise_descriptor_limit();
+  os::set_up_heap(loop_count);
+  os::raise_descriptor_limit();
   kj::UnixEventPort::captureSignal(SIGTERM);
   kj::UnixEventPort::captureSignal(SIGINT);
 }

@@ -7,6 +7,7 @@
 #include <capnp/message.h>
 #include <kj/debug.h>
 
+#include "cluster/net/socket_calls.h"
 #include "cluster/rpc/convert.h"
 #include "core/base/sha2.h"
 #include "core/model/limits.h"
@@ -372,7 +373,7 @@ void PeerLinks::evict_unlinked() {
 
 void PeerLinks::take(AcceptedSocket connection) {
   if (unlinked_.size() >= limits::kUnauthenticatedPeersMax) evict_unlinked();
-  set_keepalive_timeout(connection.socket, kKeepaliveTimeout);
+  os::set_tcp_timeout(connection.socket.number(), kKeepaliveTimeout);
   const PeerConnection& opened = open_connection(std::move(connection.socket), PeerStream::Side::callee);
   unlinked_.emplace(opened.number(), UnlinkedConnection{.deadline = monotonic_now() + kUnlinkedTimeout,
                                                         .failed = nullptr,

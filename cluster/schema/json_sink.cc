@@ -6,6 +6,7 @@
 
 #include "cluster/schema/value_text.h"
 #include "core/base/json_writer.h"
+#include "core/base/real_chars.h"
 
 namespace ottla {
 
@@ -86,7 +87,7 @@ void JsonSink::real(double value) {
   if (before_value().kind == DataType::Kind::float32 && std::isfinite(value)) {
     // The fewest digits that give this float: 0.1, and not 0.10000000149011612.
     char digits[32];
-    std::from_chars(digits, std::to_chars(digits, std::end(digits), static_cast<float>(value)).ptr, value);
+    reals::from_chars(digits, std::to_chars(digits, std::end(digits), static_cast<float>(value)).ptr, value);
   }
   JsonWriter(*out_).number(value);
   after_value();

@@ -21,8 +21,12 @@ import zipfile
 HERE = pathlib.Path(__file__).resolve().parent
 deploy = types.SimpleNamespace(**runpy.run_path(str(HERE.parent / "deploy/package.py")))
 VERSION = deploy.VERSION
-# By processor: the classifier for Maven, as os-maven-plugin spells it, and the name in Node.
-PLATFORMS = {"x86_64": ("linux-x86_64", "linux-x64"), "aarch64": ("linux-aarch_64", "linux-arm64")}
+# The classifier for Maven, as os-maven-plugin spells it, and the name in Node.
+PLATFORMS = {
+    ("linux", "x86_64"): ("linux-x86_64", "linux-x64"),
+    ("linux", "aarch64"): ("linux-aarch_64", "linux-arm64"),
+    ("macos", "aarch64"): ("osx-aarch_64", "darwin-arm64"),
+}
 PROGRAM_POM = f"""<?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
@@ -101,7 +105,7 @@ def main():
     licenses = {"LICENSE": (deploy.ROOT / "LICENSE").read_bytes()}
     if not options.trial:
         licenses[deploy.LICENSES] = deploy.licenses_text().encode()
-    classifier, platform = PLATFORMS[options.program.processor]
+    classifier, platform = PLATFORMS[options.program.system, options.program.processor]
     options.folder.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory() as name:
         work = pathlib.Path(name)

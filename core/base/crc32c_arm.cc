@@ -6,8 +6,10 @@
 #if defined(__aarch64__)
 
 #include <arm_acle.h>
+#ifdef __linux__
 #include <asm/hwcap.h>
 #include <sys/auxv.h>
+#endif
 
 #include <array>
 #include <cstring>
@@ -30,7 +32,11 @@ constexpr std::array<NamedKernel, 1> kKernels = {{{"one-stream", one_stream}}};
 }  // namespace
 
 std::span<const NamedKernel> hardware_kernels() {
+#ifdef __linux__
   return std::span(kKernels).first((getauxval(AT_HWCAP) & HWCAP_CRC32) != 0 ? 1 : 0);
+#else
+  return kKernels;  // every Mac has them
+#endif
 }
 
 }  // namespace ottla::crc32c_detail

@@ -191,6 +191,8 @@ void Broker::Parts::open(OpenDirectories opened) {
                     .recovery = directories->recovery},
       *first.logs, *jobs, *options.sink, now, wall);
   incarnation = options.incarnation.has_value() ? *options.incarnation : Uuid::random(*options.entropy);
+  const bool disk_ignores_case = std::ranges::any_of(
+      directories->directories, [](const OpenDirectory& each) { return each.logs->disk.ignores_case(); });
   controller = std::make_unique<ControllerRuntime>(ControllerRuntime::Options{.incarnation = incarnation,
                                                                               .node = options.settings,
                                                                               .entropy = options.entropy,
@@ -199,7 +201,8 @@ void Broker::Parts::open(OpenDirectories opened) {
                                                                               .check = quorum.get(),
                                                                               .admin = options.admin,
                                                                               .jobs = jobs.get(),
-                                                                              .turn_work_max = options.turn_work_max},
+                                                                              .turn_work_max = options.turn_work_max,
+                                                                              .disk_ignores_case = disk_ignores_case},
                                                    now, wall);
   quorum_requests =
       std::make_unique<QuorumRequestHandler>(QuorumRequestHandler::Options{.self = self,

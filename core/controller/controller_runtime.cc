@@ -239,6 +239,7 @@ BrokerId ControllerRuntime::renew_session(const ControllerRequest& request, Exec
 OperationContext ControllerRuntime::context() const {
   OperationContext made{*latest(), *options_.node, sessions_, *options_.entropy, log_.log_end(), options_.check};
   made.work_max = options_.turn_work_max - operation_budget_.spent();
+  made.disk_ignores_case = options_.disk_ignores_case;
   return made;
 }
 

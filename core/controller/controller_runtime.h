@@ -67,6 +67,7 @@ class ControllerRuntime final : public ControllerChannel, private ReplicatedLog:
     std::optional<AdminCredentials> admin{};  // makes the cluster secure when this node begins to lead
     Jobs* jobs = nullptr;                     // outlives the runtime; null: their work is done at once
     int64_t turn_work_max = kTurnWorkDefault;
+    bool disk_ignores_case = false;  // a data directory of this node does
   };
 
   // Becomes the log's observer.

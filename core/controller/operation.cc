@@ -103,6 +103,7 @@ Operation begin(const OperationContext& context, wire::Arena& arena, OperationPr
           .authorizer = nullptr,
           .client = nullptr,
           .quorum = context.quorum,
+          .disk_ignores_case = context.disk_ignores_case,
           .records = {},
           .progress = std::move(progress),
           .work_max = context.work_max};

@@ -74,6 +74,7 @@ struct Operation {
   const Authorizer* authorizer = nullptr;
   const ForwardedRequest* client = nullptr;
   const LeadershipCheck* quorum = nullptr;  // null: there are no other nodes
+  bool disk_ignores_case = false;           // a data directory of this node does
 
   RecordList records;
   std::optional<DeniedAction> denied_action{};  // the first permission that authorize() has denied, for the log
@@ -153,6 +154,7 @@ struct OperationContext {
   const Authorizer* authorizer = nullptr;   // of the image; null: clients may do everything
   const AdminCredentials* admin = nullptr;  // if the cluster is to be secure
   int64_t work_max = INT64_MAX;             // of one step
+  bool disk_ignores_case = false;           // a data directory of this node does
 };
 
 // Runs a step of the operation for the request. `progress` is from the result of the step before.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/ascii.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 
@@ -24,7 +25,7 @@ std::vector<std::string> words(SettingList list) {
 
 bool migration_allows(const SettingValues& node, std::string_view change) {
   std::string policy(node.get(settings::kGroupConsumerMigrationPolicy));
-  for (char& c : policy) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  for (char& c : policy) c = to_lower(c);
   return policy == "bidirectional" || policy == change;
 }
 

@@ -121,6 +121,9 @@ class Disk {
   // file ".lock" in the data directory.
   virtual IoResult<std::unique_ptr<DirectoryLock>> lock() = 0;
 
+  // Whether names that differ only in case mean the same file, as they do by default on macOS. Known after lock().
+  [[nodiscard]] virtual bool ignores_case() const { return false; }
+
   // The data directory's name for messages.
   [[nodiscard]] virtual std::string_view name() const = 0;
 };

@@ -19,6 +19,7 @@
 #include <nlohmann/json.hpp>
 
 #include "core/base/json_writer.h"
+#include "core/base/real_chars.h"
 
 namespace ottla {
 
@@ -29,7 +30,7 @@ std::optional<Number> read_number(const JsonValue& value) {
   if (!value.is_number()) return std::nullopt;
   Number number{};
   const char* end = value.text().data() + value.text().size();
-  const auto read = std::from_chars(value.text().data(), end, number);
+  const auto read = reals::from_chars(value.text().data(), end, number);
   return read.ec == std::errc() && read.ptr == end ? std::optional(number) : std::nullopt;
 }
 

@@ -68,6 +68,7 @@ IoResult<std::unique_ptr<LogDirectory>> LogDirectory::start(Disk& disk, Jobs& jo
 
 IoResult<> LogDirectory::recover(Instant now) {
   OTTLA_TRY(lock_, disk.lock());
+  logs_.ignore_case(disk.ignores_case());
   journal.tick(now_ = now);
   next_sync_ = now + options_.checkpoint_interval;
   next_expiry_ = now + options_.expiry_interval;

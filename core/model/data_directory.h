@@ -9,9 +9,10 @@ namespace ottla {
 // directory has anything else.
 inline constexpr std::string_view kSecretsDirectoryName = "ottla.secure";
 
-// The entries that a data directory may have before it is formatted.
+// The entries that a data directory may have before it is formatted. The last four are those of macOS.
 constexpr bool is_allowed_before_format(std::string_view name) {
-  return name == ".lock" || name == "lost+found" || name == kSecretsDirectoryName;
+  return name == ".lock" || name == "lost+found" || name == kSecretsDirectoryName || name == ".DS_Store" ||
+         name == ".fseventsd" || name == ".Spotlight-V100" || name == ".Trashes";
 }
 
 }  // namespace ottla

@@ -4,18 +4,17 @@
 #include <array>
 #include <iterator>
 
+#include "core/base/ascii.h"
 #include "core/base/assert.h"
 
 namespace ottla {
 namespace {
 
-constexpr char upper(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
-
 // Kafka's spelling is ours in capitals. It is computed at compile time, so that rows have the name once.
 template <size_t kSize>
 constexpr std::array<char, kSize> capitals(const char (&text)[kSize]) {
   std::array<char, kSize> letters{};
-  for (size_t i = 0; i < kSize; ++i) letters[i] = upper(text[i]);
+  for (size_t i = 0; i < kSize; ++i) letters[i] = to_upper(text[i]);
   return letters;
 }
 
@@ -56,7 +55,7 @@ static_assert(
     "errors.inc: numbers must follow each other without a gap");
 
 bool same_letters(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) { return upper(x) == upper(y); });
+  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) { return to_upper(x) == to_upper(y); });
 }
 
 }  // namespace

@@ -4,7 +4,9 @@
 #include <charconv>
 #include <cmath>
 
+#include "core/base/ascii.h"
 #include "core/base/assert.h"
+#include "core/base/real_chars.h"
 #include "core/model/limits.h"
 #include "core/model/quoted.h"
 
@@ -12,8 +14,6 @@ namespace ottla {
 namespace {
 
 constexpr bool is_whitespace_character(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n' || c == '\f'; }
-constexpr char to_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
-
 bool equals_ignore_case(std::string_view a, std::string_view b) {
   return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) { return to_lower(x) == to_lower(y); });
 }
@@ -145,7 +145,7 @@ std::optional<int64_t> read_integer(std::string_view text) {
 std::optional<double> parse_double(std::string_view text) {
   text = trim_whitespace(text);
   double number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  const auto [end, error] = reals::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc() || end != text.data() + text.size() || !std::isfinite(number)) return std::nullopt;
   return number;
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/ascii.h"
 #include "core/model/limits.h"
 #include "core/model/settings/rules.h"
 #include "core/model/settings_handles.h"
@@ -10,8 +11,6 @@ namespace ottla {
 namespace {
 
 SettingError config_error(std::string text) { return {ErrorCode::bad_setting, std::move(text)}; }
-
-char to_upper(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
 
 bool contains(SettingList list, std::string_view name) {
   while (const auto part = list.next()) {

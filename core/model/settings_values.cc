@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/base/ascii.h"
+
 namespace ottla {
 namespace {
 
@@ -65,7 +67,7 @@ const SettingValues::Entry* SettingValues::entry_of(std::string_view name) const
 
 const SettingValues::Entry* SettingValues::listener_entry_of(std::string_view listener, std::string_view name) const {
   constexpr std::string_view kPrefix = "listener.name.";
-  const auto same = [&](char a, char b) { return a == (b >= 'A' && b <= 'Z' ? b - 'A' + 'a' : b); };
+  const auto same = [&](char a, char b) { return a == to_lower(b); };
   const auto found = std::find_if(entries_.begin(), entries_.end(), [&](const Entry& entry) {
     const std::string_view written = entry.name;
     const size_t listener_end = kPrefix.size() + listener.size();

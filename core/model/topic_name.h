@@ -30,9 +30,13 @@ inline constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
 inline constexpr std::string_view kTransactionStateTopic = "__transaction_state";
 inline constexpr std::string_view kShareGroupStateTopic = "__share_group_state";
 inline constexpr std::string_view kSchemasTopic = "__schemas";
+inline constexpr std::string_view kInternalTopics[] = {kOffsetsTopic, kTransactionStateTopic, kShareGroupStateTopic,
+                                                       kSchemasTopic};
 constexpr bool is_internal_topic(std::string_view name) {
-  return name == kOffsetsTopic || name == kTransactionStateTopic || name == kShareGroupStateTopic ||
-         name == kSchemasTopic;
+  for (const std::string_view internal : kInternalTopics) {
+    if (name == internal) return true;
+  }
+  return false;
 }
 
 }  // namespace ottla

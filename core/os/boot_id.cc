@@ -3,12 +3,21 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#ifdef __APPLE__
+#include <sys/sysctl.h>
+#endif
+
 #include "core/os/file_descriptor.h"
 #include "core/os/os_error.h"
 
 namespace ottla {
 
 std::string boot_id() {
+#ifdef __APPLE__
+  char text[64] = "";
+  size_t size = sizeof(text) - 1;
+  return ::sysctlbyname("kern.bootsessionuuid", text, &size, nullptr, 0) == 0 ? text : "";
+#else
   const FileDescriptor file(::open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC));
   if (!file.is_open()) return {};
   char text[64];
@@ -16,6 +25,7 @@ std::string boot_id() {
   std::string id(text, size > 0 ? static_cast<size_t>(size) : 0);
   if (!id.empty() && id.back() == '\n') id.pop_back();
   return id;
+#endif
 }
 
 }  // namespace ottla

@@ -19,7 +19,7 @@ IoError::Code code_of(IoOperation operation, int os_code) {
     case ENFILE: return IoError::too_many_files;
     case EOPNOTSUPP:
     case ENOSYS: return IoError::unsupported;
-    default: return IoError::io;
+    default: return os_code == ENOTSUP ? IoError::unsupported : IoError::io;  // on Linux it is EOPNOTSUPP
   }
 }
 

@@ -2,6 +2,7 @@
 
 #include <time.h>
 
+#include <algorithm>
 #include <cerrno>
 
 #include "core/base/assert.h"
@@ -18,8 +19,18 @@ timespec now(clockid_t clock) {
 }  // namespace
 
 Instant monotonic_now() {
+#ifdef __APPLE__
+  const timespec time = now(CLOCK_UPTIME_RAW);  // its CLOCK_MONOTONIC goes on while the machine sleeps
+#else
   const timespec time = now(CLOCK_MONOTONIC);
+#endif
   return Instant::from_ns(time.tv_sec * 1'000'000'000 + time.tv_nsec);
+}
+
+std::chrono::nanoseconds time_until(Instant deadline) {
+  constexpr int64_t kCentury = int64_t{100} * 365 * 24 * 3600 * 1'000'000'000;  // the library adds it to its clocks
+  const int64_t now = monotonic_now().ns();
+  return std::chrono::nanoseconds(std::clamp(deadline.ns(), now, now + kCentury) - now);
 }
 
 Timestamp wall_now() {

@@ -5,15 +5,14 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <sys/utsname.h>
 
 #include <algorithm>
 #include <cstdio>
-#include <cstdlib>
 #include <utility>
 
 #include "core/os/os_error.h"
 #include "core/os/posix_file.h"
+#include "core/os/system.h"
 
 namespace ottla {
 namespace {
@@ -21,6 +20,7 @@ namespace {
 constexpr mode_t kFileMode = 0666;  // the umask reduces it, as for every program's files
 constexpr mode_t kDirectoryMode = 0777;
 constexpr const char* kLockName = ".lock";
+constexpr const char* kLockNameInUpperCase = ".LOCK";
 
 // A path in the form that the system takes.
 std::string os_path(std::string_view path) {
@@ -42,7 +42,7 @@ IoResult<struct stat> status_at(int directory, const char* path, IoOperation ope
 
 IoResult<> sync_directory_at(int directory, const char* path) {
   OTTLA_TRY(const FileDescriptor file, open_at(directory, path, O_RDONLY | O_DIRECTORY, IoOperation::sync_directory));
-  if (retry_interrupted([&] { return ::fsync(file.number()); }) == 0) return {};
+  if (retry_interrupted([&] { return os::sync_file(file.number()); }) == 0) return {};
   // EINVAL is how some file systems say that they cannot sync directories.
   if (errno == EINVAL) return Failure(IoError(IoError::unsupported, IoOperation::sync_directory, EINVAL));
   return last_os_failure(IoOperation::sync_directory);
@@ -50,7 +50,7 @@ IoResult<> sync_directory_at(int directory, const char* path) {
 
 // Renames a directory, but never over another one. rename() alone would replace an empty directory.
 IoResult<> rename_directory(int root, const char* from, const char* to) {
-  if (::renameat2(root, from, root, to, RENAME_NOREPLACE) == 0) return {};
+  if (os::rename_without_replacing(root, from, to) == 0) return {};
   if (errno != EINVAL && errno != ENOSYS) return last_os_failure(IoOperation::rename);
   // The file system does not know the flag, so look first. In the moment between look and rename, somebody else could
   // create an empty directory of that name. But only we create directories here.
@@ -59,16 +59,6 @@ IoResult<> rename_directory(int root, const char* from, const char* to) {
   if (there.error() != IoError::not_found) return Failure(there.error());
   if (::renameat(root, from, root, to) < 0) return last_os_failure(IoOperation::rename);
   return {};
-}
-
-// Whether syncfs reports failed writes, as it does since Linux 5.8.
-bool syncfs_reports_errors() {
-  utsname system{};
-  if (::uname(&system) < 0) return false;
-  char* rest = nullptr;
-  const int64_t major = std::strtol(system.release, &rest, 10);
-  const int64_t minor = *rest == '.' ? std::strtol(rest + 1, nullptr, 10) : 0;
-  return major > 5 || (major == 5 && minor >= 8);
 }
 
 class PosixLock final : public DirectoryLock {
@@ -194,9 +184,9 @@ IoResult<> PosixDisk::sync_directory(std::string_view path) {
 
 IoResult<> PosixDisk::sync_all() {
   if (sync_mode_ == SyncMode::disabled) return {};
-  if (!syncfs_reports_errors()) return Failure(IoError(IoError::unsupported, IoOperation::sync_all));
   const std::lock_guard lock(sync_all_mutex_);
-  if (retry_interrupted([&] { return ::syncfs(root_.number()); }) == 0) return {};
+  if (retry_interrupted([&] { return os::sync_file_system(root_.number()); }) == 0) return {};
+  if (errno == ENOSYS) return Failure(IoError(IoError::unsupported, IoOperation::sync_all));
   ++sync_all_failures_;
   return last_os_failure(IoOperation::sync_all);
 }
@@ -228,6 +218,7 @@ IoResult<std::unique_ptr<DirectoryLock>> PosixDisk::lock() {
     if (errno == EWOULDBLOCK) return Failure(IoError(IoError::locked, IoOperation::lock, errno));
     return last_os_failure(IoOperation::lock);
   }
+  ignores_case_ = status_at(root_.number(), kLockNameInUpperCase, IoOperation::lock).ok();
   return std::unique_ptr<DirectoryLock>(std::make_unique<PosixLock>(std::move(file)));
 }
 

@@ -37,7 +37,7 @@ class PosixDisk final : public Disk {
   IoResult<std::vector<DirectoryEntry>> list(std::string_view path) override;
   IoResult<FileStatus> status(std::string_view path) override;
   IoResult<> sync_directory(std::string_view path) override;
-  // One call of syncfs. `unsupported` before Linux 5.8, where syncfs hides errors of the device.
+  // One call of syncfs. `unsupported` on macOS, and before Linux 5.8, where syncfs hides errors of the device.
   IoResult<> sync_all() override;
   [[nodiscard]] uint64_t sync_all_failure_count() const override { return sync_all_failures_.load(); }
   IoResult<DiskSpace> space() override;
@@ -48,6 +48,7 @@ class PosixDisk final : public Disk {
   // Locks the directory for whoever calls lock() next. So a free directory can be chosen before there is somebody to
   // use it.
   IoResult<> claim();
+  [[nodiscard]] bool ignores_case() const override { return ignores_case_; }
   [[nodiscard]] std::string_view name() const override { return name_; }
 
  private:
@@ -57,6 +58,7 @@ class PosixDisk final : public Disk {
   std::string name_;
   SyncMode sync_mode_;
   std::unique_ptr<DirectoryLock> claim_;
+  std::atomic<bool> ignores_case_{false};
   std::mutex sync_all_mutex_;  // a call counts its failure before the next one begins
   std::atomic<uint64_t> sync_all_failures_{0};
 };

@@ -2,16 +2,20 @@
 
 #include <sys/random.h>
 
+#include <algorithm>
+#include <cerrno>
+
 #include "core/base/assert.h"
-#include "core/os/os_error.h"
 
 namespace ottla {
 
 void PosixEntropy::fill(std::span<uint8_t> out) {
   while (!out.empty()) {
-    const ssize_t count = retry_interrupted([&] { return ::getrandom(out.data(), out.size(), 0); });
-    OTTLA_ASSERT(count > 0, count, errno);
-    out = out.subspan(static_cast<size_t>(count));
+    constexpr size_t kSizeMax = 256;
+    const size_t count = std::min(out.size(), kSizeMax);
+    const int status = ::getentropy(out.data(), count);
+    OTTLA_ASSERT(status == 0, errno);
+    out = out.subspan(count);
   }
 }
 

@@ -1,6 +1,5 @@
 #include "core/os/posix_file.h"
 
-#include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 
@@ -9,6 +8,7 @@
 #include <utility>
 
 #include "core/os/os_error.h"
+#include "core/os/system.h"
 
 namespace ottla {
 namespace {
@@ -72,9 +72,8 @@ IoResult<size_t> PosixFile::read_cached(int64_t position, std::span<uint8_t> out
   if (!supports_nowait_.load(std::memory_order_relaxed)) return read(position, out);
   size_t got = 0;
   while (got < out.size()) {
-    const iovec rest{.iov_base = out.data() + got, .iov_len = out.size() - got};
     const ssize_t count = retry_interrupted(
-        [&] { return ::preadv2(descriptor_.number(), &rest, 1, position + static_cast<int64_t>(got), RWF_NOWAIT); });
+        [&] { return os::read_cached(descriptor_.number(), out.subspan(got), position + static_cast<int64_t>(got)); });
     if (count == 0) break;
     if (count > 0) {
       got += static_cast<size_t>(count);
@@ -126,7 +125,7 @@ IoResult<> PosixFile::preallocate(int64_t size) {
   OTTLA_ASSERT(access_ == Access::read_write, path_);
   OTTLA_ASSERT(size >= 0, size);
   if (size == 0) return {};
-  if (retry_interrupted([&] { return ::fallocate(descriptor_.number(), FALLOC_FL_KEEP_SIZE, 0, size); }) < 0) {
+  if (retry_interrupted([&] { return os::preallocate(descriptor_.number(), size); }) < 0) {
     return last_os_failure(IoOperation::preallocate);
   }
   return {};
@@ -134,7 +133,7 @@ IoResult<> PosixFile::preallocate(int64_t size) {
 
 IoResult<> PosixFile::sync() {
   if (!syncs_) return {};
-  if (retry_interrupted([&] { return ::fdatasync(descriptor_.number()); }) < 0) {
+  if (retry_interrupted([&] { return os::sync_data(descriptor_.number()); }) < 0) {
     return last_os_failure(IoOperation::sync);
   }
   return {};

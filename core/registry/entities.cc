@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/ascii.h"
 #include "core/base/endian.h"
 #include "core/model/quoted.h"
 #include "core/registry/guid.h"
@@ -50,9 +51,8 @@ void append_hashed(std::string& out, const JsonValue* value) {
 
 template <class Enum>
 std::optional<Enum> find_in_either_case(std::span<const std::string_view> names, std::string_view text) {
-  const auto upper = [](char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; };
   for (size_t at = 0; at < names.size(); ++at) {
-    if (std::ranges::equal(text, names[at], {}, upper)) return static_cast<Enum>(at);
+    if (std::ranges::equal(text, names[at], {}, to_upper)) return static_cast<Enum>(at);
   }
   return std::nullopt;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "core/base/ascii.h"
 #include "core/model/quoted.h"
 #include "core/registry/guid.h"
 #include "core/registry/operation.h"
@@ -177,7 +178,7 @@ OrRefusal<const Route*> find_route(const HttpRequest& request, Arguments& argume
 OrRefusal<void> check_media_type(const HttpRequest& request) {
   const std::optional<std::string_view> header = request.header("content-type");
   std::string type(header.value_or("").substr(0, header.value_or("").find_first_of("; ")));
-  for (char& c : type) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  for (char& c : type) c = to_lower(c);
   const bool is_json = type == kRegistryMediaType || type == "application/vnd.schemaregistry+json" ||
                        type == "application/json" || type == "application/octet-stream";
   if (header ? is_json : !request.header("origin").has_value()) return {};

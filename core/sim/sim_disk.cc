@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "core/base/ascii.h"
 #include "core/sim/sim_open_file.h"
 
 namespace ottla::sim {
@@ -164,7 +165,9 @@ IoResult<> SimDisk::make_directory(std::string_view path) {
   constexpr auto kOperation = IoOperation::make_directory;
   OTTLA_TRY_DONE(begin(kOperation, path));
   OTTLA_TRY(const auto parent, directory_at(parent_path(path), kOperation));
-  if (parent->find(base_name(path)) != nullptr) return fail(IoError::exists, kOperation);
+  const auto is_alike = [&](const auto& entry) { return lower_case(entry.first) == lower_case(base_name(path)); };
+  if (parent->find(base_name(path)) != nullptr || (ignores_case() && std::ranges::any_of(parent->names(), is_alike)))
+    return fail(IoError::exists, kOperation);
   parent->add(base_name(path), {.file = nullptr, .directory = std::make_shared<SimDirectory>()});
   return end(kOperation);
 }

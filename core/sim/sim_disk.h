@@ -48,6 +48,7 @@ class SimDisk final : public Disk {
   [[nodiscard]] uint64_t sync_all_failure_count() const override { return sync_all_failures_; }
   IoResult<DiskSpace> space() override;
   IoResult<std::unique_ptr<DirectoryLock>> lock() override;
+  [[nodiscard]] bool ignores_case() const override { return options_.ignores_case; }
   [[nodiscard]] std::string_view name() const override { return "sim"; }
 
   // --- Crashes

@@ -197,6 +197,7 @@ nav:
       - internals/background-work.md
       - internals/record-format.md
       - internals/compatibility.md
+      - internals/macos.md
       - internals/testing.md
       - internals/simulator.md
       - internals/simulation-commands.md

@@ -7,6 +7,7 @@ import functools
 import os
 import pathlib
 import resource
+import sys
 import time
 import warnings
 import weakref
@@ -39,6 +40,7 @@ LogCallback = Callable[[int, str], Any]
 """A function that gets each log line of a cluster, with its level as the module `logging` numbers them."""
 
 _FEW_NODES = 9  # they need no more file descriptors than a process has by default
+_MACOS_OPEN_MAX = 10240
 _ADDRESSES_SHOWN = 3
 _PORT_MAX = 65535
 
@@ -121,7 +123,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
             raise TypeError(f"log must be a callable that takes a level and a line, not {type(log).__name__}")
         if not isinstance(nodes, int):
             raise TypeError(f"nodes must be an int, not {type(nodes).__name__}")
-        if nodes > _FEW_NODES:
+        if nodes > _FEW_NODES or sys.platform == "darwin":  # which gives a process only 256
             _raise_descriptor_limit()
         pairs = list(pairs_of(path, settings, {"ottla_secure": secure or None, **keywords}))
         if port is not None:
@@ -414,8 +416,11 @@ def _partitions_by_name(topics: Iterable[TopicOrName] | Mapping[str, int]) -> di
 
 def _raise_descriptor_limit() -> None:
     """The library leaves this to the program, because select() in C cannot watch descriptors from 1024 on."""
-    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    if hard != resource.RLIM_INFINITY:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    elif 0 <= soft < _MACOS_OPEN_MAX:  # macOS may refuse its own hard limit
+        resource.setrlimit(resource.RLIMIT_NOFILE, (_MACOS_OPEN_MAX, hard))
 
 
 def _forward_log(reference: weakref.ref[Cluster], level: int, line: str) -> None:

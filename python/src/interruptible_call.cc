@@ -1,13 +1,12 @@
 #include "python/src/interruptible_call.h"
 
+#include <pthread.h>
 #include <pybind11/pybind11.h>
 
 #include <atomic>
 #include <chrono>
 #include <future>
 #include <memory>
-#include <system_error>
-#include <thread>
 #include <utility>
 
 #include "python/src/gil_release.h"
@@ -20,6 +19,7 @@ namespace {
 
 // How long it may take until Ctrl-C is noticed.
 constexpr std::chrono::milliseconds kSignalCheckInterval{20};
+constexpr size_t kStackSize = size_t{8} * 1024 * 1024;  // macOS would give a thread 512 KiB
 
 // Atomic instead of guarded by a lock, because a fork could leave that lock locked in the child for ever.
 std::atomic<int> running{0};
@@ -34,15 +34,24 @@ struct Running {
 }  // namespace
 
 bool run_detached(std::function<void()> call) {
-  try {
-    std::thread([counted = std::make_shared<Running>(), call = std::move(call)]() mutable {
-      call();
-      call = nullptr;  // frees what it shared, before it counts as done
-    }).detach();
-  } catch (const std::system_error&) {
-    return false;
-  }
-  return true;
+  struct Detached {
+    Running counted;  // it is destroyed last, when the call has freed what it shared
+    std::function<void()> call;
+  };
+  auto* detached = new Detached{{}, std::move(call)};
+  const auto run = [](void* given) noexcept -> void* {
+    std::unique_ptr<Detached>(static_cast<Detached*>(given))->call();
+    return nullptr;
+  };
+  pthread_attr_t attributes;
+  ::pthread_attr_init(&attributes);
+  ::pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
+  ::pthread_attr_setstacksize(&attributes, kStackSize);
+  pthread_t thread{};
+  const bool has_started = ::pthread_create(&thread, &attributes, run, detached) == 0;
+  ::pthread_attr_destroy(&attributes);
+  if (!has_started) delete detached;
+  return has_started;
 }
 
 void wait_for(std::function<void()> call) {

@@ -4,6 +4,10 @@
 #include <charconv>
 #include <limits>
 
+#ifdef OTTLA_FAST_FLOAT  // as in core/base/real_chars.h
+#include <fast_float/fast_float.h>
+#endif
+
 namespace ottla::python::sql {
 namespace {
 
@@ -164,7 +168,12 @@ std::optional<Real> real_of(std::string_view text) {
   const std::optional<Number> number = number_of(text);
   if (!number) return std::nullopt;
   Real value = 0;
-  if (std::from_chars(text.data(), text.data() + text.size(), value).ec == std::errc()) return value;
+#ifdef OTTLA_FAST_FLOAT
+  using fast_float::from_chars;
+#else
+  using std::from_chars;
+#endif
+  if (from_chars(text.data(), text.data() + text.size(), value).ec == std::errc()) return value;
   const bool is_tiny = number->digit_count() + number->exponent < 0;
   return is_tiny ? std::optional(number->is_negative ? -Real{0} : Real{0}) : std::nullopt;
 }

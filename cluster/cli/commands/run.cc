@@ -4,7 +4,6 @@
 //   ottla run --nodes 3 --port 9092 --topic orders:3 -- mvn verify
 //
 // The cluster has a process of its own, so it cleans up even if this one is killed.
-#include <fcntl.h>
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -23,6 +22,7 @@
 #include "core/json/json.h"
 #include "core/model/limits.h"
 #include "core/os/os_error.h"
+#include "core/os/system.h"
 
 namespace ottla::cli {
 namespace {
@@ -49,17 +49,17 @@ int await_exit_code(pid_t child) {
 class ClusterProcess {
  public:
   explicit ClusterProcess(const TestClusterOptions& options) {
-    int to[2];
-    int from[2];
-    if (::pipe2(to, O_CLOEXEC) != 0 || ::pipe2(from, O_CLOEXEC) != 0 || (id_ = ::fork()) < 0)
+    std::optional<os::Pipe> to = os::open_pipe();
+    std::optional<os::Pipe> from = os::open_pipe();
+    if (!to || !from || (id_ = ::fork()) < 0)
       throw CommandError(std::string("cannot start the cluster: ") + std::strerror(errno));
     if (id_ == 0) {
-      for (const int unused : {to[1], from[0]}) ::close(unused);
-      ::_exit(serve_test_cluster(options, to[0], from[1]));
+      to->input = FileDescriptor();
+      from->output = FileDescriptor();
+      ::_exit(serve_test_cluster(options, to->output.number(), from->input.number()));
     }
-    for (const int unused : {to[0], from[1]}) ::close(unused);
-    input_ = FileDescriptor(to[1]);
-    output_ = FileDescriptor(from[0]);
+    input_ = std::move(to->input);
+    output_ = std::move(from->output);
   }
 
   JsonValue read_line() {
@@ -98,19 +98,33 @@ std::vector<std::string> environment_with(const JsonValue& line) {
 
 std::atomic<pid_t> running_command;
 
-// The terminal sends its signals to the command, too.
+// The terminal sends its signals to the command, too. On macOS they have a sender like any other.
+bool is_from_terminal(int number, const siginfo_t& info) {
+  if (number != SIGINT && number != SIGQUIT) return false;
+  const auto is_foreground = [](int terminal) { return ::tcgetpgrp(terminal) == ::getpgrp(); };
+  return OTTLA_PORTABLE ? is_foreground(STDIN_FILENO) || is_foreground(STDERR_FILENO) : info.si_pid == 0;
+}
+
 void forward_signal(int number, siginfo_t* info, void*) {
-  if (const pid_t command = running_command; command != 0 && (info->si_pid != 0 || number == SIGHUP))
-    ::kill(command, number);
+  const int error = errno;
+  if (const pid_t command = running_command; command != 0 && !is_from_terminal(number, *info)) ::kill(command, number);
+  errno = error;
 }
 
 int run_until_exit(const std::vector<std::string>& command, const JsonValue& line) {
-  running_command = start_child(command, environment_with(line), STDIN_FILENO);
+  // A signal may come as soon as the command runs. It waits until it can be forwarded.
+  constexpr int kForwarded[] = {SIGTERM, SIGINT, SIGHUP, SIGQUIT};
+  sigset_t forwarded;
+  sigemptyset(&forwarded);
+  for (const int number : kForwarded) sigaddset(&forwarded, number);
+  ::sigprocmask(SIG_BLOCK, &forwarded, nullptr);
+  const ChildProcess child(command, environment_with(line), STDIN_FILENO);
+  running_command = child.id();
   struct sigaction action{};
   action.sa_sigaction = forward_signal;
   action.sa_flags = SA_SIGINFO | SA_RESTART;
-  constexpr int kForwarded[] = {SIGTERM, SIGINT, SIGHUP, SIGQUIT};
   for (const int number : kForwarded) ::sigaction(number, &action, nullptr);
+  ::sigprocmask(SIG_UNBLOCK, &forwarded, nullptr);
   const int code = await_exit_code(running_command);
   running_command = 0;
   for (const int number : kForwarded) (void)::signal(number, SIG_DFL);

@@ -4,7 +4,6 @@
 //
 // The command gets the job's value on its input, and its exit code is the job's outcome.
 #include <signal.h>
-#include <sys/mman.h>
 #include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -30,6 +29,7 @@
 #include "cluster/client/job_reader.h"
 #include "cluster/net/hang_up.h"
 #include "core/os/posix_clock.h"
+#include "core/os/system.h"
 
 namespace ottla::cli {
 namespace {
@@ -53,7 +53,7 @@ void print_warning(const std::string& text) { (void)std::fprintf(stderr, "ottla:
 
 // Unlike a pipe, a file takes a value of any size, whether or not the command reads it.
 FileDescriptor file_with(std::string_view bytes) {
-  FileDescriptor file(::memfd_create("job", MFD_CLOEXEC));
+  FileDescriptor file = os::open_unnamed_file();
   if (!file.is_open() || ::pwrite(file.number(), bytes.data(), bytes.size(), 0) != std::ssize(bytes))
     throw CommandError(std::string("cannot store the input of the command: ") + std::strerror(errno));
   return file;
@@ -66,7 +66,7 @@ std::vector<std::string> environment_of(const RecordColumns& jobs, size_t index,
                                "OTTLA_JOB_ATTEMPT=" + std::to_string(jobs.attempts[index])};
   if (key && key->size() <= kJobKeySizeMax && key->find('\0') == key->npos)
     all.push_back(std::string("OTTLA_JOB_KEY=").append(*key));
-  for (char** variable = environ; *variable != nullptr; ++variable) {
+  for (char** variable = os::environment(); *variable != nullptr; ++variable) {
     if (!std::string_view(*variable).starts_with("OTTLA_JOB_")) all.emplace_back(*variable);
   }
   return all;
@@ -112,9 +112,9 @@ class JobRunner {
     using enum HeldRecords::Outcome;
     if (!key.error.empty()) return report(release, "the key does not decode: " + key.error);
     if (!value.error.empty()) return report(release, "the value does not decode: " + value.error);
-    const pid_t child = start_child(options_.command, environment_of(jobs, index, key.bytes),
-                                    file_with(value.bytes.value_or("")).number());
-    const std::optional<int> ended = await_job_command(child, time_max_);
+    const ChildProcess child(options_.command, environment_of(jobs, index, key.bytes),
+                             file_with(value.bytes.value_or("")).number());
+    const std::optional<int> ended = await_job_command(child.id(), time_max_);
     if (!ended) return report(release, "killed after max.poll.interval.ms");
     const int status = *ended;
     if (!WIFEXITED(status)) return report(release, "killed by signal " + std::to_string(WTERMSIG(status)));

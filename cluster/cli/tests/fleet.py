@@ -41,12 +41,17 @@ def shifted_clock(offset):
     return {"LD_PRELOAD": library, "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
 
 
+def preloading(name, library):
+    """The environment of a process that loads NAME.c of this folder, which is compiled into the file `library`."""
+    source = pathlib.Path(__file__).with_name(f"{name}.c")
+    subprocess.run([os.environ.get("CC", "cc"), "-shared", "-fPIC", "-o", library, source], check=True)
+    return {"LD_PRELOAD": str(library)}
+
+
 def hanging_syncs(flag, folder="/", each_ms=10**9):
     """The environment of a process whose syncs in `folder` hang while that file exists, each for at most so long."""
-    library, source = flag.with_suffix(".so"), pathlib.Path(__file__).with_name("hang_syncs.c")
-    subprocess.run([os.environ.get("CC", "cc"), "-shared", "-fPIC", "-o", library, source], check=True)
     limits = {"HANG_SYNCS_IN": os.path.realpath(folder), "HANG_SYNCS_MS": str(each_ms)}
-    return {"LD_PRELOAD": str(library), "HANG_SYNCS": str(flag), **limits}
+    return {**preloading("hang_syncs", flag.with_suffix(".so")), "HANG_SYNCS": str(flag), **limits}
 
 
 def with_environment(variables):

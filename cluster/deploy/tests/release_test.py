@@ -8,9 +8,8 @@ from node_program import OTTLA
 
 def test_the_linters_accept_the_workflows_and_the_scripts():
     run("actionlint", cwd=ROOT)
-    run(
-        "shellcheck", "--external-sources", ".ci/release", DEPLOY / "debian/postinst", DEPLOY / "debian/prerm", cwd=ROOT
-    )
+    scripts = [".ci/release", ".ci/macos", DEPLOY / "debian/postinst", DEPLOY / "debian/prerm"]
+    run("shellcheck", "--external-sources", *scripts, cwd=ROOT)
 
 
 def test_a_tag_must_name_the_version():

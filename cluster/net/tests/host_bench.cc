@@ -22,6 +22,7 @@
 #include "core/base/crc32c.h"
 #include "core/os/posix_clock.h"
 #include "core/os/posix_disk.h"
+#include "core/os/system.h"
 #include "core/os/tests/temporary_directory_testing.h"
 
 namespace ottla {
@@ -203,7 +204,7 @@ class Bench {
 };
 
 void run() {
-  raise_descriptor_limit();
+  os::raise_descriptor_limit();
   constexpr size_t kTotal = size_t{1} << 30;
   for (int round = 0; round < 3; ++round) {
     Bench().produce(1 << 20, 5, kTotal);

@@ -12,6 +12,7 @@
 #include "cluster/net/tests/test_client_testing.h"
 #include "core/os/posix_clock.h"
 #include "core/os/posix_disk.h"
+#include "core/os/system.h"
 #include "core/os/tests/temporary_directory_testing.h"
 
 namespace ottla {
@@ -314,7 +315,7 @@ TEST_F(HostQuotas, change_while_it_runs) {
 // --- Many
 
 TEST(HostManyClients, five_thousand_idle_connections_never_wake_the_loop) {
-  raise_descriptor_limit();
+  os::raise_descriptor_limit();
   EchoHost host;
   constexpr size_t kIdle = 5000;
   std::vector<std::unique_ptr<TestClient>> idle;

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "cluster/net/socket.h"
+#include "core/base/ascii.h"
 #include "core/base/assert.h"
 #include "core/model/settings/rules.h"
 #include "core/model/settings_handles.h"
@@ -11,8 +12,6 @@
 
 namespace ottla {
 namespace {
-
-char to_upper(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
 
 ParsedListener read(std::string_view text) {
   const auto listener = read_listener(text);

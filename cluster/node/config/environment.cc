@@ -8,6 +8,7 @@
 #include "core/model/quoted.h"
 #include "core/model/settings.h"
 #include "core/model/settings_handles.h"
+#include "core/os/system.h"
 
 namespace ottla {
 namespace {
@@ -60,7 +61,7 @@ bool is_about_security(std::string_view setting) {
 
 std::map<std::string, std::string> environment_of_process() {
   std::map<std::string, std::string> variables;
-  for (char** entry = environ; *entry != nullptr; ++entry) {
+  for (char** entry = os::environment(); *entry != nullptr; ++entry) {
     const std::string_view text = *entry;
     if (const size_t equals = text.find('='); equals != std::string_view::npos)
       variables.emplace(text.substr(0, equals), text.substr(equals + 1));

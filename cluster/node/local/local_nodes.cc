@@ -1,7 +1,5 @@
 #include "cluster/node/local/local_nodes.h"
 
-#include <sys/resource.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -10,6 +8,7 @@
 #include "cluster/node/registry_port.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
+#include "core/os/system.h"
 
 namespace ottla {
 namespace {
@@ -43,10 +42,10 @@ Result<void, StartError> check_node_directories(const SettingValues& all, const 
 
 Result<void, StartError> check_descriptor_limit(size_t node_count, size_t for_each) {
   const size_t needed = node_count * for_each;
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= needed) return {};
+  const size_t limit = os::descriptor_limit();
+  if (limit >= needed) return {};
   return Failure(StartError{std::to_string(node_count) + " nodes need at least " + std::to_string(needed) +
-                                " file descriptors, and the process may have " + std::to_string(limit.rlim_cur) +
+                                " file descriptors, and the process may have " + std::to_string(limit) +
                                 "; raise the limit (ulimit -n)",
                             ErrorCode::out_of_resources});
 }

@@ -10,6 +10,7 @@
 
 #include "core/os/file_descriptor.h"
 #include "core/os/os_error.h"
+#include "core/os/system.h"
 
 namespace ottla {
 namespace {
@@ -61,11 +62,11 @@ Result<void, std::string> write_secret(const std::string& path, const std::strin
   if (!file.is_open()) return failure();
   const ssize_t size = retry_interrupted([&] { return ::write(file.number(), text.data(), text.size()); });
   if (size >= 0 && size != static_cast<ssize_t>(text.size())) errno = ENOSPC;
-  if (size != static_cast<ssize_t>(text.size()) || ::fsync(file.number()) != 0) return failure();
+  if (size != static_cast<ssize_t>(text.size()) || os::sync_file(file.number()) != 0) return failure();
   if (std::rename(next.c_str(), path.c_str()) != 0) return failure();
   const std::string parent = path.substr(0, path.rfind('/') + 1);
   const FileDescriptor directory(::open(parent.empty() ? "." : parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!directory.is_open() || ::fsync(directory.number()) != 0) return failure();
+  if (!directory.is_open() || os::sync_file(directory.number()) != 0) return failure();
   return {};
 }
 

@@ -14,13 +14,14 @@
 #include "core/model/limits.h"
 #include "core/os/file_descriptor.h"
 #include "core/os/named_file.h"
+#include "core/os/system.h"
 
 namespace ottla {
 namespace {
 
 bool fsync_directory(const std::string& path) {
   const FileDescriptor directory(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  return directory.is_open() && ::fsync(directory.number()) == 0;
+  return directory.is_open() && os::sync_file(directory.number()) == 0;
 }
 
 }  // namespace

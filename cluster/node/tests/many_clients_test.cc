@@ -17,6 +17,7 @@
 #include "core/base/tests/sanitizer_testing.h"
 #include "core/model/limits.h"
 #include "core/os/posix_clock.h"
+#include "core/os/system.h"
 #include "core/os/tests/temporary_directory_testing.h"
 
 namespace ottla {
@@ -69,7 +70,7 @@ constexpr int kSlowdownMax = OTTLA_SANITIZED ? 25 : 5;
 class ManyClients : public testing::Test {
  protected:
   void SetUp() override {
-    raise_descriptor_limit();
+    os::raise_descriptor_limit();
     ASSERT_TRUE(node_.start());
     ASSERT_TRUE(quiet_node_.start());
     good_.emplace(node_.port());

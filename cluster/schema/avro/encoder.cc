@@ -8,6 +8,7 @@
 #include "cluster/schema/value_text.h"
 #include "core/base/base64.h"
 #include "core/base/hex.h"
+#include "core/base/real_chars.h"
 #include "core/base/varint.h"
 
 namespace ottla::avro {
@@ -45,7 +46,7 @@ bool survives_as_float(const JsonValue& value) {
   const auto nearest = static_cast<float>(number);
   char digits[32];
   double again = 0;
-  std::from_chars(digits, std::to_chars(digits, std::end(digits), nearest).ptr, again);
+  reals::from_chars(digits, std::to_chars(digits, std::end(digits), nearest).ptr, again);
   return again == number || nearest == number;
 }
 
@@ -150,7 +151,7 @@ bool Encoder::write_real(const Type& type, const JsonValue& value) {
   }
   // Rounding the double once more could miss the nearest float.
   float single = 0;
-  if (!value.is_number() || std::from_chars(text.data(), text.data() + text.size(), single).ec != std::errc()) {
+  if (!value.is_number() || reals::from_chars(text.data(), text.data() + text.size(), single).ec != std::errc()) {
     if (value.is_number() && std::abs(number) > 1) return refuse(value, "a number in the range of a float");
     single = static_cast<float>(number);
   }

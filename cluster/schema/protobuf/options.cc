@@ -11,6 +11,7 @@
 #include "cluster/schema/protobuf/imports.h"
 #include "cluster/schema/protobuf/source.h"
 #include "cluster/schema/protobuf/wire.h"
+#include "core/base/real_chars.h"
 
 namespace ottla::protobuf {
 
@@ -169,7 +170,7 @@ std::optional<uint64_t> token_bits(const pb::FieldDescriptor& field, const std::
   if (field.type() == FieldType::TYPE_FLOAT || field.type() == FieldType::TYPE_DOUBLE) {
     auto value = static_cast<double>(magnitude);
     if (!is_integer) {  // from_chars() takes inf, infinity and nan, too
-      const auto read = std::from_chars(word.data(), word.data() + word.size(), value);
+      const auto read = reals::from_chars(word.data(), word.data() + word.size(), value);
       if (read.ptr != word.data() + word.size()) return std::nullopt;
       if (read.ec != std::errc()) value = Tokenizer::ParseFloat(word);
     }

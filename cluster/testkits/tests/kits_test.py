@@ -149,6 +149,8 @@ def test_python_runs_the_scenarios():
             "servers": state["container"].get_bootstrap_server,
             "registry": lambda: cluster.schema_registry_url,
             "leader": lambda: cluster.leader(words[0]).number,
+            "client": lambda: subprocess.call([suite.PROGRAM, *words, "--bootstrap", cluster.bootstrap_servers]),
+            "hits": lambda: state["fault"].hits,
             "remove": lambda: cluster.fault("remove", id=cluster.fault("list")[0]["id"]),
             "heal": lambda: str(cluster.heal()),
             "advance": lambda: cluster.advance_time(words[0] / 1000),

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "core/base/ascii.h"
 #include "core/broker/api/arena_list.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
@@ -16,13 +17,11 @@ namespace {
 using Request = wire::ListGroupsRequest;
 using Response = wire::ListGroupsResponse;
 
-char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
-
 bool passes(const wire::Array<wire::String>& filter, std::string_view value) {
   return filter.empty() || std::any_of(filter.begin(), filter.end(), [&](const wire::String& allowed) {
            const std::string_view wanted = allowed.view();
            return std::equal(wanted.begin(), wanted.end(), value.begin(), value.end(),
-                             [](char a, char b) { return lower(a) == lower(b); });
+                             [](char a, char b) { return to_lower(a) == to_lower(b); });
          });
 }
 

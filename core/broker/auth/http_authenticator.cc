@@ -5,6 +5,7 @@
 #include "core/access/bearer.h"
 #include "core/access/credentials.h"
 #include "core/access/plain.h"
+#include "core/base/ascii.h"
 #include "core/base/base64.h"
 #include "core/broker/auth/sasl_authenticator.h"
 #include "core/broker/auth/sasl_servers.h"
@@ -29,7 +30,7 @@ bool takes_passwords(const BrokerListener& listener) {
 
 std::string scheme_of(std::string_view authorization) {
   std::string scheme(authorization.substr(0, authorization.find(' ')));
-  for (char& c : scheme) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  for (char& c : scheme) c = to_lower(c);
   return scheme;
 }
 

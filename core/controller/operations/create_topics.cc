@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "core/base/ascii.h"
 #include "core/controller/config_changes.h"
 #include "core/controller/operations/operations.h"
 #include "core/controller/partition_change.h"
@@ -21,11 +22,14 @@ using NewTopic = wire::CreateTopicsRequest::Topic;
 using NewTopicResult = wire::CreateTopicsResponse::Topic;
 using NewTopicConfig = wire::CreateTopicsResponse::Config;
 
-bool is_collision_char(char c) { return c == '.' || c == '_'; }
+// Two names collide if they differ only in characters that a function of this kind maps to each other.
+using OtherSpelling = char (*)(char);
+char other_separator(char c) { return c == '.' ? '_' : c == '_' ? '.' : c; }
+char other_case(char c) { return c == to_lower(c) ? to_upper(c) : to_lower(c); }
 
-std::string normalize_collision_chars(std::string_view name) {
+std::string normalized_name(std::string_view name, OtherSpelling other) {
   std::string result(name);
-  std::replace(result.begin(), result.end(), '.', '_');
+  for (char& c : result) c = std::max(c, other(c));
   return result;
 }
 
@@ -41,20 +45,21 @@ const TopicImage* first_topic_with_prefix(const MetadataImage& image, std::strin
   return found;
 }
 
-// Finds a topic whose name differs from `name` only in '.' and '_'. At each such place of the name it follows only the
+// Finds a topic whose name collides with `name`. Where a character has another spelling, it follows only the
 // characters that some topic has there, so it looks up a few prefixes instead of all topics.
-const TopicImage* colliding_topic(const MetadataImage& image, std::string_view name, std::string& prefix) {
+const TopicImage* colliding_topic(const MetadataImage& image, std::string_view name, OtherSpelling other,
+                                  std::string& prefix) {
   const size_t start = prefix.size();
   size_t at = start;
-  while (at < name.size() && !is_collision_char(name[at])) ++at;
+  while (at < name.size() && other(name[at]) == name[at]) ++at;
   prefix.append(name.substr(start, at - start));
   const TopicImage* found = nullptr;
   if (at == name.size()) {
     found = prefix == name ? nullptr : image.find_topic(prefix);
   } else {
-    for (const char c : {'.', '_'}) {
+    for (const char c : {name[at], other(name[at])}) {
       prefix.push_back(c);
-      if (first_topic_with_prefix(image, prefix) != nullptr) found = colliding_topic(image, name, prefix);
+      if (first_topic_with_prefix(image, prefix) != nullptr) found = colliding_topic(image, name, other, prefix);
       prefix.pop_back();
       if (found != nullptr) break;
     }
@@ -62,6 +67,14 @@ const TopicImage* colliding_topic(const MetadataImage& image, std::string_view n
   prefix.resize(start);
   return found;
 }
+
+struct CollisionRule {
+  OtherSpelling other;
+  std::string_view reason;
+  std::map<std::string, std::string_view> names{};  // those that the image may lack, by their normalized form
+
+  void add(std::string_view name) { names.emplace(normalized_name(name, other), name); }
+};
 
 class TopicCreator {
  public:
@@ -71,6 +84,11 @@ class TopicCreator {
     for (const NewTopic& requested : request.topics) {
       if (!names.insert(requested.name).second) duplicate_names_.insert(requested.name);
     }
+    if (!operation.disk_ignores_case) return;
+    collision_rules_.push_back(
+        {other_case, "Their folders would have one name, because the file system ignores case."});
+    collision_rules_.back().add(kMetadataTopic);
+    for (const std::string_view name : kInternalTopics) collision_rules_.back().add(name);
   }
 
   wire::CreateTopicsResponse run() {
@@ -114,7 +132,7 @@ class TopicCreator {
     if (operation_.records.byte_size() > limits::kMetadataBatchSizeMax) {
       return {ErrorCode::policy_violation, "The request asks for more than fits one batch of the metadata log."};
     }
-    names_.insert(normalize_collision_chars(topic.name));
+    for (CollisionRule& rule : collision_rules_) rule.add(requested.name);
     if (operation_.is_authorized(AclOperation::describe_configs, ResourceType::topic, topic.name)) {
       fill_result(topic, changes, result);
     } else {
@@ -142,14 +160,16 @@ class TopicCreator {
     if (operation_.image.find_topic(name) != nullptr) {
       return {ErrorCode::topic_already_exists, "Topic '" + std::string(name) + "' already exists."};
     }
-    std::string prefix;
-    if (const TopicImage* other = colliding_topic(operation_.image, name, prefix)) {
+    for (const CollisionRule& rule : collision_rules_) {
+      std::string prefix;
+      const TopicImage* topic = colliding_topic(operation_.image, name, rule.other, prefix);
+      const auto taken = rule.names.find(normalized_name(name, rule.other));
+      const std::string_view other = topic != nullptr            ? std::string_view(topic->name)
+                                     : taken != rule.names.end() ? taken->second
+                                                                 : name;
+      if (other == name) continue;
       return {ErrorCode::invalid_topic_exception, "Topic '" + std::string(name) + "' collides with existing topic: " +
-                                                      other->name + ". Their metrics would have one name."};
-    }
-    if (names_.contains(normalize_collision_chars(name))) {
-      return {ErrorCode::invalid_topic_exception,
-              "Topic '" + std::string(name) + "' collides with another topic of the request."};
+                                                      std::string(other) + ". " + std::string(rule.reason)};
     }
     return {};
   }
@@ -294,7 +314,7 @@ class TopicCreator {
   const wire::CreateTopicsRequest& request_;
   ReplicaPlacer placer_;
   std::set<std::string_view> duplicate_names_;
-  std::set<std::string> names_;  // the request's topics, with '_' in place of '.'
+  std::vector<CollisionRule> collision_rules_{{other_separator, "Their metrics would have one name."}};
   std::optional<wire::Array<NewTopicConfig>> defaults_;
 };
 

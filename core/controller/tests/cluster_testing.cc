@@ -14,7 +14,8 @@ TestCluster::TestCluster(int brokers, int64_t work_max) : turn_work_max(work_max
 
 void TestCluster::make_runtime() {
   runtime = std::make_unique<ControllerRuntime>(
-      ControllerRuntime::Options{incarnation, &node, &entropy, &sink, &log, &log, std::nullopt, nullptr, turn_work_max},
+      ControllerRuntime::Options{incarnation, &node, &entropy, &sink, &log, &log, std::nullopt, nullptr, turn_work_max,
+                                 disk_ignores_case},
       now, Timestamp::from_ms(1));
 }
 

@@ -86,6 +86,7 @@ class TestCluster {
 
   Incarnation incarnation{};  // of the runtime's own broker; zero: it has none
   int64_t turn_work_max;
+  bool disk_ignores_case = false;
   int64_t longest_turn_work = 0;  // of tick_and_turn()
   QuietSink sink;
   SettingValues node{SettingScope::node, SettingProfile::node};

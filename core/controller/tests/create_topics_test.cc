@@ -131,6 +131,24 @@ TEST_F(CreateTopics, names_that_differ_in_dots_and_underscores_collide) {
   EXPECT_EQ(static_cast<ErrorCode>(response.topics[1].error_code), ErrorCode::invalid_topic_exception);
 }
 
+TEST_F(CreateTopics, names_that_differ_only_in_case_collide_only_if_the_disk_ignores_case) {
+  EXPECT_EQ(error_of(topic_of("tea")), ErrorCode::none);
+  EXPECT_EQ(error_of(topic_of("Tea")), ErrorCode::none);
+  cluster.disk_ignores_case = true;
+  cluster.restart(LeaderEpoch(9));
+  EXPECT_EQ(error_of(topic_of("Orders-2")), ErrorCode::none);
+  EXPECT_EQ(message_of(create({topic_of("ordeRs-2")}).topics[0].error_message),
+            "Topic 'ordeRs-2' collides with existing topic: Orders-2. Their folders would have one name, because the "
+            "file system ignores case.");
+  for (const std::string_view name : {"TEA", "orders-2", "__Consumer_Offsets", "__CLUSTER_metadata", "__Schemas"})
+    EXPECT_EQ(error_of(topic_of(name)), ErrorCode::invalid_topic_exception) << name;
+  for (const std::string_view name : {"orders-", "orders-21", "orders_2", "__consumer_offsets"})
+    EXPECT_EQ(error_of(topic_of(name)), ErrorCode::none) << name;
+  const Response response = create({topic_of("xy"), topic_of("xY")});
+  EXPECT_EQ(response.topics[0].error_code, 0);
+  EXPECT_EQ(static_cast<ErrorCode>(response.topics[1].error_code), ErrorCode::invalid_topic_exception);
+}
+
 TEST_F(CreateTopics, finds_the_same_collisions_as_a_search_of_all_topics) {
   Prng prng(11);
   std::vector<std::string> names;

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "core/base/ascii.h"
 #include "core/log/journal/journal_recovery.h"
 #include "core/log/load/partition_directory.h"
 #include "core/model/limits.h"
@@ -36,6 +37,7 @@ class DirectoryRecovery {
       if (!is_new) host_.journal.append_removal(at->second.manifest);
       at->second = std::move(log);
     }
+    if (disk_.ignores_case()) remove_older_spellings();
     OTTLA_TRY_DONE(find_logs(was_stopped));
     OTTLA_TRY_DONE(redo(sync_all_above));
     // The journal must have what Kafka's checkpoints have said, before these are removed.
@@ -80,6 +82,21 @@ class DirectoryRecovery {
            (!host_.started_clean && has_folder(stray_directory_name(log.partition, unique)));
   }
 
+  // Names that differ only in case are one name here, so the same holds for them.
+  void remove_older_spellings() {
+    std::map<TopicPartition, uint64_t> newest;
+    const auto newest_of = [&](const TopicPartition& name) -> uint64_t& {
+      return newest[{lower_case(name.topic), name.partition}];
+    };
+    for (const auto& [name, log] : known_)
+      newest_of(name) = std::max<uint64_t>(newest_of(name), log.manifest.id.value());
+    std::erase_if(known_, [&](const auto& entry) {
+      const bool is_older = entry.second.manifest.id.value() < newest_of(entry.first) && !has(entry.first.text());
+      if (is_older) host_.journal.append_removal(entry.second.manifest);
+      return is_older;
+    });
+  }
+
   IoResult<> find_logs(bool was_stopped) {
     std::map<TopicPartition, LogManifest> unknown;
     size_t doubted_count = 0;
@@ -94,6 +111,13 @@ class DirectoryRecovery {
       }
       found_.logs.push_back(std::move(log.manifest));
     };
+    const auto add_with_new_folder = [&](RecoveredLog& log) -> IoResult<> {
+      IoResult<> made = disk_.make_directory(log.manifest.partition.text());
+      if (made.ok()) add_known(log);
+      if (made.ok() || made.error() != IoError::exists || !disk_.ignores_case()) return made;
+      host_.journal.append_removal(log.manifest);  // a later log has the folder, under another spelling
+      return {};
+    };
     for (const DirectoryEntry& entry : entries_) {
       auto partition = entry.is_directory ? parse_partition_directory(entry.name) : std::nullopt;
       if (!partition.has_value() || partition->text() != entry.name) {
@@ -107,8 +131,7 @@ class DirectoryRecovery {
     for (auto& [partition, log] : known_) {
       if (log.manifest.status.is_new) {
         host_.marks.hit(Mark::new_directory_created);
-        OTTLA_TRY_DONE(disk_.make_directory(partition.text()));
-        add_known(log);
+        OTTLA_TRY_DONE(add_with_new_folder(log));
       } else if (was_renamed(log.manifest)) {
         host_.journal.append_removal(log.manifest);
       } else if (partition.topic == kMetadataTopic) {
@@ -116,9 +139,8 @@ class DirectoryRecovery {
         host_.journal.append_removal(log.manifest);
       } else {
         host_.sink.warn("a partition directory is missing", {{"partition", partition.text()}});
-        OTTLA_TRY_DONE(disk_.make_directory(partition.text()));
         log.is_in_doubt = log.manifest.status.may_lack_records = true;
-        add_known(log);
+        OTTLA_TRY_DONE(add_with_new_folder(log));
       }
     }
     if (doubted_count > 0) {

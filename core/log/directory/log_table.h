@@ -2,6 +2,7 @@
 //
 // Jobs know a log's files by their paths. So the name of a log that was removed is not used again while they run. Nor may
 // the same topic use it before the journal knows of the removal: recovery would take the new directory for the old one.
+// If the disk ignores case, both hold for the other spellings of the name, too. Recovery could not make the old directory.
 #pragma once
 
 #include <iterator>
@@ -10,6 +11,7 @@
 #include <optional>
 #include <utility>
 
+#include "core/base/ascii.h"
 #include "core/base/hash_map.h"
 #include "core/log/log.h"
 
@@ -17,6 +19,8 @@ namespace ottla {
 
 class LogTable {
  public:
+  void ignore_case(bool ignores) { ignores_case_ = ignores; }
+
   [[nodiscard]] Log* find(const TopicPartition& partition) const {
     const auto found = logs_.find(partition);
     return found == logs_.end() ? nullptr : found->second.get();
@@ -55,16 +59,19 @@ class LogTable {
   }
   // `frame` has the record of the removal.
   void erase(const Log& log, FrameNumber frame) {
-    removed_.insert_or_assign(log.partition(),
-                              Removed{.log = log.number(), .topic_id = log.topic_id(), .frame = frame});
+    removed_.insert_or_assign(
+        name_on_disk(log.partition()),
+        Removed{.log = log.number(), .topic = log.partition().topic, .topic_id = log.topic_id(), .frame = frame});
     by_number_.erase(log.number());
     logs_.erase(logs_.find(log.partition()));
   }
   [[nodiscard]] bool is_name_in_use(const TopicPartition& partition, const TopicId& topic_id,
                                     const Journal& journal) const {
-    const auto found = removed_.find(partition);
+    const auto found = removed_.find(name_on_disk(partition));
     if (found == removed_.end()) return false;
-    return found->second.topic_id == topic_id ? is_in_use(found->second, journal) : has_jobs(found->second.log);
+    const Removed& removed = found->second;
+    return removed.topic_id == topic_id || removed.topic != partition.topic ? is_in_use(removed, journal)
+                                                                            : has_jobs(removed.log);
   }
   void forget_removed(const Journal& journal) {
     std::erase_if(removed_, [&](const auto& entry) { return !is_in_use(entry.second, journal); });
@@ -79,9 +86,13 @@ class LogTable {
  private:
   struct Removed {
     LogNumber log;
+    std::string topic;
     TopicId topic_id;
     FrameNumber frame;
   };
+  [[nodiscard]] TopicPartition name_on_disk(const TopicPartition& partition) const {
+    return {ignores_case_ ? lower_case(partition.topic) : partition.topic, partition.partition};
+  }
   [[nodiscard]] bool is_in_use(const Removed& removed, const Journal& journal) const {
     return has_jobs(removed.log) || !journal.is_durable(removed.frame);
   }
@@ -89,7 +100,8 @@ class LogTable {
   std::map<TopicPartition, std::unique_ptr<Log>> logs_;
   CounterMap<LogNumber, Log*> by_number_;
   CounterMap<LogNumber, size_t> job_counts_;
-  std::map<TopicPartition, Removed> removed_;
+  std::map<TopicPartition, Removed> removed_;  // by name_on_disk()
+  bool ignores_case_ = false;
 };
 
 // A walk over all logs that takes some of them in each turn.

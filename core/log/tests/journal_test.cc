@@ -308,6 +308,29 @@ TEST(Journal, a_crash_in_a_change_or_in_its_recovery_leaves_the_log_as_before_or
   std::printf("[ JOURNAL  ] %lu pairs of crashes\n", static_cast<unsigned long>(crash_count));
 }
 
+TEST(Journal, another_spelling_of_a_name_waits_for_the_removal_if_the_disk_ignores_case) {
+  const TopicPartition upper{"T", PartitionIndex(0)};
+  for (uint64_t cut = 0, is_finished = 0; is_finished == 0; ++cut) {
+    for (uint64_t seed = 1; seed <= 8; ++seed) {
+      LogWorld world(seed, settings_of(true), small_journal(), {.ignores_case = true});
+      const TopicPartition lower = fill(world).partition();
+      const auto create = [&] { return world.directory().create(upper, LogWorld::topic_id("T"), world.settings()); };
+      ASSERT_FALSE(create().ok());
+      world.disk.cut_power_after(cut);
+      const bool is_removed = world.directory().remove(lower).ok();
+      bool is_created = false;
+      for (int left = 3; is_removed && left > 0 && !is_created; --left) {
+        is_created = create().ok();
+        turn(world, {});
+      }
+      is_finished = world.disk.has_power() ? 1 : 0;
+      ASSERT_TRUE(is_created || is_finished == 0);
+      world.crash();
+      ASSERT_TRUE(world.directory().find(lower) == nullptr || world.directory().find(upper) == nullptr) << cut;
+    }
+  }
+}
+
 TEST(Journal, a_name_is_used_again_only_when_the_removal_is_durable) {
   for (uint64_t cut = 0, is_finished = 0; is_finished == 0; ++cut) {
     for (uint64_t seed = 1; seed <= 8; ++seed) {
@@ -408,6 +431,28 @@ TEST(Journal, a_bad_last_frame_puts_only_its_logs_in_doubt) {
   world.ready("busy").set_complete();
   world.restart();
   EXPECT_FALSE(world.ready("busy").may_lack_records());
+}
+
+TEST(Journal, a_lost_removal_leaves_the_folder_to_the_later_spelling_if_the_disk_ignores_case) {
+  LogWorld origin(12, settings_of(true), small_journal(), {.ignores_case = true});
+  ASSERT_TRUE(origin.directory().remove(TopicPartition(origin.create("t").partition())).ok());
+  origin.run_until_idle();
+  origin.append(origin.create("T"), {"new"});
+  origin.run_until_idle();
+  turn(origin, Duration::from_ms(100));
+  const DiskImage whole = DiskImage::of(origin.disk);
+  const std::string journal = journal_files(origin).back().name();
+  for (size_t first = kFrameAlignment; first < whole.files.at(journal).size(); first += kFrameAlignment) {
+    for (const size_t size : {size_t{kFrameAlignment}, whole.files.at(journal).size() - first}) {
+      SCOPED_TRACE(testing::Message() << size << " bytes at " << first);
+      DiskImage image = whole;
+      image.files[journal].replace(first, size, size, '\0');
+      LogWorld world(1, settings_of(true), small_journal(), {.ignores_case = true});
+      start_on(world, image);
+      ASSERT_EQ(world.directory().partitions(), (std::vector<TopicPartition>{{"T", PartitionIndex(0)}}));
+      ASSERT_EQ(world.read(world.ready("T")).values, (Values{{0, "new"}}));
+    }
+  }
 }
 
 TEST(Journal, an_older_or_missing_journal_deletes_nothing_and_brings_nothing_back) {

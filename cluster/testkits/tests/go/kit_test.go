@@ -4,6 +4,7 @@ package kit
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"testing"
@@ -43,6 +44,12 @@ func TestScenarios(t *testing.T) {
 			return cluster.Leader(words[1], 0)
 		case "inject":
 			fault = cluster.Inject(ottlatest.Injection{API: words[1], Error: words[2], Times: number(3)})
+			return fault.Hits()
+		case "client":
+			client := exec.Command(os.Getenv("OTTLA_PROGRAM"), append(words[1:], "--bootstrap", cluster.Brokers()[0])...)
+			_ = client.Run()
+			return client.ProcessState.ExitCode()
+		case "hits":
 			return fault.Hits()
 		case "remove":
 			fault.Remove()

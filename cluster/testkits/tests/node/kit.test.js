@@ -1,4 +1,5 @@
 // kits_test.py runs these tests with vitest and with jest, and judges what they print.
+const { spawnSync } = require("node:child_process");
 const { writeSync } = require("node:fs");
 const { sharedCluster, startCluster } = require("ottla");
 
@@ -15,6 +16,8 @@ test("scenarios", async () => {
     servers: () => cluster.brokers.join(),
     registry: () => cluster.schemaRegistryUrl,
     inject: async (api, error, times) => (fault = await cluster.inject({ api, error, times })).hits(),
+    client: (...words) => spawnSync(process.env.OTTLA_PROGRAM, [...words, "--bootstrap", cluster.brokers[0]]).status,
+    hits: () => fault.hits(),
     remove: () => fault.remove(),
     advance: (ms) => cluster.advanceTime(ms),
     fault: (operation, ...words) => cluster.fault(operation, pairs(words)),

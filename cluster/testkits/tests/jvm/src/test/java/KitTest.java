@@ -13,7 +13,7 @@ class KitTest {
   private OttlaCluster cluster;
   private OttlaCluster.Fault fault;
 
-  private Object run(String[] words) {
+  private Object run(String[] words) throws Exception {
     Map<String, Object> arguments = new HashMap<>();
     for (int at = 3; at < words.length; at += 2)
       arguments.put(words[at - 1], words[at].matches("\\d+") ? Long.valueOf(words[at]) : words[at]);
@@ -26,6 +26,10 @@ class KitTest {
       case "remove" -> fault.close();
       case "heal" -> cluster.heal();
       case "advance" -> cluster.advanceTime(Duration.ofMillis(Long.parseLong(words[1])));
+      case "client" -> {
+        return new ProcessBuilder(System.getenv("OTTLA_PROGRAM"), words[1], words[2], words[3], "--bootstrap", cluster.bootstrapServers()).start().waitFor();
+      }
+      case "hits" -> { return fault.hits(); }
       case "servers" -> { return cluster.bootstrapServers(); }
       case "registry" -> { return cluster.schemaRegistryUrl(); }
       case "leader" -> { return cluster.leader(words[1], 0); }
@@ -41,7 +45,7 @@ class KitTest {
   }
 
   @Test
-  void scenarios() {
+  void scenarios() throws Exception {
     for (String step : System.getenv("STEPS").split("\n")) {
       try {
         System.out.println("step => " + run(step.split(" ")));
