@@ -90,7 +90,7 @@ stress.hostile = $(with_tests)$(call long,bindings-tests/kafka/hostile_soak.py)
 stress.faults = $(with_java)$(call long,bindings-tests/kafka/fault_test.py bindings-tests/kafka/share_fault_test.py \
   cluster/cli/tests/power_cut_test.py)
 stress.gray = $(with_java)$(call long,bindings-tests/kafka/gray_failure_test.py)
-stress.portable = $(call with,portable macos,)$(then)@.ci/macos test
+stress.portable = @.ci/setup build python test clients portable macos$(then)@.ci/build test bindings_c_test$(then)@.ci/macos test
 stress.kits = $(with_java)$(call long,cluster/testkits/tests)
 stress.chaos = $(with_tests)$(call long,bindings-tests/python/recipes_test.py)
 stress.sql-cases = $(with_tests)$(call long,--seed $(or $(SEED),1000000) bindings-tests/sql/oracle_test.py)

@@ -20,12 +20,16 @@ set(CMAKE_CXX_FLAGS_INIT "-DOTTLA_PORTABLE=1 -DKJ_USE_EPOLL=0 -DKJ_USE_PIPE_FOR_
 
 if(CMAKE_SYSTEM_NAME STREQUAL Darwin)
   set(CMAKE_SYSTEM_PROCESSOR arm64)
-  set(CMAKE_SYSTEM_VERSION 22)  # macOS 13
+  set(CMAKE_SYSTEM_VERSION 22.0)  # macOS 13
+  # CMake asks this machine whether macOS has @rpath, and then clears the flag. So it reads this file once more.
+  set(CMAKE_SHARED_LIBRARY_RUNTIME_C_FLAG -Wl,-rpath,)
+  set(CMAKE_USER_MAKE_RULES_OVERRIDE "${CMAKE_CURRENT_LIST_FILE}")
   set(CMAKE_INSTALL_NAME_TOOL /usr/bin/llvm-install-name-tool-19 CACHE FILEPATH "")
   set(CMAKE_STRIP /usr/bin/llvm-strip-19 CACHE FILEPATH "")
   # Each file has its own libc++. If the program exported it, the system's libraries would take its operator new.
   set(CMAKE_EXE_LINKER_FLAGS_INIT "-Wl,-no_exported_symbols")
 else()
+  set(CMAKE_LINKER_PUSHPOP_STATE_SUPPORTED FALSE)  # not by the linker of Zig
   set(CMAKE_SHARED_LINKER_FLAGS_INIT "-Wl,--undefined-version")  # zlib lists a symbol that it lacks
   set(CMAKE_MODULE_LINKER_FLAGS_INIT "-Wl,-Bsymbolic")
 endif()

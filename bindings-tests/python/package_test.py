@@ -15,7 +15,8 @@ from helpers import ROOT, responds
 pytestmark = pytest.mark.not_sanitized("it checks the files and the types of the wheel as it is shipped")
 
 PACKAGE = pathlib.Path(ottla.__file__).parent
-OWN_MIB_MAX = 31  # without the system's libraries, whose sizes differ; abi_test.py limits which they are
+# Without the system's libraries, whose sizes differ; abi_test.py limits which they are. For macOS all are compiled in.
+OWN_MIB_MAX = 37 if sys.platform == "darwin" else 31
 
 
 def run(*command, code=0, **options):

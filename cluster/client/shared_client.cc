@@ -79,7 +79,7 @@ int SharedClient::sleep(std::vector<pollfd>& sockets, int ms) {
   const auto calls = std::exchange(calls_, {});
   mutex_.unlock();
   for (const auto& call : calls) call();
-  const int found = ::poll(sockets.data(), sockets.size(), ms);
+  const int found = ::poll(sockets.data(), static_cast<nfds_t>(sockets.size()), ms);
   mutex_.lock();
   asleep_ = false;
   if (std::exchange(turn_requested_, false)) wakeup_.clear();

@@ -118,8 +118,9 @@ void ClientHost::wait(Instant until) {
   // Rounded up, since a turn before the deadline would do nothing.
   const Duration left = std::max(until - monotonic_now(), Duration());
   const int64_t ms = std::min<int64_t>((left + Duration::from_ns(999'999)).ms(), 1000);
-  const int found = lock_hooks_ != nullptr ? lock_hooks_->sleep(polled, static_cast<int>(ms))
-                                           : ::poll(polled.data(), polled.size(), static_cast<int>(ms));
+  const int found = lock_hooks_ != nullptr
+                        ? lock_hooks_->sleep(polled, static_cast<int>(ms))
+                        : ::poll(polled.data(), static_cast<nfds_t>(polled.size()), static_cast<int>(ms));
   if (found <= 0) return;
   client_.tick(monotonic_now());
   for (size_t at = 0; at < ids.size(); ++at) {

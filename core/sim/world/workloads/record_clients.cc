@@ -214,8 +214,7 @@ void TopicLifecycleClient::remove() {
 
 DeleteRecordsClient::DeleteRecordsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions,
                                          bool reliable_disk)
-    : world_(world),
-      invariants_(invariants),
+    : invariants_(invariants),
       partitions_(std::move(partitions)),
       reliable_disk_(reliable_disk),
       prng_(world.prng().fork()),

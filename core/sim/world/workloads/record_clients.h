@@ -156,7 +156,6 @@ class DeleteRecordsClient {
   void act();
   void on_response(const TopicPartition& partition, Offset target, const OffsetOutcome& outcome);
 
-  World& world_;
   Invariants& invariants_;
   std::vector<TopicPartition> partitions_;
   bool reliable_disk_;
