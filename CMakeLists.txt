@@ -200,13 +200,13 @@ endif()
 include(.cmake/python.cmake)
 if(OTTLA_TESTS)
   include(.cmake/bench.cmake)
-  # The program as a later release would be, for the tests of upgrades.
-  add_executable(ottla_next cluster/cli/tests/next_release_testing.cc $<TARGET_OBJECTS:cluster_cli>)
-  target_link_libraries(ottla_next PRIVATE $<TARGET_PROPERTY:cluster_cli,LINK_LIBRARIES> ottla_flags)
-  set_target_properties(ottla_next PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test")
-  add_executable(schema_driver cluster/schema/tests/schema_driver.cc)
-  target_link_libraries(schema_driver PRIVATE cluster_schema ottla_flags)
-  set_target_properties(schema_driver PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test")
 endif()
+# The programs of the Python tests. The first is Ottla as a later release would be, for the tests of upgrades.
+add_executable(ottla_next cluster/cli/tests/next_release_testing.cc $<TARGET_OBJECTS:cluster_cli>)
+target_link_libraries(ottla_next PRIVATE $<TARGET_PROPERTY:cluster_cli,LINK_LIBRARIES> ottla_flags)
+add_executable(schema_driver cluster/schema/tests/schema_driver.cc)
+target_link_libraries(schema_driver PRIVATE cluster_schema ottla_flags)
+set_target_properties(ottla_next schema_driver PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test"
+                                                          EXCLUDE_FROM_ALL $<NOT:$<BOOL:${OTTLA_TESTS}>>)
 
 ottla_write_tables()

@@ -29,7 +29,7 @@ if(CMAKE_SYSTEM_NAME STREQUAL Darwin)
   # Each file has its own libc++. If the program exported it, the system's libraries would take its operator new.
   set(CMAKE_EXE_LINKER_FLAGS_INIT "-Wl,-no_exported_symbols")
 else()
-  set(CMAKE_LINKER_PUSHPOP_STATE_SUPPORTED FALSE)  # not by the linker of Zig
+  set(_CMAKE_LINKER_PUSHPOP_STATE_SUPPORTED FALSE)  # not by the linker of Zig
   set(CMAKE_SHARED_LINKER_FLAGS_INIT "-Wl,--undefined-version")  # zlib lists a symbol that it lacks
   set(CMAKE_MODULE_LINKER_FLAGS_INIT "-Wl,-Bsymbolic")
 endif()

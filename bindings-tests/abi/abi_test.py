@@ -105,6 +105,7 @@ def test_the_header_defines_only_arrows_structures_and_no_enums():
 
 
 @pytest.mark.parametrize("file", ["lib/libottla.so", "bin/ottla"])
+@pytest.mark.linux("it checks the flags of ELF files")
 def test_what_is_shipped_is_hardened(build, file):
     command = ["readelf", "--wide", "--program-headers", "--dynamic", "--dyn-syms", build / file]
     text = subprocess.check_output(command, text=True, env=os.environ | {"LC_ALL": "C"})

@@ -196,10 +196,9 @@ def test_the_program_is_installed(prefix):
     assert "ottla" in run(prefix / "bin/ottla", "--version")
 
 
-@pytest.mark.parametrize("system", ["APPLE", "WIN32"])
-def test_configuring_fails_at_once_on_systems_other_than_linux(system, tmp_path):
+def test_configuring_fails_at_once_on_windows(tmp_path):
     done = subprocess.run(
-        ["cmake", f"-DCMAKE_HOST_{system}=1", "-S", str(ROOT), "-B", str(tmp_path)], capture_output=True, text=True
+        ["cmake", "-DCMAKE_HOST_WIN32=1", "-S", str(ROOT), "-B", str(tmp_path)], capture_output=True, text=True
     )
-    assert done.returncode != 0 and "runs on Linux only" in done.stderr
+    assert done.returncode != 0 and "for Linux and macOS only" in done.stderr
     assert "compiler" not in done.stdout

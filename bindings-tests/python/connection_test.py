@@ -256,6 +256,15 @@ def test_a_topic_that_the_cluster_does_not_create_is_refused_at_once():
         assert time.monotonic() - began < 5, "it would wait for ten seconds if it did not know"
 
 
+def test_a_send_to_a_name_that_collides_fails_at_once():
+    with ottla.Cluster() as cluster:
+        cluster.topic("a.b").send(b"x").result()
+        with pytest.raises(ottla.Error, match="INVALID_TOPIC_EXCEPTION.*refuses to create topic a_b"):
+            cluster.topic("a_b").send(b"x")
+        cluster.delete_topic("a.b")
+        assert cluster.topic("a_b").send(b"y").result().offset == 0
+
+
 def test_any_request_can_be_sent(kafka):
     assert kafka.admin.send_request("DescribeCluster")["brokers"][0]["host"] == "127.0.0.1"
     assert (

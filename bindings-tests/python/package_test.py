@@ -10,13 +10,14 @@ import textwrap
 
 import ottla
 import pytest
+import suite
 from helpers import ROOT, responds
 
 pytestmark = pytest.mark.not_sanitized("it checks the files and the types of the wheel as it is shipped")
 
 PACKAGE = pathlib.Path(ottla.__file__).parent
-# Without the system's libraries, whose sizes differ; abi_test.py limits which they are. For macOS all are compiled in.
-OWN_MIB_MAX = 37 if sys.platform == "darwin" else 31
+# Without the system's libraries, whose sizes differ; abi_test.py limits which they are. A cross build has them all.
+OWN_MIB_MAX = 38 if sys.platform == "darwin" or suite.cmake_variable("CMAKE_TOOLCHAIN_FILE") else 31
 
 
 def run(*command, code=0, **options):

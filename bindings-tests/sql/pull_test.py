@@ -51,6 +51,7 @@ def test_any_topic_can_be_queried_with_all_that_is_committed_or_was_sent(servers
         kafka.sql("SELECT 1")
 
 
+@pytest.mark.linux("it needs a file system that tells the names apart")
 def test_topics_that_differ_in_case_are_not_confused(kafka):
     for name in ("ab", "AB"):
         kafka.topic(name, value="json").send({"name": name})

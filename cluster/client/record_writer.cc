@@ -304,6 +304,14 @@ Result<const ClientTopic*, ClientError> RecordWriter::find_partitions(SharedClie
       return known;
     }
     if (known != nullptr && known->error == ErrorCode::unknown_topic_or_partition) {
+      if (topic_state.creation == AutoCreation::collides) {
+        topic_state.creation = AutoCreation::none;
+        client->metadata().forget_topic(name);
+        return Failure(ClientError{ErrorCode::invalid_topic_exception,
+                                   "the cluster refuses to create topic " + name +
+                                       ": another topic's name differs from it only in '.' and '_', or only in case on "
+                                       "a file system that ignores case"});
+      }
       const bool is_forbidden = topic_state.creation == AutoCreation::forbidden;
       if (is_forbidden ||
           (topic_state.creation == AutoCreation::responded && monotonic_now() >= topic_state.creation_deadline)) {
@@ -362,6 +370,7 @@ void RecordWriter::create(const std::string& topic) {
         const ErrorCode topic_error = has_topic ? error_from_wire(response.topics[0].error_code) : ErrorCode::none;
         found->second.creation = topic_error == ErrorCode::unknown_topic_or_partition   ? AutoCreation::responded
                                  : topic_error == ErrorCode::topic_authorization_failed ? AutoCreation::forbidden
+                                 : topic_error == ErrorCode::invalid_topic_exception    ? AutoCreation::collides
                                                                                         : AutoCreation::none;
         metadata_->refresh();
       });

@@ -58,7 +58,7 @@ class RecordWriter final : SharedClient::Observer {
 
  private:
   // The progress of a topic's auto-creation.
-  enum class AutoCreation : uint8_t { none, requested, responded, forbidden };
+  enum class AutoCreation : uint8_t { none, requested, responded, forbidden, collides };
   // The search for a partition that the cached metadata lacks.
   struct PartitionLookup {
     size_t partition_count = 0;  // when it began

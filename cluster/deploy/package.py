@@ -121,7 +121,9 @@ class Program:
         with open(path, "rb") as file:
             header = file.read(20)
         self.system = "macos" if header.startswith(b"\xcf\xfa\xed\xfe") else "linux"
-        self.processor = "aarch64" if self.system == "macos" else {62: "x86_64", 183: "aarch64"}[header[18]]  # e_machine
+        self.processor = (
+            "aarch64" if self.system == "macos" else {62: "x86_64", 183: "aarch64"}[header[18]]
+        )  # e_machine
         self.architecture = ARCHITECTURES[self.processor]
 
     def install(self, path):

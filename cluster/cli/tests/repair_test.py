@@ -112,6 +112,7 @@ def test_a_full_leader_hands_over_and_returns(fleet):
         assert eventually(lambda: partitions(nodes, "orders")[0]["leader"] == 1) and has_all_records(nodes, "orders")
 
 
+@pytest.mark.linux("only Linux holds the reserve in a file")
 def test_a_single_full_node_says_so_and_starts_and_retention_frees_it(fleet):
     nodes = fleet({"log.segment.delete.delay.ms": 0}, count=1, voter_count=1)
     with contextlib.ExitStack() as cleanup:
