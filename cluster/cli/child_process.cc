@@ -47,7 +47,8 @@ pid_t start_child(std::vector<std::string> command, std::vector<std::string> env
 #if !OTTLA_PORTABLE
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
 #endif
-    (void)::signal(SIGPIPE, SIG_DFL);
+    for (const int number : {SIGPIPE, SIGXFSZ})
+      (void)::signal(number, SIG_DFL);  // we ignore the first, and Python both
     sigset_t none;
     sigemptyset(&none);
     ::sigprocmask(SIG_SETMASK, &none, nullptr);

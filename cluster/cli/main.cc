@@ -1,3 +1,5 @@
+#include <unistd.h>
+
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -6,9 +8,11 @@
 #include <stdexcept>
 #include <string>
 
+#include "cluster/cli/child_process.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/help.h"
 #include "cluster/cli/output.h"
+#include "cluster/cli/test_cluster.h"
 
 namespace {
 
@@ -64,6 +68,18 @@ void name_outer_options(CLI::App& program) {
   }
 }
 
+// After an unknown option, CLI11 takes its value for the command to run, and would complain of the real command.
+void parse(CLI::App& program, int argc, char** argv) {
+  try {
+    program.parse(argc, argv);
+  } catch (const CLI::ExtrasError&) {
+    for (const CLI::App* command : program.get_subcommands()) {
+      if (command->get_allow_extras()) (void)ottla::cli::command_after_dashes(*command, "");
+    }
+    throw;
+  }
+}
+
 int run(int argc, char** argv) {
   CLI::App program("Kafka's little sister: a Kafka-compatible broker cluster in one small library.", "ottla");
   program.formatter_fn([](const CLI::App* command, const std::string& path, CLI::AppFormatMode) {
@@ -104,12 +120,17 @@ int run(int argc, char** argv) {
   program.footer("The Python package adds `ottla sql` (SQL over topics) and `ottla sim` (a simulated cluster).");
   try {
     check_commands(program, argc, argv);
-    program.parse(argc, argv);
+    parse(program, argc, argv);
   } catch (const UsageError& usage_error) {
     std::fprintf(stderr, "ottla: %s\n", usage_error.what());
     return kUsageError;
   } catch (const CLI::ParseError& error) {
-    return program.exit(error) == 0 ? kDone : kUsageError;
+    if (program.exit(error) == 0) return kDone;
+    // Its parent reads only the output.
+    const std::vector<std::string_view> words(argv, argv + argc);
+    if (argc > 1 && words[1] == "node" && std::ranges::count(words, "--test") > 0)
+      ottla::cli::write_test_error(STDOUT_FILENO, error.what());
+    return kUsageError;
   }
   if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
     std::fputs("ottla: cannot write the output\n", stderr);

@@ -5,6 +5,7 @@
 
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
+#include <algorithm>
 #include <future>
 #include <thread>
 
@@ -41,6 +42,16 @@ NewTopic read_topic_option(const std::string& text) {
                          "--topic " + text + ": expects a name, or a name and its partitions as in orders:3");
   }
   return {.name = text.substr(0, colon), .partition_count = count};
+}
+
+std::vector<NewTopic> read_topic_options(const std::vector<std::string>& texts) {
+  std::vector<NewTopic> topics;
+  for (const std::string& text : texts) {
+    const NewTopic& topic = topics.emplace_back(read_topic_option(text));
+    if (std::ranges::find(topics, topic.name, &NewTopic::name)->partition_count == topic.partition_count) continue;
+    throw OperationError(ErrorCode::bad_setting, "--topic " + text + ": it is named before, with other partitions");
+  }
+  return topics;
 }
 
 ClusterOptions embedded_options(const TestClusterOptions& given) {
@@ -150,6 +161,12 @@ CLI::Option* add_topic_option(CLI::App& command, std::vector<std::string>& topic
       ->allow_extra_args(false);
 }
 
+void write_test_error(int output, const std::string& why) {
+  JsonValue line = JsonValue::object();
+  line.add("error", JsonValue::of_string(why));
+  write_test_line(output, line);
+}
+
 int serve_test_cluster(const TestClusterOptions& options, int input, int output) {
   // Whoever kills the process group of the tests must leave this process the time to remove its directory.
   if (::isatty(input) == 0) (void)::setsid();
@@ -159,15 +176,12 @@ int serve_test_cluster(const TestClusterOptions& options, int input, int output)
 
   std::unique_ptr<EmbeddedCluster> cluster;
   try {
-    std::vector<NewTopic> topics;
-    for (const std::string& text : options.topics) topics.push_back(read_topic_option(text));
+    const std::vector<NewTopic> topics = read_topic_options(options.topics);
     cluster = value_or_throw(EmbeddedCluster::open(embedded_options(options)));
     write_test_line(output, prepare_for_tests(*cluster, topics));
   } catch (const CommandError& error) {
     cluster.reset();
-    JsonValue line = JsonValue::object();
-    line.add("error", JsonValue::of_string(error.what()));
-    write_test_line(output, line);
+    write_test_error(output, error.what());
     const auto* known = dynamic_cast<const OperationError*>(&error);
     return known != nullptr && known->code == ErrorCode::bad_setting ? kNodeConfigError : kNodeFailed;
   }

@@ -22,5 +22,7 @@ CLI::Option* add_topic_option(CLI::App& command, std::vector<std::string>& topic
 // Writes one line of JSON to the descriptor `output`, and serves until `input` ends or a signal stops it. The process must
 // have no other thread yet. Returns the exit code, as run_node() does.
 int serve_test_cluster(const TestClusterOptions& options, int input, int output);
+// The line of a cluster that does not start.
+void write_test_error(int output, const std::string& why);
 
 }  // namespace ottla::cli

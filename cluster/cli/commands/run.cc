@@ -122,7 +122,7 @@ int run_until_exit(const std::vector<std::string>& command, const JsonValue& lin
   running_command = child.id();
   struct sigaction action{};
   action.sa_sigaction = forward_signal;
-  action.sa_flags = SA_SIGINFO | SA_RESTART;
+  action.sa_flags = SA_SIGINFO;
   for (const int number : kForwarded) ::sigaction(number, &action, nullptr);
   ::sigprocmask(SIG_UNBLOCK, &forwarded, nullptr);
   const int code = await_exit_code(running_command);

@@ -47,6 +47,7 @@ def test_a_test_cluster_prints_one_line_and_serves_until_it_is_stopped(stop, tmp
         (["--set", "num.partition=3"], 2, "num.partitions"),
         (["--set", "ottla.join=127.0.0.1:1"], 2, "no other nodes"),
         (["--topic", "a:0"], 2, "as in orders:3"),
+        (["--topic", "a:1", "--topic", "a:3"], 2, "named before"),
         (["--topic", "a/b"], 1, "a/b"),
         (["--port", "1", "--set", "listeners=PLAINTEXT://:2"], 2, "only one of the two"),
     ],
@@ -61,6 +62,13 @@ def test_a_cluster_that_cannot_start_says_why(words, code, error):
 @pytest.mark.parametrize("script, code", [("exit 0", 0), ("exit 7", 7), ("kill -9 $$", 137), ("[ -z x ]", 1)])
 def test_run_passes_on_the_exit_code(script, code):
     assert ottla("run", "--", "sh", "-c", script).returncode == code
+
+
+def test_a_wrong_option_is_named():
+    done = ottla("node", "--test", "--nodes", "0")
+    assert done.returncode == 2 and "--nodes" in json.loads(done.stdout)["error"]
+    done = ottla("run", "--node", "3", "--", "true")
+    assert done.returncode == 2 and "--node: is no option of ottla run" in done.stderr
 
 
 def test_run_names_a_missing_command():

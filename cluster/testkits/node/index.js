@@ -50,6 +50,7 @@ function parseLine(text) {
 }
 
 async function startCluster(options = {}) {
+  if (typeof options !== "object") throw new TypeError("startCluster expects options, such as { nodes: 3 }");
   const [program, place] = findProgram();
   const child = spawn(program, argumentsOf(options), { stdio: ["pipe", "pipe", "inherit"] });
   await once(child, "spawn").catch((error) => {

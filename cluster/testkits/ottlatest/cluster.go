@@ -51,7 +51,9 @@ func (s *Server) Use(t testing.TB) *Cluster {
 	t.Cleanup(func() {
 		t.Helper()
 		cluster.reportFailure(began)
-		cluster.Fault("heal", Arguments{"after": before.LastID, "restartFenced": true})
+		if !s.isClosed.Load() {
+			cluster.Fault("heal", Arguments{"after": before.LastID, "restartFenced": true})
+		}
 	})
 	return cluster
 }
@@ -133,7 +135,7 @@ type report struct {
 
 func (c *Cluster) reportFailure(since int64) {
 	c.t.Helper()
-	if !c.t.Failed() {
+	if !c.t.Failed() || c.isClosed.Load() {
 		return
 	}
 	var found report

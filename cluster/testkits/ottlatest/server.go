@@ -13,13 +13,14 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 const (
 	protocol     = 1
 	startTimeout = time.Minute
-	howToInstall = "install it with `pip install ottla` or from a release, and put it on the PATH or name it in OTTLA_PROGRAM"
+	howToInstall = "install it as Ottla's docs/start/install.md says, and put it on the PATH or name it in OTTLA_PROGRAM"
 )
 
 // It uses no proxy. The cluster gives up on an operation before this timeout.
@@ -35,7 +36,12 @@ type Option []string
 func Nodes(count int) Option { return Option{"--nodes=" + strconv.Itoa(count)} }
 
 // Setting sets one of Kafka's broker settings.
-func Setting(name string, value any) Option { return Option{fmt.Sprintf("--set=%s=%v", name, value)} }
+func Setting(name string, value any) Option {
+	if real, ok := value.(float64); ok { // 1e7 is one
+		value = strconv.FormatFloat(real, 'f', -1, 64)
+	}
+	return Option{fmt.Sprintf("--set=%s=%v", name, value)}
+}
 
 // Topic creates a topic.
 func Topic(name string, partitions int) Option {
@@ -51,7 +57,8 @@ type Server struct {
 	SchemaRegistryURL string
 	ConsoleURL        string // for a browser, while a test is stopped at a breakpoint
 
-	stop func() error
+	stop     func() error
+	isClosed atomic.Bool
 }
 
 // Start starts a cluster, for example in TestMain. It ends with this process at the latest.
@@ -101,10 +108,15 @@ func Start(options ...Option) (*Server, error) {
 func (s *Server) Brokers() []string { return strings.Split(s.BootstrapServers, ",") }
 
 // Close stops the cluster, and removes its directory.
-func (s *Server) Close() error { return s.stop() }
+func (s *Server) Close() error { s.isClosed.Store(true); return s.stop() }
 
 func (s *Server) call(operation string, arguments, result any) error {
-	if arguments == nil {
+	switch {
+	case s.isClosed.Load():
+		return errors.New("the cluster was closed")
+	case s.ConsoleURL == "":
+		return errors.New("faults and administration need the console, and ottla.console.listener is off")
+	case arguments == nil:
 		arguments = Arguments{}
 	}
 	body, err := json.Marshal(arguments)

@@ -176,6 +176,7 @@ def test_go(workplace):
     check_scenarios(workplace.run(f"{test} Scenarios"))
     check_failed_test(workplace.run(f"{test} Shared", fails=True))
     check_start_time(workplace.run(f"{test} StartTime"))
+    assert "--- PASS" in workplace.run(f"{test} ClosedBefore")
     workplace.run(f"{test} Killed", fails=True)
     workplace.check_wrong_programs(f"{test} StartTime")
     path = f"{suite.PROGRAM.parent}:{workplace.environment['PATH']}"

@@ -91,6 +91,15 @@ func TestSharedCluster(t *testing.T) {
 	t.Run("after", func(t *testing.T) { fmt.Printf("faults afterwards: %s\n", server.Use(t).Fault("list", nil)) })
 }
 
+func TestClosedBeforeTheCleanup(t *testing.T) {
+	server, err := ottlatest.Start(ottlatest.Setting("log.retention.ms", 1e7))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	server.Use(t)
+}
+
 func TestStartTime(t *testing.T) {
 	for range [9]int{} {
 		began := time.Now()
