@@ -37,9 +37,8 @@ def test_the_extension_includes_only_public_headers():
     assert len(sources) > 5
     for source in sources:
         for included in re.findall(r'#include ["<]([^">]*)[">]', source.read_text()):
-            assert "/" not in included or included.startswith(("ottla/ottla.h", "pybind11/", "python/src/")), (
-                f"{source.name}: {included}"
-            )
+            allowed = ("ottla/ottla.h", "pybind11/", "fast_float/", "python/src/")
+            assert "/" not in included or included.startswith(allowed), f"{source.name}: {included}"
 
 
 def test_the_extension_exports_only_its_module():
