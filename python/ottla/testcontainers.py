@@ -58,6 +58,7 @@ class KafkaContainer:
         self.image, self.port = image, port
         self.listener_name, self.security_protocol = listener_name, security_protocol
         self.env = dict(env or {})
+        """The variables that `with_env` has set."""
         self._nodes, self._topics = nodes, topics
         self._host_port = 0
         self._cluster: Cluster | None = None
