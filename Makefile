@@ -81,6 +81,7 @@ stress.sim = $(call seeds,core_sim_world_test,Simulation.violates_no_invariant_i
 stress.sim-disks = $(call seeds,core_sim_world_test,Simulation.violates_no_invariant_in_any_seed,10000,1001,OTTLA_DISKS=1)
 stress.sim-queues = $(call seeds,core_sim_world_test,ShareSimulation.violates_no_invariant_in_any_seed,10000,1001)
 stress.sim-gray = $(call seeds,cluster_admin_test,DiagnosisSimulation.*,10000,1001)
+stress.sim-mirror = $(call seeds,cluster_mirror_test,CopySimulation.*,3000,1001)
 stress.sim-schemas = $(call seeds,core_sim_world_test,Simulation.violates_no_invariant_of_the_schema_registry,1000,1001)
 stress.histories = $(call seeds,core_log_test,LogHistory.random_histories_violate_no_invariant,100000,1000000)
 stress.fuzz = @.ci/setup build clang$(then)@.ci/build fuzz$(then)@.ci/fuzz build/fuzz $(or $(COUNT),60)
@@ -90,6 +91,8 @@ stress.hostile = $(with_tests)$(call long,bindings-tests/kafka/hostile_soak.py)
 stress.faults = $(with_java)$(call long,bindings-tests/kafka/fault_test.py bindings-tests/kafka/share_fault_test.py \
   cluster/cli/tests/power_cut_test.py)
 stress.gray = $(with_java)$(call long,bindings-tests/kafka/gray_failure_test.py)
+stress.mirror = $(with_java)$(call long,bindings-tests/kafka/migration_test.py)
+stress.s3 = $(call with,s3,)$(call long,bindings-tests/kafka/s3_stores.py)
 stress.portable = @.ci/setup build python test clients portable macos$(then)@.ci/build test bindings_c_test$(then)@.ci/macos test
 stress.kits = $(with_java)$(call long,cluster/testkits/tests)
 stress.chaos = $(with_tests)$(call long,bindings-tests/python/recipes_test.py)
@@ -105,6 +108,7 @@ report = $(with_java)$(then)$(if $1,@.ci/build test $1$(then))@$(python) cluster
 bench.main = $(call report,)
 bench.queues = $(call report,)
 bench.registry = $(call report,)
+bench.mirror = $(call report,)
 bench.sql = $(call report,)
 bench.scale = $(call report,scale_bench)
 bench.micro = @.ci/setup build test$(then)@.ci/build test microbench$(then)@for bench in build/release/microbench/*; do \

@@ -4,6 +4,7 @@
 # `make test` leaves out the slow tests. Each takes many seconds, and what it tests has quicker tests, too.
 set(slow
     "cluster_admin_test.DiagnosisSimulation.*"
+    "cluster_mirror_test.CopySimulation.*"
     "cluster_node_test.KilledNode.*"
     "cluster_node_test.JoinedNodes.are_unaffected_by_a_node_with_a_duplicate_id"
     "core_broker_test.Api/ExpensiveRequests.*"

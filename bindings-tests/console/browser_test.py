@@ -315,6 +315,16 @@ def test_an_open_transaction_is_explained_and_aborted(nodes, tab):
     tab.go("/topics/ledger/records?aborted=1").sees("abort marker", "abortedunsure")
 
 
+def test_a_mirror_shows_its_source_and_its_problem(nodes, tab):
+    with ottla.Cluster() as source:
+        source.topic("mirrored").send(b"tea")
+        with ottla.Mirror(source, nodes.kafka, schemas=False).start():
+            tab.go("/mirrors").sees("mirroredmirroring0", source.bootstrap_servers).audit()
+            source.delete_topic("mirrored")
+            tab.sees("stalled", "the source has no such topic any more")
+    nodes.kafka.delete_topic("mirrored")
+
+
 def test_replicas_are_moved_drained_and_balanced_after_a_plan(tmp_path, open_tab):
     # The controller must not elect the preferred leader before the test does.
     settings = {"ottla.replication.catch.up.bytes.per.second": 1024, "auto.leader.rebalance.enable": "false"}
@@ -583,6 +593,7 @@ def test_the_console_works_with_apache_kafka(tmp_path, open_tab):
             "/queries": "no continuous",
             "/transactions": "no transactions",
             "/moves": "No replica is moving",
+            "/mirrors": "no mirror topics",
             "/access": "no authorizer",
         }.items():
             tab.go(path).sees(text).audit()

@@ -22,6 +22,7 @@ ROUTES = {
     "describe_permissions": ({"topic": "open", "group": "open"}, 200),
     **dict.fromkeys(["view_cluster", "describe_cluster", "describe_quorum", "describe_activity"], ({}, 200)),
     **dict.fromkeys(["describe_upgrade", "list_topics", "view_topics", "list_groups", "view_groups"], ({}, 200)),
+    "list_mirrors": ({}, 200),
     **dict.fromkeys(["list_moves", "list_transactions", "list_hanging_transactions", "list_acls"], ({}, 200)),
     **dict.fromkeys(["list_users", "view_subjects"], ({}, 200)),
     **dict.fromkeys(["list_queries", "list_quotas"], ({}, 403)),

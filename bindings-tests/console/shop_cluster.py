@@ -36,6 +36,7 @@ PAGES = {
     "queries": ("/queries", "running"),
     "transactions": ("/transactions", "checkout-1"),
     "moves": ("/moves", "No replica is moving"),
+    "mirrors": ("/mirrors", "no mirror topics"),
     "access": ("/access", "no authorizer"),
 }
 

@@ -2,6 +2,7 @@
 
 import textwrap
 
+import ottla
 import pytest
 
 CLIENT = """
@@ -114,6 +115,19 @@ def test_the_number_of_nodes_comes_from_the_ini(run):
         assert len(ottla_cluster.bootstrap_servers.split(",")) == 3
     """,
         "ottla_nodes = 3",
+    )
+
+
+def test_the_cluster_starts_from_the_backup_that_the_ini_names(run, pytester):
+    with ottla.Cluster() as recorded:
+        recorded.topic("orders").send(b"tea")
+        ottla.Archive(pytester.path / "recorded").backup(recorded)
+    run(
+        """
+    def test_records(ottla_cluster):
+        assert [record.value for record in ottla_cluster.topic("orders").read()] == [b"tea"]
+    """,
+        "ottla_restore = recorded",
     )
 
 

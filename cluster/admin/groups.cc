@@ -179,8 +179,9 @@ Future<CommittedOffsets> fetch_consumer_offsets(Admin admin, const std::string& 
           for (const auto& partition : topic.partitions) {
             check_code(partition.error_code, about);
             if (partition.committed_offset < 0) continue;
-            committed.offsets[{std::string(topic.name.view()), PartitionIndex(partition.partition_index)}] =
-                Offset(partition.committed_offset);
+            const TopicPartition name{std::string(topic.name.view()), PartitionIndex(partition.partition_index)};
+            committed.offsets[name] = Offset(partition.committed_offset);
+            if (!partition.metadata.or_empty().empty()) committed.metadata[name] = partition.metadata->view();
           }
         }
         return committed;
@@ -445,17 +446,20 @@ Future<CommittedOffsets> fetch_committed_offsets(Admin admin, std::string group,
       });
 }
 
-Future<Done> commit_offsets(Admin admin, std::string group, std::map<TopicPartition, Offset> offsets) {
+Future<Done> commit_offsets(Admin admin, std::string group, std::map<TopicPartition, Offset> offsets,
+                            OffsetDetails details) {
   using Request = wire::OffsetCommitRequest;
   return admin.send<Request, wire::OffsetCommitResponse>(
       {.to = CoordinatorKey::of_group(group), .highest = kOffsetsByName, .is_change = true},
-      [group, offsets = std::move(offsets)](Request& request, wire::Arena& arena) {
+      [group, offsets = std::move(offsets), details = std::move(details)](Request& request, wire::Arena& arena) {
         const auto topics = arena.array<Request::Topic>(offsets.size());
         size_t count = 0;
         for (const auto& [name, offset] : offsets) {
           Request::Partition& partition = add_only(topics[count].partitions, arena);
           partition.partition_index = name.partition.value();
           partition.committed_offset = offset.value();
+          partition.committed_metadata = OffsetDetails::find(details.metadata, name);
+          topics[count].ottla_mirror_source = OffsetDetails::find(details.mirror_sources, name.topic);
           topics[count++].name = std::string_view(name.topic);
         }
         request.group_id = std::string_view(group);
@@ -480,7 +484,7 @@ Future<std::vector<PartitionReset>> reset_offsets(Admin admin, ResetGoal goal) {
           if (goal.is_dry_run) return resets;
           std::map<TopicPartition, Offset> offsets;
           for (const PartitionReset& reset : resets) offsets[reset.partition] = reset.offset;
-          return store(admin, goal.group, std::move(offsets)).then([resets](Done) { return resets; });
+          return store(admin, goal.group, std::move(offsets), {}).then([resets](Done) { return resets; });
         });
   });
 }

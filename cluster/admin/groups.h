@@ -97,12 +97,14 @@ void write(const GroupDescription& group, JsonWriter& json);
 struct CommittedOffsets {
   std::map<TopicPartition, Offset> offsets;
   std::map<TopicPartition, int64_t> lags{};  // only of a share group, whose lag does not follow from its offsets
+  std::map<TopicPartition, std::string> metadata{};  // that was committed with them, where it is not empty
 };
 void write(const CommittedOffsets& committed, JsonWriter& json);
 // A share group's are its start offsets. With `requires_stable` it waits for offsets that a transaction may still change.
 Future<CommittedOffsets> fetch_committed_offsets(Admin admin, std::string group, bool requires_stable);
 // For a group without members, which need not exist yet.
-Future<Done> commit_offsets(Admin admin, std::string group, std::map<TopicPartition, Offset> offsets);
+Future<Done> commit_offsets(Admin admin, std::string group, std::map<TopicPartition, Offset> offsets,
+                            OffsetDetails details);
 
 struct ResetGoal {
   std::string group;  // it need not exist yet

@@ -16,18 +16,6 @@ namespace {
 // No record is older than 1970, and ListOffsets gives negative numbers other meanings.
 Timestamp since_1970(int64_t ms) { return Timestamp::from_ms(std::max<int64_t>(ms, 0)); }
 
-// "1h" and the like.
-std::optional<Duration> parse_duration(std::string text) {
-  constexpr std::string_view kUnits = "smhdw";
-  constexpr int64_t kSeconds[] = {1, 60, 3600, 86'400, 604'800};
-  const size_t unit = text.empty() ? kUnits.npos : kUnits.find(text.back());
-  if (unit == kUnits.npos) return std::nullopt;
-  text.pop_back();
-  const auto count = read_integer(text);
-  if (!count || *count < 0) return std::nullopt;
-  return Duration::from_s(*count) * kSeconds[unit];
-}
-
 // "Z", "+02", "+0200" or "+02:00", in seconds. The strptime() of macOS reads only the third.
 std::optional<int64_t> parse_zone(std::string text) {
   if (text == "Z") return 0;
@@ -46,24 +34,43 @@ std::optional<Timestamp> parse_timestamp(const std::string& text) {
     time.tm_isdst = -1;  // the system knows whether daylight saving time applies
     const char* end = ::strptime(text.c_str(), format, &time);
     if (end == nullptr) continue;
-    if (*end == '\0') return since_1970(int64_t{std::mktime(&time)} * 1000);
+    int64_t ms = 0;
+    if (std::string_view(format).ends_with("%S") && *end == '.') {
+      for (int64_t unit = 100; *++end >= '0' && *end <= '9'; unit /= 10) ms += (*end - '0') * unit;
+    }
+    if (*end == '\0') return since_1970(int64_t{std::mktime(&time)} * 1000 + ms);
     if (const auto zone = parse_zone(std::string(trim_whitespace(end))))
-      return since_1970((::timegm(&time) - *zone) * 1000);
+      return since_1970((::timegm(&time) - *zone) * 1000 + ms);
   }
   return std::nullopt;
 }
 
 }  // namespace
 
+std::optional<Duration> parse_duration(std::string text) {
+  if (const auto ms = text.ends_with("ms") ? read_integer(text.substr(0, text.size() - 2)) : std::nullopt)
+    return *ms < 0 ? std::nullopt : std::optional(Duration::from_ms(*ms));
+  constexpr std::string_view kUnits = "smhdw";
+  constexpr int64_t kSeconds[] = {1, 60, 3600, 86'400, 604'800};
+  const size_t unit = text.empty() ? kUnits.npos : kUnits.find(text.back());
+  if (unit == kUnits.npos) return std::nullopt;
+  text.pop_back();
+  const auto count = read_integer(text);
+  if (!count || *count < 0) return std::nullopt;
+  return Duration::from_s(*count) * kSeconds[unit];
+}
+
+std::optional<Timestamp> parse_moment(const std::string& text) {
+  if (!text.starts_with('-')) return parse_timestamp(text);
+  const auto span = parse_duration(text.substr(1));
+  return span ? std::optional(since_1970(wall_now().ms() - span->ms())) : std::nullopt;
+}
+
 OffsetSpec parse_offset_spec(const std::string& option, const std::string& text) {
   if (text == "earliest") return kOffsetEarliest;
   if (text == "latest") return kOffsetLatest;
   if (const auto offset = read_integer(text); offset && *offset >= 0) return Offset(*offset);
-  if (text.starts_with('-')) {
-    if (const auto span = parse_duration(text.substr(1))) return since_1970(wall_now().ms() - span->ms());
-  } else if (const auto moment = parse_timestamp(text)) {
-    return *moment;
-  }
+  if (const auto moment = parse_moment(text)) return *moment;
   throw Error(ErrorCode::invalid_argument, option + " " + text + ": expects " + kOffsetSpecHelp);
 }
 

@@ -6,6 +6,7 @@
 #include "cluster/admin/activity.h"
 #include "cluster/admin/diagnosis.h"
 #include "cluster/admin/groups.h"
+#include "cluster/admin/mirrors.h"
 #include "cluster/admin/moves.h"
 #include "cluster/admin/queues.h"
 #include "cluster/admin/quotas.h"
@@ -142,6 +143,7 @@ constexpr Operation kOperations[] = {
      },
      kChanges},
     {"list_topics", "", start_list_topics},
+    {"list_mirrors", "", [](Admin admin, Given) { return as_json(fetch_mirror_status(admin)); }},
     {"describe_topics", "topics", start_describe_topics},
     {"metadata", "topics",
      [](Admin admin, Given given) { return as_json(fetch_metadata(admin, given.texts("topics"))); }},

@@ -124,6 +124,17 @@ Future<SettingInfos> fetch_topic_settings(Admin admin, std::vector<std::string> 
   return previous.then([list](Done) { return std::move(*list); });
 }
 
+wire::Array<wire::IncrementalAlterConfigsRequest::Config> configs_of(const std::vector<SettingChange>& changes,
+                                                                     wire::Arena& arena) {
+  const auto configs = arena.array<wire::IncrementalAlterConfigsRequest::Config>(changes.size());
+  for (size_t i = 0; i < configs.size(); ++i) {
+    const auto& [name, value] = changes[i];
+    configs[i] = {.name = std::string_view(name), .config_operation = 1, .value = wire::null};
+    if (value) configs[i] = {.name = configs[i].name, .config_operation = 0, .value = std::string_view(*value)};
+  }
+  return configs;
+}
+
 Future<SettingInfos> change_settings(Admin admin, SettingsOwner owner, std::vector<SettingChange> changes,
                                      bool is_dry_run) {
   using Request = wire::IncrementalAlterConfigsRequest;
@@ -132,13 +143,8 @@ Future<SettingInfos> change_settings(Admin admin, SettingsOwner owner, std::vect
       {.to = resource.to, .is_change = !is_dry_run},
       [resource, changes, is_dry_run](Request& request, wire::Arena& arena) {
         request.validate_only = is_dry_run;
-        const auto configs = arena.array<Request::Config>(changes.size());
-        for (size_t i = 0; i < configs.size(); ++i) {
-          const auto& [name, value] = changes[i];
-          configs[i] = {.name = std::string_view(name), .config_operation = 1, .value = wire::null};
-          if (value) configs[i] = {.name = configs[i].name, .config_operation = 0, .value = std::string_view(*value)};
-        }
-        add_only(request.resources, arena) = {resource.type, std::string_view(resource.name), configs};
+        add_only(request.resources, arena) = {resource.type, std::string_view(resource.name),
+                                              configs_of(changes, arena)};
       },
       [owner, changes](const wire::IncrementalAlterConfigsResponse& response) {
         checked_outcome(owner, response.responses);

@@ -7,6 +7,7 @@
 
 #include "cluster/admin/admin.h"
 #include "cluster/admin/text.h"
+#include "core/wire/messages/44_incremental_alter_configs.h"
 
 namespace ottla::admin {
 
@@ -39,6 +40,9 @@ Future<std::vector<SettingInfo>> fetch_topic_settings(Admin admin, std::vector<s
 
 // Without a value, the setting gets its default again.
 using SettingChange = std::pair<std::string, std::optional<std::string>>;
+// For a request. They point into `changes`.
+wire::Array<wire::IncrementalAlterConfigsRequest::Config> configs_of(const std::vector<SettingChange>& changes,
+                                                                     wire::Arena& arena);
 // Makes all changes or none, and returns them. A dry run only has the cluster validate them.
 Future<std::vector<SettingInfo>> change_settings(Admin admin, SettingsOwner owner, std::vector<SettingChange> changes,
                                                  bool is_dry_run = false);

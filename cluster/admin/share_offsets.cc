@@ -46,20 +46,21 @@ Future<ShareOffsets> fetch_share_offsets(Admin admin, std::string group) {
       });
 }
 
-Future<Done> alter_share_offsets(Admin admin, std::string group, std::map<TopicPartition, Offset> offsets) {
+Future<Done> alter_share_offsets(Admin admin, std::string group, std::map<TopicPartition, Offset> offsets,
+                                 OffsetDetails details) {
   using Request = wire::AlterShareGroupOffsetsRequest;
   using Response = wire::AlterShareGroupOffsetsResponse;
   std::map<std::string, std::vector<Request::Partition>> by_topic;
   for (const auto& [name, offset] : offsets) by_topic[name.topic].push_back({name.partition.value(), offset.value()});
   return admin.send<Request, Response>(
       {.to = CoordinatorKey::of_group(group), .is_change = true},
-      [group, by_topic = std::move(by_topic)](Request& request, wire::Arena& arena) {
+      [group, by_topic = std::move(by_topic), details = std::move(details)](Request& request, wire::Arena& arena) {
         const auto topics = arena.array<Request::Topic>(by_topic.size());
         size_t count = 0;
         for (const auto& [name, wanted] : by_topic) {
           const auto partitions = arena.array<Request::Partition>(wanted.size());
           std::ranges::copy(wanted, partitions.begin());
-          topics[count++] = {std::string_view(name), partitions};
+          topics[count++] = {std::string_view(name), partitions, OffsetDetails::find(details.mirror_sources, name)};
         }
         request.group_id = std::string_view(group);
         request.topics = topics;

@@ -21,8 +21,22 @@ using ShareOffsets = std::map<TopicPartition, ShareProgress>;
 
 // Empty if there is no such share group, or if the cluster has no share groups at all.
 Future<ShareOffsets> fetch_share_offsets(Admin admin, std::string group);
+// What a copy of a group has besides its offsets (cluster/mirror).
+struct OffsetDetails {
+  std::map<TopicPartition, std::string> metadata{};     // only a consumer group has these
+  std::map<std::string, std::string> mirror_sources{};  // by topic; see core/metadata/mirror_topics.h
+
+  // Empty if the map lacks the key.
+  template <class Key>
+  static std::string_view find(const std::map<Key, std::string>& texts, const Key& key) {
+    const auto found = texts.find(key);
+    return found == texts.end() ? std::string_view() : found->second;
+  }
+};
+
 // For a share group without members, which need not exist yet. It forgets which later records it has finished.
-Future<Done> alter_share_offsets(Admin admin, std::string group, std::map<TopicPartition, Offset> offsets);
+Future<Done> alter_share_offsets(Admin admin, std::string group, std::map<TopicPartition, Offset> offsets,
+                                 OffsetDetails details);
 
 // Whether a request about a group has failed only because there is no such group of the request's type.
 inline bool is_missing_group(const Error& error) {

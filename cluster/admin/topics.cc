@@ -18,6 +18,7 @@ constexpr size_t kWitnessesMax = 5;  // brokers that are asked for a topic that 
 
 Metadata read_metadata(const wire::MetadataResponse& response) {
   Metadata metadata;
+  metadata.cluster_id = response.cluster_id.or_empty().view();
   for (const auto& broker : response.brokers) {
     metadata.brokers[broker.node_id] = {std::string(broker.host.view()), static_cast<uint16_t>(broker.port)};
   }

@@ -53,6 +53,7 @@ struct Metadata {
   std::map<int32_t, ClientEndpoint> brokers;
   std::vector<TopicInfo> topics;          // in the order of their names
   std::vector<PartitionInfo> partitions;  // in the order of their topics and indexes
+  std::string cluster_id{};
 
   // Tells the client the address of a broker, which its own cache may lack, and returns the route to it.
   [[nodiscard]] Route route_to(const Admin& admin, int32_t node) const;

@@ -45,6 +45,7 @@ void check_commands(const CLI::App& program, int argc, char** argv) {
               .append(" comes with the Python package; after `make test` it is build/python-env/bin/ottla ")
               .append(name));
     }
+    if (next == nullptr && at->get_name() == "backup") return;  // the word is its archive
     if (next == nullptr) {
       throw UsageError(path.append(" has no command \"").append(argv[i]).append("\", only ").append(there));
     }
@@ -97,6 +98,9 @@ int run(int argc, char** argv) {
   ottla::cli::add_console_command(program);
   ottla::cli::add_balance_command(program);
   ottla::cli::add_scrub_command(program, exit_code);
+  ottla::cli::add_mirror_command(program, exit_code);
+  ottla::cli::add_backup_command(program, exit_code);
+  ottla::cli::add_restore_command(program);
   ottla::cli::add_quorum_command(program);
   ottla::cli::add_upgrade_command(program);
   ottla::cli::add_topic_command(program);

@@ -1,6 +1,7 @@
 #include "cluster/cli/record_client.h"
 
 #include <signal.h>
+#include <atomic>
 
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -15,7 +16,7 @@ namespace ottla::cli {
 namespace {
 
 constexpr Duration kConnectTimeout = Duration::from_s(10);
-volatile sig_atomic_t interrupted = 0;
+std::atomic<int> interrupted = 0;  // other threads read it, too
 
 void check(const Result<void, SettingError>& result) {
   if (!result.ok()) throw CommandError(result.error().text);
@@ -45,11 +46,11 @@ ClientSettings read_client_settings(const RecordClientOptions& options) {
   return settings;
 }
 
-std::shared_ptr<SharedClient> connect_to_cluster(const ClientSettings& settings) {
+std::shared_ptr<SharedClient> connect_to_cluster(const ClientSettings& settings, const std::string& option) {
   auto client = SharedClient::start(settings.client());
   if (!client.ok()) throw CommandError(client.error().text);
   const auto connected = (*client)->connect(monotonic_now() + kConnectTimeout);
-  if (!connected.ok()) throw CommandError(connected.error().text + "; --bootstrap-server names other nodes");
+  if (!connected.ok()) throw CommandError(connected.error().text + "; " + option + " names other nodes");
   return std::move(client).value();
 }
 

@@ -22,7 +22,8 @@ void add_client_options(CLI::App& command, RecordClientOptions& options);
 
 // Both throw a CommandError that says what is wrong.
 ClientSettings read_client_settings(const RecordClientOptions& options);
-std::shared_ptr<SharedClient> connect_to_cluster(const ClientSettings& settings);
+std::shared_ptr<SharedClient> connect_to_cluster(const ClientSettings& settings,
+                                                 const std::string& option = "--bootstrap-server");
 
 // Whether the user wants the program to end: SIGINT or SIGTERM has come since the first call.
 bool is_interrupted();

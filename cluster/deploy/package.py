@@ -212,8 +212,14 @@ def image(program, work, folder):
 def deb(program, work, folder):
     root = work / "root"
     program.install_with_licenses(root)
-    put(root / "etc/ottla/node.properties", HERE / "debian/node.properties")
-    put(root / "lib/systemd/system/ottla.service", HERE / "debian/ottla.service")
+    settings = ("node.properties", "mirror.env", "backup.env")
+    for name in settings:
+        put(root / "etc/ottla" / name, HERE / "debian" / name)
+    unit = (HERE / "debian/ottla.service").read_text()
+    put(root / "lib/systemd/system/ottla.service", unit)
+    for name in ("ottla-mirror.service", "ottla-backup.service"):  # they get the node's hardening
+        own = (HERE / "debian" / name).read_text()
+        put(root / "lib/systemd/system" / name, own + "\n" + unit[unit.index("CapabilityBoundingSet=") :])
     for name in ("alerts.yml", "dashboard.json"):
         put(root / "usr/share/ottla" / name, HERE / "monitoring" / name)
     size = sum(path.stat().st_size for path in root.rglob("*") if path.is_file())
@@ -231,7 +237,7 @@ def deb(program, work, folder):
         "Description": "Kafka-compatible broker\n The program ottla, which is broker and client, and a systemd unit.",
     }
     put(root / "DEBIAN/control", "".join(f"{name}: {value}\n" for name, value in control.items()))
-    put(root / "DEBIAN/conffiles", "/etc/ottla/node.properties\n")
+    put(root / "DEBIAN/conffiles", "".join(f"/etc/ottla/{name}\n" for name in settings))
     for name in ("postinst", "prerm"):
         put(root / "DEBIAN" / name, HERE / "debian" / name, 0o755)
     path = folder / f"ottla_{VERSION}_{program.architecture}.deb"

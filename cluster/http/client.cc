@@ -38,19 +38,12 @@ std::optional<std::string> decode_user_info(std::string_view text) {
   return decoded;
 }
 
-// The host, and the port unless it is the scheme's.
-std::string authority_of(const HttpUrl& url) {
-  std::string text = address_text(url.host, url.port);
-  if (url.port == (url.is_tls ? 443 : 80)) text.erase(text.rfind(':'));
-  return text;
-}
-
 // Nothing if a part of the request could be taken for the end of its line.
 std::optional<std::string> request_bytes(const HttpUrl& url, const HttpRequest& request) {
   if (request.method.empty() || !is_visible_ascii(request.method)) return std::nullopt;
   if (!request.target.starts_with('/') || !is_visible_ascii(request.target)) return std::nullopt;
   std::string text =
-      request.method + " " + url.prefix + request.target + " HTTP/1.1\r\nHost: " + authority_of(url) + "\r\n";
+      request.method + " " + url.prefix + request.target + " HTTP/1.1\r\nHost: " + url.authority() + "\r\n";
   bool has_authorization = false;
   for (const HttpField& header : request.headers) {
     if (!is_visible_ascii(header.name) || header.value.find_first_of("\r\n") != std::string::npos) return std::nullopt;
@@ -60,7 +53,7 @@ std::optional<std::string> request_bytes(const HttpUrl& url, const HttpRequest& 
   if (url.user && !has_authorization) text += "Authorization: " + basic_authorization(*url.user, url.password) + "\r\n";
   if (!request.body.empty() || request.method == "POST" || request.method == "PUT")
     text += "Content-Length: " + std::to_string(request.body.size()) + "\r\n";
-  return text + "\r\n" + request.body;
+  return std::move(text) + "\r\n" + request.body;
 }
 
 }  // namespace
@@ -106,7 +99,13 @@ Result<HttpUrl, std::string> HttpUrl::parse(std::string_view text) {
   return url;
 }
 
-std::string HttpUrl::text() const { return (is_tls ? "https://" : "http://") + authority_of(*this) + prefix; }
+std::string HttpUrl::authority() const {
+  std::string whole = address_text(host, port);
+  if (port == (is_tls ? 443 : 80)) whole.erase(whole.rfind(':'));
+  return whole;
+}
+
+std::string HttpUrl::text() const { return (is_tls ? "https://" : "http://") + authority() + prefix; }
 
 std::string basic_authorization(std::string_view user, std::string_view password) {
   return "Basic " + base64_encode(BytesView::of(std::string(user) + ":" + std::string(password)));

@@ -33,6 +33,8 @@ struct HttpUrl {
 
   // Takes http[s]://[user[:password]@]host[:port][/prefix]. The error does not repeat the password.
   static Result<HttpUrl, std::string> parse(std::string_view text);
+  // The host, and the port unless it is the scheme's: the value of the header Host.
+  [[nodiscard]] std::string authority() const;
   // Without the user and the password, so it may be shown.
   [[nodiscard]] std::string text() const;
 };

@@ -70,8 +70,7 @@ bool ClientHost::run_until(const std::function<bool()>& done, Duration limit) {
     apply_effects();
     if (done()) return true;
     if (now >= deadline) return false;
-    client_.tick(monotonic_now());  // `done` may have made new requests
-    apply_effects();
+    take_turn();  // `done` may have made new requests
     wait(std::min(deadline, client_.next_deadline()));
   }
 }
@@ -107,24 +106,36 @@ void ClientHost::connect(ClientConnectionId id, const ClientEndpoint& endpoint) 
   sockets_.emplace(id, Socket{.descriptor = std::move(*socket), .endpoint = endpoint, .output = {}});
 }
 
-void ClientHost::wait(Instant until) {
-  std::vector<pollfd> polled;
-  std::vector<ClientConnectionId> ids;
+void ClientHost::take_turn() {
+  client_.tick(monotonic_now());
+  apply_effects();
+}
+
+void ClientHost::add_sockets(std::vector<pollfd>& polled) {
+  polled_ids_.clear();
   for (const auto& [id, socket] : sockets_) {
     const bool writes = socket.connecting ? socket.wants_writable : !socket.output.empty();
     polled.push_back({socket.descriptor.number(), static_cast<short>(writes ? POLLIN | POLLOUT : POLLIN), 0});
-    ids.push_back(id);
+    polled_ids_.push_back(id);
   }
+}
+
+void ClientHost::wait(Instant until) {
+  std::vector<pollfd> polled;
+  add_sockets(polled);
   // Rounded up, since a turn before the deadline would do nothing.
   const Duration left = std::max(until - monotonic_now(), Duration());
   const int64_t ms = std::min<int64_t>((left + Duration::from_ns(999'999)).ms(), 1000);
   const int found = lock_hooks_ != nullptr
                         ? lock_hooks_->sleep(polled, static_cast<int>(ms))
                         : ::poll(polled.data(), static_cast<nfds_t>(polled.size()), static_cast<int>(ms));
-  if (found <= 0) return;
+  if (found > 0) handle_sockets(polled);
+}
+
+void ClientHost::handle_sockets(std::span<const pollfd> polled) {
   client_.tick(monotonic_now());
-  for (size_t at = 0; at < ids.size(); ++at) {
-    if (polled[at].revents != 0) handle_events(ids[at], polled[at].revents);
+  for (size_t at = 0; at < polled_ids_.size(); ++at) {
+    if (polled[at].revents != 0) handle_events(polled_ids_[at], polled[at].revents);
   }
 }
 

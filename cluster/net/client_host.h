@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -40,6 +41,12 @@ class ClientHost {
 
   // Takes turns until `done` returns true after one of them. Returns false when `limit` passes first.
   bool run_until(const std::function<bool()>& done, Duration limit);
+  // The parts of run_until(), for a program that drives several clients on one thread. It calls take_turn() of each,
+  // sleeps in poll() on the sockets of all, and passes each host its own part of the result.
+  void take_turn();
+  void add_sockets(std::vector<pollfd>& polled);
+  void handle_sockets(std::span<const pollfd> polled);
+
   // Why the last attempt to connect failed, as the system reports it; empty if none has failed since one succeeded.
   [[nodiscard]] const std::string& connect_error() const { return connect_error_; }
   // The same for each address where the last attempt failed.
@@ -78,6 +85,7 @@ class ClientHost {
   Client& client_;
   ClientEffects effects_;
   Sockets sockets_;
+  std::vector<ClientConnectionId> polled_ids_;  // of add_sockets()
   std::vector<uint8_t> buffer_;
   std::shared_ptr<TlsClient> tls_;
   std::string connect_error_;

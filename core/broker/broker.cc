@@ -18,6 +18,7 @@
 #include "core/broker/limit_monitor.h"
 #include "core/broker/metadata_cache.h"
 #include "core/broker/metrics.h"
+#include "core/broker/mirror/mirror_reports.h"
 #include "core/broker/monitoring/activity.h"
 #include "core/broker/monitoring/metrics_page.h"
 #include "core/broker/peers/node_liveness.h"
@@ -635,6 +636,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
   share_router->on_new_image();
   if (schema_registry != nullptr) schema_registry->apply(delta);
   topics->changed(delta);
+  mirror_reports->changed(delta);
   shares->apply(delta);
   for (const TopicChange& change : delta.topics()) {
     if (change.after == nullptr) metrics->forget(change.before->name);
@@ -875,6 +877,7 @@ void Broker::write_metrics(std::string& page) const {
   write_replication_metrics(page, *parts_, parts_->quorum->leading().has_value());
   write_storage_metrics(page, *parts_, parts_->controller->balancer(), recovery());
   write_health_metrics(page, *parts_);
+  write_mirror_metrics(page, *parts_);
   write_coordinator_metrics(page, *parts_, parts_->group_lag->result());
   parts_->shares->write_metrics(page);
   write_load_metrics(page, *parts_->jobs, *parts_->limit_monitor);

@@ -20,12 +20,14 @@ inline constexpr Duration kConfirmationWait = Duration::from_s(5);
 
 struct LeadershipProbe {
   LogNumber log;
-  LeaderEpoch epoch;    // in which this broker leads
-  uint64_t number = 0;  // as Replica::request_leadership_check() returned it
-  Offset log_start{};   // that has to be durable here, too
+  LeaderEpoch epoch;       // in which this broker leads
+  uint64_t number = 0;     // as Replica::request_leadership_check() returned it
+  Offset log_start{};      // that has to be durable here, too
+  Offset committed_end{};  // that the high watermark has to reach
 
   [[nodiscard]] bool is_confirmed(const Replica& replica) const {
-    return replica.has_confirmed(number) && replica.log().durable_log_start() >= log_start;
+    return replica.has_confirmed(number) && replica.log().durable_log_start() >= log_start &&
+           replica.high_watermark() >= committed_end;
   }
 };
 enum class LeadershipStatus : uint8_t { unknown, confirmed, lost };

@@ -4,6 +4,7 @@
 
 #include "core/metadata/delta.h"
 #include "core/model/limits.h"
+#include "core/wire/fields.h"
 
 namespace ottla {
 namespace {
@@ -30,23 +31,26 @@ uint64_t Histogram::at_most(size_t at) const {
   return count;
 }
 
+size_t Metrics::index_of(int16_t key) {
+  return static_cast<size_t>(key) - (key < wire::kFirstOttlaApi ? 0 : wire::kFirstOttlaApi - kKafkaApisMax);
+}
+
 void Metrics::request(int16_t api_key, size_t size) {
-  const auto key = static_cast<size_t>(api_key);
-  if (key >= kApiKeysMax) return;
+  const size_t key = index_of(api_key);
+  if (key >= apis_.size()) return;
   ++apis_[key].requests;
   apis_[key].request_bytes += size;
 }
 
 void Metrics::responded(int16_t api_key, Instant received, size_t size) {
-  const auto key = static_cast<size_t>(api_key);
-  if (key >= kApiKeysMax) return;
+  const size_t key = index_of(api_key);
+  if (key >= apis_.size()) return;
   apis_[key].response_bytes += size;
   completed_.push_back({api_key, received});
 }
 
 void Metrics::turn_ended(Instant now) {
-  for (const Completed& request : completed_)
-    apis_[static_cast<size_t>(request.api_key)].time.add(now - request.received);
+  for (const Completed& request : completed_) apis_[index_of(request.api_key)].time.add(now - request.received);
   completed_.clear();
   for (const Instant since : served_fetches_) fetch_service_.add(now - since);
   served_fetches_.clear();

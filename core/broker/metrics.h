@@ -103,7 +103,7 @@ class Metrics {
   void fetch_read() { ++fetch_reads_; }
   void share_partition_loaded() { ++share_loads_; }
 
-  [[nodiscard]] const ApiMetrics& api(int16_t key) const { return apis_.at(static_cast<size_t>(key)); }
+  [[nodiscard]] const ApiMetrics& api(int16_t key) const { return apis_.at(index_of(key)); }
   [[nodiscard]] const std::map<std::string, TopicMetrics, std::less<>>& topics() const { return topics_; }
   // The bytes and records of all topics, those that were deleted included.
   [[nodiscard]] TopicMetrics of_all_topics() const;
@@ -121,7 +121,6 @@ class Metrics {
   [[nodiscard]] uint64_t fetch_reads() const { return fetch_reads_; }
   [[nodiscard]] uint64_t share_loads() const { return share_loads_; }
 
-  static constexpr size_t kApiKeysMax = 128;                   // higher keys are not counted
   static constexpr std::string_view kOtherTopics = "(other)";  // no topic can have this name
 
  private:
@@ -130,7 +129,11 @@ class Metrics {
     Instant received;
   };
 
-  std::array<ApiMetrics, kApiKeysMax> apis_{};
+  // Of an API that is served. Kafka's come first, and then our own.
+  static constexpr size_t kKafkaApisMax = 127;
+  static size_t index_of(int16_t key);
+
+  std::array<ApiMetrics, kKafkaApisMax + 1> apis_{};
   std::map<std::string, TopicMetrics, std::less<>> topics_;
   TopicMetrics of_deleted_topics_;
   std::vector<Completed> completed_;     // in this turn

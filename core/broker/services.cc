@@ -17,6 +17,7 @@
 #include "core/broker/limit_monitor.h"
 #include "core/broker/metadata_cache.h"
 #include "core/broker/metrics.h"
+#include "core/broker/mirror/mirror_reports.h"
 #include "core/broker/monitoring/activity.h"
 #include "core/broker/peers/log_bounds_router.h"
 #include "core/broker/peers/node_liveness.h"
@@ -62,7 +63,8 @@ Services::Services(BrokerId id, SettingValues& node, LogSink& log_sink, Entropy&
       share_router(std::make_unique<ShareRouter>(*this)),
       schema_lookup(std::make_unique<SchemaLookup>(*this)),
       clock(std::make_unique<ClockCheck>(*sink)),
-      isolation(std::make_unique<IsolationCheck>(*this)) {}
+      isolation(std::make_unique<IsolationCheck>(*this)),
+      mirror_reports(std::make_unique<MirrorReports>()) {}
 
 Services::~Services() { jobs->forget_running(); }
 

@@ -39,6 +39,7 @@ class Markers;
 class Marks;
 class MetadataCache;
 class Metrics;
+class MirrorReports;
 struct OpenDirectories;
 class PasswordVerifier;
 class PeerRequests;
@@ -115,6 +116,7 @@ struct Services {
   const std::unique_ptr<SchemaLookup> schema_lookup;
   const std::unique_ptr<ClockCheck> clock;
   const std::unique_ptr<IsolationCheck> isolation;
+  const std::unique_ptr<MirrorReports> mirror_reports;
 
   // --- Created when the data directories are open. Tests of handlers create only those that they need.
   std::unique_ptr<OpenDirectories> directories;

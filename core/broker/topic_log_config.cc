@@ -48,6 +48,7 @@ TopicLogConfig read_topic_log_config(const SettingValues& topic) {
   const CleanupPolicy cleanup = read_cleanup_policy(topic);
   rules.compacted = cleanup.compacts;
   rules.deletes = cleanup.deletes;
+  rules.is_mirror = !topic.get(settings::kMirrorSource).empty();
   const std::string_view compression = topic.get(settings::kCompressionType);
   if (compression == "uncompressed") {
     rules.compression = CompressionType::none;

@@ -35,6 +35,7 @@ struct TopicLogConfig {
   int64_t timestamp_after_max_ms = 0;
   bool compacted = false;  // records must have keys
   bool deletes = false;    // records may be deleted
+  bool is_mirror = false;  // only a copier appends (core/metadata/mirror_topics.h)
   // compression.type and its level. Nothing: batches are stored as producers send them.
   std::optional<CompressionType> compression;
   std::optional<int32_t> compression_level;

@@ -5,6 +5,7 @@
 
 #include "core/access/dead_letter_owner.h"
 #include "core/controller/partition_change.h"
+#include "core/metadata/mirror_topics.h"
 #include "core/model/quoted.h"
 #include "core/model/settings_handles.h"
 #include "core/model/topic_name.h"
@@ -111,6 +112,21 @@ ApiError check_cluster_wide(const Operation& operation, const ConfigResource& re
   return {};
 }
 
+// A topic that producers have used may have open transactions, which no marker could end any more.
+ApiError check_mirror(const Operation& operation, const ConfigResource& resource, const ConfigChanges& changes) {
+  const auto source = changes.find(settings::kMirrorSource.name);
+  if (resource.type != ConfigResource::Type::topic || source == changes.end() || source->second.value_or("").empty())
+    return {};
+  if (is_internal_topic(resource.name)) return {ErrorCode::invalid_config, "An internal topic cannot be a mirror."};
+  if (source->second->size() > limits::kMirrorSourceSizeMax) {
+    return {ErrorCode::invalid_config,
+            "ottla.mirror.source may have at most " + std::to_string(limits::kMirrorSourceSizeMax) + " bytes."};
+  }
+  if (operation.image.find_topic(resource.name) == nullptr || !mirror_source_of(operation.image, resource.name).empty())
+    return {};
+  return {ErrorCode::invalid_config, "Only a new topic can become a mirror. `ottla mirror` creates its topics itself."};
+}
+
 // Updates the partitions whose durability policy changes.
 void change_policies(Operation& operation, const ConfigResource& resource, const ConfigChanges& changes,
                      bool is_first) {
@@ -150,6 +166,7 @@ void change_policies(Operation& operation, const ConfigResource& resource, const
 }  // namespace
 
 bool is_required_config(const Operation& operation, const ConfigResource& resource, std::string_view name) {
+  if (name == settings::kMirrorSource.name || name == settings::kMirrorBootstrapServers.name) return true;
   return resource.type == ConfigResource::Type::broker && resource.name.empty() && is_cluster_wide_setting(name) &&
          operation.image.brokers().size() > 1;
 }
@@ -242,6 +259,7 @@ ApiError check_changes(const Operation& operation, const ConfigResource& resourc
   SettingValues values(scope, operation.node.profile(),
                        resource.type == ConfigResource::Type::broker ? nullptr : &operation.node);
   if (ApiError error = check_cluster_wide(operation, resource, changes)) return error;
+  if (ApiError error = check_mirror(operation, resource, changes)) return error;
   const ConfigSource source = config_source_of(resource);
   if (const ConfigMap* existing = operation.image.configs(resource)) {
     for (const auto& [name, value] : *existing) {

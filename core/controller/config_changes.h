@@ -31,7 +31,7 @@ void add_changes(Operation& operation, const ConfigResource& resource, const Con
 // Several brokers need one value of each cluster-wide setting (core/replica/durability_policy.h). Sets those that the
 // image lacks, to the values of this node, and removes those of single brokers.
 void write_cluster_wide_settings(Operation& operation);
-// Whether the setting is cluster-wide, and has to stay when a request returns others to their defaults.
+// Whether the setting has to stay when a request returns others to their defaults: it is cluster-wide, or a mirror's.
 bool is_required_config(const Operation& operation, const ConfigResource& resource, std::string_view name);
 
 // The current value of a list, to which entries are added or from which they are removed. May be a default.

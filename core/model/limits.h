@@ -159,8 +159,12 @@ inline constexpr size_t kCheckpointFileSizeMax = 128 * kMiB;  // Kafka's checkpo
 inline constexpr size_t kLeaderEpochsMax = 100'000;           // lines of one leader-epoch-checkpoint
 inline constexpr size_t kLeaderEpochFileSizeMax = 4 * kMiB;
 inline constexpr size_t kPartitionMetadataSizeMax = 4 * kKiB;
-inline constexpr size_t kProducersMax = 100'000;  // remembered by one partition
-inline constexpr size_t kProducerWindow = 5;      // batches of a producer: Kafka's number of them in flight
+inline constexpr size_t kProducersMax = 100'000;                 // remembered by one partition
+inline constexpr int64_t kMirroredOffsetMax = int64_t{1} << 62;  // so that producers can go on after a promotion
+inline constexpr size_t kMirrorAbortsMax = 256;                  // markers that one request appends to a partition
+inline constexpr size_t kMirrorSourceSizeMax = 255;              // of ottla.mirror.source, which responses repeat
+inline constexpr size_t kMirrorProblemSizeMax = 400;             // of a copier's report; the rest is cut off
+inline constexpr size_t kProducerWindow = 5;  // batches of a producer: Kafka's number of them in flight
 inline constexpr size_t kProducerSnapshotSizeMax = 64 * kMiB;
 inline constexpr size_t kIndexFileSizeMax = 128 * kMiB;     // segment.index.bytes may ask for less
 inline constexpr size_t kAbortedIndexSizeMax = 512 * kMiB;  // enough for a segment full of aborted transactions
@@ -332,6 +336,16 @@ inline constexpr size_t kClientReferenceDepthMax = 100;     // a schema refers t
 inline constexpr size_t kClientReferencesMax = 2'000;       // versions that one schema needs, directly or not
 inline constexpr size_t kClientSchemasMax = 1'000;          // in a cache
 inline constexpr size_t kClientSchemasSizeMax = 32 * kMiB;  // of their texts, with those of their references
+
+// --- Mirrors and archives (cluster/mirror)
+
+inline constexpr size_t kCopierFetchesSizeMax =
+    12 * kMiB;  // from all brokers of a source, but at least 1 MiB from each
+inline constexpr size_t kArchiveObjectSizeMax = 16 * kMiB;     // unless it has one larger batch
+inline constexpr size_t kArchiveTransfersMax = 8;              // at a time,
+inline constexpr size_t kArchiveTransfersSizeMax = 32 * kMiB;  // and their bytes
+inline constexpr size_t kArchiveIndexExtentsMax = 50'000;      // indexes are merged up to this size
+inline constexpr size_t kArchiveJsonValuesMax = 20'000'000;    // of one file: a state with a million partitions
 
 // --- JSON (core/json)
 

@@ -34,6 +34,8 @@ inline constexpr BooleanSetting kValueSchemaValidation{SettingScope::topic, "con
 inline constexpr TextSetting kKeySubjectNameStrategy{SettingScope::topic, "confluent.key.subject.name.strategy"};
 inline constexpr TextSetting kValueSubjectNameStrategy{SettingScope::topic, "confluent.value.subject.name.strategy"};
 inline constexpr BooleanSetting kPayloadValidation{SettingScope::topic, "ottla.schema.validation.payload"};
+inline constexpr TextSetting kMirrorSource{SettingScope::topic, "ottla.mirror.source"};
+inline constexpr TextSetting kMirrorBootstrapServers{SettingScope::topic, "ottla.mirror.bootstrap.servers"};
 inline constexpr ListSetting kCleanupPolicy{SettingScope::topic, "cleanup.policy"};
 inline constexpr IntegerSetting kCompressionGzipLevel{SettingScope::topic, "compression.gzip.level"};
 inline constexpr IntegerSetting kCompressionLz4Level{SettingScope::topic, "compression.lz4.level"};

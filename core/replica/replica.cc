@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "core/cleanup/retention.h"
+#include "core/record/batch_patch.h"
+#include "core/record/batch_view.h"
 #include "core/replica/data_directories.h"
 #include "core/replica/replica_log.h"
 
@@ -77,14 +79,32 @@ size_t Replica::append_together(std::span<LeaderAppend> appends, std::span<Appen
   return count;
 }
 
-void Replica::on_appended(std::span<const LeaderAppend> appends, std::span<const AppendedBatch> appended) {
-  constexpr size_t kCatchUpCreditMax = 16 * limits::kMiB;
-  if (as_leader_ != nullptr) {
-    as_leader_->on_appended(appends, appended);
-    const size_t count = as_leader_->catching_up_count();
-    for (const LeaderAppend& append : appends.first(count == 0 ? 0 : appends.size()))
-      context_.catch_up_credit = std::min(context_.catch_up_credit + count * append.batch.size(), kCatchUpCreditMax);
+// The leader's tail does not get them, because it cannot have gaps. Followers are sent what the page cache has.
+LogResult<> Replica::append_mirrored(BytesView batches, Timestamp now) {
+  if (!is_leader() || !ready()) return Failure(LogError::not_ready);
+  BytesBuffer stamped(batches.size());
+  stamped.append(batches);
+  for (size_t at = 0; at < batches.size();) {
+    const size_t size = BatchView::first_of(batches.from(at)).value().size();
+    set_leader_epoch({stamped.data() + at, size}, leader_epoch_);
+    at += size;
   }
+  const LogResult<> appended = log_.append_as_follower(stamped.freeze(), now);
+  on_log_grown(batches.size());
+  return appended;
+}
+
+void Replica::on_appended(std::span<const LeaderAppend> appends, std::span<const AppendedBatch> appended) {
+  if (as_leader_ != nullptr) as_leader_->on_appended(appends, appended);
+  size_t size = 0;
+  for (const LeaderAppend& append : appends) size += append.batch.size();
+  on_log_grown(size);
+}
+
+void Replica::on_log_grown(size_t size) {
+  constexpr size_t kCatchUpCreditMax = 16 * limits::kMiB;
+  const size_t count = as_leader_ == nullptr ? 0 : as_leader_->catching_up_count();
+  context_.catch_up_credit = std::min(context_.catch_up_credit + count * size, kCatchUpCreditMax);
   mark_changed();
   advance();
 }

@@ -106,6 +106,9 @@ class Replica {
   LogResult<AppendedBatch> append(LeaderAppend append);
   // As Log::append_together(): returns how many of the first batches one write has appended.
   size_t append_together(std::span<LeaderAppend> appends, std::span<AppendedBatch> appended);
+  // Appends checked batches of another cluster at their own offsets, in this leader's epoch. After a failure, the
+  // batches before it are in the log.
+  LogResult<> append_mirrored(BytesView batches, Timestamp now);
   // Whether the ISR has min.insync.replicas members, or all replicas of the partition if those are fewer.
   [[nodiscard]] bool has_min_isr() const;
 
@@ -186,6 +189,7 @@ class Replica {
   // Whether this follower takes no batches because its disk is full. It goes on while the ISR needs it.
   [[nodiscard]] bool waits_for_space() const;
   void on_appended(std::span<const LeaderAppend> appends, std::span<const AppendedBatch> appended);
+  void on_log_grown(size_t size);
   void update_role(const PartitionImage& image, bool is_new_epoch);
   void begin_epoch();
   void advance();

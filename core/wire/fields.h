@@ -49,6 +49,8 @@ namespace ottla::wire {
 
 // Records may have tagged fields of our own, which Kafka skips. Their numbers begin here, far above Kafka's.
 inline constexpr int16_t kFirstOttlaTag = 1000;
+// The keys of our own APIs begin here. ApiVersions lists them only for our own client.
+inline constexpr int16_t kFirstOttlaApi = 1000;
 
 // The versions and options of one member in the list.
 struct FieldSpec {

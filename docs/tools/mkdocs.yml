@@ -142,6 +142,7 @@ nav:
       - operating/failures.md
       - operating/quorum-recovery.md
       - operating/backups.md
+      - operating/standby.md
       - operating/inspecting.md
       - operating/reports.md
       - operating/sql-workers.md
@@ -152,6 +153,7 @@ nav:
           - reference/python/faults.md
           - reference/python/connection.md
           - reference/python/admin.md
+          - reference/python/copies.md
           - reference/python/schemas.md
           - reference/python/consumers.md
           - reference/python/queues.md
@@ -193,6 +195,8 @@ nav:
       - internals/share-groups.md
       - internals/schema-registry.md
       - internals/sql.md
+      - internals/mirror.md
+      - internals/archive-format.md
       - internals/log-format.md
       - internals/background-work.md
       - internals/record-format.md
@@ -205,6 +209,7 @@ nav:
       - internals/benchmark/report.md
       - internals/scale/report.md
       - internals/registry/report.md
+      - internals/mirror/report.md
       - internals/sql-benchmark/report.md
       - internals/queues-benchmark/report.md
       - internals/decisions.md

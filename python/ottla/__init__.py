@@ -18,6 +18,7 @@ from ottla._admin import Admin
 from ottla._arrow import RecordBatch, Records
 from ottla._console import Console
 from ottla._consumer import Consumer, Consumption
+from ottla._copies import Archive, Copier, Mirror
 from ottla._error_codes import ErrorCode
 from ottla._group import Group, GroupMember, GroupProgress
 from ottla._native import version as _version
@@ -61,6 +62,7 @@ __version__ = _version()
 
 __all__ = [
     "Admin",
+    "Archive",
     "Avro",
     "Chaos",
     "ClosedError",
@@ -69,6 +71,7 @@ __all__ = [
     "Console",
     "Consumer",
     "Consumption",
+    "Copier",
     "DecodeError",
     "Delivery",
     "DeliveryError",
@@ -85,6 +88,7 @@ __all__ = [
     "LogCallback",
     "LoggedRequest",
     "LostRecords",
+    "Mirror",
     "Node",
     "NotConnectedError",
     "PartitionState",

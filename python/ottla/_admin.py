@@ -313,6 +313,17 @@ class Admin(AttributeHints):
         """
         await self._connection._admin("abort_transaction", id=id, partition=partition)
 
+    # --- Mirrors
+
+    @blocking
+    async def list_mirrors(self) -> list[dict[str, Any]]:
+        """The mirror topics with their "state", "lag" and "problem". `ottla.Mirror` creates and promotes them.
+
+        >>> kafka.admin.list_mirrors()
+        []
+        """
+        return list(await self._connection._admin("list_mirrors"))
+
     # --- Anything else
 
     @blocking

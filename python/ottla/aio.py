@@ -659,6 +659,7 @@ class Admin:
     list_transactions = awaited(_admin.Admin.list_transactions)
     list_hanging_transactions = awaited(_admin.Admin.list_hanging_transactions)
     abort_transaction = awaited(_admin.Admin.abort_transaction)
+    list_mirrors = awaited(_admin.Admin.list_mirrors)
     run = awaited(_admin.Admin.run)
     send_request = awaited(_admin.Admin.send_request)
 

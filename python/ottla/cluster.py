@@ -18,6 +18,7 @@ from typing import Any
 from ottla import _native
 from ottla._base_connection import close_connections
 from ottla._console import Console
+from ottla._copies import Archive
 from ottla._display import Displayable, Page, count
 from ottla._error_codes import ErrorCode
 from ottla._reset import delete_subjects, delete_topics_and_groups
@@ -80,6 +81,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
                process's soft limit on file descriptors is raised to its hard limit
     port       the port for clients, in place of a free one. Each further node takes the next
     topics     topics to create, unless they exist: their names, or their numbers of partitions by name
+    restore    a backup to start from: the directory or "s3://BUCKET/PREFIX" of `ottla backup`, or an `Archive`
     secure     True: clients need TLS and SASL, and ACLs apply, as with `ottla node --secure`. `config` has the admin's
                credentials
     path       the log directory (the setting log.dirs); it is created if only its last part is missing
@@ -115,6 +117,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         nodes: int = 1,
         port: int | None = None,
         topics: Iterable[TopicOrName] | Mapping[str, int] = (),
+        restore: str | os.PathLike[str] | Archive | None = None,
         secure: bool = False,
         client: Mapping[str, SettingValue] | None = None,
         **keywords: SettingValue,
@@ -129,6 +132,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         if port is not None:
             pairs.append(_listener_at(port, dict(pairs)))
         self._first_topics = _partitions_by_name(topics)
+        self._archive = restore if restore is None or isinstance(restore, Archive) else Archive(restore)
         of_client = {name: value for name, value in pairs if is_only_for_clients(name)}
         pairs = [pair for pair in pairs if pair[0] not in of_client]
         self._client_settings = dict(pairs_of(None, client, of_client))
@@ -172,6 +176,8 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
             raise
 
     def _create_first_topics(self) -> None:
+        if self._archive is not None:
+            self._archive.restore(self)
         for name, partitions in self._first_topics.items():
             self.create_topic(name, partitions, exist_ok=True)
 
@@ -275,8 +281,8 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         """Makes the cluster empty for the next test, at the same addresses.
 
         It heals all faults, aborts open transactions, and deletes all topics, groups and subjects. Then it creates the
-        topics of the argument `topics` again, and empties the request log. Users, ACLs, quotas and the settings of the
-        nodes stay. So does a group that still has members, but without its offsets.
+        topics of the arguments `restore` and `topics` again, and empties the request log. Users, ACLs, quotas and the
+        settings of the nodes stay. So does a group that still has members, but without its offsets.
 
         keep_schemas   True: the subjects stay. That suits serializers of other clients that remember the ids of schemas
 

@@ -42,6 +42,8 @@ class ClientApi(AttributeHints):
         **{name: f"it is admin.{name}()" for name in vars(Admin) if not name.startswith("_")},
         **dict.fromkeys(("create_user", "add_user"), "admin.set_password() adds a user"),
         "set_quota": "it is admin.change_quotas()",
+        **{name: f"it is ottla.Archive(path).{name}(cluster)" for name in ("backup", "restore")},
+        "mirror": "it is ottla.Mirror(source, target)",
         "request": "admin.send_request() sends a request",
     }
 

@@ -31,6 +31,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         default=[],
     )
     parser.addini("ottla_nodes", "how many nodes the cluster of the fixture ottla_cluster has", default="1")
+    parser.addini("ottla_restore", "a backup from which the cluster of the fixture ottla_cluster starts", default="")
     parser.addini("ottla_scope", f"the scope of the fixture ottla_cluster: {', '.join(SCOPES)}", default="session")
     options = parser.getgroup("ottla")
     options.addoption("--ottla-chaos", action="store_true", help="run the tests of ottla_cluster under random faults")
@@ -122,6 +123,13 @@ def _nodes(config: pytest.Config) -> int:
     return int(nodes)
 
 
+def _archive(config: pytest.Config) -> str | None:
+    location: str = config.getini("ottla_restore")
+    if not location or "://" in location:
+        return location or None
+    return str((config.inipath.parent if config.inipath else config.rootpath) / location)
+
+
 @pytest.fixture(scope=_scope)
 def ottla_cluster(pytestconfig: pytest.Config) -> Iterator[Cluster]:
     """An open `ottla.Cluster`. Clients connect to its bootstrap_servers, and serializers to its schema_registry_url.
@@ -134,9 +142,12 @@ def ottla_cluster(pytestconfig: pytest.Config) -> Iterator[Cluster]:
 
     ottla_nodes      the number of its nodes; the default is 1
     ottla_settings   its settings by Kafka's names, one on each line: `log.retention.ms=1000`
+    ottla_restore    a backup to start from, relative to the ini file: `tests/recorded`
     ottla_scope      how long it lives: session (the default), package, module, class or function
     """
-    with Cluster(settings=_settings(pytestconfig), nodes=_nodes(pytestconfig)) as cluster:
+    with Cluster(
+        settings=_settings(pytestconfig), nodes=_nodes(pytestconfig), restore=_archive(pytestconfig)
+    ) as cluster:
         yield cluster
 
 

@@ -83,10 +83,10 @@ ClientSettings ClientConfig::settings() const {
   return all;
 }
 
-ClientConfig read_client_config(const std::string& file) {
+ClientConfig read_client_config(const std::string& file, const std::string& option) {
   if (file.empty()) return {};
   const auto text = read_user_file(file, limits::kPropertiesSizeMax);
-  if (!text.ok()) throw CommandError("--command-config: " + text.error());
+  if (!text.ok()) throw CommandError(option + ": " + text.error());
   auto properties = parse_properties(*text);
   if (!properties.ok()) {
     throw CommandError(file + ": line " + std::to_string(properties.error().line) + ": " + properties.error().text);

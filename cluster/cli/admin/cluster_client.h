@@ -63,7 +63,7 @@ struct ClientConfig {
   // Those of the file. Throws a CommandError that names the line of a wrong one.
   [[nodiscard]] ClientSettings settings() const;
 };
-ClientConfig read_client_config(const std::string& file);
+ClientConfig read_client_config(const std::string& file, const std::string& option = "--command-config");
 // Applies the defaults to the options --bootstrap-server and --command-config, which are empty if they were not given.
 //
 // The file is that of --command-config, or of OTTLA_COMMAND_CONFIG. At the default address it may also be the admin's

@@ -31,24 +31,31 @@ void stop_if_interrupted() {
   if (is_interrupted()) throw CommandError("interrupted; the same command continues the import");
 }
 
-SourceVersions read_source(RegistryClient& source, const std::set<std::string>& subjects) {
+const JsonValue& exported_member(const JsonValue& object, std::string_view name) {
+  if (object.find(name) == nullptr) throw CommandError("the exported schemas lack the member " + std::string(name));
+  return *object.find(name);
+}
+
+SourceVersions read_versions(const JsonValue& exported) {
   SourceVersions versions;
-  for (const std::string& subject : subjects) {
-    // A version that is registered between the two lists must not look deleted.
-    const std::vector<int32_t> all = fetch_versions(source, subject, true);
-    const std::vector<int32_t> live = fetch_versions(source, subject, false);
-    for (const int32_t number : all) {
-      stop_if_interrupted();
-      JsonValue json = fetch_version(source, subject, number);
+  for (const auto& [subject, entries] : exported_member(exported, "subjects").members()) {
+    for (const JsonValue& entry : entries.elements()) {
+      const VersionName name(subject, integer_member(entry, "version").value_or(0));
+      const JsonValue& json = exported_member(entry, "schema");
       auto definition = SchemaDefinition::from_json(json);
-      if (!definition.ok()) throw CommandError(version_text({subject, number}) + ": " + definition.error());
-      if (!integer_member(json, "id")) throw CommandError(version_text({subject, number}) + " has no id");
-      versions[{subject, number}] = {std::move(json), std::move(*definition),
-                                     !std::ranges::binary_search(live, number)};
+      if (!definition.ok()) throw CommandError(version_text(name) + ": " + definition.error());
+      if (!integer_member(json, "id")) throw CommandError(version_text(name) + " has no id");
+      versions[name] = {json, std::move(*definition), exported_member(entry, "deleted").is_true()};
     }
   }
   return versions;
 }
+
+std::string config_path(const std::string& subject) {
+  return subject.empty() ? "/config" : "/config/" + percent_encode(subject);
+}
+
+std::string mode_path(const std::string& subject) { return "/mode/" + percent_encode(subject); }
 
 // Throws unless the target has this version as the source has it.
 void expect_same(RegistryClient& target, const VersionName& name, const SourceVersion& version) {
@@ -130,7 +137,7 @@ class ImportMode {
   void enter(const std::string& subject) {
     if (subject_ == subject) return;
     leave();
-    const auto own = find_in_registry(target_, path(subject));
+    const auto own = find_in_registry(target_, mode_path(subject));
     before_ = own ? text_member(*own, "mode").value_or("") : "";
     subject_ = subject;
     set(subject, "IMPORT");
@@ -143,18 +150,17 @@ class ImportMode {
       report_.warnings.push_back("subject " + *subject + " was in the mode IMPORT before, and stays in it");
     }
     try {
-      before_.empty() ? void(find_in_registry(target_, path(*subject), "DELETE")) : set(*subject, before_);
+      before_.empty() ? void(find_in_registry(target_, mode_path(*subject), "DELETE")) : set(*subject, before_);
     } catch (const CommandError& error) {
       throw CommandError("subject " + *subject + " may be left in the mode IMPORT: " + error.what());
     }
   }
 
  private:
-  static std::string path(const std::string& subject) { return "/mode/" + percent_encode(subject); }
   void set(const std::string& subject, std::string_view mode) {
     JsonValue body = JsonValue::object();
     body.add("mode", JsonValue::of_string(mode));
-    call_registry(target_, "PUT", path(subject) + "?force=true", body.dump());
+    call_registry(target_, "PUT", mode_path(subject) + "?force=true", body.dump());
   }
 
   RegistryClient& target_;
@@ -218,28 +224,60 @@ void import_versions(RegistryClient& target, const SourceVersions& versions, Imp
 }
 
 // Returns whether it has changed something. An empty subject means the global config.
-bool import_config(RegistryClient& source, RegistryClient& target, const std::string& subject, ImportReport& report) {
-  const std::string path = subject.empty() ? "/config" : "/config/" + percent_encode(subject);
-  auto wanted = find_in_registry(source, path);
-  if (!wanted) return false;
+bool import_config(RegistryClient& target, const std::string& subject, JsonValue wanted, ImportReport& report) {
+  const std::string path = config_path(subject);
   const JsonValue present = find_in_registry(target, path).value_or(JsonValue());
   bool differs = false;
-  for (JsonValue::Member& member : wanted->members()) {
+  for (JsonValue::Member& member : wanted.members()) {
     const JsonValue* other = present.find(member.name);
     differs |= !member.value.is_null() && (other == nullptr || other->dump() != member.value.dump());
     if (member.name == "compatibilityLevel") member.name = "compatibility";
   }
   const std::string what = subject.empty() ? "the global config" : "the config of " + subject;
-  return differs && offer(target, "PUT", path, *wanted, what, report);
+  return differs && offer(target, "PUT", path, wanted, what, report);
 }
 
 }  // namespace
 
-ImportReport import_schemas(RegistryClient& source, RegistryClient& target) {
-  std::set<std::string> subjects = fetch_subjects(source, true);
-  SourceVersions versions = read_source(source, subjects);
+JsonValue export_schemas(RegistryClient& source) {
+  std::set<std::string> names = fetch_subjects(source, true);
+  JsonValue subjects = JsonValue::object();
+  for (const std::string& subject : names) {
+    // A version that is registered between the two lists must not look deleted.
+    const std::vector<int32_t> all = fetch_versions(source, subject, true);
+    const std::vector<int32_t> live = fetch_versions(source, subject, false);
+    JsonValue& entries = subjects.members().emplace_back(JsonValue::Member{subject, JsonValue::array()}).value;
+    for (const int32_t number : all) {
+      stop_if_interrupted();
+      JsonValue& entry = entries.elements().emplace_back(JsonValue::object());
+      entry.add("version", JsonValue::of_integer(number));
+      entry.add("deleted", JsonValue::of_boolean(!std::ranges::binary_search(live, number)));
+      entry.add("schema", fetch_version(source, subject, number));
+    }
+  }
+  names.merge(fetch_contexts(source));
+  names.emplace();
+  JsonValue configs = JsonValue::object();
+  for (const std::string& subject : names) {
+    stop_if_interrupted();
+    if (auto config = find_in_registry(source, config_path(subject)))
+      configs.members().push_back({subject, std::move(*config)});
+  }
+  JsonValue exported = JsonValue::object();
+  exported.add("subjects", std::move(subjects));
+  exported.add("configs", std::move(configs));
+  return exported;
+}
+
+ImportReport import_schemas(const JsonValue& exported, RegistryClient& target, bool only_adds) {
+  std::set<std::string> subjects;
+  for (const auto& subject : exported_member(exported, "subjects").members()) subjects.insert(subject.name);
+  SourceVersions versions = read_versions(exported);
   compare_with_target(target, subjects, versions);
   expect_free_ids(target, versions);
+  for (auto& [name, version] : versions) {
+    if (only_adds && version.is_in_target) version.is_deleted = version.is_deleted_in_target;
+  }
   ImportReport report{.subject_count = subjects.size()};
   ImportMode mode(target, report);
   try {
@@ -254,13 +292,19 @@ ImportReport import_schemas(RegistryClient& source, RegistryClient& target) {
   }
   mode.leave();
   // Configs come last: their default metadata would change the schemas, and a delete may take a config along.
-  subjects.merge(fetch_contexts(source));
-  subjects.emplace();
-  for (const std::string& subject : subjects) {
+  for (const auto& [subject, config] : exported_member(exported, "configs").members()) {
     stop_if_interrupted();
-    if (import_config(source, target, subject, report)) ++report.config_count;
+    if (only_adds && find_in_registry(target, config_path(subject))) continue;
+    if (import_config(target, subject, config, report)) ++report.config_count;
   }
   return report;
+}
+
+void end_import_modes(const JsonValue& exported, RegistryClient& target) {
+  for (const auto& subject : exported_member(exported, "subjects").members()) {
+    const auto mode = find_in_registry(target, mode_path(subject.name));
+    if (mode && text_member(*mode, "mode") == "IMPORT") find_in_registry(target, mode_path(subject.name), "DELETE");
+  }
 }
 
 }  // namespace ottla::cli

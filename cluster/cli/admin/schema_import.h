@@ -19,9 +19,15 @@ struct ImportReport {
   std::vector<std::string> warnings{};
 };
 
-// It only reads the source, and it copies only what the target lacks. So it can be repeated. Throws a CommandError,
-// before it changes anything, if a version or an id names another schema in the target. Subjects get their modes back,
-// also after an error.
-ImportReport import_schemas(RegistryClient& source, RegistryClient& target);
+// All that the registry has, as JSON (docs/internals/archive-format.md). The same content gives the same text.
+JsonValue export_schemas(RegistryClient& source);
+
+// It copies only what the target lacks, so it can be repeated. Throws a CommandError, before it changes anything, if a
+// version or an id names another schema in the target. Subjects get their modes back, also after an error.
+// With `only_adds` it deletes no version that the target had, and changes no config that the target has.
+ImportReport import_schemas(const JsonValue& exported, RegistryClient& target, bool only_adds = false);
+
+// Takes the exported subjects out of the mode IMPORT, in which an import that was killed has left one.
+void end_import_modes(const JsonValue& exported, RegistryClient& target);
 
 }  // namespace ottla::cli

@@ -24,6 +24,10 @@ void add_console_command(CLI::App& program);
 void add_balance_command(CLI::App& program);
 // Its exit code says whether damage is left.
 void add_scrub_command(CLI::App& program, int& exit_code);
+// With `verify`, their exit codes say whether something is wrong.
+void add_mirror_command(CLI::App& program, int& exit_code);
+void add_backup_command(CLI::App& program, int& exit_code);
+void add_restore_command(CLI::App& program);
 void add_upgrade_command(CLI::App& program);
 void add_report_command(CLI::App& program);
 void add_quorum_command(CLI::App& program);

@@ -14,6 +14,7 @@
 
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/dump/dump_files.h"
+#include "cluster/mirror/archive/format.h"
 #include "core/io/whole_file.h"
 #include "core/log/journal/journal_file.h"
 #include "core/model/limits.h"
@@ -84,8 +85,9 @@ bool dump_file(const std::string& path, DumpOptions options) {
   const NamedFile* named = find_named_file(name);
   const bool cleaner_sum = name == kCleanerChecksumFile;
   const std::optional<JournalFile> journal = JournalFile::parse(name);
+  const bool is_archived = name.ends_with(mirror::kObjectSuffix);
   if (name == kSpareJournalFile) return true;  // its content means nothing, and a shell's pattern may name it
-  if (!offset_file && named == nullptr && !cleaner_sum && !journal) {
+  if (!offset_file && named == nullptr && !cleaner_sum && !journal && !is_archived) {
     dump.problem(std::nullopt, "No file of a log has such a name.");
     return false;
   }
@@ -97,6 +99,9 @@ bool dump_file(const std::string& path, DumpOptions options) {
   } else if (journal) {
     const auto file = (*disk)->open(name, Access::read);
     file.ok() ? dump_journal(**file, journal->salt, dump) : dump.problem(file.error());
+  } else if (is_archived) {
+    const auto file = (*disk)->open(name, Access::read);
+    file.ok() ? dump_segment(**file, std::nullopt, dump) : dump.problem(file.error());
   } else if (cleaner_sum) {
     dump_cleaner_sum_file(**disk, name, dump);
   } else {

@@ -308,7 +308,8 @@ void import_registry(RegistryClient& registry, const SchemaOptions& options) {
   if (const auto set = settings.set("schema.registry.url", options.source); !set.ok()) {
     throw CommandError(set.error().text);
   }
-  const ImportReport report = import_schemas(*value_or_throw(RegistryClient::open(settings, nullptr)), registry);
+  const ImportReport report =
+      import_schemas(export_schemas(*value_or_throw(RegistryClient::open(settings, nullptr))), registry);
   for (const std::string& warning : report.warnings)
     (void)std::fprintf(stderr, "ottla: %s\n", printable(warning).c_str());
   if (report.refused_count > 0) {

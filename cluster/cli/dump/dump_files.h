@@ -2,6 +2,7 @@
 // as long as the rest can be trusted.
 #pragma once
 
+#include <optional>
 #include <string_view>
 
 #include "cluster/cli/dump/file_dump.h"
@@ -13,7 +14,8 @@ namespace ottla::cli {
 
 // --- a segment and the files beside it, named by the base offset
 
-void dump_segment(const File& file, Offset base, FileDump& dump);
+// Without a base it is an object of an archive, whose batches are of several partitions.
+void dump_segment(const File& file, std::optional<Offset> base, FileDump& dump);
 
 // `segment` is the log file of this index, and entries are checked against it. It may be null.
 void dump_offset_index(Offset base, BytesView bytes, const File* segment, FileDump& dump);

@@ -34,7 +34,8 @@ std::string_view text(ControlRecordType type) {
 
 class SegmentDump {
  public:
-  SegmentDump(const File& file, Offset base, FileDump& dump) : file_(file), dump_(dump), end_(base) {}
+  SegmentDump(const File& file, std::optional<Offset> base, FileDump& dump)
+      : file_(file), dump_(dump), is_ordered_(base.has_value()), end_(base.value_or(Offset(0))) {}
 
   void run() {
     const auto size = file_.size();
@@ -120,6 +121,7 @@ class SegmentDump {
   }
 
   void check_order(const BatchView& batch) {
+    if (!is_ordered_) return;
     if (batch.base_offset() < end_) {
       dump_.problem(position_, "The batch starts at offset " + std::to_string(batch.base_offset().value()) +
                                    ", but the batches before it end at " + std::to_string(end_.value()) + ".");
@@ -172,6 +174,7 @@ class SegmentDump {
   FileDump& dump_;
   int64_t size_ = 0;
   int64_t position_ = 0;
+  const bool is_ordered_;
   Offset end_;  // the end of the batches so far
   LeaderEpoch epoch_ = kNoLeaderEpoch;
   BytesBuffer buffer_;
@@ -180,6 +183,6 @@ class SegmentDump {
 
 }  // namespace
 
-void dump_segment(const File& file, Offset base, FileDump& dump) { SegmentDump(file, base, dump).run(); }
+void dump_segment(const File& file, std::optional<Offset> base, FileDump& dump) { SegmentDump(file, base, dump).run(); }
 
 }  // namespace ottla::cli

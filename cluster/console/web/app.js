@@ -8,6 +8,7 @@ import { currentRoute, link, Page } from "./page.js";
 import access from "./pages/access.js";
 import cluster from "./pages/cluster.js";
 import { group, groups } from "./pages/groups.js";
+import mirrors from "./pages/mirrors.js";
 import moves from "./pages/moves.js";
 import queries from "./pages/queries.js";
 import { subject, subjects } from "./pages/schemas.js";
@@ -45,6 +46,7 @@ const SECTIONS = [
     list: transactions,
   },
   { path: "moves", title: "Moves", icon: "M3 7h13l-3-3M17 13H4l3 3", list: moves },
+  { path: "mirrors", title: "Mirrors", icon: "M7 7h10v10H7zM3 13V3h10", list: mirrors },
   { path: "access", title: "Access", icon: "M4.5 9h11v8h-11zM7 9V6a3 3 0 0 1 6 0v3", list: access },
   {
     path: "simulation",

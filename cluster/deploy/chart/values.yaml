@@ -39,6 +39,31 @@ resources:
   limits:
     memory: 2Gi
 
+# Runs `ottla mirror` into this cluster, until its topics are promoted.
+mirror:
+  from: ""  # host:port of the source; empty: no mirror runs
+  args: []  # further options, such as --topics=orders.* or --from-config=/etc/ottla-secrets/source.properties
+  # A Secret that is mounted at /etc/ottla-secrets. A secure cluster needs it, with a client's settings in client.properties.
+  existingSecret: ""
+  env: []
+  serviceAccountName: ""
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+    limits: {memory: 1Gi}
+
+# Runs `ottla backup --follow` of this cluster. The other values are as for the mirror.
+backup:
+  archive: ""  # s3://BUCKET/PREFIX; empty: no backup runs
+  interval: 1m
+  keep: 30d
+  args: []
+  existingSecret: ""
+  env: []  # the variables AWS_*
+  serviceAccountName: ""  # for web identity
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}
+    limits: {memory: 1Gi}
+
 # Who may connect to the pods. The lists have peers as in a NetworkPolicy's `from`.
 networkPolicy:
   enabled: true

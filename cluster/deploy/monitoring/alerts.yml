@@ -170,6 +170,35 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: a transaction has been open for {{ $value | humanizeDuration }}."
 
+      - alert: OttlaMirrorStalled
+        expr: sum by (job) (ottla_mirror_stalled_partitions) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value }} mirrored partitions get no records from their source."
+
+      # A mirror that keeps up lags by the records of a moment. Adapt the threshold to your rate.
+      - alert: OttlaMirrorLag
+        expr: sum by (job) (ottla_mirror_lag_records) > 100000
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: the mirrors are {{ $value | humanize }} records behind their source."
+
+      - alert: OttlaBackupOld
+        expr: ottla_backup_age_seconds > 2 * ottla_backup_interval_seconds
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: the newest backup is {{ $value | humanizeDuration }} old."
+
+      - alert: OttlaBackupIncomplete
+        expr: ottla_backup_problems > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: the backups lack something; the log of {{ $labels.instance }} says what."
+
       - alert: OttlaCertificateExpires
         expr: ottla_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 5m

@@ -16,7 +16,7 @@ import yaml
 from containers import DEPLOY, KEYED, RECORDS, run
 from fleet import Fleet, get, hanging_syncs, shifted_clock
 from full_disk_test import SmallDisk
-from node_program import eventually, stable_port
+from node_program import OTTLA, Node, eventually, stable_port
 from raw_client import RawClient, batch, string
 
 RULES = DEPLOY / "monitoring/alerts.yml"
@@ -93,7 +93,10 @@ def nodes(network, tmp_path_factory):
     config = {
         "global": {"scrape_interval": "500ms", "evaluation_interval": "500ms"},
         "rule_files": ["alerts.yml"],
-        "scrape_configs": [{"job_name": "ottla", "static_configs": [{"targets": targets}]}],
+        "scrape_configs": [
+            {"job_name": "ottla", "static_configs": [{"targets": targets}]},
+            {"job_name": "backup", "static_configs": [{"targets": ["127.0.0.1:9405"]}]},  # it runs in one test only
+        ],
     }
     (folder / "alerts.yml").write_text(accelerated(RULES.read_text()))
     (folder / "prometheus.yml").write_text(json.dumps(config))
@@ -338,3 +341,45 @@ def test_the_controller_keeps_restarting(nodes, fire):
         time.sleep(1)  # for a scrape
 
     fire(restart_controller)
+
+
+@contextlib.contextmanager
+def running(*words):
+    with subprocess.Popen([OTTLA, *map(str, words)], stdout=subprocess.DEVNULL) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+@causes("MirrorLag", "MirrorStalled")
+def test_a_mirror_is_too_slow_and_then_loses_its_source(nodes, fire):
+    (folder := nodes[1].folder / "source").mkdir()
+    source = Node(folder)
+    address = f"127.0.0.1:{source.port}"
+    run(OTTLA, "produce", "mirrored", "--bootstrap-server", address, input="tea\n" * 300_000)
+    with running("mirror", "--from", address, "--throttle", "1000", "--bootstrap-server", nodes.address):
+        fire(lambda: "MirrorLag" in firing() and source.alive() and source.stop())
+    nodes.run("topic", "delete", "mirrored")
+
+
+@causes("BackupOld", "BackupIncomplete")
+def test_backups_lack_a_topic_and_then_fail(nodes, fire):
+    archive = nodes[1].folder / "archive"
+    options = [
+        "--interval",
+        "1s",
+        "--metrics",
+        "127.0.0.1:9405",
+        "--topics",
+        "none",
+        "--bootstrap-server",
+        nodes.address,
+    ]
+
+    def take_the_archive_away():
+        if "BackupIncomplete" in firing():
+            shutil.rmtree(archive, ignore_errors=True)
+
+    with running("backup", "--follow", archive, *options):
+        fire(take_the_archive_away)

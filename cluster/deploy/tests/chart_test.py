@@ -246,6 +246,24 @@ def test_a_user_connects_from_outside_and_prometheus_from_inside(kubernetes, eng
         assert run(*curl, f"https://{name}:8081/subjects") == "[]"
 
 
+def test_the_mirror_and_the_backup_get_restricted_pods_that_no_service_leads_to(kubernetes):
+    release = Release(None, "copiers")
+    own = ["mirror.from=kafka:9092", "mirror.existingSecret=a", "backup.archive=s3://b/c", "backup.existingSecret=b"]
+    release.helm(*own)
+    release.helm(*own, "mirror.args={--topics=orders}")  # a Job cannot be changed
+    [job], [deployment] = (release.read(kind)["items"] for kind in ("jobs", "deployments"))
+    selector = release.read("service", "ottla")["spec"]["selector"]
+    for name, template in {"mirror": job["spec"]["template"], "backup": deployment["spec"]["template"]}.items():
+        assert not selector.items() <= template["metadata"]["labels"].items()
+        pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": template["spec"]}
+        assert eventually(
+            lambda: not release.kubectl("create", "-f", "-", input=json.dumps(pod), check=False).returncode
+        )
+        arguments = [each.replace("0.0.0.0", "127.0.0.1") for each in template["spec"]["containers"][0]["args"]]
+        done = run(OTTLA, *arguments, "--bootstrap-server", "127.0.0.1:1", check=False)
+        assert done.returncode == 1 and ("kafka:9092" if name == "mirror" else "127.0.0.1:1") in done.stderr
+
+
 def test_an_upgrade_keeps_the_secrets_and_refuses_what_would_break_the_cluster(kubernetes):
     release = Release(None, "upgrades")
 
@@ -309,6 +327,8 @@ def test_the_optional_values_reach_the_pod(kubernetes, tmp_path):
         ("replicas=2", "expects 1, or at least 3"),
         ("replica=3", "replica"),
         ("storage.size=10", "size"),
+        ("mirror.from=kafka:9092", "mirror.existingSecret: a secure cluster needs credentials"),
+        ("backup.archive=/backups", "archive"),
         ("secure.enabled=false secure.existingSecret=own", "expects secure.enabled"),
         (r"settings.node\.id=1", "the chart decides node.id"),
         (r"settings.controller\.quorum\.voters=1@a:1", "the chart decides"),

@@ -36,7 +36,11 @@ def test_the_package_has_these_files(deb):
     listing = [line.split() for line in run("dpkg-deb", "--contents", deb).splitlines()]
     assert {line[1] for line in listing} == {"root/root"}
     assert {line[5][1:]: line[0] for line in listing if line[0][0] != "d"} == {
+        "/etc/ottla/backup.env": "-rw-r--r--",
+        "/etc/ottla/mirror.env": "-rw-r--r--",
         "/etc/ottla/node.properties": "-rw-r--r--",
+        "/lib/systemd/system/ottla-backup.service": "-rw-r--r--",
+        "/lib/systemd/system/ottla-mirror.service": "-rw-r--r--",
         "/lib/systemd/system/ottla.service": "-rw-r--r--",
         "/usr/bin/ottla": "-rwxr-xr-x",
         "/usr/share/doc/ottla/THIRD-PARTY-LICENSES.txt.gz": "-rw-r--r--",
@@ -52,12 +56,18 @@ def test_it_installs_runs_upgrades_and_leaves_the_data_when_it_is_purged(deb, tm
         export PATH=/usr/sbin:/usr/bin
         dpkg --install {deb}
         test "$(stat -c '%U %G %a' /etc/ottla)" = 'root ottla 750'
-        test -z "$(systemd-analyze verify ottla.service 2>&1)"  # it exits with 0 for a key that it does not know
+        # It exits with 0 for a key that it does not know.
+        test -z "$(systemd-analyze verify /lib/systemd/system/ottla*.service 2>&1)"
         install -d -o ottla -g ottla -m 700 /var/lib/ottla
         setpriv --reuid ottla --regid ottla --clear-groups {option("ExecStart")[0]} &
         ottla health --wait 60
         echo tea | ottla produce orders
-        kill $!; wait $!
+        node=$!
+        command=$(sed -n 's/^ExecStart=//p' /lib/systemd/system/ottla-backup.service)
+        OPTIONS=$(sed -n 's/^OPTIONS=//p' /etc/ottla/backup.env) \\
+          setpriv --reuid ottla --regid ottla --clear-groups sh -c "exec $command" &
+        timeout 60 sh -c 'until ottla backup verify /var/backups/ottla; do sleep 0.1; done'
+        kill $! $node; wait $!; wait $node
         echo num.partitions=3 >> /etc/ottla/node.properties
         dpkg --install {deb}
         grep -q num.partitions /etc/ottla/node.properties
@@ -95,11 +105,12 @@ def test_a_secure_node_stays_within_the_units_filters_and_notifies_systemd(tmp_p
             admin = ["--command-config", tmp_path / "data/ottla.secure/admin.properties"]
             run(OTTLA, "produce", "orders", *admin, input="tea\n")
             assert json.loads(run(OTTLA, "consume", "orders", "--group", "g", "--json", *admin))["value"] == "tea"
+            run("strace", "-f", "-o", tmp_path / "copier", OTTLA, "backup", tmp_path / "archive", *admin)
             run(OTTLA, "topic", "delete", "orders", *admin)
         finally:
             os.kill(int(run("pgrep", "--parent", traced.pid)), signal.SIGTERM)
         assert traced.wait(60) == 0
-    calls = (tmp_path / "calls").read_text()
+    calls = (tmp_path / "calls").read_text() + (tmp_path / "copier").read_text()
     used = set(re.findall(r"^\d+ +(\w+)\(", calls, re.M))
     assert "accept4" in used and used - allowed == set()
     # The resolver asks netlink for the machine's addresses, and does without them.

@@ -39,6 +39,7 @@
 #include "core/broker/produce/schema_lookup.h"
 #include "core/broker/ready_wait.h"
 #include "core/broker/services.h"
+#include "core/metadata/mirror_topics.h"
 #include "core/model/limit_report.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
@@ -375,6 +376,12 @@ void ProduceOperation::append(PartitionStatus& part) {
   if (access.error != ErrorCode::none) return fail(part, lookup_error(found, access.error));
   if (is_internal_topic(topic->name) && (context_->client_id() != kAdminClientId || topic->name == kSchemasTopic)) {
     return fail(part, ErrorCode::invalid_topic_exception, "Cannot append to an internal topic.");
+  }
+  if (services_->topic_log_config(*topic).is_mirror) {
+    return fail(
+        part, kMirrorRefusal,
+        "The topic is a read-only mirror, or is being restored. `ottla mirror promote` lets producers write to a "
+        "mirror.");
   }
   if (request_->acks == kAcksAll && !access.replica->has_min_isr()) {
     return fail(part, ErrorCode::not_enough_replicas);

@@ -3,6 +3,7 @@
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 #include "core/group/offsets/offset_commit_response.h"
+#include "core/metadata/mirror_topics.h"
 
 namespace ottla::api::offset_commit {
 namespace {
@@ -14,7 +15,11 @@ void refuse(RequestContext& context, const Request& request, ErrorCode error) {
   context.respond(make_offset_commit_response<Response>(context.arena(), request, [&](size_t) { return error; }));
 }
 
-void act(GroupCoordinator& coordinator, const Request& request, RequestContext&, GroupReplyPtr reply) {
+void act(GroupCoordinator& coordinator, const Request& request, RequestContext&, GroupReplyPtr reply,
+         Services& services) {
+  for (const Request::Topic& topic : request.topics) {
+    if (is_fenced_copier(*services.image, topic.name, topic.ottla_mirror_source)) return reply->refuse(kMirrorRefusal);
+  }
   coordinator.commit_offsets(request, std::move(reply));
 }
 

@@ -38,8 +38,9 @@ Response::ApiVersion version_range(const wire::ApiInfo& api) {
 }
 
 // Only brokers that want to receive telemetry list its APIs. This one does not, and refuses clients that call them
-// anyway.
-bool is_unadvertised(int16_t key) {
+// anyway. Ottla's own APIs mean nothing to other clients.
+bool is_unadvertised(int16_t key, const wire::ApiVersionsRequest& request) {
+  if (key >= wire::kFirstOttlaApi) return request.client_software_name.view() != "ottla";
   return key == wire::GetTelemetrySubscriptionsRequest::kApi.key || key == wire::PushTelemetryRequest::kApi.key;
 }
 
@@ -69,7 +70,7 @@ void handle(Services& services, RequestContextPtr context, const wire::ApiVersio
   size_t count = 0;
   const bool at_controller = services.listener_of(*context).is_controller_listener;
   for (const SupportedApi& row : served) {
-    if (!is_unadvertised(row.key) && (!at_controller || is_controller_api(row.key)))
+    if (!is_unadvertised(row.key, request) && (!at_controller || is_controller_api(row.key)))
       apis[count++] = version_range(row.api());
   }
   response.api_keys = apis.first(count);

@@ -59,11 +59,18 @@ void Markers::write(const Marker& marker, const TopicPartition& partition, Done 
     return services_.groups->end_transaction(partition.partition, marker.end, marker.transaction_version,
                                              std::make_unique<GroupMarkerReply>(std::move(done)));
   }
+  // A producer can add a mirror's partition to its transaction, but cannot write there. Its coordinator would retry a
+  // refusal for ever.
+  const auto outcome_in_mirror = [producer = marker.end.producer_id](const Replica& replica) {
+    const auto known = replica.log().producers().find(producer);
+    return known && known->transaction_first_offset ? kMirrorRefusal : ErrorCode::none;
+  };
   append_and_commit(services_, {.partition = partition,
                                 .leader_epoch = marker.leader_epoch,
                                 .link = marker.link,
                                 .timeout = kMarkerWaitMax,
                                 .append = [this, marker](Replica& replica) { return append(marker, replica); },
+                                .outcome_in_mirror = outcome_in_mirror,
                                 .done = std::move(done)});
 }
 

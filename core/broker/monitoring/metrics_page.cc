@@ -29,7 +29,7 @@ void write_requests(PrometheusPage& page, const Metrics& metrics) {
   const auto each = [&](std::string_view name, std::string_view type, std::string_view help, auto write) {
     page.describe(name, type, help);
     for (const wire::ApiInfo& row : wire::apis()) {
-      if (static_cast<size_t>(row.key) >= Metrics::kApiKeysMax || metrics.api(row.key).requests == 0) continue;
+      if (metrics.api(row.key).requests == 0) continue;
       write(name, label("api", row.name), metrics.api(row.key));
     }
   };

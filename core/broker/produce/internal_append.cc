@@ -4,6 +4,7 @@
 
 #include "core/broker/partition_access.h"
 #include "core/broker/services.h"
+#include "core/broker/topic_log_config.h"
 
 namespace ottla {
 namespace {
@@ -38,6 +39,7 @@ class DelayedInternalAppend final : public Parked {
     log_ = access.number;
     if (access.error != ErrorCode::none) return finish(access.error);
     if (!access.replica->ready()) return false;  // the log's notice wakes it
+    if (services_.topic_log_config(*topic).is_mirror) return finish(request_.outcome_in_mirror(*access.replica));
     if (!access.replica->has_min_isr()) return finish(ErrorCode::not_enough_replicas);
     const auto appended = request_.append(*access.replica);
     if (!appended.ok()) return finish(appended.error());

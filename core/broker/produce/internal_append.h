@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 
+#include "core/metadata/mirror_topics.h"
 #include "core/replica/replica.h"
 
 namespace ottla {
@@ -17,6 +18,8 @@ struct InternalAppend {
   std::shared_ptr<const bool> link = {};      // nothing is appended once this is false, and `done` may not be called
   Duration timeout;
   std::function<Result<AppendedBatch, ErrorCode>(Replica&)> append;
+  // Nothing is appended to a mirror topic.
+  std::function<ErrorCode(const Replica&)> outcome_in_mirror = [](const Replica&) { return kMirrorRefusal; };
   std::function<void(ErrorCode)> done;  // called once, perhaps before append_and_commit() returns
 };
 

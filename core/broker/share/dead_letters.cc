@@ -30,6 +30,7 @@ Result<const TopicImage*, std::string> find_dead_letter_topic(const Services& se
   }
   if (name == source.log.partition().topic) return unfit("cannot take its own dead letters");
   const TopicLogConfig& config = services.topic_log_config(*topic);
+  if (config.is_mirror) return unfit("is a read-only mirror");
   if (config.compacted) return unfit("is compacted, which would remove dead letters");
   if (config.schemas.is_on()) return unfit("validates schemas, which dead letters need not have");
   return topic;

@@ -495,7 +495,8 @@ void Producer::on_response(const ClientResponse& raw_response, const Sent& sent)
     }
     const size_t first = deliveries_.size();
     on_response(*queue, number, error, offset);
-    if (found != nullptr && (error == ErrorCode::invalid_record || is_size_error(error)))
+    if (found != nullptr &&
+        (error == ErrorCode::invalid_record || error == ErrorCode::policy_violation || is_size_error(error)))
       add_reasons(std::span(deliveries_).subspan(first), *found);
   }
 }

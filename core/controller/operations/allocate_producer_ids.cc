@@ -1,4 +1,11 @@
 // Gives a broker a block of producer ids. No block is ever given twice.
+//
+// A cluster's first id is random. Mirrored and restored batches keep the producer ids of their source. A new producer
+// with one of these would have its first batch acknowledged as a duplicate, and lose it.
+#include "core/base/endian.h"
+
+#include <array>
+#include "core/base/entropy.h"
 #include "core/controller/operations/operations.h"
 #include "core/model/limits.h"
 #include "core/wire/records/metadata_settings.h"
@@ -12,7 +19,14 @@ void allocate_producer_ids(Operation& operation, const AllocateProducerIds& requ
     response.message = broker == nullptr ? "The broker is not registered." : "The broker has registered again since.";
     return;
   }
-  const int64_t first = operation.image.next_producer_id().value();
+  constexpr int64_t kRandomIdMin = int64_t{1} << 40;  // Kafka's clusters count from 0
+  constexpr int64_t kRandomIdEnd = int64_t{1} << 52;  // JavaScript's numbers are exact up to twice as much
+  int64_t first = operation.image.next_producer_id().value();
+  if (first < kRandomIdMin) {
+    std::array<uint8_t, sizeof(uint64_t)> random{};
+    operation.entropy.fill(random);
+    first = kRandomIdMin + static_cast<int64_t>(load_be<uint64_t>(random.data()) % (kRandomIdEnd - kRandomIdMin));
+  }
   if (first > INT64_MAX - limits::kProducerIdBlockSize) {
     response.error = ErrorCode::unknown_server_error;
     response.message = "There are no producer ids left.";

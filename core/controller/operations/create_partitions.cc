@@ -5,6 +5,7 @@
 #include "core/controller/operations/operations.h"
 #include "core/controller/partition_change.h"
 #include "core/controller/replica_placer.h"
+#include "core/metadata/mirror_topics.h"
 #include "core/metadata/snapshot.h"
 #include "core/model/topic_name.h"
 
@@ -29,6 +30,8 @@ class PartitionCreator {
     if (topic == nullptr)
       return refuse(ErrorCode::unknown_topic_or_partition,
                     "This server does not host this topic-partition. No topic has this name.");
+    if (is_fenced_copier(operation_.image, topic->name, requested.ottla_mirror_source))
+      return refuse(kMirrorRefusal, std::string(kFencedCopierMessage));
     if (topic->name == kSchemasTopic)
       return refuse(ErrorCode::invalid_partitions, "The topic holds the schema registry, which has one partition.");
     if (topic->name == kOffsetsTopic || topic->name == kTransactionStateTopic) {

@@ -5,6 +5,7 @@
 
 #include "core/controller/config_changes.h"
 #include "core/controller/operations/operations.h"
+#include "core/metadata/mirror_topics.h"
 
 namespace ottla::operations {
 
@@ -72,6 +73,8 @@ ApiError alter_incrementally(Operation& operation, const IncrementalResource& re
   if (ApiError error = check_resource(operation.image, requested.resource_type, requested.resource_name)) return error;
   const ConfigResource resource{static_cast<ConfigResource::Type>(requested.resource_type),
                                 std::string(requested.resource_name.view())};
+  if (is_fenced_copier(operation.image, resource.name, requested.ottla_mirror_source))
+    return {kMirrorRefusal, std::string(kFencedCopierMessage)};
   ConfigChanges changes;
   for (const auto& config : requested.configs) {
     std::optional<std::string> value;

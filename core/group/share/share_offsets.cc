@@ -100,7 +100,7 @@ void ShareOffsets::alter(const wire::AlterShareGroupOffsetsRequest& request, Gro
   const auto topics = reply->arena().array<Response::Topic>(request.topics.size());
   Write write(writer_);
   for (size_t t = 0; t < topics.size(); ++t) {
-    const auto& [name, requested] = request.topics[t];
+    const auto& [name, requested, mirror_source] = request.topics[t];
     const auto topic = find_topic(name.view(), *reply);
     const ErrorCode write_error = topic.ok() ? initialize(group, **topic) : ErrorCode::none;
     if (write_error != ErrorCode::none) return reply->refuse(client_error_of_write(write_error));

@@ -129,6 +129,11 @@ topic("confluent.value.subject.name.strategy", string, "io.confluent.kafka.seria
 topic("ottla.schema.validation.payload", boolean, "false",
       "Validates the value's schema, and refuses a value that its schema cannot decode. With "
       "confluent.key.schema.validation it decodes the key, too."),
+topic("ottla.mirror.source", string, "",
+      "Makes a new topic a mirror of the topic that this names: only `ottla mirror` or `ottla restore` writes to it, and "
+      "producers are refused. These commands set it, and `ottla mirror promote` removes it."),
+topic("ottla.mirror.bootstrap.servers", string, "",
+      "Where the source of a mirror topic is. `ottla mirror` sets it, so that its other commands need no --from."),
 
 group("ottla.share.retry.backoff.ms", int32, "0",
       "How long a record of a share group waits after its first failed delivery. The wait doubles with each attempt.")

@@ -45,10 +45,14 @@ struct OffsetCommitRequest {
     String name;
     Uuid topic_id;
     Array<Partition> partitions;
+    String ottla_mirror_source{};  // see core/metadata/mirror_topics.h
 
     static constexpr auto fields() {
       using M = Topic;
-      return wire::fields(field<&M::name>(until(9)), field<&M::topic_id>(since(10)), field<&M::partitions>());
+      return wire::fields(field<&M::name>(until(9)),
+                          field<&M::topic_id>(since(10)),
+                          field<&M::partitions>(),
+                          field<&M::ottla_mirror_source>(since(8)).tagged(kFirstOttlaTag));
     }
   };
 

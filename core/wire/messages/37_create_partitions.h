@@ -27,10 +27,14 @@ struct CreatePartitionsRequest {
     String name;
     int32_t count = 0;                                // including the old ones
     Nullable<Array<Assignment>> assignments = empty;  // only for the new ones, in order; null: the cluster places them
+    String ottla_mirror_source{};                     // see core/metadata/mirror_topics.h
 
     static constexpr auto fields() {
       using M = Topic;
-      return wire::fields(field<&M::name>(), field<&M::count>(), field<&M::assignments>().nullable());
+      return wire::fields(field<&M::name>(),
+                          field<&M::count>(),
+                          field<&M::assignments>().nullable(),
+                          field<&M::ottla_mirror_source>(since(2)).tagged(kFirstOttlaTag));
     }
   };
 

@@ -26,10 +26,14 @@ struct IncrementalAlterConfigsRequest {
     int8_t resource_type = 0;  // as in DescribeConfigs
     String resource_name;
     Array<Config> configs;
+    String ottla_mirror_source{};  // see core/metadata/mirror_topics.h
 
     static constexpr auto fields() {
       using M = Resource;
-      return wire::fields(field<&M::resource_type>(), field<&M::resource_name>(), field<&M::configs>());
+      return wire::fields(field<&M::resource_type>(),
+                          field<&M::resource_name>(),
+                          field<&M::configs>(),
+                          field<&M::ottla_mirror_source>(since(1)).tagged(kFirstOttlaTag));
     }
   };
 

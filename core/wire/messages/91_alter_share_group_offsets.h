@@ -22,10 +22,12 @@ struct AlterShareGroupOffsetsRequest {
   struct Topic {
     String topic_name;
     Array<Partition> partitions;
+    String ottla_mirror_source{};  // see core/metadata/mirror_topics.h
 
     static constexpr auto fields() {
       using M = Topic;
-      return wire::fields(field<&M::topic_name>(), field<&M::partitions>());
+      return wire::fields(
+          field<&M::topic_name>(), field<&M::partitions>(), field<&M::ottla_mirror_source>().tagged(kFirstOttlaTag));
     }
   };
 

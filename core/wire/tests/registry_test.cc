@@ -39,7 +39,7 @@ TEST(Registry, has_the_versions_of_kafka_4_4_and_3_9) {
     EXPECT_EQ(api->flexible(), flexible == "-" ? never : since(static_cast<Version>(std::stoi(flexible)))) << line;
   }
   EXPECT_EQ(rows, 80U);
-  EXPECT_EQ(apis().size(), rows);
+  EXPECT_EQ(apis()[rows].key, kFirstOttlaApi);
 }
 
 TEST(Registry, finds_a_row_by_key_and_by_name) {

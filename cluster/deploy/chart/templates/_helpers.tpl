@@ -24,6 +24,10 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{ $name }},{{ $long }},{{ $long }}.svc,{{ $long }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
+{{- define "ottla.image" -}}
+{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- end }}
+
 {{- define "ottla.secret" -}}
 {{ .Values.secure.existingSecret | default (include "ottla.name" .) }}
 {{- end }}

@@ -14,6 +14,13 @@ spec:
     - from:
         - podSelector:
             matchLabels: {{- include "ottla.selector" . | nindent 14 }}
+    {{- if or .Values.mirror.from .Values.backup.archive }}
+    - ports: [{port: 9092}, {port: 8081}]
+      from:
+        - podSelector:
+            matchLabels: {app.kubernetes.io/instance: {{ .Release.Name | quote }}}
+            matchExpressions: [{key: app.kubernetes.io/name, operator: In, values: [ottla-mirror, ottla-backup]}]
+    {{- end }}
     - ports: [{port: 9092}, {port: 8081}]
       {{- with .Values.networkPolicy.clients | default $default }}
       from: {{ toJson . }}

@@ -49,7 +49,7 @@ spec:
             matchLabels: {{- include "ottla.selector" . | nindent 14 }}
       containers:
         - name: ottla
-          image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+          image: {{ include "ottla.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args:
             - node

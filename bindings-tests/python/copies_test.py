@@ -1,0 +1,325 @@
+"""Mirrors and backups between real clusters, through the package and so through the program."""
+
+import contextlib
+import dataclasses
+import datetime
+import http.server
+import json
+import pathlib
+import re
+import socket
+import subprocess
+import threading
+import time
+import urllib.parse
+import urllib.request
+
+import ottla
+import pytest
+from ottla._cli import PATH
+
+
+@dataclasses.dataclass
+class Order:
+    id: int
+
+
+def until(holds):
+    end = time.monotonic() + 30
+    while not (found := holds()):
+        assert time.monotonic() < end
+        time.sleep(0.02)
+    return found
+
+
+def fill(cluster):
+    orders = cluster.create_topic("orders", 2, settings={"retention.ms": 86_400_000}, value=Order)
+    orders.send_many([Order(number) for number in range(10)], key=lambda order: str(order.id))
+    cluster.flush()
+    cluster.admin.delete_records(orders, {0: 1})
+    with cluster.transactional("till") as till:
+        with contextlib.suppress(KeyError), till.transaction() as aborted:
+            aborted.send("paid", b"aborted").result()
+            raise KeyError
+        with till.transaction() as committed:
+            committed.send("paid", b"committed")
+    cluster.admin.run("reset_offsets", {"group": "billing", "topic": "orders", "to": "3"})
+    cluster.admin.run("reset_offsets", {"group": "workers", "topic": "paid", "to": "2", "share": True})
+
+
+def content(cluster):
+    def records(topic):
+        return sorted((r.partition, r.offset, r.timestamp, r.key, repr(r.value)) for r in topic.read())
+
+    return {
+        "orders": records(cluster.topic("orders", value=Order)),
+        "paid": records(cluster.topic("paid")),
+        "groups": {name: cluster.group(name).offsets() for name in cluster.groups()},
+        "subjects": cluster.subjects(),
+    }
+
+
+@pytest.fixture
+def source():
+    with ottla.Cluster() as cluster:
+        fill(cluster)
+        yield cluster
+
+
+@pytest.fixture
+def target():
+    with ottla.Cluster() as cluster:
+        yield cluster
+
+
+def test_a_mirror_between_secure_clusters_copies_all_and_shows_no_secret(tmp_path, caplog):
+    with ottla.Cluster(secure=True) as source, ottla.Cluster(secure=True, nodes=3) as target:
+        fill(source)
+        source.admin.set_password("shop", "a-secret-of-the-shop")
+        source.admin.create_acl("shop", "read", "topic", "orders")
+        source.admin.change_quotas({"user": "shop"}, {"producer_byte_rate": 1000})
+        secrets = [re.search(r'password="(.*?)"', each.config.read_text())[1] for each in (source, target)]
+        mirror = ottla.Mirror(source, target, acls=True, quotas=True)
+        with mirror.start() as copier:
+            seen = pathlib.Path(f"/proc/{copier._process.pid}/cmdline")
+            assert not seen.exists() or not any(secret in seen.read_text() for secret in secrets)
+            until(lambda: [(each["state"], each["lag"]) for each in mirror.status()] == [("mirroring", 0)] * 2)
+            with pytest.raises(ottla.Error, match="is a read-only mirror"):
+                target.topic("paid").send(b"early").result()
+            assert mirror.promote()["topics"] == ["orders", "paid"]
+            copier.wait(30)
+        assert content(target) == content(source)
+        assert [each.value for each in target.topic("paid").read()] == [b"committed"]
+        assert target.admin.list_acls() == source.admin.list_acls()
+        assert target.admin.list_quotas() == source.admin.list_quotas()
+        assert target.topic("paid").send(b"new").result().offset == 4
+        assert mirror.verify()["differences"] == target.admin.list_mirrors() == []
+        assert "Create these users with `ottla user add`: shop." in caplog.text
+
+        ottla.Archive(tmp_path / "archive", acls=True).backup(source)
+        assert (tmp_path / "archive").stat().st_mode & 0o077 == 0
+        stored = b"".join(path.read_bytes() for path in tmp_path.rglob("*") if path.is_file())
+        for secret in [*secrets, "a-secret-of-the-shop"]:
+            assert secret not in caplog.text and secret.encode() not in stored
+
+
+def test_a_mirror_follows_new_topics_partitions_and_settings(source, target):
+    with ottla.Mirror(source, target, topics="orders|late", exclude=["paid"]).start():
+        assert target.topics() == ["orders"]
+        source.alter_topic("orders", partitions=3)
+        source.admin.change_settings("topic", "orders", {"retention.ms": 5_000_000})
+        source.topic("late").send(b"tea").result()
+        until(lambda: target.topics() == ["late", "orders"] and len(target.topic("late").read()) == 1)
+        until(lambda: len(target.topic("orders").partitions()) == 3)
+        until(lambda: "5000000" in [each["value"] for each in target.admin.describe_settings("topic", "orders")])
+
+
+def test_a_failover_needs_no_source_and_aborts_what_is_open(source, target):
+    mirror = ottla.Mirror(source, target)
+    with source.transactional("open") as till, mirror.start(), till.transaction() as transaction:
+        transaction.send("paid", b"open").result()
+        until(lambda: any(each["partitionsWithOpenTransactions"] for each in mirror.status()))
+        with pytest.raises(ottla.TimedOutError, match="paid-0 has an open transaction"):
+            mirror.promote(timeout=1)
+        assert ottla.Mirror("127.0.0.1:1", target).failover()["abortedTransactions"] == {"paid": 1}
+    target.topic("paid").send(b"new").result()
+    assert [each.value for each in target.topic("paid").read()] == [b"committed", b"new"]
+
+
+def test_a_topic_of_the_target_is_never_touched(source, target, tmp_path):
+    target.topic("paid").send(b"own").result()
+    with pytest.raises(ottla.TopicExistsError, match="has paid already"):
+        ottla.Mirror(source, target, topics="paid").start()
+    ottla.Archive(tmp_path).backup(source)
+    with pytest.raises(ottla.TopicExistsError, match="never overwrites"):
+        ottla.Archive(tmp_path).restore(target)
+    assert (target.topics(), target.subjects()) == (["paid"], [])
+    assert ottla.Mirror(source, target, topics="paid").verify()["differences"] != []
+
+
+def test_a_cluster_starts_from_a_backup_and_returns_to_it_at_a_reset(source, tmp_path):
+    archive = ottla.Archive(tmp_path)
+    first = archive.backup(source)
+    expected = content(source)
+    assert archive.backup(source, keep="1d")["addedBytes"] == 0 < first["addedBytes"]
+    assert archive.backups()[0] == first and archive.verify()["errors"] == []
+    with ottla.Cluster(restore=tmp_path, topics=["orders", "other"]) as restored:
+        assert content(restored) == expected
+        restored.topic("paid").send(b"of a test")
+        restored.reset()
+        assert content(restored) == expected
+
+
+def test_a_restore_goes_back_to_before_a_mistake(source, target, tmp_path):
+    archive = ottla.Archive(tmp_path)
+    archive.backup(source)
+    source.topic("paid").send(b"before").result()
+    expected = content(source)
+    time.sleep(0.01)
+    moment = datetime.datetime.now()
+    time.sleep(0.01)
+    source.topic("paid").send(b"after").result()
+    source.subject("orders-value").delete(permanent=True)
+    source.delete_topic("orders")
+    archive.backup(source)
+    assert archive.restore(target, until=moment)["retentionMs"]["orders"] == 86_400_000
+    assert content(target) == expected
+
+
+def test_an_unfinished_restore_does_not_choose_the_moment_of_another(source, target, tmp_path):
+    ottla.Archive(tmp_path / "first", topics="orders").backup(source)
+    next((tmp_path / "first/objects").iterdir()).unlink()
+    with pytest.raises(ottla.Error, match="is missing"):
+        ottla.Archive(tmp_path / "first").restore(target)
+    source.topic("later").send(b"tea")
+    ottla.Archive(tmp_path / "second", topics="later").backup(source)
+    assert ottla.Archive(tmp_path / "second").restore(target)["records"] == 1
+
+
+@pytest.mark.slow
+def test_schemas_that_cannot_be_copied_show_in_the_status(source, target):
+    target.subject("orders-value").register('"string"')
+    mirror = ottla.Mirror(source, target)
+    with mirror.start():
+        until(lambda: "cannot copy schemas" in (mirror.status()[0]["problem"] or ""))
+
+
+def test_a_deleted_topic_is_restored_into_its_cluster_whose_registry_stays_as_it_is(source, tmp_path):
+    expected = content(source)
+    source.subject("orders-value").set_compatibility("FULL")
+    ottla.Archive(tmp_path).backup(source)
+    source.subject("orders-value").set_compatibility("NONE")
+    source.delete_topic("orders")
+    ottla.Archive(tmp_path).backup(source)
+    ottla.Archive(tmp_path, topics="orders").restore(source)
+    assert content(source) == expected and source.subject("orders-value").compatibility() == "NONE"
+
+
+@pytest.mark.parametrize("folder", ["objects", "metadata", "manifests"])
+def test_damage_is_an_error_that_names_the_file(source, target, tmp_path, folder):
+    ottla.Archive(tmp_path).backup(source)
+    for file in sorted((tmp_path / folder).iterdir()):
+        intact = file.read_bytes()
+        file.write_bytes(intact[:-2])
+        assert file.name in ottla.Archive(tmp_path).verify()["errors"][0]
+        with pytest.raises(ottla.Error, match=re.escape(file.name)):
+            ottla.Archive(tmp_path).restore(target)
+        file.write_bytes(intact)
+    ottla.Archive(tmp_path).restore(target)  # it continues the failed ones
+    assert content(target) == content(source)
+
+
+def test_continuous_backups_have_metrics_and_end_at_a_signal(source, tmp_path):
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        address = f"127.0.0.1:{free.getsockname()[1]}"
+    words = ["backup", tmp_path, "--follow", "--interval", "200ms", "--metrics", address]
+    with subprocess.Popen([PATH, *words, "--bootstrap", source.bootstrap_servers], stdout=subprocess.PIPE) as backup:
+        assert b"2 topics, 13 offsets, 2 groups" in backup.stdout.readline() and backup.stdout.readline()
+        with urllib.request.urlopen(f"http://{address}/metrics") as page:
+            metrics = dict(line.split() for line in page.read().decode().splitlines() if line[0] != "#")
+        backup.terminate()
+        backup.stdout.read()
+    assert backup.returncode == 0
+    assert float(metrics["ottla_backups_total"]) >= 2 and float(metrics["ottla_backup_interval_seconds"]) == 0.2
+
+
+def test_the_throttle_limits_the_rate(target, tmp_path):
+    for _ in range(20):
+        target.topic("large").send(bytes(50_000)).result()
+    began = time.monotonic()
+    assert ottla.Archive(tmp_path, throttle=500_000).backup(target)["addedBytes"] > 1_000_000
+    assert time.monotonic() - began > 1.2
+
+
+def test_a_copier_ends_with_its_parent(script, source, tmp_path):
+    child = script(f"""
+        import os, ottla
+        print(ottla.Archive({str(tmp_path)!r}).follow({source.bootstrap_servers!r})._process.pid, flush=True)
+        os._exit(0)
+    """)
+    pid = child.process.stdout.readline().strip()
+    until(lambda: subprocess.run(["ps", "-ostat=", "-p", pid], capture_output=True).stdout[:1] in (b"", b"Z"))
+    child.process.communicate()
+
+
+@pytest.mark.parametrize(
+    "call, error, text",
+    [
+        (lambda kafka, path: ottla.Mirror(7, kafka).start(), TypeError, "source: expects a Cluster"),
+        (lambda kafka, path: ottla.Mirror("nowhere", kafka).start(), ottla.Error, "expects host:port"),
+        (lambda kafka, path: ottla.Mirror(kafka, kafka, topics="*").status(), ottla.Error, "not a regular expression"),
+        (lambda kafka, path: ottla.Mirror(kafka, kafka, topics=[]), ValueError, "at least one"),
+        (lambda kafka, path: ottla.Mirror(kafka, kafka).start(), ottla.Error, "the same cluster id"),
+        (lambda kafka, path: ottla.Mirror(kafka, kafka).promote(), ottla.Error, "no mirror topics"),
+        (lambda kafka, path: ottla.Archive(path).backup(kafka, keep="a month"), ottla.Error, "such as 30s"),
+        (lambda kafka, path: ottla.Archive(path).restore(kafka), ottla.Error, "there is no backup"),
+        (lambda kafka, path: ottla.Archive(path).restore(kafka, until=5), TypeError, "until: expects"),
+        (lambda kafka, path: ottla.Archive("gs://bucket").backups(), ottla.Error, "a directory, or s3://"),
+        (lambda kafka, path: ottla.Archive("s3://key:secret@bucket").backups(), ottla.Error, "variables AWS_"),
+        (lambda kafka, path: ottla.Cluster(restore=path / "missing"), ottla.Error, "is missing"),
+    ],
+)
+def test_bad_input_is_named(target, tmp_path, call, error, text):
+    with pytest.raises(error, match=text) as raised:
+        call(target, tmp_path)
+    assert "secret@" not in str(raised.value)
+
+
+class Aws(http.server.BaseHTTPRequestHandler):
+    """S3, STS and the metadata service. It checks no signature; `make stress WHAT=s3` runs real stores."""
+
+    protocol_version = "HTTP/1.1"
+    wbufsize = -1
+    log_message = staticmethod(lambda *_: None)
+
+    def respond(self):
+        body, url = self.rfile.read(int(self.headers.get("content-length", 0))), urllib.parse.urlsplit(self.path)
+        status, text = self.outcome(url.path, dict(urllib.parse.parse_qsl(url.query)), body)
+        self.send_response(status)
+        self.send_header("content-length", str(len(text)))
+        self.end_headers()
+        self.wfile.write(text)
+
+    do_GET = do_PUT = do_POST = respond
+
+    def outcome(self, path, query, body):
+        files = self.server.files
+        if self.command == "POST":
+            assert b"WebIdentityToken=of-the-pod" in body
+            return 200, b"<AccessKeyId>sts</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>"
+        if path.startswith("/latest/"):
+            role = json.dumps({"AccessKeyId": "instance", "SecretAccessKey": "s", "Token": "t"}).encode()
+            return 200, role if path.endswith("/role") else b"role"
+        self.server.keys.append(re.search(r"Credential=(\w+)", self.headers["authorization"])[1])
+        if len(self.server.keys) == 3:
+            return 503, b"<Error><Code>SlowDown</Code></Error>"
+        if self.command == "PUT":
+            files[path.removeprefix("/bucket/")] = body
+            return 200, b""
+        if "prefix" not in query:
+            return 200, files[path.removeprefix("/bucket/")]
+        keys = [key for key in sorted(files) if key.startswith(query["prefix"]) and key > query.get("start-after", "")]
+        return 200, f"<ListBucketResult>{''.join(f'<Key>{key}</Key>' for key in keys)}</ListBucketResult>".encode()
+
+
+@pytest.mark.parametrize("key", ["variable", "shared", "sts", "instance"])
+def test_the_credentials_for_s3_come_from_where_aws_has_them(source, tmp_path, monkeypatch, key):
+    (tmp_path / "token").write_text("of-the-pod\n")
+    (tmp_path / "credentials").write_text("[other]\naws_access_key_id = shared\naws_secret_access_key = s\n")
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Aws) as server:
+        server.files, server.keys = {}, []
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        url = f"http://127.0.0.1:{server.server_port}"
+        own = {
+            "variable": {"AWS_ACCESS_KEY_ID": "variable", "AWS_SECRET_ACCESS_KEY": "s"},
+            "shared": {"AWS_SHARED_CREDENTIALS_FILE": tmp_path / "credentials", "AWS_PROFILE": "other"},
+            "sts": {"AWS_WEB_IDENTITY_TOKEN_FILE": tmp_path / "token", "AWS_ROLE_ARN": "arn:role"},
+            "instance": {"AWS_EC2_METADATA_SERVICE_ENDPOINT": url},
+        }
+        for name, value in {"HOME": tmp_path, "AWS_ACCESS_KEY_ID": "", "AWS_ENDPOINT_URL": url, **own[key]}.items():
+            monkeypatch.setenv(name, str(value))
+        ottla.Archive("s3://bucket/prod").backup(source)
+        with ottla.Cluster(restore="s3://bucket/prod") as restored:
+            assert content(restored) == content(source)
+        server.shutdown()
+    assert set(server.keys) == {key}

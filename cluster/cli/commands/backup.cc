@@ -1,0 +1,242 @@
+// ottla backup and ottla restore: copy a cluster that runs into an archive, and back.
+//
+//   ottla backup /backups/prod
+//   ottla backup --follow --keep 30d s3://backups/prod
+//   ottla backup list s3://backups/prod
+//   ottla backup verify s3://backups/prod
+//   ottla restore s3://backups/prod --until 2026-12-24T18:00Z
+#include "cluster/mirror/backup.h"
+
+#include <cstdio>
+
+#include "cluster/admin/offset_spec.h"
+#include "cluster/cli/admin/backup_metrics.h"
+#include "cluster/cli/admin/copy_host.h"
+#include "cluster/cli/commands/commands.h"
+#include "cluster/cli/text_table.h"
+#include "cluster/mirror/restore.h"
+#include "core/base/printable.h"
+
+namespace ottla::cli {
+namespace {
+
+struct ArchiveOptions : CopyCommandOptions {
+  std::string archive;
+  bool follows = false;
+  std::optional<Duration> interval;
+  std::optional<Duration> keep;
+  std::vector<std::string> anew;
+  std::string metrics;
+  std::string until;
+};
+
+mirror::Archive open_archive(CopyHost& host, const ArchiveOptions& options, bool creates) {
+  return {host, mirror::open_bucket(options.archive, creates, host.cancellation())};
+}
+
+mirror::RestoreOptions restore_options(const ArchiveOptions& options) {
+  mirror::RestoreOptions restore{options.copy_options()};
+  if (options.until.empty()) return restore;
+  restore.until = admin::parse_moment(options.until);
+  if (!restore.until) throw CommandError("--until " + options.until + ": expects " + admin::kMomentHelp);
+  return restore;
+}
+
+void write_backup(JsonWriter& json, const mirror::Manifest& manifest) {
+  json.key("time"), json.number(manifest.time().ms());
+  json.key("complete"), json.boolean(manifest.is_complete);
+  json.key("topics"), json.number(manifest.topic_count);
+  json.key("offsets"), json.number(manifest.offset_count);
+  json.key("groups"), json.number(manifest.group_count);
+  json.key("addedBytes"), json.number(manifest.added_size);
+  write_texts(json, "problems", manifest.problems);
+}
+
+void print_backup(CopyHost& host, const ArchiveOptions& options, const mirror::Manifest& manifest) {
+  for (const std::string& problem : manifest.problems) host.warn(problem);
+  host.clear_line();
+  if (options.json) return print_json_object([&](JsonWriter& json) { write_backup(json, manifest); });
+  std::printf("Backup of %s: %s, %s, %s; %s new.\n", mirror::time_text(manifest.time()).c_str(),
+              count_text(manifest.topic_count, "topic").c_str(), count_text(manifest.offset_count, "offset").c_str(),
+              count_text(manifest.group_count, "group").c_str(), size_text(manifest.added_size).c_str());
+  (void)std::fflush(stdout);
+}
+
+void back_up_cluster(const ArchiveOptions& options) {
+  if (options.archive.empty()) throw CommandError("backup needs an archive: a directory, or s3://BUCKET/PREFIX");
+  mirror::BackupOptions backup{options.copy_options(), options.keep};
+  if (!options.anew.empty()) backup.anew = mirror::TopicFilter(options.anew, {});
+  const Duration interval = options.interval.value_or(Duration::from_s(60));
+  std::optional<BackupMetrics> metrics;
+  if (!options.metrics.empty()) metrics.emplace(options.metrics, interval);
+  CopyHost host;
+  const mirror::Cluster source = host.connect(options);
+  mirror::Archive archive = open_archive(host, options, true);
+  if (!options.follows) {
+    const mirror::Manifest manifest =
+        host.run("; the earlier backups are intact", [&] { return mirror::back_up(host, source, archive, backup); });
+    print_backup(host, options, manifest);
+    if (!manifest.problems.empty()) throw CommandError("the backup was written, but has the problems named above");
+    return;
+  }
+  try {
+    (void)host.await(archive.list(mirror::kManifestsFolder, "9"));  // a wrong bucket or key is not retried for ever
+    report_start(options);
+    mirror::follow(host, source, archive, backup, interval, [&](const mirror::Manifest* manifest) {
+      if (metrics) metrics->count(manifest);
+      if (manifest != nullptr) print_backup(host, options, *manifest);
+    });
+  } catch (const mirror::Interrupted&) {
+    return;
+  }
+}
+
+void list_backups(const ArchiveOptions& options) {
+  CopyHost host;
+  mirror::Archive archive = open_archive(host, options, false);
+  const std::vector<std::string> names = host.run("", [&] { return archive.list_manifests(); });
+  const ShownRows rows(names.size(), options.all || options.json,
+                       [&](size_t row) { return row == 0 ? INT64_MAX : static_cast<int64_t>(row); });
+  TextTable table({"TIME", "STATE", "TOPICS", "OFFSETS", "NEW"});
+  for (const std::vector<size_t>& some :
+       mirror::in_chunks(std::vector(rows.begin(), rows.end()), limits::kArchiveTransfersMax)) {
+    std::vector<admin::Future<mirror::Manifest>> reads;
+    for (const size_t row : some) reads.push_back(archive.read_manifest(names[row]));
+    for (const mirror::Manifest& manifest : host.run("", [&] { return host.await(admin::when_all(reads)); })) {
+      if (options.json) print_json_object([&](JsonWriter& json) { write_backup(json, manifest); });
+      const std::string state = !manifest.is_complete       ? "unfinished"
+                                : manifest.problems.empty() ? "complete"
+                                                            : count_text(manifest.problems.size(), "problem");
+      table.add({mirror::time_text(manifest.time()), state, std::to_string(manifest.topic_count),
+                 std::to_string(manifest.offset_count), size_text(manifest.added_size)});
+    }
+  }
+  if (options.json) return;
+  names.empty() ? print_wrapped("There is no backup in " + archive.url() + ".")
+                : rows.print(table, "backups: the oldest and the newest");
+}
+
+void write_restoration(JsonWriter& json, const mirror::Restoration& done) {
+  json.key("time"), json.number(done.time.ms());
+  write_texts(json, "topics", done.topics);
+  json.key("records"), json.number(done.record_count);
+  json.key("bytes"), json.number(done.size);
+}
+
+int verify_backup(const ArchiveOptions& options) {
+  const mirror::RestoreOptions wanted = restore_options(options);
+  CopyHost host;
+  mirror::Archive archive = open_archive(host, options, false);
+  const mirror::Restoration found = host.run("", [&] { return mirror::check_archive(host, archive, wanted); });
+  if (options.json) {
+    print_json_object(
+        [&](JsonWriter& json) { write_restoration(json, found), write_texts(json, "errors", found.errors); });
+  } else {
+    for (const std::string& error : found.errors) std::puts(printable(error).c_str());
+    print_wrapped("Read " + count_text(found.record_count, "record") + " of " +
+                  count_text(found.topics.size(), "topic") + " from " + count_text(found.object_count, "object") +
+                  ". The backup of " + mirror::time_text(found.time) +
+                  (found.errors.empty() ? " is intact." : " is damaged."));
+  }
+  return found.errors.empty() ? 0 : kVerifyFailed;
+}
+
+void restore_cluster(const ArchiveOptions& options) {
+  const mirror::RestoreOptions wanted = restore_options(options);
+  CopyHost host;
+  mirror::Archive archive = open_archive(host, options, false);
+  const mirror::Cluster target = host.connect(options);
+  const mirror::Restoration done = host.run("; the same command continues the restore",
+                                            [&] { return mirror::restore(host, archive, target, wanted); });
+  if (options.json) {
+    return print_json_object([&](JsonWriter& json) {
+      write_restoration(json, done);
+      json.key("groups"), json.number(done.group_count);
+      write_counts(json, "abortedTransactions", done.aborted_counts);
+      write_counts(json, "retentionMs", done.retentions);
+    });
+  }
+  print_wrapped("Restored " + count_text(done.topics.size(), "topic") + " with " +
+                count_text(done.record_count, done.was_continued ? "more record" : "record") + " and the offsets of " +
+                count_text(done.group_count, "group") + ", as of " + mirror::time_text(done.time) + "." +
+                (done.aborted_counts.empty() ? "" : " Aborted " + aborted_text(done.aborted_counts) + "."));
+  if (done.retentions.empty()) return;
+  std::puts("");
+  print_wrapped(
+      "The topics keep their records for ever now, so that old ones do not vanish at once. These commands set the "
+      "retention that they had:");
+  std::puts("");
+  for (const auto& [topic, ms] : done.retentions)
+    std::printf("  ottla config set topic %s retention.ms=%s\n", topic.c_str(), std::to_string(ms).c_str());
+}
+
+CLI::Option* add_archive_argument(CLI::App& command, ArchiveOptions& options) {
+  return command
+      .add_option("archive", options.archive,
+                  "A directory, or s3://BUCKET/PREFIX. The variables AWS_* have the endpoint and the credentials.")
+      ->type_name("ARCHIVE");
+}
+
+void add_until_option(CLI::App& command, ArchiveOptions& options) {
+  command
+      .add_option("--until", options.until,
+                  std::string("The moment, if not that of the newest backup: ") + admin::kMomentHelp)
+      ->type_name("TIME");
+}
+
+}  // namespace
+
+void add_backup_command(CLI::App& program, int& exit_code) {
+  CLI::App* command = program.add_subcommand("backup",
+                                             "Adds what is new in a running cluster of Ottla or Apache Kafka to an "
+                                             "archive: records, topics, groups and schemas.");
+  const auto options = std::make_shared<ArchiveOptions>();
+  add_archive_argument(*command, *options);
+  CLI::Option* follow =
+      command->add_flag("--follow", options->follows, "Go on making backups, until SIGINT or SIGTERM.");
+  add_duration_option(*command, "--interval", options->interval,
+                      "The age that the newest backup should not exceed. By default 1m.")
+      ->needs(follow);
+  add_duration_option(
+      *command, "--keep", options->keep,
+      "Remove the backups that a restore of the last so long does not need, such as 30d. By default all stay.");
+  command->add_option("--metrics", options->metrics, "Serve metrics for Prometheus at this host:port.")
+      ->type_name("ADDRESS")
+      ->needs(follow);
+  command
+      ->add_option("--anew", options->anew,
+                   "Copy these topics from their beginning, because they were truncated, created again, or damaged in "
+                   "the archive.")
+      ->type_name("PATTERN")
+      ->allow_extra_args(false);
+  add_copy_options(*command, *options, false);
+  add_all_option(*command, *options);
+  command->require_subcommand(0, 1);
+  command->callback([options, command] {
+    if (command->get_subcommands().empty()) run_copy_command(*options, [&] { back_up_cluster(*options); });
+  });
+  CLI::App* list =
+      command->add_subcommand("list", "Lists the backups in an archive.")->fallthrough()->callback([options] {
+        run_copy_command(*options, [&] { list_backups(*options); });
+      });
+  add_archive_argument(*list, *options)->required();
+  CLI::App* verify = command->add_subcommand(
+      "verify", "Reads and checks all that a restore needs. It exits with 3 if a file is damaged or missing.");
+  verify->fallthrough()->callback(
+      [options, &exit_code] { run_copy_command(*options, [&] { exit_code = verify_backup(*options); }); });
+  add_archive_argument(*verify, *options)->required();
+  add_until_option(*verify, *options);
+}
+
+void add_restore_command(CLI::App& program) {
+  CLI::App* command = program.add_subcommand("restore",
+                                             "Creates the topics of a backup in this cluster, with their offsets, "
+                                             "groups and schemas. It never overwrites a topic.");
+  const auto options = std::make_shared<ArchiveOptions>();
+  add_archive_argument(*command, *options)->required();
+  add_until_option(*command, *options);
+  add_copy_options(*command, *options, true);
+  command->callback([options] { run_copy_command(*options, [&] { restore_cluster(*options); }); });
+}
+
+}  // namespace ottla::cli

@@ -1,0 +1,453 @@
+#include "cluster/mirror/backup.h"
+
+#include <deque>
+
+#include "cluster/admin/share_offsets.h"
+#include "cluster/admin/topics.h"
+#include "cluster/mirror/archive/archive_writer.h"
+#include "cluster/mirror/archive/pruner.h"
+
+namespace ottla::mirror {
+namespace {
+
+constexpr size_t kBackedUpAtOnceMax = 256;            // partitions; they are of few topics, so that objects fill
+constexpr size_t kProblemsMax = 20;                   // in a manifest
+constexpr int64_t kRenewalIntervalMinMs = 3'600'000;  // of a compacted topic that is copied anew by itself
+
+// The newest backup of an archive.
+struct Newest {
+  Manifest manifest{};
+  ArchivedState state{};
+  std::vector<std::string> damage{};  // of newer backups, which are passed over
+};
+
+// One backup. It reads the groups, then the end of each partition, then the records up to these ends, and then the
+// schemas. So no group is ahead of the records, and no record lacks its schema.
+class BackupPass {
+ public:
+  BackupPass(Host& host, const Cluster& source, Archive& archive, const BackupOptions& options, const Newest& parent)
+      : host_(host),
+        source_(source),
+        archive_(archive),
+        options_(options),
+        writer_(host, archive, parent.manifest),
+        reader_(host, source, options.rate),
+        state_(parent.state),
+        problems_(parent.damage) {}
+
+  Newest run() {
+    const Manifest& parent = writer_.manifest();
+    const auto is_wanted = [filter = options_.topics](const std::string& name) { return filter.matches(name); };
+    catalog_ = host_.await(fetch_catalog(source_, is_wanted));
+    if (!parent.name.empty() && parent.cluster_id != catalog_.cluster_id) {
+      throw Error(ErrorCode::inconsistent_cluster_id,
+                  archive_.url() + " has the backups of the cluster " + parent.cluster_id + ", and this cluster is " +
+                      catalog_.cluster_id + ". Each cluster needs an archive of its own, also a restored one");
+    }
+    if (catalog_.topics.empty() && options_.topics.names_topics()) add_problem("no topic of the source matches");
+    schemas_ = parent.schemas;
+    attempt("the groups", [&] { groups_ = host_.await(fetch_group_offsets(source_, is_wanted)); });
+    attempt("the ACLs and quotas",
+            [&] { state_.rules = host_.await(fetch_access_rules(source_, options_.with_acls, options_.with_quotas)); });
+    begun_ = host_.wall();
+    generation_ = std::max(begun_.ms(), parent.name.empty() ? 0 : parent.time().ms() + 1);
+    plan();
+    copy_records();
+    plan_renewals();
+    copy_records();
+    for (const auto& [name, topic] : state_.topics) {
+      if (topic.may_lack_tombstones && !topic.missing_since)
+        add_problem("topic " + name +
+                    " may lack tombstones and transaction markers, because its copy has lagged for longer than "
+                    "delete.retention.ms");
+    }
+    commit(true);
+    return {writer_.manifest(), std::move(state_)};
+  }
+
+  [[nodiscard]] std::vector<std::string> warnings() const {
+    std::vector<std::string> all = warnings_about(catalog_, source_);
+    if (groups_ && !groups_->denied.empty()) all.push_back(groups_->warning());
+    return all;
+  }
+
+ private:
+  struct Topic : TopicHandle {
+    const SourceTopic* source = nullptr;
+    ArchivedTopic* archived = nullptr;    // in the state, or `anew`
+    std::optional<ArchivedTopic> anew{};  // it replaces the state's topic when it is complete
+    size_t unfinished_count = 0;
+    bool has_failed = false;
+  };
+  struct Task {
+    std::shared_ptr<Topic> topic;
+    int32_t index;
+    std::optional<Offset> goal;  // nothing: the first read finds it
+    SourceCursor cursor;
+    int32_t extension_count = 0;
+    Instant advanced_at{};
+  };
+
+  void add_problem(const std::string& text) {
+    if (problems_.size() < kProblemsMax) problems_.push_back(text);
+    if (problems_.size() == kProblemsMax) problems_.emplace_back("there are more problems");
+  }
+
+  // The backup keeps what it had of that.
+  void attempt(const std::string& what, const std::function<void()>& work) {
+    try {
+      work();
+    } catch (const Error& error) {
+      add_problem("cannot copy " + what + ": " + error.what());
+    }
+  }
+
+  void plan() {
+    for (auto topic = state_.topics.begin(); topic != state_.topics.end();) {
+      std::optional<Timestamp>& since = topic->second.missing_since;
+      if (catalog_.topics.contains(topic->first)) {
+        since.reset();
+      } else if (!since) {
+        since = begun_;
+        host_.warn("topic " + topic->first +
+                   " is gone from the source, or is left out now. `ottla restore --topics` can still restore it");
+      }
+      topic =
+          since && options_.keep && begun_ - *since > *options_.keep ? state_.topics.erase(topic) : std::next(topic);
+    }
+    std::vector<std::string> names;
+    for (const auto& [name, topic] : catalog_.topics) names.push_back(name);
+    if (names.empty()) return;
+    const admin::OffsetQuery query{.topics = names,
+                                   .timestamps = {kOffsetEarliest, kOffsetLatest},
+                                   .reads_committed = false,
+                                   .required = admin::OffsetQuery::Required::none};
+    std::map<TopicPartition, std::vector<std::optional<Offset>>> bounds;
+    for (admin::PartitionInfo& partition :
+         host_.await(admin::fetch_offsets(source_.admin(Duration::from_s(10)), query)).partitions)
+      bounds[partition.id()] = std::move(partition.offsets);
+    for (const auto& [name, source] : catalog_.topics) {
+      const std::shared_ptr<Topic> topic = plan_topic(source);
+      for (int32_t index = 0; topic != nullptr && index < source.partition_count; ++index) {
+        std::vector<std::optional<Offset>>& found = bounds[{name, PartitionIndex(index)}];
+        found.resize(2);
+        plan_partition(topic, index, found[0], found[1]);
+      }
+      if (topic != nullptr && topic->unfinished_count == 0) finish(*topic);
+    }
+  }
+
+  // Copies compacted topics anew that have doubled, or may lack tombstones. A topic with a partition that has failed
+  // waits, because it would lose the records that only the archive has.
+  void plan_renewals() {
+    for (const SourceTopic* source : std::exchange(continued_, {})) {
+      ArchivedTopic& old = state_.topics.at(source->name);
+      const bool has_grown = old.size > std::max<int64_t>(2 * old.first_size, limits::kArchiveObjectSizeMax);
+      if (!source->is_compacted() || !(has_grown || old.may_lack_tombstones) ||
+          generation_ - old.renewed_at < kRenewalIntervalMinMs)
+        continue;
+      old.renewed_at = generation_;
+      const auto topic = std::make_shared<Topic>(Topic{{source->name}, source});
+      topic->archived = &topic->anew.emplace(ArchivedTopic{old.id, generation_, old.origin, generation_});
+      topic->archived->settings = old.settings;
+      topic->archived->partitions.resize(old.partitions.size());
+      for (int32_t index = 0; index < std::ssize(old.partitions); ++index)
+        plan_partition(topic, index, std::nullopt, old.partitions[index].end);
+    }
+  }
+
+  // Null: it is not copied.
+  std::shared_ptr<Topic> plan_topic(const SourceTopic& source) {
+    if (source.settings.empty())
+      return add_problem("topic " + source.name + " is not copied, because the source does not show its settings"),
+             nullptr;
+    const auto topic = std::make_shared<Topic>(Topic{{source.name}, &source});
+    const ArchivedTopic empty{source.id, generation_, generation_, generation_};
+    const auto [found, is_new] = state_.topics.try_emplace(source.name, empty);
+    const ArchivedTopic& old = found->second;
+    const bool is_asked = options_.anew && options_.anew->matches(source.name);
+    if (old.id != source.id && !is_asked) {
+      add_problem("topic " + source.name +
+                  " was deleted and created again at the source, and is not continued. --anew copies the new one");
+      return nullptr;
+    }
+    topic->archived = !is_new && is_asked ? &topic->anew.emplace(empty) : &found->second;
+    topic->archived->settings = source.settings;
+    topic->archived->partitions.resize(std::max<size_t>(topic->archived->partitions.size(), source.partition_count));
+    return topic;
+  }
+
+  void plan_partition(const std::shared_ptr<Topic>& topic, int32_t index, std::optional<Offset> start,
+                      std::optional<Offset> end) {
+    ArchivedPartition& archived = topic->archived->partitions[index];
+    if (!archived.stop_reason.empty()) return fail(*topic, index, archived.stop_reason);
+    if (start && end == archived.end && *start <= archived.start) return void(archived.complete_at = begun_);
+    ++topic->unfinished_count;
+    progress_.left += std::max<int64_t>(end.value_or(Offset(0)) - std::max(archived.end, start.value_or(Offset(0))), 0);
+    waiting_.push_back({topic, index, end, {archived.end, archived.last, archived.complete_at}});
+  }
+
+  void fail(Topic& topic, int32_t index, const std::string& why) {
+    topic.has_failed = true;
+    add_problem("partition " + topic.name + "-" + std::to_string(index) + ": " + why);
+  }
+
+  void copy_records() {
+    while (!waiting_.empty() || !active_.empty()) {
+      for (; !waiting_.empty() && active_.size() < kBackedUpAtOnceMax; waiting_.pop_front()) {
+        Task& task = waiting_.front();
+        task.advanced_at = host_.now();
+        read_next(task, Instant());
+        active_.emplace(std::pair(task.topic->name, task.index), std::move(task));
+      }
+      reader_.set_paused(false);
+      host_.run_until([&] { return reader_.due(); });
+      for (const Read& read : reader_.poll()) {
+        const auto task = active_.find({read.topic->name, read.index});
+        if (take(task->second, read)) continue;
+        if (Topic& topic = *task->second.topic; --topic.unfinished_count == 0) finish(topic);
+        active_.erase(task);
+      }
+      host_.show(progress_);
+      if (writer_.should_commit()) commit(false);
+    }
+  }
+
+  void read_next(const Task& task, Instant not_before) {
+    Read read{{task.topic, task.index, task.topic->source->id, Duration::from_s(20)}};
+    task.cursor.prepare(read);
+    reader_.add(std::move(read), not_before);
+  }
+
+  // Returns whether the partition goes on.
+  bool take(Task& task, const Read& read) {
+    Topic& topic = *task.topic;
+    ArchivedPartition& archived = topic.archived->partitions[task.index];
+    const SourceCursor::Step step = task.cursor.take(read, *topic.source, host_.wall());
+    if (step.needs_new_cursor) {
+      task.cursor = {archived.end, archived.last, archived.complete_at};
+      return read_next(task, Instant()), true;
+    }
+    if (step.is_final) archived.stop_reason = step.problem + ". It is not continued; --anew copies its topic again";
+    if (!step.problem.empty())
+      return fail(topic, task.index, step.is_final ? archived.stop_reason : step.problem), false;
+    topic.archived->may_lack_tombstones |= step.may_lack_tombstones;
+    if (!step.warning.empty()) host_.warn("partition " + read.name() + ": " + step.warning);
+    if (task.cursor.end() > archived.end) store(task, step, archived);
+    if (read.error == ErrorCode::none && !read.diverges && task.cursor.is_checked()) {
+      archived.start = std::clamp(read.log_start, archived.start, archived.end);
+      archived.complete_at = task.cursor.complete_at();
+      if (!task.goal) task.goal = read.high_watermark;
+      // Compaction may have removed a record because of one beyond the goal. The backup would have neither.
+      const bool is_extended = topic.source->is_compacted() && archived.end >= *task.goal &&
+                               archived.end < read.high_watermark && ++task.extension_count <= 3;
+      if (is_extended) task.goal = read.high_watermark;
+      if (archived.end >= *task.goal) return false;
+    }
+    if (!read.is_response_empty) task.advanced_at = host_.now();
+    if (host_.now() - task.advanced_at > Duration::from_s(60))
+      return fail(topic, task.index,
+                  "the source returns no records from offset " + std::to_string(read.offset.value())),
+             false;
+    return read_next(task, read.is_response_empty ? host_.now() + Duration::from_ms(10) : Instant()), true;
+  }
+
+  void store(const Task& task, const SourceCursor::Step& step, ArchivedPartition& archived) {
+    const Topic& topic = *task.topic;
+    const Offset end = task.cursor.end();
+    std::optional<BatchView> last;
+    for_each_batch(step.batches, [&](const BatchView& batch) { return last = batch, true; });
+    const auto digest = last && last->next_offset() == end ? std::optional(BatchDigest::of(*last)) : std::nullopt;
+    writer_.add(topic.name, topic.archived->generation, {task.index, step.first, end}, step.batches);
+    topic.archived->size += std::ssize(step.batches);
+    // The offsets that the source has deleted before they were copied are no gap of the restored log.
+    if (step.first > archived.end) archived.start = std::min(step.first, end);
+    archived.end = end;
+    archived.last = digest;
+    const int64_t count = std::max<int64_t>(end - step.first, 0);
+    progress_ = {progress_.done + count, std::max<int64_t>(progress_.left - count, 0),
+                 progress_.size + std::ssize(step.batches)};
+  }
+
+  void finish(Topic& topic) {
+    writer_.flush(topic.name);
+    if (topic.has_failed) return;
+    if (topic.archived->first_size == 0) topic.archived->first_size = topic.archived->size;
+    if (!topic.anew) return continued_.push_back(topic.source);
+    ArchivedTopic& old = state_.topics.at(topic.name);
+    if (topic.anew->origin != old.origin) {
+      for (auto& [name, group] : state_.groups)
+        std::erase_if(group.offsets, [&](const auto& entry) { return entry.first.topic == topic.name; });
+    } else if (topic.anew->may_lack_tombstones && !old.may_lack_tombstones) {
+      return;
+    }
+    old = std::move(*topic.anew);
+  }
+
+  void copy_schemas() {
+    if (!source_.export_schemas) return;
+    std::string schemas = host_.await(host_.offload<std::string>(source_.export_schemas));
+    const bool is_same =
+        schemas_ && schemas_->size == std::ssize(schemas) &&
+        host_.await(archive_.get(*schemas_).recover([](const Error&) { return std::string(); })) == schemas;
+    // A registry that was not named this time must not take the schemas from the older records.
+    if (!is_same && !schemas.empty()) schemas_ = archive_.store("schemas", std::move(schemas));
+  }
+
+  // A topic that is not continued keeps the offsets that belong to its records.
+  void replace_groups(Groups groups) {
+    const auto is_continued = [&](const TopicPartition& partition) {
+      const auto archived = state_.topics.find(partition.topic);
+      const auto source = catalog_.topics.find(partition.topic);
+      if (archived == state_.topics.end()) return true;
+      const auto index = static_cast<size_t>(partition.partition.value());
+      return source != catalog_.topics.end() && source->second.id == archived->second.id &&
+             (index >= archived->second.partitions.size() || archived->second.partitions[index].stop_reason.empty());
+    };
+    for (auto& [name, group] : groups)
+      std::erase_if(group.offsets, [&](const auto& entry) { return !is_continued(entry.first); });
+    for (const auto& [name, old] : state_.groups) {
+      for (const auto& [partition, offset] : old.offsets) {
+        if (is_continued(partition)) continue;
+        GroupOffsets& group = groups.try_emplace(name, GroupOffsets{old.is_share}).first->second;
+        group.offsets[partition] = offset;
+        group.metadata[partition] = admin::OffsetDetails::find(old.metadata, partition);
+      }
+    }
+    state_.groups = std::move(groups);
+  }
+
+  void commit(bool is_complete) {
+    attempt("the schemas", [&] { copy_schemas(); });
+    if (groups_) replace_groups(groups_->groups);
+    Manifest next{.cluster_id = catalog_.cluster_id,
+                  .begun = std::max(begun_, Timestamp::from_ms(generation_)),
+                  .is_complete = is_complete,
+                  .group_count = std::ssize(state_.groups),
+                  .problems = problems_,
+                  .schemas = schemas_};
+    for (const auto& [name, topic] : state_.topics) {
+      if (topic.missing_since) continue;
+      ++next.topic_count;
+      for (const ArchivedPartition& partition : topic.partitions)
+        next.offset_count += std::min(partition.end - partition.start, limits::kMirroredOffsetMax - next.offset_count);
+    }
+    writer_.commit(std::move(next), state_);
+  }
+
+  Host& host_;
+  const Cluster& source_;
+  Archive& archive_;
+  const BackupOptions& options_;
+  ArchiveWriter writer_;
+  BatchReader reader_;
+  ArchivedState state_;
+  TopicCatalog catalog_;
+  Timestamp begun_;
+  int64_t generation_ = 0;
+  std::optional<FetchedGroups> groups_;
+  std::optional<Part> schemas_;
+  std::vector<const SourceTopic*> continued_;  // in their generation, and without a failure
+  std::deque<Task> waiting_;
+  std::map<std::pair<std::string, int32_t>, Task> active_;
+  std::vector<std::string> problems_;
+  Progress progress_;
+};
+
+// Continues the newest backup that can be read, under the name of the newest one.
+void find_newest(Host& host, Archive& archive, Newest& newest) {
+  const std::vector<std::string> names = archive.list_manifests(newest.manifest.name);
+  std::vector<std::string> damage;
+  for (auto name = names.rbegin(); name != names.rend(); ++name) {
+    try {
+      Manifest manifest = host.await(archive.read_manifest(*name));
+      ArchivedState state = host.await(archive.read<ArchivedState>(manifest.state));
+      newest = {std::move(manifest), std::move(state)};
+      break;
+    } catch (const Error& error) {
+      const bool is_last = std::next(name) == names.rend() && newest.manifest.name.empty();
+      if (!is_damage(error)) throw;
+      if (is_last || damage.size() == kProblemsMax / 2)
+        throw Error(error.code, std::string(error.what()) + ". No backup can be continued, so use another archive");
+      damage.push_back(std::string(error.what()) + ". This backup continues an earlier one");
+    }
+  }
+  if (!damage.empty()) newest.manifest.name = names.back(), newest.damage = std::move(damage);
+}
+
+// Makes one backup after `newest`, or after a newer one of another writer, and makes it the newest.
+void add_backup(Host& host, const Cluster& source, Archive& archive, const BackupOptions& options, Newest& newest,
+                bool warns) {
+  for (int attempt = 1;; ++attempt) {
+    find_newest(host, archive, newest);
+    if (!newest.manifest.name.empty() && newest.manifest.time() - host.wall() > kUploadAgeMax)
+      throw Error(ErrorCode::invalid_state, "the newest backup is of " + time_text(newest.manifest.time()) +
+                                                ", and this machine's clock says " + time_text(host.wall()));
+    try {
+      BackupPass pass(host, source, archive, options, newest);
+      newest = pass.run();
+      for (const std::string& warning : warns ? pass.warnings() : std::vector<std::string>()) host.warn(warning);
+      return;
+    } catch (const Error& error) {
+      if (error.code != ErrorCode::concurrent_transactions || attempt == 5) throw;
+      host.warn(std::string(error.what()) + ", so it begins again");
+    }
+  }
+}
+
+}  // namespace
+
+Manifest back_up(Host& host, const Cluster& source, Archive& archive, const BackupOptions& options) {
+  Newest newest;
+  add_backup(host, source, archive, options, newest, true);
+  if (!options.keep) return newest.manifest;
+  try {
+    for (Pruner pruner(host, archive, *options.keep); pruner.step();) {
+    }
+  } catch (const Error& error) {
+    newest.manifest.problems.push_back(std::string("cannot remove old backups: ") + error.what());
+  }
+  return newest.manifest;
+}
+
+void follow(Host& host, const Cluster& source, Archive& archive, BackupOptions options, Duration interval,
+            const std::function<void(const Manifest*)>& done) {
+  Newest newest;
+  std::optional<Pruner> pruner;
+  Instant prune_at;
+  for (bool is_first = true;;) {
+    const Instant begun = host.now();
+    Instant next;
+    try {
+      add_backup(host, source, archive, options, newest, is_first);
+      is_first = false;
+      options.anew.reset();
+      done(&newest.manifest);
+      // The next backup has to end within the interval after this one began.
+      next = begun + interval - std::max((host.now() - begun) * 2, Duration::from_ns(interval.ns() / 5));
+    } catch (const Error& error) {
+      if (error.code == ErrorCode::inconsistent_cluster_id) throw;
+      host.warn(std::string("the backup has failed: ") + error.what());
+      done(nullptr);
+      next = host.now() + std::min(interval, Duration::from_s(5));
+    }
+    try {
+      if (options.keep && !is_first && !pruner && host.now() >= prune_at) {
+        prune_at = host.now() +
+                   std::clamp(Duration::from_ns(options.keep->ns() / 4), kUploadAgeMax, Duration::from_s(24 * 3600));
+        pruner.emplace(host, archive, *options.keep);
+      }
+      // It gets some time even if the backups leave none.
+      for (const Instant until = std::max(next, host.now() + Duration::from_ns(interval.ns() / 20));
+           pruner && host.now() < until;) {
+        if (!pruner->step()) pruner.reset();
+      }
+    } catch (const Error& error) {
+      host.warn(std::string("cannot remove old backups: ") + error.what());
+      pruner.reset();
+    }
+    host.run_until([next] { return next; });
+  }
+}
+
+}  // namespace ottla::mirror

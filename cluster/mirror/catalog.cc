@@ -1,0 +1,191 @@
+#include "cluster/mirror/catalog.h"
+
+#include <algorithm>
+
+#include "cluster/admin/access.h"
+#include "cluster/admin/groups.h"
+#include "cluster/admin/settings.h"
+#include "cluster/admin/topics.h"
+#include "core/model/settings_handles.h"
+#include "core/model/settings_values.h"
+#include "core/model/topic_name.h"
+
+namespace ottla::mirror {
+namespace {
+
+// These are copied even if the topic has them from its cluster, because the target may have other defaults.
+constexpr std::string_view kSettingsOfRecords[] = {
+    "cleanup.policy",        "retention.ms",      "retention.bytes",       "delete.retention.ms",
+    "min.compaction.lag.ms", "max.message.bytes", "message.timestamp.type"};
+
+// These depend on the cluster's nodes and disks.
+bool is_setting_of_cluster(std::string_view name) {
+  return name == "min.insync.replicas" || name == "unclean.leader.election.enable" || name == "ottla.durability" ||
+         name.ends_with(".throttled.replicas") || name.starts_with("ottla.mirror.") || name.starts_with("remote.") ||
+         name.starts_with("local.retention.") || name == "message.format.version" ||
+         name == "message.downconversion.enable";
+}
+
+void add_setting(SourceTopic& topic, const admin::SettingInfo& setting) {
+  topic.is_ottla |= setting.name.starts_with("ottla.");
+  if (setting.name == settings::kMirrorSource.name) topic.mirror_token = setting.value.value_or("");
+  const bool is_wanted = setting.source == "topic" || std::ranges::count(kSettingsOfRecords, setting.name) > 0;
+  if (!is_wanted || !setting.value || is_setting_of_cluster(setting.name)) return;
+  SettingValues values(SettingScope::topic, SettingProfile::node);
+  if (values.set(setting.name, *setting.value, ConfigSource::dynamic_topic).ok()) {
+    topic.settings[setting.name] = *setting.value;
+  } else {
+    topic.unknown_settings.push_back(setting.name + "=" + *setting.value);
+  }
+}
+
+std::vector<Pattern> compile_patterns(const std::vector<std::string>& texts) {
+  std::vector<Pattern> patterns;
+  for (const std::string& text : texts) {
+    auto pattern =
+        Pattern::compile(text, {.text_size_max = limits::kMiB, .program_size_max = limits::kMiB, .depth_max = 100});
+    if (!pattern.ok()) {
+      throw Error(ErrorCode::invalid_argument,
+                  text + " is not a regular expression, such as orders.* is: " + pattern.error().text);
+    }
+    patterns.push_back(std::move(*pattern));
+  }
+  return patterns;
+}
+
+Future<GroupOffsets> fetch_offsets_of(const Cluster& cluster, const admin::GroupListing& group, bool requires_stable) {
+  GroupOffsets found{.is_share = group.type == "share", .has_members = group.state != "empty" && group.state != "dead"};
+  return admin::fetch_committed_offsets(cluster.admin(), group.name, requires_stable)
+      .then([found](admin::CommittedOffsets committed) mutable {
+        found.offsets = std::move(committed.offsets);
+        found.metadata = std::move(committed.metadata);
+        return found;
+      });
+}
+
+}  // namespace
+
+std::string names_text(const std::vector<std::string>& names) {
+  constexpr size_t kNamedMax = 10;
+  const size_t count = std::min(names.size(), kNamedMax);
+  std::string text;
+  for (size_t at = 0; at < count; ++at) text += (at == 0 ? "" : at + 1 == names.size() ? " and " : ", ") + names[at];
+  return count == names.size() ? text : text + " and " + std::to_string(names.size() - count) + " more";
+}
+
+TopicFilter::TopicFilter(const std::vector<std::string>& included, const std::vector<std::string>& excluded)
+    : included_(compile_patterns(included)), excluded_(compile_patterns(excluded)) {}
+
+bool TopicFilter::matches(std::string_view topic) const {
+  const auto is_match = [topic](const Pattern& pattern) { return pattern.matches(topic); };
+  return !is_internal_topic(topic) && (included_.empty() || std::ranges::any_of(included_, is_match)) &&
+         std::ranges::none_of(excluded_, is_match);
+}
+
+bool SourceTopic::is_compacted() const {
+  const auto policy = settings.find("cleanup.policy");
+  return policy != settings.end() && policy->second.find("compact") != std::string::npos;
+}
+
+Duration SourceTopic::delete_retention() const {
+  const auto found = settings.find("delete.retention.ms");
+  return Duration::from_ms(found == settings.end() ? 0 : read_integer(found->second).value_or(0));
+}
+
+Future<TopicCatalog> fetch_catalog(const Cluster& cluster, std::function<bool(const std::string&)> is_wanted) {
+  return admin::fetch_metadata(cluster.admin(Duration::from_s(10)), {})
+      .then([cluster, is_wanted = std::move(is_wanted)](const admin::Metadata& metadata) {
+        const auto catalog = std::make_shared<TopicCatalog>(TopicCatalog{metadata.cluster_id});
+        std::vector<std::string> names;
+        for (const admin::TopicInfo& topic : metadata.topics) {
+          if (topic.is_internal || is_internal_topic(topic.name)) continue;
+          const bool wants = is_wanted(topic.name);
+          (wants ? names : catalog->other_topics).push_back(topic.name);
+          if (wants) catalog->topics[topic.name] = {topic.name, topic.id};
+        }
+        for (const admin::PartitionInfo& partition : metadata.partitions) {
+          if (const auto topic = catalog->topics.find(partition.topic); topic != catalog->topics.end())
+            ++topic->second.partition_count;
+        }
+        const auto add_settings = [cluster, catalog](const std::vector<std::string>& some) {
+          return admin::fetch_topic_settings(cluster.admin(), some, {})
+              .then([catalog](const std::vector<admin::SettingInfo>& all) {
+                for (const admin::SettingInfo& setting : all) {
+                  if (const auto topic = catalog->topics.find(setting.owner.name); topic != catalog->topics.end())
+                    add_setting(topic->second, setting);
+                }
+                return Done();
+              });
+        };
+        return for_each_in_turn(in_chunks(names, 200), 1, add_settings).then([catalog](Done) {
+          return std::move(*catalog);
+        });
+      });
+}
+
+std::vector<std::string> warnings_about(const TopicCatalog& catalog, const Cluster& cluster) {
+  std::vector<std::string> warnings;
+  for (const auto& [name, topic] : catalog.topics) {
+    for (const std::string& setting : topic.unknown_settings)
+      warnings.push_back(
+          std::string("the setting ").append(setting).append(" is not copied, because Ottla does not take it"));
+  }
+  if (cluster.export_schemas && !cluster.has_named_registry &&
+      (catalog.topics.contains("_schemas") || std::ranges::count(catalog.other_topics, "_schemas") > 0))
+    warnings.emplace_back(
+        "the source has the topic _schemas, but no schemas are copied unless an option names its registry");
+  std::ranges::sort(warnings);
+  warnings.erase(std::unique(warnings.begin(), warnings.end()), warnings.end());
+  return warnings;
+}
+
+std::string FetchedGroups::warning() const {
+  return denied.empty() ? "" : "groups are not copied without DESCRIBE on them: " + names_text(denied);
+}
+
+Future<FetchedGroups> fetch_group_offsets(const Cluster& cluster, std::function<bool(const std::string&)> is_wanted,
+                                          bool requires_stable) {
+  const auto fetched = std::make_shared<FetchedGroups>();
+  const auto add = [cluster, is_wanted = std::make_shared<decltype(is_wanted)>(std::move(is_wanted)), requires_stable,
+                    fetched](const admin::GroupListing& group) {
+    return fetch_offsets_of(cluster, group, requires_stable)
+        .then([is_wanted, fetched, name = group.name](GroupOffsets found) {
+          const auto is_other = [&](const auto& entry) { return !(*is_wanted)(entry.first.topic); };
+          std::erase_if(found.offsets, is_other);
+          std::erase_if(found.metadata, is_other);
+          if (!found.offsets.empty()) fetched->groups[name] = std::move(found);
+          return Done();
+        })
+        .recover([fetched, name = group.name](const Error& error) {
+          if (error.code != ErrorCode::group_authorization_failed) throw Error(error);
+          fetched->denied.insert(std::ranges::upper_bound(fetched->denied, name), name);
+          return Done();
+        });
+  };
+  return admin::fetch_groups(cluster.admin(Duration::from_s(10))).then([add, fetched](const admin::GroupList& list) {
+    if (!list.missing.is_complete) throw Error(ErrorCode::coordinator_not_available, list.missing.text());
+    return for_each_in_turn(list.groups, 32, add).then([fetched](Done) { return std::move(*fetched); });
+  });
+}
+
+Future<AccessRules> fetch_access_rules(const Cluster& cluster, bool with_acls, bool with_quotas) {
+  using Acls = std::vector<admin::AclInfo>;
+  using Quotas = std::vector<admin::QuotaInfo>;
+  using Users = std::vector<admin::UserInfo>;
+  const auto rules = std::make_shared<AccessRules>();
+  return (with_acls ? admin::fetch_acls(cluster.admin()) : Future<Acls>(Acls()))
+      .then([=](const Acls& acls) {
+        rules->acls.assign(acls.begin(), acls.end());
+        return with_quotas ? admin::fetch_quotas(cluster.admin(), {}) : Future<Quotas>(Quotas());
+      })
+      .then([=](Quotas quotas) {
+        rules->quotas = std::move(quotas);
+        return admin::fetch_users(cluster.admin(Duration::from_s(5))).recover([](const Error&) { return Users(); });
+      })
+      .then([rules](const Users& users) {
+        for (const admin::UserInfo& user : users) rules->users.push_back(user.name);
+        return std::move(*rules);
+      });
+}
+
+}  // namespace ottla::mirror

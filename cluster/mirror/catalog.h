@@ -1,0 +1,86 @@
+// What a cluster has besides records: topics with their settings, the offsets of groups, ACLs and quotas.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/admin/quotas.h"
+#include "cluster/mirror/host.h"
+#include "core/access/authorizer.h"
+#include "core/base/pattern.h"
+
+namespace ottla::mirror {
+
+// "a, b and c". Of a long list the rest are counted.
+std::string names_text(const std::vector<std::string>& names);
+
+// Chooses topics by regular expressions, which must match the whole name. It never chooses an internal topic.
+class TopicFilter {
+ public:
+  TopicFilter() = default;  // all
+  // Without `included` it is all but the excluded ones. Throws an Error if an expression is malformed.
+  TopicFilter(const std::vector<std::string>& included, const std::vector<std::string>& excluded);
+
+  [[nodiscard]] bool matches(std::string_view topic) const;
+  [[nodiscard]] bool is_partial() const { return !included_.empty() || !excluded_.empty(); }
+  [[nodiscard]] bool names_topics() const { return !included_.empty(); }
+
+ private:
+  std::vector<Pattern> included_;
+  std::vector<Pattern> excluded_;
+};
+
+using Settings = std::map<std::string, std::string>;
+
+struct SourceTopic {
+  std::string name;
+  Uuid id{};
+  int32_t partition_count = 0;
+  // Those that a copy gets: the topic's own but for those of replication, and all that decide which records stay.
+  // Empty: the user may not read them.
+  Settings settings{};
+  std::vector<std::string> unknown_settings{};  // its own ones that Ottla does not have
+  std::string mirror_token{};                   // if it is a mirror itself
+  bool is_ottla = false;
+
+  [[nodiscard]] bool is_compacted() const;
+  [[nodiscard]] Duration delete_retention() const;
+};
+
+struct TopicCatalog {
+  std::string cluster_id;
+  std::map<std::string, SourceTopic> topics{};
+  std::vector<std::string> other_topics{};  // that the filter leaves out, but not the internal ones
+};
+Future<TopicCatalog> fetch_catalog(const Cluster& cluster, std::function<bool(const std::string&)> is_wanted);
+// What a user should know before these topics are copied.
+std::vector<std::string> warnings_about(const TopicCatalog& catalog, const Cluster& cluster);
+
+struct GroupOffsets {
+  bool is_share = false;
+  bool has_members = false;
+  std::map<TopicPartition, Offset> offsets{};
+  std::map<TopicPartition, std::string> metadata{};
+};
+using Groups = std::map<std::string, GroupOffsets>;
+struct FetchedGroups {
+  Groups groups{};
+  std::vector<std::string> denied{};          // that the cluster lists, but does not describe for this user
+  [[nodiscard]] std::string warning() const;  // empty if there are none
+};
+// The groups that have offsets in the wanted topics. It fails if a coordinator does not respond. With `requires_stable`
+// it waits for offsets that a transaction may still change.
+Future<FetchedGroups> fetch_group_offsets(const Cluster& cluster, std::function<bool(const std::string&)> is_wanted,
+                                          bool requires_stable = false);
+
+struct AccessRules {
+  std::vector<StandardAcl> acls{};
+  std::vector<admin::QuotaInfo> quotas{};
+  std::vector<std::string> users{};  // with SCRAM credentials, which cannot be read
+};
+// The users are left out if the cluster does not list them for this client.
+Future<AccessRules> fetch_access_rules(const Cluster& cluster, bool with_acls, bool with_quotas);
+
+}  // namespace ottla::mirror

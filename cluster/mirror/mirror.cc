@@ -1,0 +1,483 @@
+#include "cluster/mirror/mirror.h"
+
+#include <algorithm>
+#include <set>
+
+#include "cluster/admin/access.h"
+#include "cluster/admin/text.h"
+#include "cluster/mirror/replicator.h"
+
+namespace ottla::mirror {
+namespace {
+
+using Phase = MirrorToken::Phase;
+
+// A task that is repeated, and takes at most a tenth of the time.
+class Periodic {
+ public:
+  Periodic(Host& host, Duration interval) : host_(host), interval_(interval) {}
+  [[nodiscard]] Instant due() const { return due_; }
+  void begin() { begun_ = host_.now(), due_ = Instant::never(); }
+  // `problem` is empty after a success.
+  void end(std::string problem) {
+    due_ = host_.now() + (problem.empty() ? std::max(interval_, (host_.now() - begun_) * 9) : interval_);
+    lasting_problem_ = std::exchange(has_failed_, !problem.empty()) ? std::move(problem) : "";
+  }
+  // Of the last attempt, if the one before has failed too.
+  [[nodiscard]] const std::string& lasting_problem() const { return lasting_problem_; }
+
+ private:
+  Host& host_;
+  const Duration interval_;
+  Instant begun_;
+  Instant due_;
+  bool has_failed_ = false;
+  std::string lasting_problem_;
+};
+
+// Copies what belongs to the mirrors besides their records. The replicator goes on while this class waits.
+class Copier {
+ public:
+  Copier(Host& host, const Cluster& source, const Cluster& target, const CopyOptions& options)
+      : host_(host),
+        source_(source),
+        target_(target),
+        options_(options),
+        replicator_(host, source, target, options.rate) {}
+
+  void mirror(std::function<void()> started);
+  Promotion promote(std::vector<MirrorTopic> topics, Duration quiet, Duration timeout);
+
+ private:
+  void run_until(const std::function<Instant()>& due) {
+    while (replicator_.turn(), due() > host_.now()) host_.run_until([&] { return std::min(due(), replicator_.due()); });
+  }
+  template <class T>
+  T await(const Future<T>& future) {
+    run_until([&] { return future.state()->is_ready() ? Instant() : Instant::never(); });
+    return host_.await(future);
+  }
+
+  bool follow_topics();
+  void follow_topic(const SourceTopic& present, const TopicCatalog& source);
+  void create_topics(const TopicCatalog& source, const TopicCatalog& target);
+  Groups fetch_groups(const Cluster& cluster, bool requires_stable);
+  void leave_moved_groups(Groups& changed);
+  StoredGroups copy_groups(const Groups& groups);
+  [[nodiscard]] Future<std::string> copy_schemas() const;
+  void copy_access_rules();
+  void follow_promoted_topics(std::vector<MirrorTopic>& topics);
+  void await_standstill(Instant since, Duration quiet, Instant deadline);
+  size_t copy_the_rest(std::vector<MirrorTopic>& topics, Duration quiet, Instant deadline);
+
+  Host& host_;
+  const Cluster& source_;
+  const Cluster& target_;
+  const CopyOptions& options_;
+  Replicator replicator_;
+  std::set<std::string> mirrored_;  // topics that have been mirrors of this source while it ran
+  std::set<std::string> promoted_;
+  std::vector<std::string> refusals_;  // of the last look at the topics
+  Groups copied_groups_;
+  Instant groups_copied_since_ = host_.now();
+  std::set<std::string> moved_groups_;  // that use the target
+  std::string copied_schemas_;
+  std::vector<StandardAcl> copied_acls_;
+};
+
+// --- Topics
+
+// Returns false when all mirrors have been promoted. The target comes first, because the source may be gone.
+bool Copier::follow_topics() {
+  const auto is_wanted = [filter = options_.topics](const std::string& name) { return filter.matches(name); };
+  TopicCatalog target = await(fetch_catalog(target_, is_wanted));
+  for (const std::string& name : mirrored_) {
+    const auto present = target.topics.find(name);
+    const bool exists = present != target.topics.end();
+    if (exists && present->second.settings.empty()) continue;
+    if (!exists || present->second.mirror_token.empty()) replicator_.remove(name);
+    if (exists && present->second.mirror_token.empty()) promoted_.insert(name);
+  }
+  std::erase_if(mirrored_,
+                [&](const std::string& name) { return !target.topics.contains(name) && !promoted_.contains(name); });
+  if (!mirrored_.empty() && promoted_.size() == mirrored_.size()) return false;
+
+  const TopicCatalog source = await(fetch_catalog(source_, is_wanted));
+  for (const std::string& warning : warnings_about(source, source_)) replicator_.warn_once(warning);
+  if (source.topics.empty()) replicator_.warn_once("no topic of the source matches yet");
+  const bool has_new =
+      std::ranges::any_of(source.topics, [&](const auto& topic) { return !target.topics.contains(topic.first); });
+  if (has_new) {
+    create_topics(source, target);
+    target = await(fetch_catalog(target_, is_wanted));
+  }
+  refusals_.clear();
+  for (const auto& [name, present] : target.topics) {
+    const auto token = MirrorToken::parse(present.mirror_token);
+    if (!token || token->cluster_id() != source.cluster_id || token->phase == Phase::restoring) {
+      if (source.topics.contains(name) && !promoted_.contains(name) && !present.settings.empty())
+        refusals_.push_back(name);
+      continue;
+    }
+    mirrored_.insert(name);
+    promoted_.erase(name);
+    if (token->phase == Phase::promoting) {
+      replicator_.remove(name);
+      replicator_.warn_once("topic " + name + " is being promoted. If that was interrupted, run it again");
+      continue;
+    }
+    try {
+      follow_topic(present, source);
+    } catch (const Error& error) {
+      replicator_.warn_once(std::string("cannot update a mirror: ") + error.what());
+    }
+  }
+  return true;
+}
+
+void Copier::follow_topic(const SourceTopic& present, const TopicCatalog& source) {
+  const auto found = source.topics.find(present.name);
+  if (found == source.topics.end()) {
+    return replicator_.add(present, present.mirror_token,
+                           "the source has no such topic any more. Its mirror keeps its records");
+  }
+  SourceTopic wanted = found->second;
+  if (MirrorToken::parse(present.mirror_token)->source != source.cluster_id + "/" + wanted.id.text()) {
+    return replicator_.add(present, present.mirror_token,
+                           "it was deleted and created again at the source. Delete the mirror to copy the new topic");
+  }
+  if (wanted.settings.empty())
+    throw Error(ErrorCode::topic_authorization_failed, "the source does not show the settings of topic " + wanted.name);
+  // A mirror whose settings are refused still gets its records.
+  const int32_t count = wanted.partition_count;
+  wanted.partition_count = std::min(count, present.partition_count);
+  replicator_.add(wanted, present.mirror_token);
+  wanted.partition_count = count;
+  await(update_mirror_topic(target_, present, wanted));
+  replicator_.add(wanted, present.mirror_token);
+}
+
+void Copier::create_topics(const TopicCatalog& source, const TopicCatalog& target) {
+  std::vector<SourceTopic> missing;
+  for (const auto& [name, topic] : source.topics) {
+    if (target.topics.contains(name) || promoted_.contains(name) || topic.partition_count == 0) continue;
+    if (!topic.settings.empty()) missing.push_back(topic);
+    if (topic.settings.empty())
+      replicator_.warn_once("topic " + name + " is not copied without DESCRIBE_CONFIGS on it at the source");
+  }
+  const auto errors = std::make_shared<std::vector<std::string>>();
+  const auto create = [errors, target = target_, cluster = source.cluster_id, bootstrap = source_.bootstrap,
+                       now = host_.wall(), factor = options_.replication_factor](const SourceTopic& topic) {
+    return create_mirror_topic(target, topic, {cluster + "/" + topic.id.text(), now}, bootstrap, factor)
+        .recover([errors](const Error& error) {
+          errors->push_back(std::string("cannot create a mirror: ") + error.what());
+          return Done();
+        });
+  };
+  await(for_each_in_turn(std::move(missing), 8, create));
+  for (const std::string& error : *errors) replicator_.warn_once(error);
+}
+
+// --- Groups, schemas, ACLs
+
+Groups Copier::fetch_groups(const Cluster& cluster, bool requires_stable) {
+  const auto is_mirrored = [tokens = replicator_.tokens()](const std::string& name) { return tokens.contains(name); };
+  FetchedGroups fetched = await(fetch_group_offsets(cluster, is_mirrored, requires_stable));
+  if (!fetched.denied.empty()) replicator_.warn_once(fetched.warning());
+  return std::move(fetched.groups);
+}
+
+// An offset that this process has not copied before is not lowered, because the group may have gone on at the target.
+void Copier::leave_moved_groups(Groups& changed) {
+  std::optional<Groups> present;
+  for (auto& [name, group] : changed) {
+    GroupOffsets& copied = copied_groups_[name];
+    for (auto entry = group.offsets.begin(); entry != group.offsets.end();) {
+      const auto& [partition, offset] = *entry;
+      const bool is_new = !copied.offsets.contains(partition);
+      if (is_new && !present) present = fetch_groups(target_, false);
+      if (!is_new || (*present)[name].offsets[partition] <= offset) {
+        ++entry;
+        continue;
+      }
+      moved_groups_.insert(name);
+      copied.offsets[partition] = offset;
+      if (auto metadata = group.metadata.extract(partition)) copied.metadata.insert(std::move(metadata));
+      entry = group.offsets.erase(entry);
+    }
+  }
+  std::erase_if(changed, [](const auto& group) { return group.second.offsets.empty(); });
+}
+
+// It writes only what has changed at the source. So a group that has moved to the target is not rewound when its
+// members restart.
+StoredGroups Copier::copy_groups(const Groups& groups) {
+  Groups changed;
+  for (const auto& [name, group] : groups) {
+    const GroupOffsets& copied = copied_groups_[name];
+    for (const auto& [partition, committed] : group.offsets) {
+      const std::optional<Offset> end = replicator_.copied_end(partition);
+      if (!end) continue;
+      const Offset offset = std::min(committed, *end);
+      const std::string_view metadata = admin::OffsetDetails::find(group.metadata, partition);
+      const auto before = copied.offsets.find(partition);
+      if (before != copied.offsets.end() && before->second == offset &&
+          admin::OffsetDetails::find(copied.metadata, partition) == metadata)
+        continue;
+      changed[name].is_share = group.is_share;
+      changed[name].offsets[partition] = offset;
+      if (!metadata.empty() || copied.metadata.contains(partition)) changed[name].metadata[partition] = metadata;
+    }
+  }
+  leave_moved_groups(changed);
+  StoredGroups stored = await(store_groups(target_, changed, replicator_.tokens()));
+  moved_groups_.insert(stored.in_use.begin(), stored.in_use.end());
+  for (auto& [name, group] : changed) {
+    if (stored.failed.contains(name)) continue;
+    GroupOffsets& copied = copied_groups_[name];
+    for (const auto& [partition, offset] : group.offsets) copied.offsets[partition] = offset;
+    for (const auto& [partition, metadata] : group.metadata) copied.metadata[partition] = metadata;
+  }
+  // Offsets expire at the target, although the group may have members at the source.
+  const bool are_old = host_.now() - groups_copied_since_ > Duration::from_s(3600);
+  if (are_old) groups_copied_since_ = host_.now();
+  std::erase_if(copied_groups_, [&](const auto& copied) { return are_old || !groups.contains(copied.first); });
+  std::erase_if(moved_groups_, [&](const std::string& name) { return !groups.contains(name); });
+  return stored;
+}
+
+// Returns what it has copied.
+Future<std::string> Copier::copy_schemas() const {
+  if (!source_.export_schemas) return std::string();
+  return host_.offload<std::string>(
+      [from = source_.export_schemas, to = target_.import_schemas, before = copied_schemas_] {
+        std::string schemas = from();
+        if (schemas != before && !schemas.empty()) to(schemas, false);
+        return schemas;
+      });
+}
+
+void Copier::copy_access_rules() {
+  const AccessRules rules = await(fetch_access_rules(source_, options_.with_acls, options_.with_quotas));
+  if (const std::string users = await(store_access_rules(target_, rules)); !users.empty()) replicator_.warn_once(users);
+  std::set<std::string> kept;
+  for (const StandardAcl& acl : rules.acls) kept.insert(acl.text());
+  std::vector<StandardAcl> revoked = copied_acls_;
+  std::erase_if(revoked, [&](const StandardAcl& acl) { return kept.contains(acl.text()); });
+  if (!revoked.empty()) {
+    await(admin::remove_acl(target_.admin(), std::move(revoked)).recover([](const Error& error) {
+      return error.code == ErrorCode::resource_not_found ? Done() : throw Error(error);
+    }));
+  }
+  copied_acls_ = rules.acls;
+}
+
+// --- The mirror
+
+void Copier::mirror(std::function<void()> started) {
+  const auto id_of = [this](const Cluster& cluster) {
+    return await(admin::fetch_metadata(cluster.admin(), {})).cluster_id;
+  };
+  if (id_of(source_) == id_of(target_))
+    throw Error(ErrorCode::invalid_argument,
+                "the source and the target have the same cluster id. --bootstrap-server names the target");
+  Periodic topics(host_, Duration::from_s(2));
+  Periodic groups(host_, Duration::from_s(1));
+  Periodic rules(host_, Duration::from_s(60));
+  Periodic schemas(host_, Duration::from_s(5));
+  const auto finish = [this](Periodic& task, const char* what, const std::function<void()>& work) {
+    std::string problem;
+    try {
+      work();
+    } catch (const Error& error) {
+      problem = std::string("cannot copy ") + what + ": " + error.what();
+      replicator_.warn_once(problem);
+    }
+    task.end(std::move(problem));
+  };
+  const auto repeat = [&](Periodic& task, const char* what, const std::function<void()>& work) {
+    if (task.due() <= host_.now()) task.begin(), finish(task, what, work);
+  };
+  std::optional<size_t> told_group_count;
+  bool goes_on = true;
+  std::optional<Future<std::string>> copying_schemas;  // it may take minutes, so the other tasks do not wait for it
+  const auto are_schemas_copied = [&] { return copying_schemas && copying_schemas->state()->is_ready(); };
+  for (size_t told_count = 0; goes_on;) {
+    repeat(topics, "topics", [&] { goes_on = follow_topics(); });
+    if (!goes_on) break;
+    if (!refusals_.empty()) {
+      const std::string text =
+          "the target has " + names_text(refusals_) +
+          " already, and not as a mirror of this source. It may have been promoted. --exclude leaves a topic out";
+      if (mirrored_.empty()) throw Error(ErrorCode::topic_already_exists, text);
+      replicator_.warn_once(text);
+    }
+    if (const size_t count = replicator_.tokens().size(); count > std::exchange(told_count, count))
+      host_.tell("Mirrors " + admin::count_text(count, "topic") + " from " + source_.bootstrap + ".");
+    if (started) std::exchange(started, nullptr)();
+    repeat(groups, "groups", [&] {
+      const Groups found = fetch_groups(source_, false);
+      if (found.size() >= 2 * told_group_count.value_or(0) &&
+          std::exchange(told_group_count, found.size()) != found.size())
+        host_.tell("Copies the offsets of " + admin::count_text(found.size(), "group") + ".");
+      if (const StoredGroups stored = copy_groups(found); !stored.failed.empty())
+        throw Error(ErrorCode::invalid_state, stored.failed.begin()->second);
+    });
+    repeat(rules, "ACLs and quotas", [&] { copy_access_rules(); });
+    if (are_schemas_copied()) {
+      finish(schemas, "schemas", [&] { copied_schemas_ = host_.await(*std::exchange(copying_schemas, std::nullopt)); });
+    }
+    replicator_.set_common_problem(
+        std::max({groups.lasting_problem(), rules.lasting_problem(), schemas.lasting_problem()}));
+    if (schemas.due() <= host_.now()) schemas.begin(), copying_schemas = copy_schemas();
+    run_until([&] {
+      return are_schemas_copied() ? Instant() : std::min({topics.due(), groups.due(), rules.due(), schemas.due()});
+    });
+  }
+}
+
+// --- Promotion
+
+void Copier::follow_promoted_topics(std::vector<MirrorTopic>& topics) {
+  const auto names = std::make_shared<std::set<std::string>>();
+  for (const MirrorTopic& topic : topics) names->insert(topic.name);
+  const auto is_wanted = [names](const std::string& name) { return names->contains(name); };
+  const Future<TopicCatalog> fetching_source = fetch_catalog(source_, is_wanted);
+  const TopicCatalog target = await(fetch_catalog(target_, is_wanted));
+  const TopicCatalog source = await(fetching_source);
+  for (MirrorTopic& topic : topics) {
+    const auto token = MirrorToken::parse(topic.token);
+    if (!token || token->cluster_id() != source.cluster_id)
+      throw Error(ErrorCode::invalid_argument,
+                  "topic " + topic.name + " is no mirror of the cluster at " + source_.bootstrap);
+    if (!target.topics.contains(topic.name))
+      throw Error(ErrorCode::unknown_topic_or_partition, "topic " + topic.name + " was deleted");
+    SourceTopic present = target.topics.at(topic.name);
+    if (source.topics.contains(topic.name) && !source.topics.at(topic.name).mirror_token.empty())
+      replicator_.warn_once("topic " + topic.name +
+                            " is a mirror at the source too, and may lack records of its own source");
+    present.mirror_token = topic.token;  // the broker that was asked may not know the newest one
+    follow_topic(present, source);
+    const auto wanted = source.topics.find(topic.name);
+    topic.partition_count =
+        std::max(present.partition_count, wanted == source.topics.end() ? 0 : wanted->second.partition_count);
+  }
+  std::vector<std::string> others = source.other_topics;
+  std::erase_if(others, [&](const std::string& name) { return std::ranges::binary_search(target.other_topics, name); });
+  if (!others.empty()) replicator_.warn_once("the source also has " + names_text(others) + ", which the target lacks");
+}
+
+void Copier::await_standstill(Instant since, Duration quiet, Instant deadline) {
+  std::string told;
+  for (const Instant begun = host_.now();;) {
+    const std::string obstacle = replicator_.obstacle(since, quiet);
+    if (obstacle.empty()) return;
+    if (const std::string problem = replicator_.final_problem(); !problem.empty())
+      throw Error(ErrorCode::invalid_state,
+                  "cannot promote " + problem + ". `ottla mirror failover` promotes a mirror as it is");
+    if (host_.now() >= deadline) throw Error(ErrorCode::timed_out, "nothing was promoted, because " + obstacle);
+    if (told.empty() && host_.now() - begun > quiet + Duration::from_s(2))
+      host_.tell("Waits, because " + (told = obstacle) + ".");
+    run_until([next = host_.now() + Duration::from_ms(20)] { return next; });
+  }
+}
+
+// Other copiers are fenced by now, so none can overwrite these offsets with older ones. Returns the number of groups.
+size_t Copier::copy_the_rest(std::vector<MirrorTopic>& topics, Duration quiet, Instant deadline) {
+  for (Groups groups = fetch_groups(source_, true);;) {
+    const Instant changed_at = replicator_.source_changed_at();
+    const Future<std::string> schemas = copy_schemas();
+    const StoredGroups stored = copy_groups(groups);
+    if (!stored.failed.empty())
+      throw Error(ErrorCode::invalid_state, "nothing was promoted, because of " + stored.failed.begin()->second);
+    copied_schemas_ = await(schemas);
+    follow_promoted_topics(topics);
+    await_standstill(host_.now(), quiet, deadline);
+    groups = fetch_groups(source_, true);
+    const auto is_copied = [&](const auto& group) {
+      const auto copied = copied_groups_.find(group.first);
+      return copied != copied_groups_.end() && std::ranges::all_of(group.second.offsets, [&](const auto& committed) {
+               const auto offset = copied->second.offsets.find(committed.first);
+               const auto end = replicator_.copied_end(committed.first);
+               return end && offset != copied->second.offsets.end() &&
+                      offset->second == std::min(committed.second, *end);
+             });
+    };
+    const auto moving = std::ranges::find_if_not(groups, is_copied);
+    if (moving == groups.end() && changed_at == replicator_.source_changed_at()) {
+      for (const auto& [name, group] : groups) {
+        if (moved_groups_.contains(name))
+          replicator_.warn_once("group " + name +
+                                " has members at the target or is further there, and keeps its offsets there");
+        if (group.has_members)
+          replicator_.warn_once("group " + name +
+                                " still has members at the source. What they commit from now on is not copied");
+      }
+      return groups.size();
+    }
+    if (host_.now() >= deadline) {
+      throw Error(ErrorCode::timed_out, "nothing was promoted, because " +
+                                            (moving == groups.end() ? "producers still write to"
+                                                                    : "group " + moving->first + " still commits at") +
+                                            " the source");
+    }
+    run_until([next = host_.now() + quiet] { return next; });
+  }
+}
+
+Promotion Copier::promote(std::vector<MirrorTopic> topics, Duration quiet, Duration timeout) {
+  const Instant deadline = host_.now() + timeout;
+  const auto enter = [&](Phase phase) {
+    enter_phase(host_, target_, topics, phase);
+    for (const auto& [name, token] : replicator_.tokens())
+      replicator_.set_token(name, std::ranges::lower_bound(topics, name, {}, &MirrorTopic::name)->token);
+  };
+  Promotion promotion;
+  const bool was_interrupted =
+      std::ranges::any_of(topics, [](const MirrorTopic& topic) { return topic.state() == "promoting"; });
+  follow_promoted_topics(topics);
+  copy_access_rules();
+  copied_schemas_ = await(copy_schemas());
+  await_standstill(Instant(), quiet, deadline);
+  try {
+    enter(Phase::promoting);
+    promotion.group_count = copy_the_rest(topics, quiet, deadline + Duration::from_s(10));
+  } catch (const Error&) {
+    // The earlier attempt may have been a failover, which has appended markers.
+    if (!was_interrupted) enter(Phase::mirroring);
+    throw;
+  }
+  promotion.aborted_counts = release_topics(host_, target_, topics);
+  for (const MirrorTopic& topic : topics) promotion.topics.push_back(topic.name);
+  return promotion;
+}
+
+}  // namespace
+
+void run_mirror(Host& host, const Cluster& source, const Cluster& target, const CopyOptions& options,
+                std::function<void()> started) {
+  Copier(host, source, target, options).mirror(std::move(started));
+}
+
+std::vector<MirrorTopic> choose_mirrors(std::vector<MirrorTopic> all, const TopicFilter& filter) {
+  std::erase_if(all,
+                [&](const MirrorTopic& topic) { return !filter.matches(topic.name) || topic.state() == "restoring"; });
+  if (!all.empty()) return all;
+  throw Error(ErrorCode::unknown_topic_or_partition,
+              filter.names_topics() ? "no mirror topic matches. `ottla mirror status` shows all that there are"
+                                    : "the cluster has no mirror topics. They may have been promoted already");
+}
+
+Promotion promote(Host& host, const Cluster& source, const Cluster& target, std::vector<MirrorTopic> topics,
+                  const CopyOptions& options, Duration quiet, Duration timeout) {
+  return Copier(host, source, target, options).promote(std::move(topics), quiet, timeout);
+}
+
+Promotion fail_over(Host& host, const Cluster& target, std::vector<MirrorTopic> topics) {
+  enter_phase(host, target, topics, Phase::promoting);
+  Promotion promotion{.topics = {}, .aborted_counts = release_topics(host, target, topics)};
+  for (const MirrorTopic& topic : topics) promotion.topics.push_back(topic.name);
+  return promotion;
+}
+
+}  // namespace ottla::mirror

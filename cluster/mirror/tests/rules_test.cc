@@ -1,0 +1,388 @@
+// The rules of mirrors and archives, each in the situation that needs it.
+#include <gmock/gmock.h>
+
+#include "cluster/admin/groups.h"
+#include "cluster/admin/topics.h"
+#include "cluster/mirror/archive/archive_writer.h"
+#include "cluster/mirror/backup.h"
+#include "cluster/mirror/compare.h"
+#include "cluster/mirror/restore.h"
+#include "cluster/mirror/tests/two_clusters_testing.h"
+
+namespace ottla::mirror {
+namespace {
+
+using testing::HasSubstr;
+
+class CopyRules : public testing::Test {
+ protected:
+  void SetUp() override { create(&SimProcess::source); }
+
+  void create(Cluster SimProcess::* cluster, Settings settings = {{"retention.ms", "-1"}}) {
+    clusters.must([&](SimProcess& process) {
+      process.await(admin::create_topic((process.*cluster).admin(), {"t", 1, 1, settings}, false));
+    });
+  }
+  void remove(Cluster SimProcess::* cluster) {
+    clusters.must(
+        [&](SimProcess& process) { process.await(admin::delete_topic((process.*cluster).admin(), "t", false)); });
+  }
+  void write(const std::vector<std::string>& values) { clusters.write(clusters.source, t, values); }
+  void delete_below(int64_t offset) {
+    clusters.must([&](SimProcess& process) {
+      process.await(admin::delete_records(process.source.admin(), "t", {{0, Offset(offset)}}));
+    });
+  }
+  void commit(Cluster SimProcess::* cluster, int64_t offset) {
+    clusters.must([&](SimProcess& process) {
+      process.await(admin::commit_offsets((process.*cluster).admin(), "g", {{t, Offset(offset)}}, {}));
+    });
+  }
+  Offset committed() {
+    Offset offset;
+    clusters.must([&](SimProcess& process) {
+      offset = process.await(admin::fetch_committed_offsets(process.target.admin(), "g", false)).offsets[t];
+    });
+    return offset;
+  }
+  std::string copied() {
+    std::string text;
+    for (const auto& [offset, record] : clusters.read(clusters.target, t, false))
+      text += std::to_string(offset.value()) + record.substr(record.find('='));
+    return text;
+  }
+  SimProcess& mirror_for_a_while() {
+    SimProcess& copier =
+        clusters.start([](SimProcess& process) { run_mirror(process, process.source, process.target, {}); });
+    clusters.run(Duration::from_s(6));
+    copier.kill();
+    return copier;
+  }
+  SimProcess& promote_all() {
+    return clusters.run([](SimProcess& process) {
+      promote(process, process.source, process.target,
+              process.await(admin::fetch_mirror_topics(process.target.admin())), {}, Duration::from_ms(500),
+              Duration::from_s(5));
+    });
+  }
+  Manifest backup(BackupOptions options = {}) {
+    Manifest manifest;
+    clusters.must([&](SimProcess& process) {
+      manifest = back_up(process, process.source, process.archive, options), warnings = process.warnings;
+    });
+    return manifest;
+  }
+  SimProcess& restore_all(std::optional<Timestamp> until = std::nullopt) {
+    return clusters.run(
+        [until](SimProcess& process) { restore(process, process.archive, process.target, {{}, until}); });
+  }
+  std::vector<std::string> keys_in(const std::string& folder) {
+    std::vector<std::string> keys;
+    for (const auto& [key, bytes] : clusters.bucket->files) {
+      if (key.starts_with(folder)) keys.push_back(key);
+    }
+    return keys;
+  }
+  // The source's node comes back with the files that it had.
+  std::vector<sim::DiskImage> copy_source() {
+    clusters.source.machine().stop(Duration());
+    clusters.run_until([&] { return !clusters.source.machine().running(); }, Duration::from_s(10));
+    std::vector<sim::DiskImage> disks = clusters.source.machine().copy_disks();
+    EXPECT_TRUE(clusters.source.machine().start());
+    return disks;
+  }
+  void roll_source_back(const std::vector<sim::DiskImage>& disks) {
+    clusters.source.machine().cut_power();
+    clusters.source.machine().restore_disks(disks);
+    EXPECT_TRUE(clusters.source.machine().start());
+  }
+  void pass_days(int count) { clusters.wall_jump = clusters.wall_jump + Duration::from_s(int64_t{count} * 24 * 3600); }
+
+  TwoClusters clusters{1, 1};
+  const TopicPartition t{"t", PartitionIndex(0)};
+  std::string warnings;
+};
+
+TEST_F(CopyRules, a_topic_of_the_target_is_refused_and_untouched) {
+  write({"a"});
+  create(&SimProcess::target);
+  clusters.write(clusters.target, t, {"own"});
+  EXPECT_THAT(mirror_for_a_while().error, HasSubstr("has t already, and not as a mirror"));
+  backup();
+  EXPECT_THAT(restore_all().error, HasSubstr("never overwrites a topic"));
+  EXPECT_EQ(copied(), "0=own");
+}
+
+TEST_F(CopyRules, a_source_that_was_truncated_and_has_grown_again_is_not_continued) {
+  write({"a"});
+  const auto disks = copy_source();
+  write({"b"});
+  mirror_for_a_while();
+  backup();
+  roll_source_back(disks);
+  clusters.run(Duration::from_s(1));
+  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("it ends below offset 2"));
+  write({"other"});
+  write({"c"});
+  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("t-0: the source was truncated, or is another log"));
+  EXPECT_THAT(promote_all().error, HasSubstr("cannot promote partition t-0"));
+  EXPECT_EQ(copied(), "0=a1=b") << "two histories are mixed";
+  EXPECT_THAT(backup().problems, testing::ElementsAre(HasSubstr("is another log")));
+  clusters.must([](SimProcess& process) {
+    EXPECT_THAT(compare(process, process.source, process.target, {}).differences,
+                testing::ElementsAre(HasSubstr("offset 1 has another record")));
+  });
+  BackupOptions anew;
+  anew.anew = TopicFilter();
+  EXPECT_THAT(backup(anew).problems, testing::IsEmpty());
+  remove(&SimProcess::target);
+  EXPECT_EQ(restore_all().error, "");
+  EXPECT_EQ(copied(), "0=a1=other2=c");
+}
+
+TEST_F(CopyRules, a_topic_that_was_created_again_is_not_continued) {
+  write({"a"});
+  mirror_for_a_while();
+  backup();
+  remove(&SimProcess::source);
+  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("the source has no such topic any more"));
+  create(&SimProcess::source);
+  write({"x", "y", "z"});
+  delete_below(2);
+  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("deleted and created again"));
+  EXPECT_EQ(copied(), "0=a") << "two histories are mixed";
+  EXPECT_THAT(backup().problems, testing::ElementsAre(HasSubstr("deleted and created again")));
+}
+
+TEST_F(CopyRules, a_copy_that_retention_has_overtaken_says_so_and_goes_on) {
+  write({"a"});
+  mirror_for_a_while();
+  backup();
+  write({"b", "c", "d"});
+  delete_below(3);
+  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("deleted the offsets 1 to 2 before they were copied"))
+      << "a gap is not reported";
+  EXPECT_EQ(copied(), "3=d");
+  clusters.run(Duration::from_s(1));
+  backup();
+  EXPECT_THAT(warnings, HasSubstr("deleted the offsets 1 to 2"));
+  remove(&SimProcess::target);
+  EXPECT_THAT(restore_all(clusters.wall() + Duration::from_ms(-500)).warnings, HasSubstr("t-0 ends at offset 1"));
+  EXPECT_EQ(copied(), "0=a") << "a restored log has a hole";
+}
+
+TEST_F(CopyRules, an_emptied_topic_keeps_its_offsets) {
+  write({"a", "b"});
+  delete_below(2);
+  backup();
+  mirror_for_a_while();
+  EXPECT_EQ(promote_all().error, "");
+  EXPECT_EQ(clusters.write(clusters.target, t, {"c"}), Offset(2));
+  remove(&SimProcess::target);
+  EXPECT_EQ(restore_all().error, "");
+  EXPECT_EQ(clusters.offset_at(clusters.target, t, kOffsetEarliest), Offset(2));
+  EXPECT_EQ(clusters.write(clusters.target, t, {"c"}), Offset(2));
+}
+
+TEST_F(CopyRules, a_promotion_waits_for_open_transactions) {
+  sim::SimClient& client = clusters.source.add_client();
+  Producer& producer = client.client().add_producer({.transactions = TransactionManager::Options{"id"}});
+  client.wakeup();
+  ASSERT_TRUE(clusters.run_until([&] { return producer.is_ready(); }, Duration::from_s(10)));
+  ASSERT_EQ(producer.begin_transaction(), ErrorCode::none);
+  ASSERT_EQ(producer.append(t, {clusters.wall(), std::nullopt, BytesView::of("a")}, 0), ErrorCode::none);
+  client.wakeup();
+  mirror_for_a_while();
+  EXPECT_THAT(promote_all().error, HasSubstr("t-0 has an open transaction at the source")) << "a transaction is lost";
+  producer.end_transaction(true, {}, Instant::never(), [](ErrorCode) {});
+  client.wakeup();
+  EXPECT_EQ(promote_all().error, "");
+  EXPECT_EQ(clusters.read(clusters.target, t, true).size(), 1U);
+}
+
+TEST_F(CopyRules, a_group_is_never_beyond_the_copied_records) {
+  write({"a"});
+  commit(&SimProcess::source, 7);
+  mirror_for_a_while();
+  EXPECT_EQ(committed(), Offset(1)) << "the group would skip records";
+  backup();
+  remove(&SimProcess::target);
+  restore_all();
+  EXPECT_EQ(committed(), Offset(1)) << "the group would skip records";
+}
+
+TEST_F(CopyRules, a_restore_ends_at_the_moment_that_is_named) {
+  write({"a"});
+  backup();
+  write({"b"});
+  clusters.run(Duration::from_s(1));
+  const Timestamp moment = clusters.wall();
+  clusters.run(Duration::from_s(1));
+  write({"c"});
+  delete_below(1);
+  backup();
+  EXPECT_EQ(restore_all(moment).error, "");
+  EXPECT_EQ(copied(), "0=a1=b") << "the restore has another moment";
+}
+
+TEST_F(CopyRules, a_damaged_or_missing_file_is_named) {
+  for (const char* value : {"a", "b", "c"}) write({value}), backup();
+  const Manifest newest = backup();
+  std::vector<std::string> keys = keys_in("objects/");
+  keys.insert(keys.end(), {newest.state.key, newest.indexes.front().key});
+  for (const std::string& key : keys) {
+    for (const bool is_missing : {false, true}) {
+      const std::string bytes = clusters.bucket->files.at(key);
+      // No checksum of a batch covers its leader epoch.
+      is_missing ? void(clusters.bucket->files.erase(key))
+                 : void(clusters.bucket->files[key][batch_format::kLeaderEpoch] ^= 1);
+      EXPECT_THAT(restore_all().error, HasSubstr(key + (is_missing ? " is missing" : " is damaged")))
+          << "damage goes unnoticed";
+      clusters.bucket->files[key] = bytes;
+      if (clusters.target.machine().broker().image()->find_topic("t") != nullptr) remove(&SimProcess::target);
+    }
+  }
+}
+
+TEST_F(CopyRules, a_manifest_that_lacks_an_index_leaves_no_gap) {
+  write({"a"});
+  Manifest manifest = backup();
+  manifest.indexes.clear();
+  clusters.bucket->files["manifests/" + manifest.name] = encode(manifest);
+  EXPECT_THAT(restore_all().error, HasSubstr("its indexes lack the offsets 0 to 0 of partition t-0"))
+      << "a gap goes unnoticed";
+}
+
+TEST_F(CopyRules, keep_removes_what_no_restore_needs_and_nothing_else) {
+  const BackupOptions keep{{}, Duration::from_s(2 * 24 * 3600)};
+  clusters.bucket->files["objects/notes.txt"] = "of a person";
+  write({"a"});
+  backup(keep);
+  for (const char* value : {"b", "c", "d", "e", "f"}) {
+    pass_days(1);
+    write({value});
+    if (*value == 'b') delete_below(1);
+    backup(keep);
+  }
+  const std::string upload = "objects/" + compact_time_text(clusters.wall()) + "-of-another-writer";
+  clusters.bucket->files[upload] = "";
+  backup(keep);
+  EXPECT_TRUE(clusters.bucket->files.contains(upload)) << "the upload of another writer is removed";
+  EXPECT_EQ(keys_in("manifests/").size(), 4U);  // of the days 3, 4 and 5, and the last one
+  EXPECT_EQ(keys_in("objects/2").size(), 6U);   // b to f, and the upload
+  EXPECT_TRUE(clusters.bucket->files.contains("objects/notes.txt"));
+  EXPECT_EQ(restore_all(clusters.wall() + Duration::from_s(-2 * 24 * 3600)).error, "")
+      << "a file that is needed is removed";
+  EXPECT_EQ(copied(), "1=b2=c3=d");
+}
+
+TEST_F(CopyRules, a_writer_abandons_old_uploads_and_yields_to_a_newer_backup) {
+  const Manifest parent = backup();
+  const auto commit_after = [&](const std::function<void(SimProcess&)>& meanwhile) {
+    return clusters
+        .run([&](SimProcess& process) {
+          ArchiveWriter writer(process, process.archive, parent);
+          meanwhile(process);
+          writer.commit({}, {});
+        })
+        .error;
+  };
+  EXPECT_THAT(commit_after([&](SimProcess&) { pass_days(1); }), HasSubstr("for more than an hour"))
+      << "a manifest may name removed files";
+  EXPECT_THAT(commit_after([](SimProcess& process) { back_up(process, process.source, process.archive, {}); }),
+              HasSubstr("another backup has written"))
+      << "a manifest may name removed files";
+}
+
+TEST_F(CopyRules, a_manifest_names_few_indexes_after_many_backups) {
+  Manifest newest;
+  for (int count = 0; count < 100; ++count) write({"a"}), newest = backup();
+  EXPECT_LE(newest.indexes.size(), 7U);
+  EXPECT_EQ(restore_all().error, "");
+  EXPECT_EQ(clusters.read(clusters.target, t, false).size(), 100U);
+}
+
+TEST_F(CopyRules, a_copy_that_may_lack_tombstones_says_so_and_a_backup_begins_anew) {
+  remove(&SimProcess::source);
+  create(&SimProcess::source, {{"cleanup.policy", "compact"},
+                               {"segment.ms", "100"},
+                               {"min.cleanable.dirty.ratio", "0.01"},
+                               {"delete.retention.ms", "10000"}});
+  write({"a"});
+  mirror_for_a_while();
+  backup();
+  for (const char* value : {"b", "b", "b", "c"}) clusters.run(Duration::from_s(5)), write({value});
+  clusters.run(Duration::from_s(5));
+  ASSERT_LT(clusters.read(clusters.source, t, false).size(), 5U);
+  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("missed tombstones")) << "missed tombstones are not reported";
+  EXPECT_THAT(promote_all().error, HasSubstr("missed tombstones")) << "missed tombstones are not reported";
+  EXPECT_THAT(backup().problems, testing::ElementsAre(HasSubstr("may lack tombstones")))
+      << "missed tombstones are not reported";
+  pass_days(1);
+  const Manifest renewed = backup();
+  EXPECT_THAT(renewed.problems, testing::IsEmpty());
+  EXPECT_GT(renewed.added_size, 0);
+  pass_days(1);
+  EXPECT_EQ(backup().added_size, 0);
+  remove(&SimProcess::target);
+  EXPECT_EQ(restore_all().error, "");
+  EXPECT_EQ(clusters.read(clusters.target, t, false), clusters.read(clusters.source, t, false));
+}
+
+TEST_F(CopyRules, a_group_that_has_gone_on_at_the_target_is_not_rewound) {
+  write({"a", "b", "c"});
+  commit(&SimProcess::source, 1);
+  mirror_for_a_while();
+  commit(&SimProcess::target, 3);
+  mirror_for_a_while();
+  EXPECT_THAT(promote_all().warnings, HasSubstr("group g has members at the target or is further there"));
+  EXPECT_EQ(committed(), Offset(3)) << "the group would repeat records";
+}
+
+TEST_F(CopyRules, a_moment_between_two_logs_gets_only_the_first) {
+  write({"a"});
+  const auto disks = copy_source();
+  write({"b"});
+  backup();
+  roll_source_back(disks);
+  write({"other"});
+  write({"c"});
+  clusters.run(Duration::from_s(1));
+  const Timestamp moment = clusters.wall();
+  clusters.run(Duration::from_s(1));
+  BackupOptions anew;
+  anew.anew = TopicFilter();
+  backup(anew);
+  EXPECT_EQ(restore_all(moment).error, "");
+  EXPECT_EQ(copied(), "0=a1=b") << "two histories are mixed";
+}
+
+TEST_F(CopyRules, a_moment_during_a_backup_gets_the_groups_of_that_backup) {
+  write({"a", "b"});
+  backup();
+  commit(&SimProcess::source, 2);
+  const Manifest during = backup();
+  backup();
+  ASSERT_LT(during.begun, during.time());
+  EXPECT_EQ(restore_all(during.begun).error, "");
+  EXPECT_EQ(committed(), Offset(2));
+}
+
+TEST_F(CopyRules, backups_go_on_after_damage_and_become_whole_again) {
+  write({"a"});
+  backup();
+  write({"b"});
+  clusters.bucket->files["manifests/" + backup().name] = "{";
+  const Manifest next = backup();
+  EXPECT_THAT(next.problems, testing::ElementsAre(HasSubstr("continues an earlier one")));
+  clusters.bucket->files.erase(next.indexes.at(0).key);
+  EXPECT_THAT(backup().problems, testing::Contains(HasSubstr(next.indexes[0].key + " is missing")));
+  BackupOptions anew;
+  anew.anew = TopicFilter();
+  EXPECT_THAT(backup(anew).problems, testing::IsEmpty());
+  EXPECT_EQ(restore_all().error, "");
+  EXPECT_EQ(copied(), "0=a1=b");
+}
+
+}  // namespace
+}  // namespace ottla::mirror

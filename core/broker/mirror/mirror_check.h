@@ -1,0 +1,46 @@
+// Checks the batches that a copier sends, before the leader appends them as a follower would. A follower trusts its
+// leader, and these bytes come from a client. The topic's rules for producers do not apply: the source has accepted the
+// batches, and they must not change.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "core/base/bytes.h"
+#include "core/io/job.h"
+#include "core/model/errors.h"
+#include "core/model/ids.h"
+#include "core/record/decompression_scratch.h"
+
+namespace ottla {
+
+class MirrorCheckJob final : public Job {
+ public:
+  static constexpr std::string_view kName = "mirror check";
+
+  // The batches for one partition.
+  struct Run {
+    Bytes unchecked;
+    Offset end;  // of what comes before them
+    ErrorCode error = ErrorCode::none;
+    std::string message{};
+  };
+
+  MirrorCheckJob(std::vector<Run> runs, size_t uncompressed_size_max)
+      : runs_(std::move(runs)), uncompressed_size_max_(uncompressed_size_max) {}
+
+  Step step() override;
+  [[nodiscard]] std::string_view name() const override { return kName; }
+  [[nodiscard]] const std::vector<Run>& runs() const { return runs_; }
+
+ private:
+  // Returns how many bytes it has read.
+  size_t check_next_batch(Run& run);
+
+  std::vector<Run> runs_;
+  size_t next_run_ = 0;
+  const size_t uncompressed_size_max_;
+  DecompressionScratch scratch_;
+};
+
+}  // namespace ottla

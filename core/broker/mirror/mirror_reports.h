@@ -1,0 +1,39 @@
+// What copiers have last reported about the partitions of mirror topics. A leader keeps it in memory only. So the lag of
+// a mirror is among the cluster's own metrics, and is known when the source and the copier are gone.
+#pragma once
+
+#include <map>
+#include <string>
+#include <utility>
+
+#include "core/base/time.h"
+#include "core/model/ids.h"
+
+namespace ottla {
+
+class MetadataDelta;
+struct Services;
+
+class MirrorReports {
+ public:
+  struct Report {
+    Instant received;
+    Offset source_end{-1};  // -1: unknown
+    std::string problem{};
+  };
+
+  // The report of this partition, to be filled in.
+  Report& of(const TopicId& topic, PartitionIndex index) { return reports_[{topic, index}]; }
+  [[nodiscard]] const Report* find(const TopicId& topic, PartitionIndex index) const;
+  // Forgets the topics that were deleted or promoted.
+  void changed(const MetadataDelta& delta);
+
+ private:
+  void forget(const TopicId& topic);
+
+  std::map<std::pair<TopicId, PartitionIndex>, Report> reports_;
+};
+
+void write_mirror_metrics(std::string& text, const Services& services);
+
+}  // namespace ottla
