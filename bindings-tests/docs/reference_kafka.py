@@ -32,6 +32,7 @@ METRIC_SECTIONS = {  # the first pattern that matches a name takes it
     "Topics": "ottla_(topic|partitions)",
     "Groups and transactions": "ottla_(group|streams|transaction)",
     "Share groups": "ottla_share",
+    "Mirrors": "ottla_mirror",
     "Quotas": "ottla_quota",
     "Repair and balance": "ottla_(scrub|replicas_(damaged|repaired)|loss|balance|nodes_dead)",
     "Logs and disks": "ottla_(log|journal|replicas|segment|sync|disk|directories)",
@@ -55,6 +56,8 @@ client takes the highest version that both sides know. [ACLs](acls.md) says what
 | API | Key | Versions |
 | --- | ---: | --- |
 {served}
+Ottla's own request [MirrorAppend](../internals/mirror.md#the-broker) has the key 1000, and is listed only for its own client.
+
 ## Not served
 
 The ApiVersions response leaves out these APIs of Kafka.
@@ -123,6 +126,7 @@ def metrics(folder):
         subprocess.run([PROGRAM, "produce", "orders", *address], input=b"tea\n", check=True)
         subprocess.run([PROGRAM, "group", "reset", "billing", "orders", "--to", "earliest", *address], check=True)
         assert subprocess.run([PROGRAM, "topic", "create", "orders", *address], capture_output=True).returncode == 1
+        subprocess.run([PROGRAM, "topic", "create", "copy", "--set", "ottla.mirror.source=a", *address], check=True)
         deadline, found = time.monotonic() + 60, {}
         while True:  # until every metric has shown its labels, and one node is the controller
             pages = [scrape(nodes[id]) for id in (1, 2, 3)]
@@ -154,7 +158,7 @@ def apis(folder):
             if first < int(decoded_from):
                 versions = f"{decoded_from} to {last}; listed from {first}, as in Kafka, for old versions of librdkafka"
             served += f"| {name} | {key} | {versions} |\n"
-        else:
+        elif int(key) < 1000:
             others += f"| {name} | {key} |\n"
     assert not listed
     return APIS.format(served=served, others=others)

@@ -40,6 +40,8 @@ how to add ACLs.
   that topic. Letters are written only while the same user has that WRITE, and READ on the records' topic.
 * CreateTopics returns the new topic's settings only to a client that has DESCRIBE_CONFIGS on it.
 * Nodes do not replicate by Fetch. So a client that fetches as a follower gets no records, even with CLUSTER_ACTION.
+* Ottla's own request MirrorAppend needs CLUSTER_ACTION on the cluster and WRITE on the topic. As a query it needs only
+  DESCRIBE on the topic.
 
 ## Operations by request
 

@@ -16,9 +16,9 @@ import socket
 import struct
 
 CORE = pathlib.Path(__file__).parents[2] / "core"
-SERVED = {
+SERVED = {  # without Ottla's own API, whose key has four digits
     name: int(key)
-    for key, name in re.findall(r"^OTTLA_SERVED\((\d+), (\w+)", (CORE / "broker/api/served.inc").read_text(), re.M)
+    for key, name in re.findall(r"^OTTLA_SERVED\((..?), (\w+)", (CORE / "broker/api/served.inc").read_text(), re.M)
 }
 ERRORS = {
     int(code): name.upper()
@@ -38,7 +38,7 @@ FIXED = {name: struct.Struct(">" + letter) for name, letter in FORMATS.items()}
 CONSTANTS = {"true": 1, "false": 0, "INT32_MAX": 2**31 - 1, "INT32_MIN": -(2**31), "INT64_MAX": 2**63 - 1}
 DECLARATION = re.compile(
     r"struct (?P<struct>\w+) \{|^ *(?P<end>\};)|Api kApi\{\d+, \w+\([^)]*\), (?P<flexible>.*)\};"
-    r"|^ +(?P<type>[\w<>:]+) (?P<member>\w+)(?: =\s+(?P<default>[^;]+))?;"
+    r"|^ +(?P<type>[\w<>:]+) (?P<member>\w+)(?: =\s+(?P<default>[^;]+)|\{\})?;"
     r"|field<&\w+::(?P<field>\w+)>\((?P<versions>\w+\(.*?\))?\)(?:\s*\.nullable\((?:\w+\(.*?\))?\))?(?:\s*\.tagged\((?P<tag>\w+))?",
     re.M,
 )

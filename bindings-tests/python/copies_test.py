@@ -103,6 +103,34 @@ def test_a_mirror_between_secure_clusters_copies_all_and_shows_no_secret(tmp_pat
             assert secret not in caplog.text and secret.encode() not in stored
 
 
+def test_the_documented_acls_suffice_and_an_append_needs_cluster_action_and_write():
+    def connect_as_copier(cluster, acls):
+        cluster.admin.set_password("copier", "a-password")
+        for acl in acls:
+            cluster.admin.create_acl("copier", *acl)
+        jaas = 'username="copier" password="a-password";'
+        return ottla.connect(config=cluster.config, settings={"sasl.jaas.config": jaas})
+
+    of_source = [("read", "topic", "*"), ("describe-configs", "topic", "*"), ("describe", "group", "*")]
+    of_target = [(each, "topic", "*") for each in ("create", "read", "alter", "alter-configs")]
+    of_target += [("read", "group", "*"), ("alter-configs", "cluster")]
+    of_append = [("write", "topic", "*"), ("cluster-action", "cluster")]
+    with ottla.Cluster(secure=True) as source, ottla.Cluster(secure=True) as target:
+        fill(source)
+        with connect_as_copier(source, of_source) as reader, connect_as_copier(target, of_target) as writer:
+            mirror = ottla.Mirror(reader, writer)
+            for acl in of_append:
+                target.admin.create_acl("copier", *acl)
+                with mirror.start(), pytest.raises(ottla.TimedOutError, match="cannot append to the target"):
+                    mirror.promote(timeout=0.3)
+                assert len(target.topic("paid").read()) == 0
+                target.admin.delete_acl("copier", *acl)
+            for acl in of_append:
+                target.admin.create_acl("copier", *acl)
+            mirror.promote()
+        assert content(target) == content(source)
+
+
 def test_a_mirror_follows_new_topics_partitions_and_settings(source, target):
     with ottla.Mirror(source, target, topics="orders|late", exclude=["paid"]).start():
         assert target.topics() == ["orders"]

@@ -1,9 +1,8 @@
 #include "cluster/mirror/process_host.h"
 
-#include <poll.h>
-
 #include <algorithm>
 
+#include "cluster/net/poll_clients.h"
 #include "core/os/posix_clock.h"
 
 namespace ottla::mirror {
@@ -67,14 +66,10 @@ void ProcessHost::run_until(const std::function<Instant()>& due) {
 
 void ProcessHost::sleep_until(Instant deadline) {
   constexpr int64_t kSleepMaxMs = 200;  // a signal may come just before poll()
-  std::vector<pollfd> polled{{wakeup_->descriptor(), POLLIN, 0}};
-  std::vector<size_t> firsts;
-  for (DrivenClient& driven : clients_) firsts.push_back(polled.size()), driven.host.add_sockets(polled);
+  std::vector<ClientHost*> hosts;
+  for (DrivenClient& driven : clients_) hosts.push_back(&driven.host);
   const int64_t ms = std::clamp<int64_t>((deadline - now() + Duration::from_ns(999'999)).ms(), 0, kSleepMaxMs);
-  if (::poll(polled.data(), static_cast<nfds_t>(polled.size()), static_cast<int>(ms)) <= 0) return;
-  if (polled[0].revents != 0) wakeup_->clear();
-  auto first = firsts.begin();
-  for (DrivenClient& driven : clients_) driven.host.handle_sockets(std::span(polled).subspan(*first++));
+  if (poll_clients(hosts, wakeup_->descriptor(), static_cast<int>(ms))) wakeup_->clear();
 }
 
 }  // namespace ottla::mirror

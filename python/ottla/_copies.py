@@ -97,6 +97,11 @@ class Copier:
     """A process that runs a mirror or continuous backups: `Mirror.start` and `Archive.follow` return it.
 
     It ends with `close()`, with its `with` block, or with this process. Its warnings go to the logger "ottla".
+
+    >>> import tempfile
+    >>> with tempfile.TemporaryDirectory() as folder, ottla.Archive(folder).follow(kafka) as copier:
+    ...     copier.running
+    True
     """
 
     def __init__(self, words: list[str], clusters: Mapping[str, bytes], *, keeps_results: bool = False) -> None:

@@ -7,7 +7,8 @@ import pytest
 from node_program import OTTLA, ottla
 
 COMMANDS = (
-    "node, run, produce, consume, work, cluster, console, balance, scrub, quorum, upgrade, topic, schema, group,"
+    "node, run, produce, consume, work, cluster, console, balance, scrub, mirror, backup, restore,"
+    " quorum, upgrade, topic, schema, group,"
     " config, transaction, health, invite, user, acl, quota, report, fault, demo, log, wire, completion"
 )
 
@@ -49,6 +50,8 @@ CLIENT_COMMANDS = [
     "console",
     "quorum",
     "scrub",
+    "mirror status",
+    "backup archive",
     "upgrade",
     "topic list",
     "schema list",

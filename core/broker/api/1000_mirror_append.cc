@@ -79,8 +79,8 @@ class MirrorOperation {
     const RequestAuthorizer auth = is_first ? logging : logging.quiet();
     const bool may_copy =
         request_.is_query || (topic_ == 0 ? auth : auth.quiet()).cluster(AclOperation::cluster_action);
-    const TopicLookup found =
-        auth.find_topic(request_.is_query ? AclOperation::describe : AclOperation::write, topic.name.view());
+    const AclOperation operation = request_.is_query ? AclOperation::describe : AclOperation::write;
+    const TopicLookup found = auth.find_topic(operation, topic.name.view());
     if (is_first) {
       results_ = context_->arena().array<Response::Partition>(topic.partitions.size());
       const auto source = found.image == nullptr ? "" : mirror_source_of(*services_.image, topic.name);

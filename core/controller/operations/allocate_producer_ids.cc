@@ -1,11 +1,9 @@
 // Gives a broker a block of producer ids. No block is ever given twice.
 //
 // A cluster's first id is random. Mirrored and restored batches keep the producer ids of their source. A new producer
-// with one of these would have its first batch acknowledged as a duplicate, and lose it.
+// with one of these would have its first batch acknowledged as a duplicate, and lose it. The bits come from the
+// broker's incarnation, because two clusters may have been given the same cluster id.
 #include "core/base/endian.h"
-
-#include <array>
-#include "core/base/entropy.h"
 #include "core/controller/operations/operations.h"
 #include "core/model/limits.h"
 #include "core/wire/records/metadata_settings.h"
@@ -23,9 +21,8 @@ void allocate_producer_ids(Operation& operation, const AllocateProducerIds& requ
   constexpr int64_t kRandomIdEnd = int64_t{1} << 52;  // JavaScript's numbers are exact up to twice as much
   int64_t first = operation.image.next_producer_id().value();
   if (first < kRandomIdMin) {
-    std::array<uint8_t, sizeof(uint64_t)> random{};
-    operation.entropy.fill(random);
-    first = kRandomIdMin + static_cast<int64_t>(load_be<uint64_t>(random.data()) % (kRandomIdEnd - kRandomIdMin));
+    const auto random = load_be<uint64_t>(broker->incarnation.bytes.data() + sizeof(uint64_t));
+    first = kRandomIdMin + static_cast<int64_t>(random % (kRandomIdEnd - kRandomIdMin));
   }
   if (first > INT64_MAX - limits::kProducerIdBlockSize) {
     response.error = ErrorCode::unknown_server_error;

@@ -468,6 +468,8 @@ TEST_F(Brokers, every_block_of_producer_ids_is_given_once) {
     const auto response = cluster.request_and_wait({AllocateProducerIds{BrokerId(1), epoch}});
     ASSERT_EQ(response.error, ErrorCode::none);
     const auto block = std::get<ProducerIdBlock>(response.what);
+    if (round == 0) next = block.first.value();
+    EXPECT_GE(next, int64_t{1} << 40);
     EXPECT_EQ(block.first, ProducerId(next));
     EXPECT_EQ(block.count, 1000);
     next += 1000;

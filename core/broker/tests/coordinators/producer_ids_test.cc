@@ -32,7 +32,7 @@ TEST_F(InitProducerId, gives_ids_of_one_block_to_concurrent_producers) {
     ids.insert(response.producer_id);
   }
   EXPECT_EQ(ids.size(), clients.size());
-  EXPECT_EQ(host.broker().image()->next_producer_id(), ProducerId(2 * limits::kProducerIdBlockSize));
+  EXPECT_EQ(host.broker().image()->next_producer_id(), ProducerId(*ids.begin() + 2 * limits::kProducerIdBlockSize));
 }
 
 TEST_F(InitProducerId, never_gives_an_id_twice_even_after_a_restart) {

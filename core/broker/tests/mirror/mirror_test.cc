@@ -22,7 +22,7 @@ using OffsetsAndValues = std::vector<std::pair<int64_t, std::string>>;
 std::string foreign_batch(int64_t offset, const TestBatch& what = {}) {
   std::string batch = make_batch(what);
   const std::span bytes(reinterpret_cast<uint8_t*>(batch.data()), batch.size());
-  set_base_offset(bytes, Offset(offset));
+  store_be(bytes.data() + batch_format::kBaseOffset, offset);
   set_leader_epoch(bytes, LeaderEpoch(77));
   return batch;
 }

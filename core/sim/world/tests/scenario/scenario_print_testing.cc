@@ -17,8 +17,8 @@ using wire::Kind;
 using wire::Schema;
 
 // Fields that differ from run to run. They are shown as "*", or as 0 if they are numbers.
-constexpr std::string_view kMasked[] = {"host",       "port",        "clusterId",       "logDir",
-                                        "totalBytes", "usableBytes", "logAppendTimeMs", "sessionId"};
+constexpr std::string_view kMasked[] = {
+    "host", "port", "clusterId", "logDir", "totalBytes", "usableBytes", "logAppendTimeMs", "sessionId", "producerId"};
 
 bool is_masked(std::string_view name) {
   return std::find(std::begin(kMasked), std::end(kMasked), name) != std::end(kMasked);
