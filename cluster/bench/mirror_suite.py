@@ -116,6 +116,7 @@ def latency(note, bench, kafka):
                 if is_mirrored := round % 2 == 0:
                     stack.enter_context(running(bench, mirror(kafka, node, "--topics", topic.name)))
                     wait_for("the start of the mirror", lambda: topic.name in target.topics(), 0.1)
+                time.sleep(bench.effort.scale)  # Kafka removes the topic of the last window
                 sample = measure.finish_load(measure.start_load(topic, "latency", seconds=3 * bench.effort.scale))
                 if is_mirrored:
                     wait_for("the copy", lambda: record_count(target, topic.name) >= sample["records"])
@@ -130,12 +131,11 @@ def partitions(note, bench, count):
     them to another node, idles for ten seconds, and is promoted."""
     with new_node(bench, "source") as source, new_node(bench, "target") as target:
         names = [f"topic{number}" for number in range(max(count // 100, 1))]
-        with ottla.connect(source.address) as connection:
-            for name in names:
+        for name in names:
+            with ottla.connect(source.address) as connection:
                 topic = connection.create_topic(name, min(count, 100))
                 for number in range(100 * min(count, 100)):
                     topic.send(bytes(1000), partition=number // 100)
-                connection.flush()
         began = time.monotonic()
         with running(bench, mirror(source, target)) as copier, ottla.connect(target.address) as copy:
             wait_for("the copy", lambda: [each["lag"] for each in copy.admin.list_mirrors()] == [0] * len(names), 0.5)
