@@ -97,7 +97,12 @@ class Load(contextlib.AbstractContextManager):
 def read_all(confluent, address, topic, isolation="read_committed"):
     """For each partition: (offset, timestamp, key, value, headers)."""
     settings = {"bootstrap.servers": address, "group.id": "reader", "enable.auto.commit": False, **QUIET}
-    settings |= {"isolation.level": isolation, "enable.partition.eof": True, "check.crcs": True, "fetch.wait.max.ms": 20}
+    settings |= {
+        "isolation.level": isolation,
+        "enable.partition.eof": True,
+        "check.crcs": True,
+        "fetch.wait.max.ms": 20,
+    }
     found, left = [[] for _ in range(PARTITIONS)], set(range(PARTITIONS))
     with contextlib.closing(confluent.Consumer(settings)) as consumer:
         consumer.assign([confluent.TopicPartition(topic, index, confluent.OFFSET_BEGINNING) for index in left])

@@ -83,7 +83,9 @@ def test_a_group_and_a_streams_application_move_from_kafka(confluent, tmp_path, 
 
         def start_streams(address):
             settings = [f"group.protocol={protocol}", "transaction.timeout.ms=3000"]
-            program = Program(tmp_path / "log", "WordCount", address, tmp_path / "state", *settings, classpath=[classes])
+            program = Program(
+                tmp_path / "log", "WordCount", address, tmp_path / "state", *settings, classpath=[classes]
+            )
             stack.callback(program.end, signal.SIGKILL)
             return program
 

@@ -32,7 +32,9 @@ def minio(folder, port):
 def seaweedfs(folder, port):
     user = {"name": KEY, "credentials": [{"accessKey": KEY, "secretKey": SECRET}], "actions": ["Admin"]}
     (folder / "s3.json").write_text(json.dumps({"identities": [user]}))
-    ports = [f"-{part}.port{kind}={reserved_port()}" for part in ("master", "volume", "filer") for kind in ("", ".grpc")]
+    ports = [
+        f"-{part}.port{kind}={reserved_port()}" for part in ("master", "volume", "filer") for kind in ("", ".grpc")
+    ]
     options = [f"-s3.port={port}", f"-s3.port.grpc={reserved_port()}", f"-s3.config={folder}/s3.json", *ports]
     options += ["-master.volumeSizeLimitMB=64", "-volume.max=100", "-s3.port.iceberg=0"]
     return [SERVERS / "weed", "server", f"-dir={folder}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-s3", *options]
@@ -95,11 +97,17 @@ def test_a_destroyed_cluster_is_restored(confluent, archive, tmp_path, monkeypat
             copied = read_all(confluent, restored.bootstrap_servers, topic, "read_uncommitted")
             for index in range(PARTITIONS):
                 assert copied[index] and copied[index] == partitions[index][: len(copied[index])]
-                lost = [each[0] for each in load.acknowledged if each[1:3] == (topic, index) and each[3] > copied[index][-1][0]]
+                lost = [
+                    each[0]
+                    for each in load.acknowledged
+                    if each[1:3] == (topic, index) and each[3] > copied[index][-1][0]
+                ]
                 lost_seconds = max(lost_seconds, destroyed - min(lost, default=destroyed))
         print(f"\n{len(load.acknowledged)} records; the last {lost_seconds:.2f} s are lost, of {INTERVAL} s at most")
         assert lost_seconds <= INTERVAL
-        visible = [fields[3] for records in read_all(confluent, restored.bootstrap_servers, "paid") for fields in records]
+        visible = [
+            fields[3] for records in read_all(confluent, restored.bootstrap_servers, "paid") for fields in records
+        ]
         assert visible and not any(value.startswith(b"aborted") for value in visible)
         assert len(restored.topic("large").read()) == 100
         with restored.topic("orders", value=Order).consume(group="billing", follow=False) as orders:

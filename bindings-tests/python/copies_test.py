@@ -314,7 +314,10 @@ class Aws(http.server.BaseHTTPRequestHandler):
         files = self.server.files
         if self.command == "POST":
             assert b"WebIdentityToken=of-the-pod" in body
-            return 200, b"<AccessKeyId>sts</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>"
+            return (
+                200,
+                b"<AccessKeyId>sts</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>",
+            )
         if path.startswith("/latest/"):
             role = json.dumps({"AccessKeyId": "instance", "SecretAccessKey": "s", "Token": "t"}).encode()
             return 200, role if path.endswith("/role") else b"role"

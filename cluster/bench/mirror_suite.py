@@ -63,7 +63,11 @@ def mirror_maker(bench, source, target, topic):
 
 
 def record_count(connection, topic):
-    return sum(each.end_offset or 0 for each in connection.topic(topic).partitions()) if topic in connection.topics() else 0
+    return (
+        sum(each.end_offset or 0 for each in connection.topic(topic).partitions())
+        if topic in connection.topics()
+        else 0
+    )
 
 
 def cpu(note, bench, kafka):
@@ -108,13 +112,15 @@ def cpu(note, bench, kafka):
 def latency(note, bench, kafka):
     """A producer sends 1,000 records of 1,000 bytes a second to Apache Kafka with acks=all, and a consumer waits for
     them there. Windows of three seconds alternate between a topic with a mirror and one without, after four of each for
-    the JVM. The ratio is that of the 99th percentiles."""
-    p99s = ([], [])
-    with new_node(bench, "target") as node, ottla.connect(node.address) as target:
+    the JVM. The ratio is that of the 99th percentiles. The mirror and its target would have other machines, so they get
+    a core only when nothing else wants it."""
+    p99s, node = ([], []), new_node(bench, "target")
+    node.before = ["chrt", "--idle", "0"]
+    with node, ottla.connect(node.address) as target:
         for round in range(2 * 11):
             with kafka.topic(1) as topic, contextlib.ExitStack() as stack:
                 if is_mirrored := round % 2 == 0:
-                    stack.enter_context(running(bench, mirror(kafka, node, "--topics", topic.name)))
+                    stack.enter_context(running(bench, [*node.before, *mirror(kafka, node, "--topics", topic.name)]))
                     wait_for("the start of the mirror", lambda: topic.name in target.topics(), 0.1)
                 time.sleep(bench.effort.scale)  # Kafka removes the topic of the last window
                 sample = measure.finish_load(measure.start_load(topic, "latency", seconds=3 * bench.effort.scale))
