@@ -219,8 +219,7 @@ void CopyHost::print_line(const std::string& text) {
 void CopyHost::show(const mirror::Progress& progress) {
   constexpr Duration kWindow = Duration::from_s(10);
   const Instant time = now();
-  if (!samples_.empty() && progress.size < samples_.back().second.size) samples_.clear();  // another backup has begun
-  if (samples_.empty() && progress.size == 0) printed_at_ = time;
+  if (samples_.empty()) printed_at_ = time;
   if (!samples_.empty() && time - samples_.back().first < Duration::from_ms(500)) return;
   samples_.emplace_back(time, progress);
   while (time - samples_.front().first > kWindow) samples_.pop_front();

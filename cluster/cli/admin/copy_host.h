@@ -78,6 +78,8 @@ class CopyHost final : public mirror::ProcessHost {
   void warn(const std::string& text) override { print_line("ottla: " + text); }
   void show(const mirror::Progress& progress) override;
   void clear_line();
+  // What is shown next has its own rate.
+  void end_progress() { clear_line(), samples_.clear(); }
 
  private:
   void print_line(const std::string& text);

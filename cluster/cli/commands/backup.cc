@@ -54,7 +54,6 @@ void write_backup(JsonWriter& json, const mirror::Manifest& manifest) {
 
 void print_backup(CopyHost& host, const ArchiveOptions& options, const mirror::Manifest& manifest) {
   for (const std::string& problem : manifest.problems) host.warn(problem);
-  host.clear_line();
   if (options.json) return print_json_object([&](JsonWriter& json) { write_backup(json, manifest); });
   std::printf("Backup of %s: %s, %s, %s; %s new.\n", mirror::time_text(manifest.time()).c_str(),
               count_text(manifest.topic_count, "topic").c_str(), count_text(manifest.offset_count, "offset").c_str(),
@@ -83,6 +82,7 @@ void back_up_cluster(const ArchiveOptions& options) {
     (void)host.await(archive.list(mirror::kManifestsFolder, "9"));  // a wrong bucket or key is not retried for ever
     report_start(options);
     mirror::follow(host, source, archive, backup, interval, [&](const mirror::Manifest* manifest) {
+      host.end_progress();
       if (metrics) metrics->count(manifest);
       if (manifest != nullptr) print_backup(host, options, *manifest);
     });
