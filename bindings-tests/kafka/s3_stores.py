@@ -42,6 +42,9 @@ def seaweedfs(folder, port):
 
 @pytest.fixture(params=[minio, seaweedfs])
 def archive(request, tmp_path, monkeypatch):
+    if not SERVERS.exists():  # Debian has neither
+        fetch = ["micromamba", "create", "-yq", "-p", SERVERS.parent, "--override-channels", "-c", "conda-forge"]
+        subprocess.run([*fetch, "minio-server", "seaweedfs"], check=True)
     folder, port = tmp_path / "store", reserved_port()
     folder.mkdir()
     variables = {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{port}", "AWS_ACCESS_KEY_ID": KEY}

@@ -158,6 +158,8 @@ def test_a_topic_of_the_target_is_never_touched(source, target, tmp_path):
     target.topic("paid").send(b"own").result()
     with pytest.raises(ottla.TopicExistsError, match="has paid already"):
         ottla.Mirror(source, target, topics="paid").start()
+    with pytest.raises(ottla.Error, match="are the same cluster"):
+        ottla.Mirror(target, target).start()
     ottla.Archive(tmp_path).backup(source)
     with pytest.raises(ottla.TopicExistsError, match="never overwrites"):
         ottla.Archive(tmp_path).restore(target)
@@ -277,7 +279,6 @@ def test_a_copier_ends_with_its_parent(script, source, tmp_path):
         (lambda kafka, path: ottla.Mirror("nowhere", kafka).start(), ottla.Error, "expects host:port"),
         (lambda kafka, path: ottla.Mirror(kafka, kafka, topics="*").status(), ottla.Error, "not a regular expression"),
         (lambda kafka, path: ottla.Mirror(kafka, kafka, topics=[]), ValueError, "at least one"),
-        (lambda kafka, path: ottla.Mirror(kafka, kafka).start(), ottla.Error, "the same cluster id"),
         (lambda kafka, path: ottla.Mirror(kafka, kafka).promote(), ottla.Error, "no mirror topics"),
         (lambda kafka, path: ottla.Archive(path).backup(kafka, keep="a month"), ottla.Error, "such as 30s"),
         (lambda kafka, path: ottla.Archive(path).restore(kafka), ottla.Error, "there is no backup"),

@@ -161,7 +161,7 @@ class BackupPass {
     if (source.settings.empty())
       return add_problem("topic " + source.name + " is not copied, because the source does not show its settings"),
              nullptr;
-    const auto topic = std::make_shared<Topic>(Topic{{source.name}, &source});
+    auto topic = std::make_shared<Topic>(Topic{{source.name}, &source});
     const ArchivedTopic empty{source.id, generation_, generation_, generation_};
     const auto [found, is_new] = state_.topics.try_emplace(source.name, empty);
     const ArchivedTopic& old = found->second;

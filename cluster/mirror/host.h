@@ -94,7 +94,7 @@ class Host {
 
 // Calls step(element) for all, and has at most `at_once` of their futures in progress.
 template <class T, class Step>
-Future<Done> for_each_in_turn(std::vector<T> elements, size_t at_once, Step step) {
+Future<Done> for_each_in_turn(std::vector<T> elements, size_t at_once, const Step& step) {
   const auto all = std::make_shared<const std::vector<T>>(std::move(elements));
   Future<Done> previous = Done();
   for (size_t first = 0; first < all->size(); first += at_once) {

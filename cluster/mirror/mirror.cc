@@ -78,6 +78,7 @@ class Copier {
   std::set<std::string> mirrored_;  // topics that have been mirrors of this source while it ran
   std::set<std::string> promoted_;
   std::vector<std::string> refusals_;  // of the last look at the topics
+  bool is_own_source_ = false;         // two clusters may have the same id, but their topics have not
   Groups copied_groups_;
   Instant groups_copied_since_ = host_.now();
   std::set<std::string> moved_groups_;  // that use the target
@@ -113,6 +114,7 @@ bool Copier::follow_topics() {
   }
   refusals_.clear();
   for (const auto& [name, present] : target.topics) {
+    is_own_source_ |= source.topics.contains(name) && source.topics.at(name).id == present.id;
     const auto token = MirrorToken::parse(present.mirror_token);
     if (!token || token->cluster_id() != source.cluster_id || token->phase == Phase::restoring) {
       if (source.topics.contains(name) && !promoted_.contains(name) && !present.settings.empty())
@@ -275,12 +277,6 @@ void Copier::copy_access_rules() {
 // --- The mirror
 
 void Copier::mirror(std::function<void()> started) {
-  const auto id_of = [this](const Cluster& cluster) {
-    return await(admin::fetch_metadata(cluster.admin(), {})).cluster_id;
-  };
-  if (id_of(source_) == id_of(target_))
-    throw Error(ErrorCode::invalid_argument,
-                "the source and the target have the same cluster id. --bootstrap-server names the target");
   Periodic topics(host_, Duration::from_s(2));
   Periodic groups(host_, Duration::from_s(1));
   Periodic rules(host_, Duration::from_s(60));
@@ -305,6 +301,9 @@ void Copier::mirror(std::function<void()> started) {
   for (size_t told_count = 0; goes_on;) {
     repeat(topics, "topics", [&] { goes_on = follow_topics(); });
     if (!goes_on) break;
+    if (is_own_source_)
+      throw Error(ErrorCode::invalid_argument,
+                  "the source and the target are the same cluster. --bootstrap-server names the target");
     if (!refusals_.empty()) {
       const std::string text =
           "the target has " + names_text(refusals_) +

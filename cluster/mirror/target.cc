@@ -140,7 +140,7 @@ Future<Done> update_mirror_topic(const Cluster& target, const SourceTopic& prese
   for (const auto& [name, value] : present.settings) {
     if (!wanted.settings.contains(name)) change.settings.emplace_back(name, std::nullopt);
   }
-  const Future<Done> changed = change.settings.empty() ? Future<Done>(Done()) : change_fenced(target, {change});
+  Future<Done> changed = change.settings.empty() ? Future<Done>(Done()) : change_fenced(target, {change});
   if (present.partition_count >= wanted.partition_count) return changed;
   return changed.then([target, change, count = wanted.partition_count](Done) {
     return add_partitions(target, change.topic, change.token, count);

@@ -139,13 +139,17 @@ class Field {
       visit(member.name, Field(&member.value, member.name));
   }
   void check(bool is_valid) const {
-    if (!is_valid) throw Error(ErrorCode::malformed, "its member " + std::string(name_) + " is missing or wrong");
+    if (!is_valid) throw wrong();
   }
 
  private:
+  [[nodiscard]] Error wrong() const {
+    return {ErrorCode::malformed, "its member " + std::string(name_) + " is missing or wrong"};
+  }
   [[nodiscard]] const std::vector<JsonValue>& list() const { return of(JsonValue::Kind::array).elements(); }
   [[nodiscard]] const JsonValue& of(JsonValue::Kind kind) const {
-    return check(value_ != nullptr && value_->kind() == kind), *value_;
+    if (value_ == nullptr || value_->kind() != kind) throw wrong();
+    return *value_;
   }
 
   const JsonValue* value_;

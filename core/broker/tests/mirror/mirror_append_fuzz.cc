@@ -103,6 +103,7 @@ class HostileCopier {
     BytesBuffer batches;
     int64_t end = end_;
     for (int count = byte() % 5; count > 0; --count) add_batch(batches, end);
+    (void)host_.append({}, "", true);  // an idle log has to be loaded
     const auto& result =
         host_.append({0, end_, batches.view(), number(end), number(-1), byte() > 220, number(end), "problem"});
     OTTLA_ASSERT(result.error_code != code(ErrorCode::kafka_storage_error) && result.log_end >= end_, result.error_code,
