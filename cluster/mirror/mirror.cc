@@ -4,6 +4,7 @@
 #include <set>
 
 #include "cluster/admin/access.h"
+#include "cluster/admin/share_offsets.h"
 #include "cluster/admin/text.h"
 #include "cluster/mirror/replicator.h"
 

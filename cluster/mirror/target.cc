@@ -4,6 +4,7 @@
 
 #include "cluster/admin/access.h"
 #include "cluster/admin/groups.h"
+#include "cluster/admin/share_offsets.h"
 #include "cluster/admin/topics.h"
 #include "cluster/mirror/calls.h"
 #include "core/metadata/mirror_topics.h"
