@@ -78,7 +78,8 @@ class Load(contextlib.AbstractContextManager):
             for partition in range(PARTITIONS):
                 value = b"%s %d" % (b"wanted" if number % 3 else b"aborted", number)
                 producer.produce("paid", value, partition=partition, on_delivery=self.note)
-            producer.flush(1)
+            while producer.flush(1) and not self.is_abandoned:  # so that each aborted transaction has records
+                pass
             if number % 3 == 0 or not self.retry(producer.commit_transaction):
                 self.retry(producer.abort_transaction)
 
@@ -88,7 +89,7 @@ class Load(contextlib.AbstractContextManager):
         self.stopping.set()
         for thread in self.threads:
             thread.join()
-        assert self.errors == [] or self.is_abandoned
+        assert self.errors == [] or self.is_abandoned, self.errors
 
     def __exit__(self, *_):
         self.stop(abandons=True)

@@ -147,7 +147,8 @@ TEST_F(CopyRules, a_topic_that_was_created_again_is_not_continued) {
   remove(&SimProcess::source);
   EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("the source has no such topic any more"));
   create(&SimProcess::source);
-  write({"x", "y", "z"});
+  write({"x", "y"});
+  write({"z"});
   delete_below(2);
   EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("deleted and created again"));
   EXPECT_EQ(copied(), "0=a") << "two histories are mixed";
