@@ -56,7 +56,8 @@ client takes the highest version that both sides know. [ACLs](acls.md) says what
 | API | Key | Versions |
 | --- | ---: | --- |
 {served}
-Ottla's own request [MirrorAppend](../internals/mirror.md#the-broker) has the key 1000, and is listed only for its own client.
+Ottla's own request [MirrorAppend](../internals/mirror.md#the-broker) has the key 1000.
+It is listed only for Ottla's client.
 
 ## Not served
 

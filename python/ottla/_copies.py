@@ -290,8 +290,8 @@ class Mirror:
 class Archive:
     """The backups of one cluster, which may be Apache Kafka, in a directory or in "s3://BUCKET/PREFIX".
 
-    The methods do what `ottla backup` and `ottla restore` do, and return their JSON. For S3 the variables AWS_* have the
-    endpoint and the credentials. A `cluster` and the other arguments are as for a `Mirror`.
+    The methods do what `ottla backup` and `ottla restore` do, and return their JSON. For S3 the variables AWS_* have
+    the endpoint and the credentials. A `cluster` and the other arguments are as for a `Mirror`.
 
     >>> import tempfile
     >>> _ = kafka.topic("orders").send(b"tea")
