@@ -1,6 +1,7 @@
 #include "cluster/net/output_queue.h"
 
 #include <sys/uio.h>
+#include <cstring>
 
 #include <algorithm>
 #include <cerrno>
@@ -12,11 +13,11 @@ namespace ottla {
 namespace {
 
 constexpr size_t kGatheredMax = 64;
-constexpr size_t kCopiedMax = size_t{64} * 1024;  // at a time, where the system cannot send from the file
+constexpr size_t kCopiedMax = TlsSession::kWriteSizeMax;  // at a time, also where the system cannot send from a file
 
 // Each turn of a loop uses it for one connection after the other.
-std::vector<uint8_t>& copy_buffer() {
-  thread_local std::vector<uint8_t> buffer;
+std::span<uint8_t> copy_buffer() {
+  thread_local std::vector<uint8_t> buffer(kCopiedMax);
   return buffer;
 }
 
@@ -53,9 +54,8 @@ int64_t OutputQueue::send_slice(int socket, size_t size_max) {
   const int file = rest.file->descriptor();
   int64_t sent = file < 0 ? -1 : os::send_file(socket, file, rest.position, wanted);
   if (file < 0 || (sent < 0 && errno == ENOSYS)) {
-    const BytesView copy = next_bytes(copy_buffer());
-    const size_t size = std::min(copy.size(), wanted);
-    sent = size == 0 ? 0 : os::send_bytes(socket, copy.data(), size);
+    const BytesView copy = next_bytes(copy_buffer().first(std::min(wanted, kCopiedMax)));
+    sent = copy.empty() ? 0 : os::send_bytes(socket, copy.data(), copy.size());
   }
   if (sent == 0) {  // the file is shorter than the slice, or cannot be read
     errno = EIO;
@@ -64,37 +64,45 @@ int64_t OutputQueue::send_slice(int socket, size_t size_max) {
   return sent;
 }
 
-// The first bytes to send; none if they cannot be read.
-BytesView OutputQueue::next_bytes(std::vector<uint8_t>& buffer) const {
-  const Output& first = outputs_[first_];
-  if (first.slice.file == nullptr) return first.bytes.view().from(skipped_);
-  const FileSlice rest = first.slice.from(static_cast<int64_t>(skipped_));
-  buffer.resize(std::min(static_cast<size_t>(rest.size), kCopiedMax));
-  const auto read = rest.file->read(rest.position, buffer);
-  return {buffer.data(), read.ok() ? *read : 0};
+// The first bytes to send, as many as fit the buffer; none if they cannot be read.
+BytesView OutputQueue::next_bytes(std::span<uint8_t> buffer) const {
+  size_t size = 0;
+  for (size_t at = first_; at < outputs_.size() && size < buffer.size(); ++at) {
+    const Output& output = outputs_[at];
+    const size_t skipped = at == first_ ? skipped_ : 0;
+    const std::span<uint8_t> part = buffer.subspan(size, std::min(output.size() - skipped, buffer.size() - size));
+    if (output.slice.file == nullptr) {
+      const BytesView bytes = output.bytes.view().slice(skipped, part.size());
+      if (size == 0 && (part.size() == buffer.size() || at + 1 == outputs_.size())) return bytes;
+      std::memcpy(part.data(), bytes.data(), part.size());
+    } else {
+      const auto read = output.slice.file->read(output.slice.position + static_cast<int64_t>(skipped), part);
+      if (!read.ok() || *read < part.size()) return {};
+    }
+    size += part.size();
+  }
+  return {buffer.data(), size};
 }
 
+// Small outputs share a record, and all records of a step share a system call.
 OutputQueue::Sent OutputQueue::send(TlsSession& tls, size_t size_max) {
   size_t total = 0;
   while (!empty()) {
     if (total >= size_max) return {State::more, total};
-    BytesView bytes = next_bytes(copy_buffer());
+    const BytesView bytes = next_bytes(copy_buffer());
     if (bytes.empty()) return errno = EIO, Sent{State::broken, total};
-    const bool more_follows = first_ + 1 < outputs_.size() || skipped_ + bytes.size() < outputs_[first_].size();
-    while (!bytes.empty()) {
-      const TlsSession::Transfer transfer = tls.write(bytes, more_follows);
-      if (transfer.outcome == TlsSession::Outcome::wants_read || transfer.outcome == TlsSession::Outcome::wants_write)
-        return {State::blocked, total};
-      if (transfer.outcome != TlsSession::Outcome::done) return errno = EPIPE, Sent{State::broken, total};
-      total += transfer.size;
-      bytes = bytes.from(transfer.size);
-      consume(transfer.size);
-    }
+    const TlsSession::Transfer transfer = tls.write(bytes, bytes.size() < size_);
+    if (transfer.outcome == TlsSession::Outcome::wants_read || transfer.outcome == TlsSession::Outcome::wants_write)
+      return {State::blocked, total};
+    if (transfer.outcome != TlsSession::Outcome::done) return errno = EPIPE, Sent{State::broken, total};
+    total += transfer.size;
+    consume(transfer.size);
   }
   return {State::empty, total};
 }
 
 void OutputQueue::consume(size_t size) {
+  size_ -= size;
   size += skipped_;
   while (first_ < outputs_.size() && size >= outputs_[first_].size()) {
     size -= outputs_[first_].size();

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "cluster/net/tls.h"
@@ -25,9 +26,11 @@ class OutputQueue {
   };
 
   void push(Output output) {
+    size_ += output.size();
     if (output.size() != 0) outputs_.push_back(std::move(output));
   }
   [[nodiscard]] bool empty() const { return first_ == outputs_.size(); }
+  [[nodiscard]] size_t size() const { return size_; }  // in bytes
   // Sends as much as the system takes, up to about `size_max` bytes.
   Sent send(int socket, size_t size_max);
   // The same through TLS, for which slices of files have to be read first.
@@ -36,12 +39,13 @@ class OutputQueue {
  private:
   int64_t send_bytes(int socket);
   int64_t send_slice(int socket, size_t size_max);
-  BytesView next_bytes(std::vector<uint8_t>& buffer) const;
+  BytesView next_bytes(std::span<uint8_t> buffer) const;
   void consume(size_t size);
 
   std::vector<Output> outputs_;
   size_t first_ = 0;    // the outputs before it are sent and released
   size_t skipped_ = 0;  // bytes of the first output that are sent
+  size_t size_ = 0;
 };
 
 }  // namespace ottla

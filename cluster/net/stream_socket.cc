@@ -28,10 +28,11 @@ StreamSocket::Handshake StreamSocket::continue_handshake() {
   return Handshake::waits;
 }
 
-// Decrypted bytes may wait inside the session, so it is read until it wants more from the socket.
+// Decrypted bytes may wait inside the session, so it is read until it is drained or wants more from the socket.
 StreamSocket::Read StreamSocket::receive_encrypted(std::span<uint8_t> into) {
   using Outcome = TlsSession::Outcome;
   const TlsSession::Transfer transfer = tls_->read(into);
+  if (tls_->is_drained() && !is_at_end()) wait_until_readable();
   if (transfer.outcome == Outcome::done) return {transfer.size, false, std::max(transfer.size, tls_->last_read_cost())};
   if (transfer.outcome == Outcome::wants_read) wait_until_readable();
   if (transfer.outcome == Outcome::wants_write) {

@@ -43,6 +43,7 @@ class StreamSocket {
 
   [[nodiscard]] int descriptor() const { return socket_.number(); }
   OutputQueue& output() { return output_; }
+  [[nodiscard]] size_t output_size() const { return output_.size(); }
   // Sends as much as the system takes, and then waits until the socket is writable.
   OutputQueue::Sent send(size_t size_max);
   [[nodiscard]] bool can_send() const { return !output_.empty() && writable_; }

@@ -1,6 +1,8 @@
 #include "cluster/net/tls.h"
 
 #include <sys/socket.h>
+#include <algorithm>
+#include <cstring>
 
 #include <cerrno>
 #include <climits>
@@ -16,6 +18,18 @@ namespace {
 
 // A blocked write is repeated from wherever the bytes are then, and an idle session keeps no buffers.
 constexpr long kMode = SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_RELEASE_BUFFERS;
+
+constexpr const char* kLost = "the connection was lost";
+
+// The sessions of a thread use these one after the other, each for one call.
+BytesBuffer& received_buffer() {
+  thread_local BytesBuffer buffer;
+  return buffer;
+}
+BytesBuffer& records_buffer() {
+  thread_local BytesBuffer buffer;
+  return buffer;
+}
 
 // OpenSSL keeps a list of errors for each thread. The first one is the cause.
 std::string take_error() {
@@ -150,22 +164,39 @@ struct SocketBio {
     if (size < 0 && errno == EAGAIN) ssl.BIO_set_flags(bio, direction | BIO_FLAGS_SHOULD_RETRY);
     return static_cast<int>(size);
   }
+  static int would_block(BIO* bio, int direction) {
+    errno = EAGAIN;
+    return transfer(bio, -1, direction);
+  }
   static int send(BIO* bio, const char* bytes, int size) {
     const TlsSession::Wire& wire = wire_of(bio);
-    return transfer(bio, os::send_bytes(wire.socket, bytes, static_cast<size_t>(size), wire.more_follows),
-                    BIO_FLAGS_WRITE);
+    if (!wire.unsent.empty()) return would_block(bio, BIO_FLAGS_WRITE);
+    if (wire.records == nullptr)
+      return transfer(bio, os::send_bytes(wire.socket, bytes, static_cast<size_t>(size)), BIO_FLAGS_WRITE);
+    wire.records->append({reinterpret_cast<const uint8_t*>(bytes), static_cast<size_t>(size)});
+    return transfer(bio, size, BIO_FLAGS_WRITE);
   }
   static int receive(BIO* bio, char* into, int size) {
     TlsSession::Wire& wire = wire_of(bio);
-    if (wire.read_budget == 0) {
+    if (wire.read_cost >= wire.read_cost_max) {
       errno = EMSGSIZE;
       return transfer(bio, -1, BIO_FLAGS_READ);
     }
-    const auto receive = [&] { return ::recv(wire.socket, into, static_cast<size_t>(size), 0); };
-    const int64_t got = retry_interrupted(receive);
-    if (got > 0)
-      wire.read_budget -= std::min(wire.read_budget, std::max(static_cast<size_t>(got), TlsSession::kReceiveCostMin));
-    return transfer(bio, got, BIO_FLAGS_READ);
+    if (wire.ahead.empty()) {
+      if (!wire.may_receive) return would_block(bio, BIO_FLAGS_READ);
+      const size_t wanted = std::max(static_cast<size_t>(size), wire.read_ahead_size);
+      BytesBuffer& buffer = received_buffer();
+      buffer.resize(wanted);
+      const int64_t got = retry_interrupted([&] { return ::recv(wire.socket, buffer.data(), wanted, 0); });
+      if (got <= 0) return transfer(bio, got, BIO_FLAGS_READ);
+      wire.ahead = buffer.view().first(static_cast<size_t>(got));
+      wire.is_socket_empty = wire.ahead.size() < wanted;
+    }
+    const size_t taken = std::min(wire.ahead.size(), static_cast<size_t>(size));
+    std::memcpy(into, wire.ahead.data(), taken);
+    wire.ahead = wire.ahead.from(taken);
+    wire.read_cost += std::max(taken, TlsSession::kReceiveCostMin);
+    return transfer(bio, static_cast<int64_t>(taken), BIO_FLAGS_READ);
   }
   static long control(BIO*, int what, long, void*) { return what == BIO_CTRL_FLUSH ? 1 : 0; }
 
@@ -239,6 +270,7 @@ Result<std::shared_ptr<TlsClient>, std::string> TlsClient::make(const Options& o
   OTTLA_ASSERT(context != nullptr);
   std::shared_ptr<TlsClient> client(new TlsClient(context, options.verify_hostname));
   ssl.SSL_CTX_ctrl(context, SSL_CTRL_MODE, kMode, nullptr);
+  ssl.SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
   ssl.SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
   std::string problem = use_protocols(context, options.enable_tls_1_2, options.enable_tls_1_3, options.cipher_suites);
   if (!problem.empty()) return Failure(std::move(problem));
@@ -301,13 +333,13 @@ TlsSession::Outcome TlsSession::classify(int result) {
   const long verified = OpenSsl::get().SSL_get_verify_result(ssl_);
   if (verified != X509_V_OK) error_ = OpenSsl::get().X509_verify_cert_error_string(verified);
   is_rejected_ = !error_.empty() && !error_.starts_with("unexpected eof");
-  if (error_.empty()) error_ = "the connection was lost";
+  if (error_.empty()) error_ = kLost;
   return Outcome::failed;
 }
 
 TlsSession::Outcome TlsSession::continue_handshake() {
   OpenSsl::get().ERR_clear_error();
-  wire_.read_budget = kReadCostMax;
+  wire_.read_cost_max = wire_.read_cost + kReadCostMax;
   return classify(OpenSsl::get().SSL_do_handshake(ssl_));
 }
 
@@ -328,22 +360,65 @@ std::string TlsSession::channel_binding() const {
 }
 
 TlsSession::Transfer TlsSession::read(std::span<uint8_t> into) {
+  wire_.read_cost = 0;
+  is_drained_ = false;
+  if (end_) return {*end_};
   const OpenSsl& ssl = OpenSsl::get();
   ssl.ERR_clear_error();
-  wire_.read_budget = kReadCostMax;
-  const int size = static_cast<int>(std::min<size_t>(into.size(), INT_MAX));
-  const int got = ssl.SSL_read(ssl_, into.data(), size);
-  return {classify(got), got > 0 ? static_cast<size_t>(got) : 0};
+  wire_.read_ahead_size = std::min(into.size(), kReadAheadMax);
+  wire_.is_socket_empty = false;
+  Outcome outcome = Outcome::done;
+  size_t size = 0;
+  while (outcome == Outcome::done && size < into.size() && wire_.read_cost < size + kReadCostMax) {
+    wire_.may_receive = size == 0;
+    wire_.read_cost_max = wire_.read_cost + kReadCostMax;
+    const int got = ssl.SSL_read(ssl_, &into[size], static_cast<int>(std::min<size_t>(into.size() - size, INT_MAX)));
+    size += static_cast<size_t>(std::max(got, 0));
+    if (got <= 0) outcome = classify(got);
+  }
+  wire_.may_receive = false;  // a write would read if a message of the handshake protocol has come in part
+  wire_.kept = std::vector<uint8_t>(wire_.ahead.begin(), wire_.ahead.end());
+  wire_.ahead = BytesView(wire_.kept.data(), wire_.kept.size());
+  if (outcome == Outcome::ended || outcome == Outcome::failed) end_ = outcome;
+  if (size == 0) return {outcome};
+  is_drained_ = outcome == Outcome::wants_read && wire_.is_socket_empty;
+  return {Outcome::done, size};
 }
 
 TlsSession::Transfer TlsSession::write(BytesView bytes, bool more_follows) {
-  const OpenSsl& ssl = OpenSsl::get();
-  ssl.ERR_clear_error();
-  wire_.more_follows = more_follows || bytes.size() > SSL3_RT_MAX_PLAIN_LENGTH;
-  const int wrote =
-      ssl.SSL_write(ssl_, bytes.data(), static_cast<int>(std::min<size_t>(bytes.size(), SSL3_RT_MAX_PLAIN_LENGTH)));
-  wire_.more_follows = false;
-  return {classify(wrote), wrote > 0 ? static_cast<size_t>(wrote) : 0};
+  BytesView records(wire_.unsent.data(), wire_.unsent.size());
+  if (records.empty()) {
+    const OpenSsl& ssl = OpenSsl::get();
+    ssl.ERR_clear_error();
+    BytesBuffer& buffer = records_buffer();
+    buffer.clear();
+    wire_.records = &buffer;
+    unsent_plain_size_ = std::min(bytes.size(), kWriteSizeMax);
+    int wrote = 0;
+    for (BytesView rest = bytes.first(unsent_plain_size_); !rest.empty(); rest = rest.from(wrote)) {
+      wrote = ssl.SSL_write(ssl_, rest.data(), static_cast<int>(rest.size()));
+      if (wrote <= 0) break;
+    }
+    wire_.records = nullptr;
+    if (wrote <= 0) {
+      const Outcome outcome = classify(wrote);
+      return {buffer.empty() ? outcome : Outcome::failed};  // the session cannot go on without these records
+    }
+    records = buffer.view();
+  }
+  OTTLA_ASSERT(bytes.size() >= unsent_plain_size_, bytes.size(), unsent_plain_size_);
+  const Outcome outcome = send_records(records, more_follows || bytes.size() > unsent_plain_size_);
+  return {outcome, outcome == Outcome::done ? unsent_plain_size_ : 0};
+}
+
+TlsSession::Outcome TlsSession::send_records(BytesView records, bool more_follows) {
+  int64_t sent = 0;
+  while (!records.empty() && (sent = os::send_bytes(wire_.socket, records.data(), records.size(), more_follows)) >= 0)
+    records = records.from(static_cast<size_t>(sent));
+  const bool is_lost = sent < 0 && errno != EAGAIN;
+  wire_.unsent = std::vector<uint8_t>(records.begin(), records.end());
+  if (is_lost && error_.empty()) error_ = kLost;
+  return is_lost ? Outcome::failed : wire_.unsent.empty() ? Outcome::done : Outcome::wants_write;
 }
 
 }  // namespace ottla

@@ -36,12 +36,17 @@ class TlsSession {
 
   // The handshake must be done before anything else is called.
   Outcome continue_handshake();
+  // Reads many records with one system call. It takes no more from the socket than fits `into`, so only the end of a
+  // record or a flood of tiny ones stays in the session.
   Transfer read(std::span<uint8_t> into);
+  // Whether the last read has delivered all that had arrived. Then the next one can wait for the socket.
+  [[nodiscard]] bool is_drained() const { return is_drained_; }
   // What the last read has cost, in bytes. It includes padding, messages without data, and a minimum for each record.
-  [[nodiscard]] size_t last_read_cost() const { return kReadCostMax - wire_.read_budget; }
-  // Writes one record at most. After wants_write, the caller must offer the same bytes again, or more. The system holds
-  // the record back to fill its packets if bytes are left, or if `more_follows` is set.
+  [[nodiscard]] size_t last_read_cost() const { return wire_.read_cost; }
+  // Writes up to kWriteSizeMax with one system call. After wants_write, the caller must offer the same bytes again, or
+  // more. The system holds the end back to fill its packets if bytes are left, or if `more_follows` is set.
   Transfer write(BytesView bytes, bool more_follows = false);
+  static constexpr size_t kWriteSizeMax = size_t{64} * 1024;
   // The subject of the other side's certificate, which a trusted CA has signed; empty if it has presented none.
   [[nodiscard]] std::string peer_name() const;
   // The channel binding tls-exporter of RFC 9266. Both ends of a session have the same bytes, and no other session has.
@@ -54,19 +59,31 @@ class TlsSession {
  private:
   friend class TlsClient;
   Outcome classify(int result);
+  Outcome send_records(BytesView records, bool more_follows);
 
   // What OpenSSL reads at once is limited. It keeps reading after messages that carry no data, and an unauthenticated
   // client could send those endlessly.
   static constexpr size_t kReadCostMax = size_t{64} * 1024;
-  static constexpr size_t kReceiveCostMin = 512;  // of each system call; a record takes two
+  static constexpr size_t kReceiveCostMin = 512;  // each time OpenSSL asks for bytes; a record takes two
+  static constexpr size_t kReadAheadMax = size_t{128} * 1024;
   struct Wire {
     int socket;
-    size_t read_budget = 0;
-    bool more_follows = false;
+    size_t read_cost = 0;
+    size_t read_cost_max = 0;
+    size_t read_ahead_size = 0;      // 0 in the handshake
+    bool may_receive = true;         // false: there is something to deliver already
+    bool is_socket_empty = false;    // it had less than was asked for
+    BytesView ahead{};               // received, and not taken by OpenSSL
+    std::vector<uint8_t> kept{};     // has the bytes of `ahead` between reads
+    BytesBuffer* records = nullptr;  // collects what OpenSSL writes; null: that goes to the socket
+    std::vector<uint8_t> unsent{};   // the end of the last write, which the socket has not taken
   };
   friend struct SocketBio;
 
   Wire wire_;
+  size_t unsent_plain_size_ = 0;  // of that write
+  bool is_drained_ = false;
+  std::optional<Outcome> end_;  // a read has seen it behind the bytes that it delivered
   ssl_st* ssl_;
   std::string error_;
   bool is_rejected_ = false;

@@ -77,7 +77,7 @@ PeerStream::PeerStream(FileDescriptor socket, kj::UnixEventPort& port, Side side
       message_size_max_(limits::kUnauthenticatedPeerSizeMax),
       received_max_(limits::kUnauthenticatedPeerSizeMax) {
   if (side == Side::caller) written_.append({kConnectionPreface.data(), kConnectionPreface.size()});
-  if (awaits_handshake_) output().push({{}, written_.freeze(), {}});
+  if (awaits_handshake_) push_output(written_.freeze());
 }
 
 // --- TLS
@@ -132,15 +132,10 @@ void PeerStream::flush(Instant now) {
     ack_flush_deadline_ = Instant::never();
   }
   if (!can_send()) return;
-  const OutputQueue::Sent sent = send(kSendMax);
-  output_size_ -= sent.size;
-  is_broken_ = sent.state == OutputQueue::State::broken;  // the reader will report it
+  is_broken_ = send(kSendMax).state == OutputQueue::State::broken;  // the reader will report it
 }
 
-void PeerStream::push_output(Bytes bytes) {
-  output_size_ += bytes.size();
-  output().push({{}, std::move(bytes), {}});
-}
+void PeerStream::push_output(Bytes bytes) { output().push({{}, std::move(bytes), {}}); }
 
 void PeerStream::write_segments(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
   append_number(written_, segments.size() - 1);

@@ -71,7 +71,7 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
   [[nodiscard]] bool has_work() const { return wants_turn() || ack_flush_deadline_ != Instant::never(); }
   void write_one_way(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments, std::span<const Bytes> batches);
   // Bytes that were written, and that the system has not taken yet.
-  [[nodiscard]] size_t unsent_size() const { return output_size_ + written_.size(); }
+  [[nodiscard]] size_t unsent_size() const { return output_size() + written_.size(); }
 
   // --- capnp::MessageStream. No descriptors are passed.
   kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> tryReadMessage(kj::ArrayPtr<kj::AutoCloseFd> fd_space,
@@ -117,7 +117,6 @@ class PeerStream final : public capnp::MessageStream, public StreamSocket {
   size_t expected_size_ = 0;  // of the next message, by the last ones
   bool has_ended_ = false;    // nothing follows the input
   BytesBuffer written_;
-  size_t output_size_ = 0;   // of output()
   bool has_urgent_ = false;  // not only acks were written
   Instant ack_flush_deadline_ = Instant::never();
   bool is_broken_ = false;

@@ -1,8 +1,10 @@
 #include "cluster/net/tls.h"
+#include "cluster/net/tests/tls_testing.h"
 
 #include <gtest/gtest.h>
 #include <sys/resource.h>
 #include <deque>
+#include "core/base/prng.h"
 #include "core/model/limits.h"
 
 #include <fstream>
@@ -102,6 +104,15 @@ TEST(Tls, sends_slices_of_files_to_slow_clients) {
   std::this_thread::sleep_for(std::chrono::milliseconds(50));
   const std::string slice = content.substr(1000, 3'000'000);
   EXPECT_TRUE(client.receive(9'000'003) == "<" + slice + ">" + slice + slice + "?");
+}
+
+TEST(Tls, loses_no_byte_in_writes_and_reads_of_any_size) {
+  Prng prng(1);
+  for (size_t size = 400; size < 460; ++size) {
+    std::vector<uint8_t> script(size);
+    for (uint8_t& byte : script) byte = static_cast<uint8_t>(prng.below(size % 3 == 0 ? 256 : 254));
+    run_tls_script({script.data(), size});
+  }
 }
 
 // Such records cost far more than they deliver, and so do padded ones and key updates.

@@ -26,6 +26,7 @@ constexpr int16_t kProduceKey = 0;
 
 constexpr size_t kConnectionSize = 2 * limits::kKiB;
 constexpr size_t kTlsSessionSize = 32 * limits::kKiB;  // with a record that has arrived in part
+constexpr size_t kTlsWriteSize = 64 * limits::kKiB;    // what it keeps encrypted while the socket is full
 
 }  // namespace
 
@@ -513,9 +514,10 @@ void Connection::touch() {
 void Connection::count_memory() {
   all_.received_capacity_ = all_.received_capacity_ - counted_capacity_ + receive_.capacity();
   counted_capacity_ = receive_.capacity();
+  const size_t encrypted_size = fixed_size_ > kConnectionSize ? std::min(unsent_, kTlsWriteSize) : 0;
   const size_t size = !open() ? 0
                               : fixed_size_ + std::max(counted_capacity_, admitted_size_) + out_.capacity() +
-                                    waiting_memory_ + unsent_memory_.size();
+                                    waiting_memory_ + unsent_memory_.size() + encrypted_size;
   memory_.charge(size - std::exchange(buffers_size_, size));
 }
 
