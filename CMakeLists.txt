@@ -141,7 +141,7 @@ ottla_module(core/json     USES core/base core/model LINKS nlohmann_json::nlohma
 ottla_module(core/http     USES core/base)
 ottla_module(core/io       USES core/base)
 ottla_module(core/os       USES core/base core/io)
-ottla_module(core/record   USES core/base core/model LINKS ZLIB::ZLIB snappy lz4 zstd)
+ottla_module(core/record   USES core/base core/model LINKS ottla_gzip snappy lz4 zstd)
 ottla_module(core/wire     USES core/base core/model)
 ottla_module(core/assignor USES core/base core/model)
 ottla_module(core/balance  USES core/base)

@@ -21,6 +21,7 @@ dependencies:
   # The libraries.
   - capnproto
   - cli11
+  - isa-l
   - libprotobuf
   - lz4-c
   - nlohmann_json

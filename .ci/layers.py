@@ -171,7 +171,7 @@ MODULE_C_SYMBOLS = [
     ("core/base", r"^getentropy$", "the secret of hash tables"),
     (
         "core/record",
-        r"^(crc32|adler32|(in|de)flate.*|LZ4.*|XXH.*|ZSTD.*|snappy_.*|malloc|free|calloc)$",
+        r"^(crc32.*|adler32|(isal_)?(in|de)flate.*|LZ4.*|XXH.*|ZSTD.*|snappy_.*|malloc|free|calloc)$",
         "the compression libraries",
     ),
     (

@@ -68,7 +68,7 @@ if(OTTLA_PYTHON)
     foreach(row kj:libcapnp-dev:capnproto capnp:libcapnp-dev:capnproto zlib:zlib1g-dev:zlib lz4:liblz4-dev:lz4-c zstd:libzstd-dev:zstd
                 snappy:libsnappy-dev:snappy spdlog:libspdlog-dev:spdlog fmt:libfmt-dev:fmt re2:libre2-dev:re2 cli11:libcli11-dev:cli11
                 protobuf:libprotobuf-dev:libprotobuf absl:libabsl-dev:libabseil nlohmann-json:nlohmann-json3-dev:nlohmann_json
-                xxhash:libxxhash0:xxhash)
+                xxhash:libxxhash0:xxhash isal:libisal-dev:isa-l)
       string(REPLACE ":" ";" row "${row}")
       list(POP_FRONT row name debian conda)
       set(licence "/usr/share/doc/${debian}/copyright")

@@ -52,6 +52,7 @@ def test_the_package_has_the_licences_of_its_libraries():
         "kj",
         "capnp",
         "zlib",
+        "isal",
         "lz4",
         "zstd",
         "snappy",

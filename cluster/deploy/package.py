@@ -33,6 +33,7 @@ LIBRARIES = {
     "CLI11": "libcli11-dev",
     "fmt": "libfmt-dev",
     "GCC's runtime libraries": "libstdc++6",
+    "ISA-L": "libisal-dev",
     "LZ4": "liblz4-dev",
     "nlohmann/json": "nlohmann-json3-dev",
     "Protocol Buffers": "libprotobuf-dev",

@@ -1,7 +1,14 @@
-// gzip with zlib. A stream is one member or several in a row (RFC 1952). Java's reader accepts both, so we do too.
+// gzip with zlib, and with ISA-L if the build has it. A stream is one member or several in a row (RFC 1952). Java's
+// reader accepts both, so we do too.
 #include <zlib.h>
 
+#include <algorithm>
+
 #include "core/record/compression_codecs.h"
+
+#ifdef OTTLA_ISAL
+#include "core/record/compression_isal.h"
+#endif
 
 namespace ottla::compression_codecs {
 namespace {
@@ -9,15 +16,15 @@ namespace {
 constexpr int kWindowBits = 15 + 16;  // the largest window, and gzip's header only
 constexpr int kMemoryLevel = 8;       // zlib's default
 
-class GzipDecompressor final : public Decompressor {
+class ZlibDecompressor final : public Decompressor {
  public:
-  GzipDecompressor() {
+  ZlibDecompressor() {
     const int made = inflateInit2(&stream_, kWindowBits);
     OTTLA_ASSERT(made == Z_OK, made);
   }
-  GzipDecompressor(const GzipDecompressor&) = delete;
-  GzipDecompressor& operator=(const GzipDecompressor&) = delete;
-  ~GzipDecompressor() override { inflateEnd(&stream_); }
+  ZlibDecompressor(const ZlibDecompressor&) = delete;
+  ZlibDecompressor& operator=(const ZlibDecompressor&) = delete;
+  ~ZlibDecompressor() override { inflateEnd(&stream_); }
 
   void start(BytesView compressed) override {
     inflateReset(&stream_);
@@ -46,10 +53,53 @@ class GzipDecompressor final : public Decompressor {
     return out.size() - stream_.avail_out;
   }
 
+  // Of what was read of the present member.
+  [[nodiscard]] uint32_t crc() const { return static_cast<uint32_t>(stream_.adler); }
+
  private:
   z_stream stream_{};
   bool member_ended_ = false;
 };
+
+#ifdef OTTLA_ISAL
+
+// ISA-L reads what it can, and zlib the rest. So zlib decides whether a stream is malformed.
+class GzipDecompressor final : public Decompressor {
+ public:
+  void start(BytesView compressed) override {
+    zlib_.start(compressed);
+    read_size_ = 0;
+    uses_isal_ = compressed.size() >= IsalInflater::kBlockSizeMin;
+    if (uses_isal_ && isal_ == nullptr) isal_ = std::make_unique<IsalInflater>();
+    uses_isal_ = uses_isal_ && isal_->start(compressed);
+  }
+
+  Result<size_t, CompressionError> read(std::span<uint8_t> out) override {
+    if (const std::optional<size_t> size = uses_isal_ ? isal_->read(out) : std::nullopt) {
+      read_size_ += *size;
+      read_crc_ = isal_->crc();
+      return *size;
+    }
+    uses_isal_ = false;
+    for (uint8_t skipped[4096]; read_size_ > 0;) {
+      OTTLA_TRY(const size_t size, zlib_.read({skipped, std::min(read_size_, sizeof(skipped))}));
+      read_size_ -= size;
+      if (size == 0 || (read_size_ == 0 && zlib_.crc() != read_crc_)) return Failure(CompressionError::malformed);
+    }
+    return zlib_.read(out);
+  }
+
+ private:
+  ZlibDecompressor zlib_;
+  std::unique_ptr<IsalInflater> isal_;  // 150 KiB, so it is made at its first use
+  bool uses_isal_ = false;
+  size_t read_size_ = 0;   // by ISA-L, and not yet by zlib
+  uint32_t read_crc_ = 0;  // zlib must find the same bytes
+};
+
+#else
+using GzipDecompressor = ZlibDecompressor;
+#endif
 
 class GzipCompressor final : public Compressor {
  public:

@@ -254,6 +254,61 @@ TEST(Lz4, refuses_frames_that_liblz4_accepts_but_kafka_does_not) {
   EXPECT_FALSE(decompress(CompressionType::lz4, Lz4Frame().write(how, "ottla")).ok()) << "a dictionary";
 }
 
+// A member with `stored` in a stored block, and then these bits, which must end the stream and add no output.
+std::string gzip_ending_in(const std::string& stored, std::string_view bits) {
+  std::string member = from_hex("1f8b0800000000000003 00");
+  for (const size_t size : {stored.size(), ~stored.size()})
+    member += {static_cast<char>(size), static_cast<char>(size >> 8)};
+  member += stored;
+  for (size_t at = 0; at < bits.size(); ++at) {
+    if (at % 8 == 0) member += '\0';
+    member.back() = static_cast<char>(member.back() | (bits[at] - '0') << at % 8);
+  }
+  const std::string ordinary = compress(CompressionType::gzip, stored);
+  return member + ordinary.substr(ordinary.size() - 8);
+}
+
+// ISA-L alone would accept it.
+TEST(Gzip, refuses_an_incomplete_huffman_code_as_the_consumers_do) {
+  const std::string stored(5000, 's');
+  for (const bool is_complete : {true, false}) {
+    // The last block, with 257 literal codes and one distance code. The lengths 0, 1 and 2 are written 0, 10 and 11.
+    std::string bits = "101" + std::string(10, '0') + "0111";
+    bits += std::string(9, '0') + "100" + std::string(33, '0') + "010" + "000" + "010";
+    bits += (is_complete ? "10" : "11") + std::string(255, '0') + "10" + "10";
+    bits += is_complete ? "1" : "0";  // the end of the block
+    EXPECT_EQ(decompress(CompressionType::gzip, gzip_ending_in(stored, bits)).ok(), is_complete);
+  }
+}
+
+TEST(Gzip, reads_a_large_stream_that_goes_on_in_small_blocks_or_members) {
+  Prng prng(5);
+  const std::string plain = random_plain(prng, 60'000);
+  std::string empty_blocks;
+  for (int i = 0; i < 10'000; ++i) empty_blocks += "0100000000";
+  EXPECT_TRUE(decompress(CompressionType::gzip, gzip_ending_in(plain, empty_blocks + "1100000000")).value() == plain);
+  const std::string member = compress(CompressionType::gzip, plain);
+  EXPECT_TRUE(decompress(CompressionType::gzip, member + member).value() == plain + plain);
+  EXPECT_FALSE(decompress(CompressionType::gzip, member + "x").ok());
+}
+
+TEST(Gzip, notices_damage_in_any_block_of_a_large_stream) {
+  Prng prng(6);
+  std::string plain;
+  while (plain.size() < 400'000) plain += std::to_string(prng.below(5000)) + ",";
+  const std::string whole = compress(CompressionType::gzip, plain);
+  const auto decompressor = make_decompressor(CompressionType::gzip);
+  for (size_t distance = 1; distance < whole.size() - 10; distance += distance < 16 ? 1 : 3001) {
+    const size_t at = whole.size() - distance;
+    std::string damaged = whole;
+    damaged[at] = static_cast<char>(damaged[at] ^ 1);
+    const auto read = decompress(*decompressor, damaged, 1 + prng.below(100'000));
+    EXPECT_TRUE(!read.ok() || (*read == plain && at + 8 < whole.size())) << at;
+    EXPECT_FALSE(decompress(*decompressor, whole.substr(0, at)).ok()) << at;
+  }
+  EXPECT_TRUE(decompress(*decompressor, whole, 1000).value() == plain);
+}
+
 TEST(Zstd, refuses_a_window_beyond_the_bound) {
   // zstd --long=28
   EXPECT_EQ(decompress(CompressionType::zstd, from_hex("28b52ffd0490650000306f74746c61200100b94b11a0cc83b9")).error(),
