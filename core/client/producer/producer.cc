@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <tuple>
 #include <utility>
 
 #include "core/base/crc32c.h"
@@ -178,19 +179,25 @@ void Producer::tick() {
   std::vector<BrokerId> brokers;
   bool needs_producer_id = false;
   for (auto& [partition, queue] : queues_) {
+    // A batch that has grown beyond batch.size waits only for the earlier ones.
+    const bool is_full =
+        !queue.open.tokens.empty() && queue.batches.empty() && queue.builder.uncompressed_size() > options_.batch_size;
     if (!queue.open.tokens.empty() && !is_backlogged(queue) &&
-        (queue.flushing || queue.open.created + options_.linger <= network_.now())) {
+        (queue.flushing || is_full || queue.open.created + options_.linger <= network_.now())) {
       close(queue);
       queue.flushing = false;
     }
     expire(queue);
     if (queue.in_flight_count == 0 && queue.needs_sequence_reset) reset_sequences(queue);
     if (queue.in_flight_count == 0) queue.muted = false;
-    needs_producer_id |= !queue.batches.empty();
+    if (queue.batches.empty()) continue;
+    needs_producer_id = true;
     const ClientPartition* known = metadata_.find(partition);
-    if (known == nullptr && !queue.batches.empty()) metadata_.need_topic(partition.topic);
-    if (known == nullptr || queue.batches.empty()) continue;
-    if (std::find(brokers.begin(), brokers.end(), known->leader) == brokers.end()) brokers.push_back(known->leader);
+    if (known == nullptr) {
+      metadata_.need_topic(partition.topic);
+    } else if (std::find(brokers.begin(), brokers.end(), known->leader) == brokers.end()) {
+      brokers.push_back(known->leader);
+    }
   }
   if (options_.idempotent && transactions_ == nullptr && identity_.id == kNoProducer && needs_producer_id)
     request_producer_id();
@@ -415,6 +422,7 @@ bool Producer::send_produce_request(BrokerId broker) {
   std::vector<Part> parts;  // in the order of queues_, so the partitions of a topic are together
   size_t size = 0;
   for (auto& [partition, queue] : queues_) {
+    if (queue.batches.size() == queue.in_flight_count) continue;
     const ClientPartition* known = metadata_.find(partition);
     if (known == nullptr || known->leader != broker) continue;
     if (queue.in_flight_count > 0 && queue.sent_to != broker) continue;
@@ -472,22 +480,23 @@ void Producer::on_response(const ClientResponse& raw_response, const Sent& sent)
   --pending_responses_;
   wire::Arena arena;
   wire::ProduceResponse response;
-  const bool read = raw_response.read(arena, response);
-  for (const auto& [queue, number, topic_id] : sent) {
-    ErrorCode error = raw_response.error == ErrorCode::none ? ErrorCode::malformed : raw_response.error;
-    Offset offset(-1);
-    const wire::ProduceResponse::Partition* found = nullptr;
+  using Key = std::tuple<TopicId, std::string_view, int32_t>;  // a topic has its id or its name, by the version
+  const auto key_of = [has_ids = raw_response.version >= 13](TopicId id, std::string_view name, int32_t index) {
+    return has_ids ? Key(id, {}, index) : Key({}, name, index);
+  };
+  std::map<Key, const wire::ProduceResponse::Partition*> results;
+  if (raw_response.read(arena, response)) {
     for (const auto& topic : response.responses) {
-      if (!read) break;
-      if (raw_response.version >= 13 ? topic.topic_id != topic_id : topic.name.view() != queue->partition.topic)
-        continue;
-      for (const auto& partition : topic.partition_responses) {
-        if (partition.index != queue->partition.partition.value()) continue;
-        error = error_from_wire(partition.error_code);
-        offset = Offset(partition.base_offset);
-        found = &partition;
-      }
+      for (const auto& partition : topic.partition_responses)
+        results[key_of(topic.topic_id, topic.name.view(), partition.index)] = &partition;
     }
+  }
+  for (const auto& [queue, number, topic_id] : sent) {
+    const auto at = results.find(key_of(topic_id, queue->partition.topic, queue->partition.partition.value()));
+    const wire::ProduceResponse::Partition* found = at == results.end() ? nullptr : at->second;
+    const ErrorCode missing = raw_response.error == ErrorCode::none ? ErrorCode::malformed : raw_response.error;
+    const ErrorCode error = found == nullptr ? missing : error_from_wire(found->error_code);
+    const Offset offset(found == nullptr ? -1 : found->base_offset);
     if (found != nullptr) {
       const std::string_view why = found->error_message.or_empty().view().substr(0, limits::kRecordErrorSizeMax);
       queue->storage_error =

@@ -79,6 +79,15 @@ TEST(Producer, accumulates_larger_batches_while_others_are_in_flight) {
   EXPECT_LE(*std::ranges::max_element(sizes.begin(), sizes.begin() + 6), 200U) << "nothing waits yet";
 }
 
+TEST(Producer, sends_a_batch_beyond_its_size_without_lingering) {
+  FakeCluster cluster(1);
+  cluster.broker().create_topic("t", 1);
+  Writer writer(cluster, {.batch_size = 200, .linger = Duration::from_s(3600), .backlog_batch_size = 1'000'000});
+  writer.write(0, 1000);
+  cluster.run(Duration::from_s(1));
+  EXPECT_EQ(cluster.broker().values("t", 0).size(), 1000U);
+}
+
 TEST(Producer, waits_for_a_topic_that_does_not_exist_yet) {
   FakeCluster cluster(2);
   Writer writer(cluster);
