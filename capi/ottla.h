@@ -505,6 +505,13 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_table_open(struct ArrowArrayStream*
 /* A parsed schema with its references. It never changes. */
 typedef struct ottla_schema ottla_schema;
 
+/* As ottla_table_open, but the schema encodes each row's JSON, as ottla_schema_encode does. Avro and Protobuf take NaN
+ * and the infinities. A row that does not fit is an INVALID_ARGUMENT of ottla_producer_send_table, which names the
+ * field. The schema and the message may be NULL. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_table_open_typed(struct ArrowArrayStream* stream, const char* key,
+                                                              const char* timestamp, const ottla_schema* schema,
+                                                              const char* message, ottla_table** table) OTTLA_NOEXCEPT;
+
 /* Opens a table whose columns are the parts of records, and takes ownership of the stream. The columns are value and
  * optionally key (both bytes or text), timestamp (timestamps, or milliseconds since 1970), headers (lists of structs of
  * a name and a value, or maps) and partition. A null is a null key or value, the time now, no headers, or the partition

@@ -321,6 +321,9 @@ class Table {
                               timestamp.empty() ? nullptr : timestamp.c_str(), &opened));
     handle_.reset(opened);
   }
+  // One whose rows the schema encodes (ottla_table_open_typed). Without a schema they are JSON.
+  [[nodiscard]] static Table typed(ArrowArrayStream* stream, const Schema* schema, const std::string& message = {},
+                                   const std::string& key = {}, const std::string& timestamp = {});
   // One whose columns are the parts of records (ottla_table_open_records). A schema encodes a column of JSON texts.
   [[nodiscard]] static Table of_records(ArrowArrayStream* stream, const Schema* key = nullptr,
                                         const Schema* value = nullptr, const std::string& key_message = {},
@@ -947,6 +950,16 @@ inline Batches Batches::decode(const std::string& topic, const Decoder* keys, co
   throw_if(ottla_batches_decode(handle_.get(), topic.c_str(), keys != nullptr ? keys->handle() : nullptr,
                                 values != nullptr ? values->handle() : nullptr, wait_ms, &decoded));
   return Batches(decoded);
+}
+
+inline Table Table::typed(ArrowArrayStream* stream, const Schema* schema, const std::string& message,
+                          const std::string& key, const std::string& timestamp) {
+  ottla_table* opened = nullptr;
+  throw_if(ottla_table_open_typed(stream, detail::or_null(key), detail::or_null(timestamp),
+                                  schema != nullptr ? schema->handle() : nullptr, detail::or_null(message), &opened));
+  Table table;
+  table.handle_.reset(opened);
+  return table;
 }
 
 inline Table Table::of_records(ArrowArrayStream* stream, const Schema* key, const Schema* value,

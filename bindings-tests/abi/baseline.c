@@ -122,6 +122,8 @@ SIGNATURE(ottla_producer_flush, ottla_error*, ottla_producer*);
 SIGNATURE(ottla_producer_destroy, void, ottla_producer*);
 SIGNATURE(ottla_table_open_records, ottla_error*, struct ArrowArrayStream*, const ottla_schema*, const char*,
           const ottla_schema*, const char*, ottla_table**);
+SIGNATURE(ottla_table_open_typed, ottla_error*, struct ArrowArrayStream*, const char*, const char*, const ottla_schema*,
+          const char*, ottla_table**);
 SIGNATURE(ottla_producer_send_group_offset_to_transaction, ottla_error*, ottla_producer*, const char*, const char*,
           int32_t, int64_t);
 

@@ -115,3 +115,117 @@ def test_the_rows_of_a_table_are_encoded_by_the_schema(kafka, name):
     topic = kafka.topic(name, value=Order)
     assert topic.send_many(polars.DataFrame({"item": ["tea"], "id": [1]}), key="item") == 1
     assert [(record.key, record.value) for record in topic.read()] == [("tea", Order(1, "tea"))]
+
+
+def native_rows(monkeypatch):
+    """From now on, a row that passes through Python is an error."""
+    monkeypatch.setattr("ottla._typed.TypedSerde.encode", lambda *_: pytest.fail("a row passes through Python"))
+
+
+WIDE = """from (values
+    (1, 'tea "x"\n', true, 0.1::double, 0.1::float, 1.50::decimal(9, 2), date '2026-01-31',
+     timestamptz '2026-01-31 12:00:00.123456+02', timestamp '1969-12-31 23:59:59.5', [1, 2], {'n': 1}, null::text),
+    (-9223372036854775808, 'ü', false, 'nan', '-inf', -0.05, date '0001-01-01',
+     timestamptz '1970-01-01 00:00:00+00', timestamp '9999-12-31 00:00:00', [], {'n': null}, 'x')
+) rows(id, item, flag, real, small, price, day, placed, local, list, inner_, note)"""
+WIDE_AVRO = avro_record(
+    id="long",
+    item="string",
+    flag="boolean",
+    real="double",
+    small="float",
+    price={"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2},
+    day={"type": "int", "logicalType": "date"},
+    placed={"type": "long", "logicalType": "timestamp-micros"},
+    local={"type": "long", "logicalType": "local-timestamp-millis"},
+    list={"type": "array", "items": "int"},
+    inner_={"type": "record", "name": "Inner", "fields": [{"name": "n", "type": ["null", "int"]}]},
+    note=["null", "string"],
+)
+PROTOBUF = (
+    'syntax = "proto3"; message R { int64 id = 1; double real = 2; repeated int32 list = 3; optional string note = 4; }'
+)
+
+
+@pytest.mark.parametrize(
+    "schema, names",
+    [
+        (WIDE_AVRO, "*"),
+        (ottla.Schema(PROTOBUF, "PROTOBUF"), "id, real, list, note"),
+        (ottla.Schema({"type": "object"}, "JSON"), "id, item, flag, list, inner_, note"),
+    ],
+)
+@pytest.mark.parametrize("as_table", [duckdb.sql, lambda text: polars.DataFrame(duckdb.sql(text))])
+def test_the_library_encodes_a_table_as_python_encodes_its_rows(kafka, name, monkeypatch, schema, names, as_table):
+    text = f"select {names} from ({WIDE})"
+    kafka.topic(name, value=schema).send_many(polars.DataFrame(duckdb.sql(text)).to_dicts(), key="id")
+    native_rows(monkeypatch)
+    assert kafka.topic(name, value=schema).send_many(as_table(text), key="id") == 2
+    stored = [(record.key, record.value) for record in kafka.topic(name).read()]
+    assert stored[2:] == stored[:2] != []
+
+
+@pytest.mark.parametrize(
+    "kind, values",
+    [
+        ("int", "(1), (2147483648)"),
+        ("int", "(1), (null)"),
+        ("string", "('a'), (null)"),
+        ({"type": "enum", "name": "E", "symbols": ["a"]}, "('a'), ('b')"),
+        (
+            {"type": "long", "logicalType": "local-timestamp-millis"},
+            "(timestamp '2026-01-01'), (timestamp '2026-01-01 00:00:00.0001')",
+        ),
+        ({"type": "bytes", "logicalType": "decimal", "precision": 4, "scale": 1}, "(1.50), (1.55)"),
+    ],
+)
+def test_a_row_that_the_schema_cannot_hold_ends_the_table(kafka, name, monkeypatch, kind, values):
+    native_rows(monkeypatch)
+    with pytest.raises(ValueError, match="row 1: value: the field x .*Only the rows before it were sent"):
+        kafka.topic(name, value=avro_record(x=kind)).send_many(duckdb.sql(f"from (values {values}) rows(x)"))
+    assert len(list(kafka.topic(name).read())) == 1
+
+
+def test_protobuf_takes_no_null_of_a_table_for_a_default(kafka, name):
+    with pytest.raises(ValueError, match="row 0: value: .*id"):
+        kafka.topic(name, value=ottla.Schema(PROTOBUF, "PROTOBUF")).send_many(duckdb.sql("select null::bigint id"))
+
+
+@pytest.mark.parametrize(
+    "kind, value, message",
+    [
+        ("bytes", "'YQ=='", "expects bytes"),
+        ({"type": "int", "logicalType": "date"}, "'2026-01-01'", "expects a date"),
+        ("float", "0.123456789012::double", "a float of 32 bits cannot hold"),
+        ("double", "9007199254740993", "a float cannot hold"),
+        ({"type": "long", "logicalType": "timestamp-millis"}, "timestamp '2026-01-01'", "with a time zone"),
+        ("int", "1 x, 2", "several columns with the same name"),
+    ],
+)
+def test_a_column_of_another_type_is_checked_as_in_python(kafka, name, kind, value, message):
+    with pytest.raises((TypeError, ValueError), match=message):
+        kafka.topic(name, value=avro_record(x=kind)).send_many(duckdb.sql(f"select {value} x"))
+
+
+@pytest.mark.parametrize("kind", ["long", "double"])
+def test_a_relation_runs_only_once(kafka, name, kind):
+    topic = kafka.topic(name, value=avro_record(x=kind))
+    with duckdb.connect() as database:
+        database.execute("create sequence numbers")
+        topic.send_many(database.sql("select nextval('numbers') x from range(2)"))
+    assert [record.value for record in topic.read()] == [{"x": 1}, {"x": 2}]
+
+
+@pytest.mark.parametrize("value", ["json", ottla.Schema({"type": "object"}, "JSON")])
+def test_what_duckdb_would_alter_on_its_way_to_arrow_passes_through_python(kafka, name, value):
+    topic = kafka.topic(name, value=value)
+    topic.send_many(duckdb.sql(f"select {2**128 - 1}::uhugeint x"))
+    with pytest.raises(ValueError, match="several columns with the same name"):
+        topic.send_many(duckdb.sql("select 1 x, 2 x"))
+    assert [record.value for record in topic.read()] == [{"x": 2**128 - 1}]
+
+
+def test_an_unnamed_struct_stays_a_list_for_json_schema(kafka, name):
+    topic = kafka.topic(name, value=ottla.Schema({"type": "object"}, "JSON"))
+    topic.send_many(duckdb.sql("select (1, 2) x"))
+    assert [record.value for record in topic.read()] == [{"x": [1, 2]}]

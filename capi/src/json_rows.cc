@@ -8,6 +8,8 @@
 #include <cstring>
 #include <utility>
 
+#include "cluster/client/serdes.h"
+#include "core/model/limits.h"
 #include "core/os/posix_clock.h"
 
 namespace ottla::capi {
@@ -126,7 +128,9 @@ struct JsonCell::Printers {
   }
   template <class Number>
   static void real(const JsonCell& cell, int64_t at, std::string& out) {
-    print_real(cell.value<Number>(at), out);
+    const double number = cell.value<Number>(at);
+    if (std::isfinite(number) || !cell.names_non_finite_) return print_real(number, out);
+    print_text(std::isnan(number) ? "NaN" : number > 0 ? "Infinity" : "-Infinity", out);
   }
   static void text(const JsonCell& cell, int64_t at, std::string& out) { print_text(cell.text_at(at), out); }
   static void date(const JsonCell& cell, int64_t at, std::string& out) {
@@ -233,8 +237,10 @@ struct JsonCell::Printers {
   };
 };
 
-Result<JsonCell, ClientError> JsonCell::make(const ArrowSchema& schema, const std::string& path) {
+Result<JsonCell, ClientError> JsonCell::make(const ArrowSchema& schema, const std::string& path,
+                                             bool names_non_finite) {
   JsonCell cell;
+  cell.names_non_finite_ = names_non_finite;
   cell.format_ = schema.format;
   print_text(schema.name == nullptr ? "" : schema.name, cell.name_);
   cell.name_ += ':';
@@ -262,14 +268,14 @@ Result<JsonCell, ClientError> JsonCell::make(const ArrowSchema& schema, const st
     }
   }
   if (is_dictionary) {
-    OTTLA_TRY(JsonCell values, make(*schema.dictionary, path));
+    OTTLA_TRY(JsonCell values, make(*schema.dictionary, path, names_non_finite));
     cell.parts_.push_back(std::move(values));
     return cell;
   }
   for (int64_t i = 0; i < schema.n_children; ++i) {
     const char* name = schema.children[i]->name;
-    OTTLA_TRY(JsonCell part,
-              make(*schema.children[i], (path.empty() ? "" : path + ".") + (name == nullptr ? "" : name)));
+    const std::string part_path = (path.empty() ? "" : path + ".") + (name == nullptr ? "" : name);
+    OTTLA_TRY(JsonCell part, make(*schema.children[i], part_path, names_non_finite));
     cell.parts_.push_back(std::move(part));
   }
   return cell;
@@ -368,11 +374,15 @@ std::optional<Timestamp> JsonCell::timestamp(int64_t row) const {
 
 // --- Rows
 
-JsonRows::JsonRows(ArrowArrayStream& stream, std::string key, std::string timestamp)
-    : TableRows(stream), key_name_(std::move(key)), timestamp_name_(std::move(timestamp)) {}
+JsonRows::JsonRows(ArrowArrayStream& stream, std::string key, std::string timestamp, Encoding encoding)
+    : TableRows(stream),
+      key_name_(std::move(key)),
+      timestamp_name_(std::move(timestamp)),
+      encoding_(std::move(encoding)) {}
 
 Result<void, ClientError> JsonRows::read_schema(const ArrowSchema& schema) {
-  OTTLA_TRY(table_, JsonCell::make(schema, ""));
+  const bool is_binary = encoding_.schema != nullptr && encoding_.schema->codec->type() != SchemaType::json;
+  OTTLA_TRY(table_, JsonCell::make(schema, "", is_binary));
   if (!key_name_.empty()) {
     key_ = table_->find(key_name_);
     if (key_ == nullptr) return Failure(column_error(key_name_, "is not there"));
@@ -397,14 +407,24 @@ Result<void, ClientError> JsonRows::bind(const ArrowArray& batch) {
   return {};
 }
 
-// Why a row with this text cannot become a record; empty if it can.
-std::string JsonRows::error_of(const ArrowArray& batch, int64_t row, std::string_view text) const {
-  if (text.find(kUnprintable) != text.npos) {
-    return "column " + table_->unprintable_field(row) +
-           " has NaN, an infinity or a date outside the years 0 to 9999, which JSON cannot express; make it null";
+Result<void, ClientError> JsonRows::add_value(const ArrowArray& batch, int64_t row) {
+  const auto refuse = [](std::string why) { return Failure(ClientError{ErrorCode::invalid_argument, std::move(why)}); };
+  text_.clear();
+  table_->print(row, text_);
+  if (text_.find(kUnprintable) != text_.npos) {
+    return refuse(
+        "column " + table_->unprintable_field(row) +
+        " has NaN, an infinity or a date outside the years 0 to 9999, which JSON cannot express; make it null");
   }
   const auto time = timestamp_ == nullptr ? std::nullopt : timestamp_->timestamp(row + batch.offset);
-  return time && time->ms() < 0 ? "its timestamp is before 1970, which a record cannot have" : "";
+  if (time && time->ms() < 0) return refuse("its timestamp is before 1970, which a record cannot have");
+  if (encoding_.schema == nullptr) {
+    values_.append(BytesView::of(text_));
+  } else if (const auto done = serialize(*encoding_.schema, encoding_.message, text_, values_); !done.ok()) {
+    return refuse("value: " + done.error().text);
+  }
+  ends_.push_back(values_.size());
+  return {};
 }
 
 std::optional<std::string_view> JsonRows::key_of(int64_t row) {
@@ -416,34 +436,28 @@ std::optional<std::string_view> JsonRows::key_of(int64_t row) {
 }
 
 Result<void, ClientError> JsonRows::convert(const ArrowArray& batch, int64_t first, int64_t end) {
-  text_.clear();
+  values_.clear();
   ends_.clear();
-  std::string error;
-  for (int64_t row = first; row < end; ++row) {
-    const size_t start = text_.size();
-    table_->print(row, text_);
-    error = error_of(batch, row, std::string_view(text_).substr(start));
-    if (!error.empty()) break;
-    ends_.push_back(text_.size());
-  }
+  Result<void, ClientError> done;
+  for (int64_t row = first; row < end && done.ok() && values_.size() <= limits::kArrowBatchSizeMax; ++row)
+    done = add_value(batch, row);
   key_digits_.clear();
   key_digits_.reserve(ends_.size() * kIntegerTextSizeMax);  // the keys point into it, so it must not grow
   const Timestamp now = wall_now();
   size_t start = 0;
   int64_t at = first + batch.offset;
-  for (const size_t text_end : ends_) {
+  for (const size_t value_end : ends_) {
     RecordToAppend& record = rows_.emplace_back();
     record.timestamp = now;
-    record.value = BytesView::of(std::string_view(text_).substr(start, text_end - start));
-    start = text_end;
+    record.value = values_.view().slice(start, value_end - start);
+    start = value_end;
     if (key_ != nullptr) {
       if (const auto key = key_of(at)) record.key = BytesView::of(*key);
     }
     if (timestamp_ != nullptr) record.timestamp = timestamp_->timestamp(at).value_or(now);
     ++at;
   }
-  if (error.empty()) return {};
-  return Failure(ClientError{ErrorCode::invalid_argument, std::move(error)});
+  return done;
 }
 
 }  // namespace ottla::capi

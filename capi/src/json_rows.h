@@ -1,7 +1,7 @@
 // The rows of a table as records: each is a JSON object with the columns as its fields.
 //
 // Timestamps become ISO 8601, and those with a time zone are written in UTC. A row with NaN, an infinity or a date
-// outside the years 0 to 9999 is an error.
+// outside the years 0 to 9999 is an error. A schema may encode the JSON. Avro and Protobuf take NaN and the infinities.
 #pragma once
 
 #include <optional>
@@ -16,8 +16,8 @@ namespace ottla::capi {
 // A column, or a part of one: the items of lists, the fields of structs, and the values that a dictionary has.
 class JsonCell {
  public:
-  // `path` names it in errors.
-  static Result<JsonCell, ClientError> make(const ArrowSchema& schema, const std::string& path);
+  // `path` names it in errors. With `names_non_finite`, NaN and the infinities become their names, as text.
+  static Result<JsonCell, ClientError> make(const ArrowSchema& schema, const std::string& path, bool names_non_finite);
 
   void bind(const ArrowArray& array);
   void print(int64_t row, std::string& out) const;
@@ -55,6 +55,7 @@ class JsonCell {
   std::string format_;
   Print print_ = nullptr;
   IndexAt index_ = nullptr;
+  bool names_non_finite_ = false;
   int64_t scale_ = 0;  // digits after the point, or items of a list
   std::vector<JsonCell> parts_;
   const ArrowArray* array_ = nullptr;
@@ -63,24 +64,27 @@ class JsonCell {
 class JsonRows final : public TableRows {
  public:
   // `key` and `timestamp` name the columns that have the records' keys and times; empty if there are none.
-  JsonRows(ArrowArrayStream& stream, std::string key, std::string timestamp);
+  JsonRows(ArrowArrayStream& stream, std::string key, std::string timestamp, Encoding encoding);
 
  private:
   Result<void, ClientError> read_schema(const ArrowSchema& schema) override;
   Result<void, ClientError> bind(const ArrowArray& batch) override;
   Result<void, ClientError> convert(const ArrowArray& batch, int64_t first, int64_t end) override;
-  [[nodiscard]] std::string error_of(const ArrowArray& batch, int64_t row, std::string_view text) const;
+  // Appends the row's value to values_, or says why the row cannot become a record.
+  Result<void, ClientError> add_value(const ArrowArray& batch, int64_t row);
   // Nothing for a null. It is valid until the next convert().
   std::optional<std::string_view> key_of(int64_t row);
 
   const std::string key_name_;
   const std::string timestamp_name_;
+  const Encoding encoding_;
   std::optional<JsonCell> table_;
   const JsonCell* key_ = nullptr;  // their columns, if there are any
   const JsonCell* timestamp_ = nullptr;
-  std::string text_;
+  std::string text_;  // of one row
+  BytesBuffer values_;
   std::string key_digits_;
-  std::vector<size_t> ends_;
+  std::vector<size_t> ends_;  // in values_, for each row
 };
 
 }  // namespace ottla::capi

@@ -190,6 +190,29 @@ struct ottla_table : ottla::capi::Handle {
 
 namespace {
 
+using ottla::capi::JsonRows;
+using ottla::capi::RecordRows;
+
+const char* or_empty(const char* text) { return text == nullptr ? "" : text; }
+
+JsonRows::Encoding encoding_of(const ottla_schema* schema, const char* message) {
+  return {schema == nullptr ? nullptr : schema->schema, or_empty(message)};
+}
+
+ottla_error* check_table_arguments(const char* function, ArrowArrayStream* stream,
+                                   std::initializer_list<const ottla_schema*> schemas, ottla_table** table) {
+  if (table == nullptr) return null_argument_error(function, "the output pointer for the table");
+  *table = nullptr;
+  if (stream == nullptr || stream->release == nullptr) return null_argument_error(function, "the stream");
+  for (const ottla_schema* schema : schemas) {
+    if (ottla_error* error = schema == nullptr ? nullptr : check(schema, function)) {
+      stream->release(stream);
+      return error;
+    }
+  }
+  return nullptr;
+}
+
 ottla_error* open_table(std::unique_ptr<ottla::capi::TableRows> rows, ottla_table** table) {
   const auto opened = rows->open();
   if (!opened.ok()) return fail(opened.error());
@@ -201,33 +224,25 @@ ottla_error* open_table(std::unique_ptr<ottla::capi::TableRows> rows, ottla_tabl
 
 ottla_error* ottla_table_open(struct ArrowArrayStream* stream, const char* key, const char* timestamp,
                               ottla_table** table) noexcept {
-  if (table == nullptr) return null_argument_error(__func__, "the output pointer for the table");
-  *table = nullptr;
-  if (stream == nullptr || stream->release == nullptr) return null_argument_error(__func__, "the stream");
-  return open_table(std::make_unique<ottla::capi::JsonRows>(*stream, key == nullptr ? "" : key,
-                                                            timestamp == nullptr ? "" : timestamp),
+  if (ottla_error* error = check_table_arguments(__func__, stream, {}, table)) return error;
+  return open_table(std::make_unique<JsonRows>(*stream, or_empty(key), or_empty(timestamp), JsonRows::Encoding()),
                     table);
+}
+
+ottla_error* ottla_table_open_typed(struct ArrowArrayStream* stream, const char* key, const char* timestamp,
+                                    const ottla_schema* schema, const char* message, ottla_table** table) noexcept {
+  if (ottla_error* error = check_table_arguments(__func__, stream, {schema}, table)) return error;
+  return open_table(
+      std::make_unique<JsonRows>(*stream, or_empty(key), or_empty(timestamp), encoding_of(schema, message)), table);
 }
 
 ottla_error* ottla_table_open_records(struct ArrowArrayStream* stream, const ottla_schema* key_schema,
                                       const char* key_message, const ottla_schema* value_schema,
                                       const char* value_message, ottla_table** table) noexcept {
-  using ottla::capi::RecordRows;
-  if (table == nullptr) return null_argument_error(__func__, "the output pointer for the table");
-  *table = nullptr;
-  if (stream == nullptr || stream->release == nullptr) return null_argument_error(__func__, "the stream");
-  for (const ottla_schema* schema : {key_schema, value_schema}) {
-    if (ottla_error* error = schema == nullptr ? nullptr : check(schema, __func__)) {
-      stream->release(stream);
-      return error;
-    }
-  }
-  const auto encoding = [](const ottla_schema* schema, const char* message) {
-    return RecordRows::Encoding{schema == nullptr ? nullptr : schema->schema, message == nullptr ? "" : message};
-  };
-  return open_table(
-      std::make_unique<RecordRows>(*stream, encoding(key_schema, key_message), encoding(value_schema, value_message)),
-      table);
+  if (ottla_error* error = check_table_arguments(__func__, stream, {key_schema, value_schema}, table)) return error;
+  return open_table(std::make_unique<RecordRows>(*stream, encoding_of(key_schema, key_message),
+                                                 encoding_of(value_schema, value_message)),
+                    table);
 }
 
 ottla_error* ottla_producer_send_table(ottla_producer* producer, const char* topic, ottla_table* table, int64_t wait_ms,

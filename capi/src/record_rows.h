@@ -8,18 +8,12 @@
 
 #include "capi/src/arrow_column.h"
 #include "capi/src/table_rows.h"
-#include "cluster/client/registry_client.h"
 
 namespace ottla::capi {
 
 class RecordRows final : public TableRows {
  public:
   // With a schema, a column of text has plain JSON, which is encoded.
-  struct Encoding {
-    ClientSchemaPtr schema{};
-    std::string message{};
-  };
-
   RecordRows(ArrowArrayStream& stream, Encoding key, Encoding value);
 
  private:

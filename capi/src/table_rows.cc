@@ -65,6 +65,7 @@ Result<std::span<const RecordToAppend>, ClientError> TableRows::next() {
     if (!done.ok()) {
       error_ = ClientError{done.error().code, "row " + std::to_string(converted_count_) + ": " + done.error().text +
                                                   ". Only the rows before it were sent"};
+      stream_.release(&stream_);  // DuckDB runs no other query until then, and a traceback may keep this table
     }
   }
   return std::span<const RecordToAppend>(rows_).subspan(taken_);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "capi/ottla.h"
+#include "cluster/client/registry_client.h"
 #include "cluster/client/shared_client.h"
 #include "core/record/batch_builder.h"
 
@@ -15,6 +16,12 @@ namespace ottla::capi {
 
 class TableRows {
  public:
+  // What encodes plain JSON. Without a schema nothing is encoded.
+  struct Encoding {
+    ClientSchemaPtr schema{};
+    std::string message{};
+  };
+
   virtual ~TableRows();
   TableRows(const TableRows&) = delete;
   TableRows& operator=(const TableRows&) = delete;

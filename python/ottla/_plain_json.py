@@ -18,6 +18,7 @@ import uuid
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from ottla._columns import INTEGER_FORMATS, LIST_FORMATS, TEXT_FORMATS, Column
 from ottla._serdes import SERDES
 
 _NUMBERS = (int, float, decimal.Decimal)
@@ -27,6 +28,7 @@ _INTEGERS = {
     "uint32": range(2**32),
     "uint64": range(2**64),
 }
+_NO_FORMAT = ""  # the values of such a column pass through Python
 _FLOAT32 = struct.Struct("f")
 _json_bytes = SERDES["value"]["json"].encode
 _is_numeral = re.compile(r"[-+]?[0-9.]+([eE][-+]?[0-9]+)?").fullmatch
@@ -76,6 +78,7 @@ class _Type:
     owns: tuple[type, ...] = (object,)  # a choice prefers the branch that owns a value's class
     in_json: tuple[type, ...] = (object,)  # the classes that its values have in parsed JSON
     is_plain = False  # read() changes nothing
+    formats = f"n|b|f|g|{INTEGER_FORMATS}|{TEXT_FORMATS}|{LIST_FORMATS}|\\+s"  # of the columns that it takes
 
     def __init__(self, described: dict[str, Any], binding: Binding | None) -> None:
         self.described = described
@@ -90,6 +93,13 @@ class _Type:
 
     def write(self, value: Any) -> Any:
         return value
+
+    def takes(self, column: Column) -> bool:
+        """Whether the library's JSON for this column means the same as what write() makes of its values."""
+        return not column.has_metadata and bool(re.fullmatch(self.formats, column.format)) and self._takes_parts(column)
+
+    def _takes_parts(self, column: Column) -> bool:
+        return len({part.name for part in column.parts}) == len(column.parts) and all(map(self.takes, column.parts))
 
     def read(self, plain: Any) -> Any:
         if isinstance(plain, dict):
@@ -115,20 +125,24 @@ class _Scalar(_Type):
 class _Null(_Scalar):
     owns = in_json = (type(None),)
     expected = "None"
+    formats = "n"
 
 
 class _Boolean(_Scalar):
     owns = in_json = (bool,)
     expected = "a bool"
+    formats = "b"
 
 
 class _String(_Scalar):
     owns = in_json = (str,)
     expected = "a str"
+    formats = TEXT_FORMATS
 
 
 class _Integer(_Scalar):
     owns = in_json = (int,)
+    formats = INTEGER_FORMATS
 
     def write(self, value: Any) -> Any:
         if type(value) is not int:
@@ -153,6 +167,10 @@ class _Float(_Type):
     owns = (float,)
     in_json = (*_NUMBERS, str)
 
+    def takes(self, column: Column) -> bool:
+        formats = ("f",) if self.described["kind"] == "float32" else ("f", "g")
+        return column.format in formats and super().takes(column)
+
     def write(self, value: Any) -> Any:
         if isinstance(value, bool) or not (isinstance(value, _NUMBERS) or hasattr(value, "__float__")):
             raise _expects("a float", value)
@@ -175,6 +193,7 @@ class _Float(_Type):
 class _Decimal(_Type):
     owns = (decimal.Decimal,)
     in_json = _NUMBERS
+    formats = r"d:\d+,\d+(,128)?"
 
     def write(self, value: Any) -> Any:
         if not isinstance(value, decimal.Decimal) and type(value) is not int:
@@ -190,6 +209,7 @@ class _Decimal(_Type):
 class _Bytes(_Type):
     owns = (bytes, bytearray, memoryview)
     in_json = (str,)
+    formats = _NO_FORMAT
 
     def write(self, value: Any) -> Any:
         if not isinstance(value, (bytes, bytearray, memoryview)):
@@ -203,6 +223,7 @@ class _Bytes(_Type):
 class _Uuid(_Type):
     owns = (uuid.UUID,)
     in_json = (str,)
+    formats = _NO_FORMAT
 
     def write(self, value: Any) -> Any:
         # A table has its text.
@@ -235,6 +256,7 @@ class _Temporal(_Type):
 class _Date(_Temporal):
     cls = datetime.date
     owns = (cls,)
+    formats = "tdD"
 
     def write(self, value: Any) -> Any:
         if not isinstance(value, datetime.date) or isinstance(value, datetime.datetime):
@@ -245,6 +267,7 @@ class _Date(_Temporal):
 class _Time(_Temporal):
     cls = datetime.time
     owns = (cls,)
+    formats = _NO_FORMAT  # DuckDB drops the time zone of a time on its way to Arrow
 
     def write(self, value: Any) -> Any:
         if not isinstance(value, datetime.time) or value.tzinfo is not None:
@@ -255,6 +278,10 @@ class _Time(_Temporal):
 class _Timestamp(_Temporal):
     cls = datetime.datetime
     owns = (cls,)
+    formats = "ts.:.*"
+
+    def takes(self, column: Column) -> bool:
+        return column.format.endswith(":") == bool(self.described.get("local")) and super().takes(column)
 
     def write(self, value: Any) -> Any:
         if not isinstance(value, datetime.datetime):
@@ -271,6 +298,9 @@ class _Timestamp(_Temporal):
 
 
 class _Enumeration(_String):
+    def takes(self, column: Column) -> bool:
+        return self.binding is None and super().takes(column)
+
     def write(self, value: Any) -> Any:
         if self.binding is None:
             return super().write(value)
@@ -286,6 +316,10 @@ class _Enumeration(_String):
 class _List(_Type):
     owns = (list, tuple)
     in_json = (list,)
+    formats = LIST_FORMATS
+
+    def _takes_parts(self, column: Column) -> bool:
+        return self.in_order[0].takes(column.parts[0])
 
     def write(self, value: Any) -> Any:
         if not isinstance(value, (list, tuple)):
@@ -305,6 +339,7 @@ class _List(_Type):
 class _Map(_Type):
     owns = (Mapping,)
     in_json = (dict,)
+    formats = _NO_FORMAT
 
     def write(self, value: Any) -> Any:
         if not isinstance(value, Mapping):
@@ -328,6 +363,13 @@ class _Map(_Type):
 class _Record(_Type):
     owns: tuple[type, ...] = (Mapping,)
     in_json = (dict,)
+    formats = r"\+s"
+
+    def _takes_parts(self, column: Column) -> bool:
+        names = {part.name for part in column.parts}
+        if not set(self.binding.required if self.binding else ()) <= names <= self.children.keys():
+            return False
+        return len(names) == len(column.parts) and all(self.children[part.name].takes(part) for part in column.parts)
 
     def link(self, children: dict[str, _Type], in_order: list[_Type]) -> None:
         super().link(children, in_order)
@@ -378,6 +420,9 @@ class _Choice(_Type):
             name for name, branch in self._branches.items() if isinstance(branch, _Map) or branch.owns == (Mapping,)
         ]
         self._named = dicts if len(dicts) > 1 else []
+
+    def takes(self, column: Column) -> bool:
+        return len(self._branches) == 1 and all(branch.takes(column) for branch in self._branches.values())
 
     def write(self, value: Any) -> Any:
         if value is None and self._is_optional:
@@ -486,6 +531,10 @@ class Converter:
             return _json_bytes(self._top.write(value))
         except _Misfit as misfit:
             raise misfit.exception() from None
+
+    def takes(self, columns: list[Column]) -> bool:
+        """Whether the library can encode the rows of such a table by itself, with the same result."""
+        return self._top.takes(Column("", "+s", columns, False))
 
     def from_json(self, text: str) -> Any:
         try:

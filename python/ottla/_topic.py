@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Generic, Literal, NamedTuple, TypeVar, Un
 from ottla import _native, _pandas
 from ottla._base_connection import BaseConnection, Disconnected, OffsetBounds
 from ottla._clock import monotonic
+from ottla._columns import INTEGER_FORMATS, TEXT_FORMATS, columns_of, names_of
 from ottla._consumer import Consumption
 from ottla._display import Displayable, Grid, Page, printable
 from ottla._error_codes import ErrorCode
@@ -26,7 +27,7 @@ from ottla._serdes import Serde, SerdeSpec
 from ottla._summaries import topic_page
 from ottla._sync import blocking, run_blocking
 from ottla._validation import TopicOrName, check_int, check_key, check_name, check_values, header_list, milliseconds
-from ottla.errors import DecodeError, DeliveryError, TimedOutError, UnknownTopicError
+from ottla.errors import DecodeError, DeliveryError, Error, TimedOutError, UnknownTopicError
 
 if TYPE_CHECKING:
     from ottla._typed import TypedSerde
@@ -77,6 +78,8 @@ def _check_microseconds(frame: Any) -> None:
 
 def _duckdb_rows(relation: Any) -> Iterable[Any]:
     names = relation.columns
+    if len(set(names)) < len(names):
+        raise ValueError(f"the relation has several columns with the same name: {names!r:.200}")
     for name, kind in zip(names, relation.types):
         if re.search(r"\b(TIME|TIMESTAMP|TIMESTAMPTZ)_NS\b", str(kind)):
             raise _pandas.nanoseconds_error(name)
@@ -146,12 +149,23 @@ def _is_table(values: Any) -> bool:
     return hasattr(values, "__arrow_c_stream__") and not isinstance(values, Range)
 
 
+def _is_relation(values: Any) -> bool:
+    return hasattr(type(values), "fetchall")  # of DuckDB, whose instance also has an attribute for each column
+
+
+def _changes_in_arrow(relation: Any, is_typed: bool) -> bool:
+    """Whether DuckDB's export alters values, or gives a typed topic other ones than its rows have."""
+    altered = "UHUGEINT|TIME WITH TIME ZONE" + r"|TUPLE|TIMESTAMP_NS" * is_typed
+    has_duplicates = len(set(relation.columns)) < len(relation.columns)
+    return has_duplicates or any(re.search(rf"\b({altered})\b", str(kind)) for kind in relation.types)
+
+
 def rows_of(values: Any) -> Iterable[Any]:
     if _pandas.is_a(values, "DataFrame"):
         return _pandas.rows_of_frame(values)
     if not _is_table(values):
         return values  # type: ignore[no-any-return]
-    if hasattr(type(values), "fetchall"):  # a DuckDB relation, whose instance also has an attribute for each column
+    if _is_relation(values):
         return _duckdb_rows(values)
     if hasattr(values, "iter_rows"):
         _check_microseconds(values)
@@ -203,6 +217,7 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         super().__init__(name, key, value, connection)
         self.connection = connection
         self._connection: BaseConnection = connection
+        self._connection_state = vars(connection)  # its AttributeHints would take a tenth of the time of send()
         self._encoding = (name, self._value.encode, self._key.encode, self._value.name == "bytes")  # for the extension
 
     def send(
@@ -225,7 +240,7 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         >>> kafka.topic("orders", value="str").send("tea", key="eu", headers={"source": b"shop"}).result()
         RecordMetadata(topic='orders', partition=0, offset=0)
         """
-        producer = self._connection._cached_producer or self._connection._producer
+        producer = self._connection_state.get("_cached_producer") or self._connection._producer
         if headers is None and partition is None and timestamp is None:
             return producer.send(producer, self._encoding, value, key, None, None, None)
         return producer.send(
@@ -278,7 +293,9 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
     def _sending_with(self, connection: Any) -> Topic[K, V]:
         """The same topic, with the schemas that it has registered."""
         other: Topic[K, V] = object.__new__(type(self))
-        vars(other).update(vars(self), connection=connection, _connection=connection)
+        vars(other).update(
+            vars(self), connection=connection, _connection=connection, _connection_state=vars(connection)
+        )
         return other
 
     @keyword_hints
@@ -311,10 +328,14 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         if timestamp is not None and not isinstance(timestamp, str):
             raise TypeError(f"timestamp: expects the name of a field, not {timestamp!r}; send() takes a record's time")
         connection, producer = self._connection, self._connection._producer
-        sending = self._json_sending(producer, values, key, timestamp) or await self._value_sending(
-            producer, rows_of(values), key_function(key, self._key), timestamp
-        )
-        await connection._send_all(producer, sending, True)
+        table = await self._table_sending(producer, values, key, timestamp)
+        sending = table or await self._value_sending(producer, rows_of(values), key_function(key, self._key), timestamp)
+        try:
+            await connection._send_all(producer, sending, True)
+        except Error as error:
+            if table is None or self._typed_value is None or error.code != ErrorCode.INVALID_ARGUMENT:
+                raise
+            raise ValueError(error.message) from None  # as for a row that passes through Python
         return self._count_of("send_many", sending.outcome())
 
     async def _value_sending(
@@ -369,7 +390,7 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
     async def _send_arrow(self, table: Any, waits: bool) -> int:
         """Without `waits` the rows are in a transaction, whose next call reports a record that has failed."""
         producer, stream = self._connection._producer, arrow_stream(table)
-        texts = _native.text_columns(stream) if self._typed else []
+        texts = names_of(columns_of(stream), TEXT_FORMATS) if self._typed else []
         encoding = [typed for typed in self._typed if typed._what in texts]
         for typed in encoding:
             if not typed.can_write():
@@ -381,13 +402,32 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         await self._connection._send_all(producer, sending, waits)
         return self._count_of("send_arrow", sending.outcome()) if waits else sending.outcome()[0]
 
-    def _json_sending(
+    async def _table_sending(
         self, producer: Producer, values: Any, key: str | Callable[[Any], Any] | None, timestamp: str | None
     ) -> _native.Sending | None:
         """None unless the library can turn these values into records."""
-        if not _is_table(values) or self._value.name != "json" or self._key.name != "str" or callable(key):
+        typed = self._typed_value
+        if not _is_table(values) or callable(key) or (key is not None and self._key.name != "str"):
             return None
-        return producer._native.json_table(self.name, arrow_stream(values), key or "", timestamp or "")
+        if _is_relation(values) and _changes_in_arrow(values, typed is not None):
+            return None
+        if self._value.name == "json" and self._key.name == "str":
+            stream = arrow_stream(values)
+            return producer._native.json_table(self.name, stream, key or "", timestamp or "", None, None)
+        if typed is None:
+            return None
+        # A relation may read a source that can be read only once.
+        stream = arrow_stream(type(values).limit(values, 0) if _is_relation(values) else values)
+        columns = columns_of(stream)
+        keys, times = names_of(columns, f"{TEXT_FORMATS}|{INTEGER_FORMATS}"), names_of(columns, "ts.:.*")
+        if key not in (None, *keys) or timestamp not in (None, *times) or typed.takes(columns) is False:
+            return None
+        if not typed.can_write():
+            await self._connection._call(typed.prepare_writes)
+        if not typed.takes(columns):
+            return None
+        stream = arrow_stream(values) if _is_relation(values) else stream
+        return producer._native.json_table(self.name, stream, key or "", timestamp or "", *typed.table_encoder())
 
     def _count_of(self, method: str, outcome: tuple[int, int, int, bytes]) -> int:
         count, failed, code, reason = outcome

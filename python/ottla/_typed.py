@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple
 
 from ottla import _native
+from ottla._columns import Column
 from ottla._definitions import Definition, definition_of, message_indexes, parse_offline
 from ottla._error_codes import ErrorCode
 from ottla._plain_json import Converter
@@ -146,6 +147,13 @@ class TypedSerde:
         while self._writer is None:
             self.prepare_writes()
         return self._writer[0], self._message
+
+    def takes(self, columns: list[Column]) -> bool | None:
+        """Whether `table_encoder` can encode the rows of such a table; None until `prepare_writes` has the schema."""
+        if self._shapes is not None:
+            return False  # Pydantic validates each row
+        converter = self._writer[1] if self._writer is not None else self._own
+        return None if converter is None else converter.takes(columns)
 
     def snapshot(self, value: Any) -> Any:
         """A copy to encode later. It is checked as far as that needs no registry."""

@@ -543,8 +543,10 @@ class ValueSending final : public Sending {
 
 // A table comes as a capsule of Arrow's C interface. `key` and `timestamp` name columns.
 std::unique_ptr<Sending> json_table(PythonProducer& producer, std::string topic, const py::capsule& stream,
-                                    const std::string& key, const std::string& timestamp) {
-  return std::make_unique<TableSending>(producer, std::move(topic), Table(stream_in(stream), key, timestamp));
+                                    const std::string& key, const std::string& timestamp, const Schema* schema,
+                                    const std::optional<std::string>& message) {
+  return std::make_unique<TableSending>(producer, std::move(topic),
+                                        Table::typed(stream_in(stream), schema, message.value_or(""), key, timestamp));
 }
 
 std::unique_ptr<Sending> record_table(PythonProducer& producer, std::string topic, const py::capsule& stream,
@@ -574,7 +576,7 @@ void add_producer(py::module_& module) {
       .def_property_readonly("send", &PythonProducer::send_function)
       .def("notify_writable", &PythonProducer::notify_writable)
       .def("json_table", &json_table, py::keep_alive<0, 1>(), py::arg("topic"), py::arg("stream"), py::arg("key"),
-           py::arg("timestamp"))
+           py::arg("timestamp"), py::arg("schema"), py::arg("message"))
       .def("record_table", &record_table, py::keep_alive<0, 1>(), py::arg("topic"), py::arg("stream"),
            py::arg("key_schema"), py::arg("key_message"), py::arg("value_schema"), py::arg("value_message"))
       .def("begin_transaction", &PythonProducer::begin_transaction)

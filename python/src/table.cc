@@ -2,6 +2,7 @@
 
 #include <cstring>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -148,18 +149,22 @@ py::capsule schema_of_stream(const py::capsule& capsule) {
   return capsule_of(std::move(schema), "arrow_schema");
 }
 
-// The names of a table's columns that have text. If the stream has no schema, its next reader says why.
-py::list text_columns(const py::capsule& capsule) {
+// Of each child: its name, its format, its parts, and whether it has metadata. A dictionary has its values' format.
+py::list part_types(const ArrowSchema& whole) {
+  py::list parts;
+  for (const ArrowSchema* part : std::span(whole.children, static_cast<size_t>(whole.n_children))) {
+    const ArrowSchema& values = part->dictionary != nullptr ? *part->dictionary : *part;
+    parts.append(py::make_tuple(part->name == nullptr ? "" : part->name, values.format, part_types(values),
+                                part->metadata != nullptr));
+  }
+  return parts;
+}
+
+// If the stream has no schema, its next reader says why.
+py::list column_types(const py::capsule& capsule) {
   ArrowArrayStream* stream = stream_in(capsule);
   Stream held;
-  py::list names;
-  if (stream->get_schema(stream, &held.schema) != 0) return names;
-  for (int64_t i = 0; i < held.schema.n_children; ++i) {
-    const ArrowSchema& column = *held.schema.children[i];
-    const std::string format = (column.dictionary != nullptr ? *column.dictionary : column).format;
-    if (column.name != nullptr && (format == "u" || format == "U" || format == "vu")) names.append(column.name);
-  }
-  return names;
+  return stream->get_schema(stream, &held.schema) == 0 ? part_types(held.schema) : py::list();
 }
 
 }  // namespace
@@ -197,7 +202,7 @@ void add_table(py::module_& module) {
   module.def("stream_of", &stream_of, py::arg("columns"));
   module.def("schema_of", &schema_of, py::arg("columns"));
   module.def("schema_of_stream", &schema_of_stream, py::arg("stream"));
-  module.def("text_columns", &text_columns, py::arg("stream"));
+  module.def("column_types", &column_types, py::arg("stream"));
 }
 
 }  // namespace ottla::python
