@@ -11,6 +11,7 @@ namespace ottla {
 namespace {
 
 constexpr Duration kResponseTimeout = Duration::from_s(1);  // a response is lost only with its connection
+constexpr Duration kSlowLeaderTimeout = Duration::from_s(10);
 constexpr Duration kBackoffMax = Duration::from_s(1);
 constexpr Duration kErrorBackoff = Duration::from_ms(500);  // a disk is full, or cannot be read
 
@@ -63,7 +64,12 @@ std::optional<Offset> PartitionFollower::find_divergence(const ReplicationRespon
 }
 
 void PartitionFollower::on_response(const ReplicationResponse::Partition& response, Log& log, Instant now) {
-  if (!is_current(response)) return;
+  if (!is_current(response)) {
+    // The leader is slow, and the last request is in its queue. A new one would make that response useless, too. With
+    // many partitions, the repeated requests alone keep a leader so slow that no stream ever opens.
+    if (stream_ != StreamNumber()) send_at_ = now + kSlowLeaderTimeout;
+    return;
+  }
   if (response.log_start < Offset(0)) return retry_with_backoff(now);
   switch (response.verdict) {
     case ReplicationResponse::Verdict::accepted:

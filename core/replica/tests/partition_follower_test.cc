@@ -44,5 +44,26 @@ TEST(PartitionFollower, forgets_an_epoch_in_which_it_wrote_nothing) {
   EXPECT_FALSE(following.take_progress(log).has_value());  // nothing has changed
 }
 
+TEST(PartitionFollower, opens_its_stream_although_each_response_takes_longer_than_its_timeout) {
+  ReplicaWorld world(1);
+  world.create_topic("t", 1);
+  Log& log = world.ready("t", 0).log();
+  PartitionFollower following(BrokerId(2), LeaderEpoch(6), TopicId(), PartitionIndex(0));
+  std::map<Instant, ReplicationResponse::Partition> responses;
+  uint64_t request_count = 0;
+  for (Instant now = world.now; now < world.now + Duration::from_s(60); now = now + Duration::from_ms(100)) {
+    if (const auto response = responses.extract(now)) following.on_response(response.mapped(), log, now);
+    if (const auto request = following.take_request(log, StreamNumber(request_count + 1), 0, now)) {
+      ++request_count;
+      responses[now + Duration::from_ms(3500)] = {.stream = request->stream,
+                                                  .verdict = ReplicationResponse::Verdict::accepted,
+                                                  .epoch_end = {},
+                                                  .log_start = Offset(0)};
+    }
+  }
+  EXPECT_EQ(following.next_deadline(), Instant::never()) << "the stream is not open";
+  EXPECT_EQ(request_count, 4U);
+}
+
 }  // namespace
 }  // namespace ottla
