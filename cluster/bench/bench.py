@@ -33,11 +33,11 @@ AS_WINDOW = object()
 @dataclasses.dataclass
 class Peer:
     name: str
-    make: object  # (name, folder, size, tls) -> a cluster
+    make: object  # (name, folder, size, **options) -> a cluster
     folder: pathlib.Path
 
-    def cluster(self, size, tls=False):
-        return self.make(self.name, self.folder / self.name.replace(" ", "-"), size, tls=tls)
+    def cluster(self, size, **options):
+        return self.make(self.name, self.folder / self.name.replace(" ", "-"), size, **options)
 
 
 class Bench:
@@ -88,12 +88,12 @@ class Bench:
         """A running cluster of each broker, and the floor."""
         with contextlib.ExitStack() as stack:
             all = [*self.brokers, Peer("floor", peers.Floor, self.folder)]
-            yield [stack.enter_context(peer.cluster(size, tls)) for peer in all]
+            yield [stack.enter_context(peer.cluster(size, tls=tls)) for peer in all]
 
-    def warm_up(self, peer, window):
-        """Before the first scenario on a new cluster of JVMs."""
+    def warm_up(self, peer, window, jvm_count=None):
+        """Before the first scenario on a new cluster of JVMs. It may take the time for so many, by default for all."""
         began = time.monotonic()
-        done = measure.warm_up(peer, window, self.effort.first_warm_up_seconds * peer.size)
+        done = measure.warm_up(peer, window, self.effort.first_warm_up_seconds * (jvm_count or peer.size))
         self.warm_ups.append({"peer": peer.name, "nodes": peer.size, **done})
         print(
             f"{peer.name} is {'warm' if done['steady'] else 'not yet warm'} ({time.monotonic() - began:.0f} s)",

@@ -21,6 +21,7 @@ from struct import pack
 from peers import PATIENCE_SECONDS, BenchError, wait_for
 
 WIDTH = 500  # partitions in a request
+READ_WIDTH = 40_000  # partitions that are read back in one step
 IN_FLIGHT = 8  # requests on a connection
 PROBE_PAUSE_SECONDS = 0.02
 # The errors of a change of leaders. Any other error refuses the batch, though the client tries again.
@@ -310,7 +311,8 @@ class Client:
                         data = response.bytes("i")
                         yield (topic, index), error or (0 if compare((topic, index), data) else AGAIN)
 
-        self.at_leaders("reading up to the last acknowledged record", positions, exchange)
+        for keys in chunks(sorted(positions), READ_WIDTH):
+            self.at_leaders("reading up to the last acknowledged record", keys, exchange)
         return sum(map(len, self.acknowledged.values())) - sum(intact.values())
 
 

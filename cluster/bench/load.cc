@@ -41,7 +41,7 @@ struct Options {
   size_t record_size = 1000;
   size_t batch_size = 0;
   std::vector<int> prefix;
-  bool gzip = false;
+  CompressionType compression = CompressionType::none;
   int in_flight = 5;
   int rate = 1000;
   std::vector<std::string> settings;
@@ -84,7 +84,7 @@ class Connection {
     const Timestamp timestamp = Timestamp::from_ms(std::chrono::duration_cast<std::chrono::milliseconds>(time).count());
     BytesBuffer batch;
     BatchBuilder builder;
-    builder.start({.compression = options.gzip ? CompressionType::gzip : CompressionType::none}, batch);
+    builder.start({.compression = options.compression}, batch);
     do {
       std::string value(options.prefix.begin(), options.prefix.end());
       value += make_value(options.record_size - value.size(), random);
@@ -593,7 +593,14 @@ int main(int count, char** words) {
   app.add_option("--record-size", options.record_size, "Bytes of each value");
   app.add_option("--batch-size", options.batch_size, "Bytes of each batch before compression; at least one record");
   app.add_option("--prefix", options.prefix, "The first bytes of each value, as numbers");
-  app.add_flag("--gzip", options.gzip, "Compress the batches");
+  app.add_option_function<std::string>(
+      "--compression",
+      [&](const std::string& name) {
+        const auto type = ottla::find_compression(name);
+        if (!type) throw CLI::ValidationError("--compression", "expects gzip, snappy, lz4 or zstd");
+        options.compression = *type;
+      },
+      "The codec of the batches");
   app.add_option("--in-flight", options.in_flight, "Produce requests under way on each connection");
   app.add_option("--rate", options.rate, "Records a second, for latency");
   app.add_option("--setting", options.settings, "NAME=VALUE of librdkafka");

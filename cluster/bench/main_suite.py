@@ -5,6 +5,7 @@ import contextlib
 import copy
 import dataclasses
 import functools
+import os
 import pathlib
 import re
 import subprocess
@@ -16,7 +17,7 @@ import confluent_kafka.admin
 import ottla
 import report
 from measure import Usage, finish_load, recycle_memory, resident_mb, start_load, threads
-from peers import CERTIFICATE, PATIENCE_SECONDS, BenchError, java
+from peers import PATIENCE_SECONDS, BenchError, java
 from writers import Ticker, Topic
 
 REPORT = report
@@ -28,6 +29,8 @@ PARTITIONS = 3
 # many connections, each to a partition of its own: then both brokers have the same number under way.
 CONNECTIONS = 9
 NODES = {1: "one node", 3: "three nodes"}
+RDKAFKA = ["acks=all", "linger.ms=5", "queue.buffering.max.kbytes=65536"]
+RDKAFKA_LOAD = "One producer with acks=all and linger.ms=5 sends as fast as it can. Its own work limits the rate, too."
 SUMMARY = [  # the chart of the README
     ("produce-16k-1", "mb_per_second"),
     ("produce-16k-1", "cpu_seconds_per_gb"),
@@ -50,6 +53,7 @@ def run(bench):
                 if broker.is_jvm:
                     bench.warm_up(broker, functools.partial(mixed_window, bench.effort))
             on_clusters(bench, size, peers, brokers)
+    secure(bench)
     for size in NODES:
         start(bench, size)
     if not bench.against:  # the package is that of this build
@@ -106,11 +110,11 @@ def load_window(bench, size, mode, partitions, persisted=False, tls=False, in_fl
     def window(peer):
         size_max = bench.effort.size_max // (4 if mode == "fetch" else size)
         with peer.topic(partitions, persisted) as topic:
+            own = options | {"seconds": bench.effort.seconds, "size_max": size_max, "in_flight": in_flight}
             if tls:
                 topic.ports = [peer.tls_ports[1]] * partitions
-            load = start_load(
-                topic, mode, seconds=bench.effort.seconds, size_max=size_max, in_flight=in_flight, **options
-            )
+                own["setting"] = [*own["setting"], *(f"{name}={value}" for name, value in peer.tls_client.items())]
+            load = start_load(topic, mode, **own)
             if mode != "fetch":
                 recycle_memory(bench.folder, int(min(size_max, written.get(peer.name, size_max) * 1.3) * size))
             usage = Usage(topic.pids)
@@ -136,16 +140,32 @@ def throughput(bench, size, peers, brokers):
     fetches = "Nine connections fetch 1 MiB at a time from the page cache, and check the checksums."
     scenario("fetch", "Fetch", fetches, "fetch", batch_size=256 << 10)
 
-    settings = ["acks=all", "linger.ms=5", "queue.buffering.max.kbytes=65536"]
-    client = "One producer with acks=all and linger.ms=5 sends as fast as it can. Its own work limits the rate, too."
     for name, record_size in (("100", 100), ("1k", 1000)):
         title = f"librdkafka, {record_size:,} B records"
-        scenario(f"rdkafka-{name}", title, client, "rdkafka", brokers, record_size=record_size, setting=settings)
+        scenario(f"rdkafka-{name}", title, RDKAFKA_LOAD, "rdkafka", brokers, record_size=record_size, setting=RDKAFKA)
     if size == 1:
-        tls = [*settings, "security.protocol=ssl", f"ssl.ca.location={CERTIFICATE}"]
-        scenario("tls", "librdkafka, 1,000 B records, TLS", client, "rdkafka", brokers, tls=True, setting=tls)
+        scenario("tls", "librdkafka, 1,000 B records, TLS", RDKAFKA_LOAD, "rdkafka", brokers, tls=True, setting=RDKAFKA)
         compressed = f"{batches} A broker must decompress each batch to validate it. Sizes count before compression."
-        scenario("gzip", "Produce, gzip batches", compressed, "produce", brokers, batch_size=256 << 10, gzip=True)
+        for codec in ("gzip", "lz4", "zstd"):
+            title = f"Produce, {codec} batches"
+            scenario(codec, title, compressed, "produce", brokers, batch_size=256 << 10, compression=codec)
+
+
+def secure(bench):
+    if not bench.only.search("secure-3"):
+        return
+    window = load_window(bench, 3, "rdkafka", PARTITIONS, tls=True, setting=RDKAFKA)
+    description = (
+        f"{RDKAFKA_LOAD} TLS protects the client's connections and those between the nodes. Ottla's cluster is secure, "
+        "so it also authenticates the client and checks its ACLs."
+    )
+    with contextlib.ExitStack() as stack:
+        clusters = [stack.enter_context(peer.cluster(3, secure=True)) for peer in bench.brokers]
+        for cluster in clusters:
+            if cluster.is_jvm:
+                bench.warm_up(cluster, window, 1)
+        title, metrics = "librdkafka, 1,000 B records, three secure nodes", ["mb_per_second", "cpu_seconds_per_gb"]
+        bench.measure("secure-3", "Throughput, three nodes", title, description, metrics, clusters, window)
 
 
 def latency(bench, size, peers):
@@ -436,6 +456,15 @@ def test_first_record(servers):
 
 
 def pytest_session(bench):
+    if bench.only.search("pytest"):  # its first run in an environment compiles all plugins, and keeps the result
+        subprocess.run(
+            [sys.executable, "-m", "pytest", "--version", "--version"],
+            cwd=bench.folder,
+            env=os.environ | {"PYTHONDONTWRITEBYTECODE": ""},
+            capture_output=True,
+            check=True,
+        )
+
     def window(peer):
         text = "import sys, confluent_kafka, pytest\n" + PYTEST_FIXTURES[peer.name] + PYTEST_TEST
         (bench.folder / "test_first.py").write_text(text.format(here=sys.path[0], jars=str(bench.jars)))

@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import dataclasses
 import functools
+import glob
 import itertools
 import os
 import pathlib
@@ -40,11 +41,11 @@ class BenchError(Exception):
     """A measurement cannot be made."""
 
 
-def wait_for(what, condition, pause=0.01):
-    end = time.monotonic() + PATIENCE_SECONDS
+def wait_for(what, condition, pause=0.01, seconds=PATIENCE_SECONDS):
+    end = time.monotonic() + seconds
     while not (result := condition()):
         if time.monotonic() > end:
-            raise BenchError(f"{what} takes more than {PATIENCE_SECONDS} s")
+            raise BenchError(f"{what} takes more than {seconds} s")
         time.sleep(pause)
     return result
 
@@ -77,12 +78,15 @@ class Cluster:
     is_jvm = False
     is_broker = True
     settings = {}
+    tls_client = {"security.protocol": "ssl", "ssl.ca.location": str(CERTIFICATE)}  # librdkafka's, for `tls_ports`
+    admin_client = {}
 
-    def __init__(self, name, folder, size, tls=False):
-        self.name, self.folder, self.size = name, folder, size
+    def __init__(self, name, folder, size, tls=False, secure=False):
+        """With `tls` there is a listener for it. A `secure` cluster also has TLS between its nodes."""
+        self.name, self.folder, self.size, self.is_secure = name, folder, size, secure
         ids = range(1, size + 1)
         self.ports = {id: reserved_port() for id in ids}
-        self.tls_ports = {id: reserved_port() for id in ids if tls}
+        self.tls_ports = {id: reserved_port() for id in ids if tls or secure}
         self.controller_ports = {id: reserved_port() for id in ids}
         self.address = ",".join(f"127.0.0.1:{port}" for port in self.ports.values())
         self.processes = {}
@@ -108,7 +112,7 @@ class Cluster:
             "socket.receive.buffer.bytes": -1,
             **({"ssl.keystore.type": "PEM", "ssl.keystore.location": CERTIFICATE} if self.tls_ports else {}),
         }
-        self.write_properties(id, settings)
+        self.write_properties(id, self.secured(id, settings) if self.is_secure else settings)
 
     def write_properties(self, id, settings):
         settings = {"log.dirs": self.folder / str(id), **settings, **self.settings}
@@ -130,8 +134,10 @@ class Cluster:
             error.last_lines = self.last_lines()
         self.kill(*self.processes)
         # A file system that discards freed blocks waits for the disk at each file, so partitions go side by side.
+        paths = glob.glob(f"{glob.escape(str(self.folder))}/*/*")
+        commands = (["/bin/rm", "-rf", *paths[at : at + 200]] for at in range(0, len(paths), 200))
         with concurrent.futures.ThreadPoolExecutor(64) as pool:
-            list(pool.map(shutil.rmtree, [path for path in self.folder.glob("*/*") if path.is_dir()]))
+            list(pool.map(subprocess.check_call, commands))
         shutil.rmtree(self.folder)
 
     def last_lines(self):
@@ -152,10 +158,11 @@ class Cluster:
         self.spawn(*ids)
         for id in ids:
             pause = 0.02 if self.is_jvm else 0.0005  # polling must not take the processor from what starts
-            wait_for(
-                f"the start of {self.name}", lambda: self.pids and broker_count(self.ports[id]) == self.size, pause
-            )
+            wait_for(f"the start of {self.name}", lambda: self.pids and self.broker_count(id) == self.size, pause)
         return time.perf_counter() - began
+
+    def broker_count(self, id):
+        return broker_count(self.ports[id])
 
     def kill(self, *ids):
         for id in ids:
@@ -166,7 +173,9 @@ class Cluster:
 
     @functools.cached_property
     def admin(self):
-        return confluent_kafka.admin.AdminClient({"bootstrap.servers": self.address, "log_level": 0})
+        return confluent_kafka.admin.AdminClient(
+            {"bootstrap.servers": self.address, "log_level": 0} | self.admin_client
+        )
 
     @property
     def pids(self):
@@ -205,6 +214,35 @@ class Ottla(Cluster):
         self.program = program
         self.before = []  # a command that runs a node's command line
 
+    def secured(self, id, settings):
+        """A secure node has one port for everything."""
+        password, self.tls_ports = "benchmark-password", self.ports
+        (self.folder / "password").write_text(password)
+        (self.folder / "secret").write_text(password * 2)
+        self.admin_client = self.tls_client = {
+            "security.protocol": "sasl_ssl",
+            "ssl.ca.location": str(self.folder / "1/ottla.secure/trust.pem"),
+            "sasl.mechanism": "SCRAM-SHA-256",
+            "sasl.username": "admin",
+            "sasl.password": password,
+        }
+        return {
+            name: value for name, value in settings.items() if not name.startswith(("controller.", "listener.", "ssl."))
+        } | {
+            "listeners": f"SASL_SSL://127.0.0.1:{self.ports[id]}",
+            "controller.quorum.bootstrap.servers": self.address,
+            "ottla.bootstrap.secret.file": self.folder / "secret",
+            "ottla.admin.password.file": self.folder / "password",
+        }
+
+    def broker_count(self, id):
+        if not self.is_secure:
+            return super().broker_count(id)
+        if not os.path.exists(self.tls_client["ssl.ca.location"]):
+            return 0
+        time.sleep(0.05)
+        return len(self.admin.list_topics(timeout=PATIENCE_SECONDS).brokers)
+
     def command(self, properties):
         return [*self.before, self.program, "node", "--config", properties]
 
@@ -220,6 +258,14 @@ class Kafka(Cluster):
     def __init__(self, jars, *arguments, **options):
         super().__init__(*arguments, **options)
         self.jars = jars
+
+    def secured(self, _, settings):
+        return settings | {
+            "inter.broker.listener.name": "SSL",
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL,SSL:SSL",
+            "ssl.truststore.type": "PEM",
+            "ssl.truststore.location": CERTIFICATE,
+        }
 
     def configure(self, id):
         super().configure(id)

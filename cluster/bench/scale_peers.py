@@ -206,12 +206,15 @@ class Machine(peers.Cluster):
 
     def __init__(self, name, folder, loop_count):
         super().__init__(name, folder / f"loops-{loop_count}", 1)
-        self.loop_count, self.ports = loop_count, {1: free_ports(2 * loop_count)}
+        self.loop_count, self.ports = loop_count, {1: free_ports(3 * loop_count)}
+        self.tls_ports = {1: self.ports[1] + 2}
         self.client = Client(self.ports.values(), lambda: self.pids)
 
     def configure(self, id):
-        clients, nodes = self.ports[id], self.ports[id] + 1  # each further node takes the next two
-        self.write_properties(id, {"listeners": f"PLAINTEXT://127.0.0.1:{clients},CONTROLLER://127.0.0.1:{nodes}"})
+        names = ["PLAINTEXT", "CONTROLLER", "SSL"]  # each further node takes the next three ports
+        listeners = ",".join(f"{name}://127.0.0.1:{port}" for port, name in enumerate(names, self.ports[id]))
+        keystore = {"ssl.keystore.type": "PEM", "ssl.keystore.location": peers.CERTIFICATE}
+        self.write_properties(id, {"listeners": listeners, **keystore})
 
     def command(self, properties):
         loops = ["--nodes", str(self.loop_count)] if self.loop_count > 1 else []

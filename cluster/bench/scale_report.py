@@ -41,6 +41,15 @@ LABELS = {
     "cpu_per_gb": "broker CPU, s/GB",
     "base_cpu_per_gb": "CPU of what it is compared with, s/GB",
     "loop_percent": "the busier loop's share of both loops' CPU, %",
+    "two_loops_mb": "throughput of two nodes, MB/s",
+    "one_loop_mb": "throughput of one node, MB/s",
+    "nodes": "processes",
+    "replication_factor": "replication factor",
+    "led_failover_s": "from a kill until the partitions that the node led have taken a write, s",
+    "back_s": "from its start until it is in all ISRs and those partitions have taken a write, s",
+    "restart_s": "from the start of all nodes until all replicas are in their ISRs, s",
+    "read_all_s": "reading all partitions back, s",
+    "restart_turn_ms": "longest turn from the start of all nodes on, ms",
     "brokers": "brokers",
     "new_controller_s": "until a new controller decides, simulated s",
     "controller_mb": "memory of a controller, MB",
@@ -60,6 +69,7 @@ BUSY = ["checkpoints", "large-topic"]
 KILLS = ["kill-in-checkpoint", "kill-controller", "kill-broker"]
 FILLED = ["create", "checkpoints", "burst", "idle", *KILLS, "stop", "large-topic"]
 WAITS = ["wait_replicated_ms", "wait_persisted_ms"]
+SPREAD = ["spread", "spread-replicated"]
 LOOPS = ["two-loops-256k", "two-loops-16k"]
 CPU_BOUNDS = {"256k-3": 1.2, "16k-3": 1.5, "record-3": 3, "16k-1": 1.5}
 CPU = {f"cpu-{name}{shape}": bound for name, bound in CPU_BOUNDS.items() for shape in ("", "-pipelined")}
@@ -67,8 +77,9 @@ SECTIONS = [
     ("Many partitions on three nodes", "partitions.svg", [[series] for series in FILLED]),
     ("Hard requests", None, [["zstd"], ["producers"]]),
     ("Many nodes", None, [["embedded"], ["processes"]]),
+    ("A million partitions on real processes", None, [SPREAD]),
     ("CPU of replication", "cpu.svg", [list(CPU)]),
-    ("Two nodes in one process", None, [LOOPS]),
+    ("Two nodes in one process", None, [[*LOOPS, "two-loops-gzip", "two-loops-tls"]]),
     ("A simulated cluster", "simulation.svg", [["simulation"]]),
 ]
 
@@ -89,6 +100,8 @@ TARGETS = [
     Target("Refused batches of new producers", ["producers"], ["refused"], 0, 100_001),
     Target("Lost batches with many nodes in one process", ["embedded"], ["lost"], 0, 100),
     Target("Lost batches with many processes", ["processes"], ["lost"], 0, 30),
+    Target("Lost batches with a million partitions", ["spread"], ["lost"], 0, 1_000_000),
+    Target("Lost batches with 300,000 replicated partitions", ["spread-replicated"], ["lost"], 0, 300_000),
     *(Target("Broker CPU, times the floor's", [series], ["ratio"], bound) for series, bound in CPU.items()),
     Target("CPU of two nodes in a process, times that of one", LOOPS, ["ratio"], 1.1),
     Target("The busier loop's share, %", LOOPS, ["loop_percent"], 60),

@@ -36,12 +36,16 @@ SIZES = {
     "brokers": [100],
     "nodes": [100],
     "processes": [30],
+    "spread": [],  # these two take long, so they run only on request
+    "spread_replicated": [],
+    "spread_nodes": [10],
 }
 TOPIC_SIZE_MAX = 1000  # partitions
 PROBES = ["replicated", "persisted"]  # the probes' topics, named after their durability
 PACED = {"width": 100, "in_flight": 1}  # a write to all partitions that leaves the cores time for others
 SIMULATION = peers.PROGRAM.parents[1] / "microbench/scale_bench"
 SIMULATION_SECONDS_MAX = 20 * 60
+SPREAD_SECONDS_MAX = 10 * 60  # for a step that concerns all partitions
 # Any error, and any warning that something has failed. A node that is down causes other warnings, which are expected.
 TROUBLE = re.compile(r'level=error|descriptor|open files|msg="[^"]*(cannot (?!call)|could not|failed|quarantin|damage)')
 # name, nodes, bytes of a batch (0: one record of 100 bytes), connections, requests in flight on each
@@ -55,6 +59,12 @@ LOADS = [
     ("16k-1", 1, 16 << 10, main_suite.CONNECTIONS, 1),
     ("16k-1-pipelined", 1, 16 << 10, 1, 5),
 ]
+LOOP_LOADS = {
+    "256k": {"mode": "produce", "batch_size": 256 << 10},
+    "16k": {"mode": "produce", "batch_size": 16 << 10},
+    "gzip": {"mode": "produce", "batch_size": 256 << 10, "compression": "gzip"},
+    "tls": {"mode": "rdkafka", "tls": True, "setting": main_suite.RDKAFKA},
+}
 
 
 def run(bench):
@@ -68,8 +78,11 @@ def run(bench):
             attempt(bench, scenario, size, bench, size)
     for name, *shape in LOADS:
         attempt(bench, cpu, None, bench, *shape, name=f"cpu-{name}")
-    for name, batch_size in (("256k", 256 << 10), ("16k", 16 << 10)):
-        attempt(bench, two_loops, None, bench, batch_size, name=f"two-loops-{name}")
+    for name, options in LOOP_LOADS.items():
+        attempt(bench, two_loops, None, bench, options, name=f"two-loops-{name}")
+    for key, factor in (("spread", 1), ("spread_replicated", 3)):
+        for size in sizes[key]:
+            attempt(bench, spread, size, bench, size, factor, name=key.replace("_", "-"))
     for size in sizes["simulated"]:
         attempt(bench, simulation, size, size, sizes["brokers"][0])
 
@@ -384,6 +397,66 @@ def processes(note, bench, count):
     lose_a_tenth(note, bench, Nodes(bench.folder, count, joins=True))
 
 
+def spread(note, bench, size, replication_factor):
+    """So many partitions are spread over several processes, which share one disk. Topics of 1,000 partitions are
+    created one after another, and each partition gets a record. Then the controller gets SIGKILL. If the partitions
+    have other replicas, those that it led get a record meanwhile. It starts again. Then all nodes get SIGKILL and start
+    again, and every record is read back."""
+    with Nodes(bench.folder, bench.sizes["spread_nodes"][0], joins=True) as nodes, watched(note, nodes):
+        client = nodes.client
+        wait_for("the choice of three voters", lambda: len(client.quorum()[1]) >= 3)
+        note(nodes=nodes.size, replication_factor=replication_factor)
+        began, topics = time.monotonic(), [f"many{i}" for i in range(math.ceil(size / TOPIC_SIZE_MAX))]
+        groups = list(bulk_client.chunks(topics, 10))  # a step of the client takes seconds, however many there are
+        counts = iter(map(len, bulk_client.chunks(range(size), TOPIC_SIZE_MAX)))
+        for group in groups:
+            client.write([key for topic in group for key in client.create(topic, next(counts), replication_factor)])
+        note(create_s=time.monotonic() - began, turn_ms=nodes.longest_turn_ms())
+
+        def await_in_sync():
+            def is_in_sync(group):
+                found = client.metadata(group)[1]
+                has_all = {topic for topic, _ in found} == set(group)
+                return has_all and all(p.leader > 0 and p.isr_count == replication_factor for p in found.values())
+
+            for group in groups:
+                wait_for("the return to the ISRs", lambda: is_in_sync(group), 0.2, SPREAD_SECONDS_MAX)
+
+        await_in_sync()
+        usage, began = measure.Usage(nodes.pids), time.monotonic()
+        time.sleep(20 * bench.effort.scale)
+        note(all_idle_percent=100 * usage.figures()["cpu_seconds"] / (time.monotonic() - began))
+        note(all_resident_mb=measure.resident_mb(nodes.pids), descriptors=nodes.most_descriptors())
+
+        controller = client.quorum()[0]
+        led = [
+            key for group in groups for key, found in client.metadata(group)[1].items() if found.leader == controller
+        ]
+        nodes.longest_turn_ms()
+        began = time.monotonic()
+        nodes.kill_node(controller)
+        client.ports.sort(key=lambda port: port == nodes.ports[controller])  # its metadata are old at first
+        if replication_factor > 1:
+            client.write(led)
+            note(led_failover_s=time.monotonic() - began)
+        wait_for("the fencing of the node", lambda: controller not in client.metadata([])[0])
+        began = time.monotonic()
+        nodes.spawn(controller)
+        wait_for("the return of the node", lambda: controller in client.metadata([])[0], 0.2, SPREAD_SECONDS_MAX)
+        await_in_sync()
+        client.write(led)
+        note(back_s=time.monotonic() - began, return_turn_ms=nodes.longest_turn_ms())
+
+        for id in list(nodes.processes):
+            nodes.kill_node(id)
+        began = time.monotonic()
+        nodes.start(*nodes.ports)
+        await_in_sync()
+        note(restart_s=time.monotonic() - began)
+        began = time.monotonic()
+        note(lost=client.count_lost(), read_all_s=time.monotonic() - began, restart_turn_ms=nodes.longest_turn_ms())
+
+
 def cpu(note, bench, size, batch_size, connections, in_flight):
     """The broker CPU of all nodes is compared with that of the floor, in windows that alternate. The durability is
     `replicated`. Each connection writes to a partition of its own. A name has the size of a batch and the number of
@@ -394,10 +467,11 @@ def cpu(note, bench, size, batch_size, connections, in_flight):
         compare(note, bench, cluster, floor, main_suite.load_window(bench, size, "produce", connections, **options))
 
 
-def two_loops(note, bench, batch_size):
+def two_loops(note, bench, options):
     """One process with two nodes is compared with one node, in windows that alternate. Eight connections each keep one
-    request in flight to a partition of their own, which has one replica. The durability is `replicated`."""
-    load = main_suite.load_window(bench, 1, "produce", 8, batch_size=batch_size)
+    request in flight to a partition of their own, which has one replica. The durability is `replicated`. For TLS,
+    one librdkafka producer writes to the eight partitions. The client shares the cores with the nodes."""
+    load = main_suite.load_window(bench, 1, partitions=8, **options)
 
     def window(peer):
         before = measure.threads(peer.pids)
@@ -411,6 +485,8 @@ def two_loops(note, bench, batch_size):
     with Machine("two nodes", bench.folder, 2) as two, Machine("one node", bench.folder, 1) as one:
         samples = compare(note, bench, two, one, window)
     note(loop_percent=statistics.median(sample["loop_percent"] for sample in samples))
+    for key, peer in (("two_loops_mb", two), ("one_loop_mb", one)):
+        note(**{key: statistics.median(sample["mb_per_second"] for sample in note.scenario["samples"][peer.name])})
 
 
 def simulation(note, size, brokers):

@@ -14,7 +14,9 @@ import scale_suite
 from scale_peers import Nodes
 
 COMMITTED = peers.ROOT / "docs/internals/scale"
-SIZES = "partitions=12 checkpoint_ms=500 batches=10 producers=50 nodes=4 processes=4"
+SIZES = (
+    "partitions=12 checkpoint_ms=500 batches=10 producers=50 nodes=4 processes=4 spread_replicated=30 spread_nodes=4"
+)
 
 
 def scale(out, only, sizes=SIZES):
@@ -31,7 +33,7 @@ def test_the_scenarios_with_real_nodes_run_and_lose_nothing(tmp_path):
     done = scale(tmp_path, "^(?!cpu|simulation|two-loops|kill-controller|kill-broker)|cpu-record-3$")
     assert done.returncode == 0, done.stdout + done.stderr
     found = scenarios_in(tmp_path)
-    for name in ("kill-in-checkpoint-12", "stop-12", "zstd-10", "embedded-4", "processes-4"):
+    for name in ("kill-in-checkpoint-12", "stop-12", "zstd-10", "embedded-4", "processes-4", "spread-replicated-30"):
         assert (found[name]["figures"]["lost"], found[name]["figures"]["refused"]) == (0, 0)
     assert found["checkpoints-12"]["figures"]["wait_persisted_ms"] > 0
     assert found["cpu-record-3"]["figures"]["ratio"] > 0
