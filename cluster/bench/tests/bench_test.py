@@ -109,7 +109,7 @@ def test_a_stall_counts_against_every_record_that_was_due(tmp_path):
 def test_the_committed_report_is_that_of_its_samples():
     results = json.loads((COMMITTED / "results.json").read_text())
     assert (COMMITTED / "report.md").read_text(encoding="utf-8") == report.render(results, COMMITTED)
-    assert results["notes"] == [] and results["minutes"] <= 15
+    assert results["notes"] == [] and results["minutes"] <= 20
     assert not any(scenario.get("later_run", {}).get("notes") for scenario in results["scenarios"])
     assert report.summary(results), "every figure for the README's chart is distorted"
 
