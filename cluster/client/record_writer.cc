@@ -178,7 +178,7 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
     const std::span<const int32_t> own = partitions.empty() ? partitions : partitions.subspan(taken);
     const auto wanted = own.empty() || own.front() < 0 ? partition : std::optional(PartitionIndex(own.front()));
     Producer::Run run = first_run(records.subspan(taken, granted - taken), wanted.has_value(), own);
-    run.has_more = true;  // an application that fills a batch while another is in flight will go on
+    run.has_more = records.size() > 1;
     sent = send(client, *at, known, wanted, run, first_tag + taken, deadline);
     if (!sent.ok()) break;
     taken += run.records.size();
