@@ -44,7 +44,7 @@ ONLY_IN = [
         ["core/base/keyed_hash.cc", "core/os"],
         "no random device in core, except for the secret of hash tables, which nothing can observe",
     ),
-    (r"^(zlib|lz4.*|zstd.*|snappy.*)\.h$", ["core/record"], "compression libraries only in core/record"),
+    (r"^(zlib|isa-l/.*|lz4.*|zstd.*|snappy.*)\.h$", ["core/record"], "compression libraries only in core/record"),
     (
         r"^(kj|capnp)/",
         ["cluster/net", "cluster/node", "cluster/rpc", "cluster/embedded"],

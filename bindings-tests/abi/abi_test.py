@@ -17,7 +17,7 @@ MAP = (ROOT / "capi/ottla.map").read_text()
 # The libraries that libottla.so may need. The wheel has to bring each of them along, so think of its size before you
 # add one.
 NEEDED = re.compile(
-    r"^(lib(c|m|gcc_s|stdc\+\+|z|lz4|zstd|snappy|llhttp|protobuf|re2|asan|ubsan|tsan)\.so(\.\d+)*"
+    r"^(lib(c|m|gcc_s|stdc\+\+|z|isal|lz4|zstd|snappy|llhttp|protobuf|re2|asan|ubsan|tsan)\.so(\.\d+)*"
     r"|ld-linux.*|libkj(-async)?-.*\.so|lib(absl|utf8)_.*)$"
 )
 
