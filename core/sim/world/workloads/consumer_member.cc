@@ -79,6 +79,8 @@ void ConsumerMember::on_heartbeat_response(ErrorCode error, const HeartbeatRespo
       // A fenced member still has its partitions at the coordinator, until it has rejoined.
       if (epoch_ > 0 && error != ErrorCode::fenced_member_epoch) groups_.mark_stale(identity());
       lose_partitions();
+      // The group's epochs may begin anew. With the same id, a zombie's commit that is still on its way would count.
+      if (error == ErrorCode::group_id_not_found) id_ += "+";
       return join();
     case ErrorCode::unreleased_instance_id:  // the coordinator still counts its last incarnation as a member
       send_full_request_ = true;
