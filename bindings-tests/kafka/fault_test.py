@@ -30,6 +30,16 @@ def nodes(tmp_path):
         yield nodes
 
 
+def await_writes(writers):
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    for writer in writers:
+        stored = writer.stored
+        while writer.stored == stored:
+            assert not writer.failures[:5]
+            assert time.monotonic() < deadline, f"nothing of {type(writer).__name__} is acknowledged any more"
+            time.sleep(0.01)
+
+
 def write_through(confluent, nodes, folder, faults):
     """Writes while each fault hits the leader, and expects what was acknowledged, once and in order."""
     topic = Topic(confluent, nodes)
@@ -39,6 +49,7 @@ def write_through(confluent, nodes, folder, faults):
         writers = [Counter(confluent, nodes.address, 0), Transactor(confluent, nodes.address, 1)]
         for writer in writers:
             stack.callback(writer.stopping.set)
+        await_writes(writers)  # a busy machine may need longer for the first than a fault waits
         for fault in faults:
             leader = topic.await_isr()
             time.sleep(0.3)  # so that there is something to lose
@@ -46,13 +57,7 @@ def write_through(confluent, nodes, folder, faults):
             ended = time.monotonic()
             topic.await_isr()
             in_sync = time.monotonic()
-            deadline = time.monotonic() + TIMEOUT_SECONDS
-            for writer in writers:
-                stored = writer.stored
-                while writer.stored == stored:
-                    assert not writer.failures[:5]
-                    assert time.monotonic() < deadline, f"nothing of {type(writer).__name__} is acknowledged any more"
-                    time.sleep(0.01)
+            await_writes(writers)
             print(
                 f"{fault.__name__}: in sync after {in_sync - ended:.1f} s, "
                 f"all write after {time.monotonic() - ended:.1f} s"
