@@ -23,6 +23,7 @@ import pytest
 import suite
 from machines import machines
 from node import PROGRAM, Nodes
+from protocol import Connection
 from writers import Counter, await_true, others
 
 sys.path.append(str(pathlib.Path(__file__).parents[2] / "cluster/cli/tests"))
@@ -439,6 +440,11 @@ def test_clients_leave_a_leader_that_is_cut_off(tmp_path, is_one_way, id, is_con
                 for other in others(id):
                     cuts.enter_context(made[id].cut(made[other], is_one_way))
                 yield
+                # librdkafka would discard a broker that is not listed, and wait for ever for a coordinator there.
+                with contextlib.closing(Connection(nodes[id].address)) as connection:
+                    response = connection.call("Metadata", 9, topics=[])
+                assert response["controller_id"] == -1, "the node is not isolated"
+                assert sorted(broker["node_id"] for broker in response["brokers"]) == [1, 2, 3]
 
         expect_failover(nodes, id, is_controller, tmp_path, cut_off, f"Node {id} runs, but is cut off")
 

@@ -13,8 +13,8 @@
 // A leader that cannot be reached by the client's listener is -1, with an error that says why. Version 0 knows neither
 // listeners nor offline replicas: there a partition with an unreachable replica is REPLICA_NOT_AVAILABLE.
 //
-// A broker that is cut off from its cluster does not list itself, so that the client asks another one next time. The
-// exception is a response with a partition that it still serves.
+// A broker that is cut off from its cluster names no controller, and closes the connection so that the client asks
+// another one. It still lists itself: librdkafka would forget it, and then wait for it for ever as a group's coordinator.
 //
 // Large topics come from the MetadataCache. A response that needs more work than a turn has is built over several
 // turns, and has each topic as it was in its turn.
@@ -90,7 +90,6 @@ struct Draft {
   std::vector<Bytes> pieces{};  // encoded topics
   size_t topic_count = 0;       // in the pieces
   bool has_failed_topic = false;
-  bool names_self = false;    // as a leader
   bool may_be_stale = false;  // see ClusterView
 };
 
@@ -146,12 +145,11 @@ class ResponseBuilder {
       encode_pending_topics();
       return false;
     }
-    const bool hides_self = view_.is_isolated() && !draft_.names_self;
-    add_brokers(hides_self ? services_.self : kNoBroker);
+    add_brokers();
     // Tools that list all topics keep their connection.
     if (draft_.may_be_stale && draft_.wanted) context_.close_after_response();
     response_.cluster_id = std::string_view(services_.cluster_id);
-    response_.controller_id = hides_self ? kNoBroker.value() : view_.controller(services_.self).value();
+    response_.controller_id = view_.is_isolated() ? kNoBroker.value() : view_.controller(services_.self).value();
     if (request_.include_cluster_authorized_operations)
       response_.cluster_authorized_operations = cluster_operations(auth_);
     if (draft_.pieces.empty()) {
@@ -198,11 +196,10 @@ class ResponseBuilder {
     context_.respond_with_body(pieces, draft_.has_failed_topic);
   }
 
-  void add_brokers(BrokerId except) {
+  void add_brokers() {
     const auto brokers = arena_.array<Response::Broker>(view_.image().brokers().size());
     size_t count = 0;
     view_.for_each_listed([&](const BrokerImage& broker, const ListenerImage& endpoint) {
-      if (broker.id == except) return;
       if (request_.ottla_omit_fenced_brokers && broker.fenced && broker.id != services_.self) return;
       auto& result = brokers[count++];
       result.node_id = broker.id.value();
@@ -321,7 +318,6 @@ class ResponseBuilder {
 
   void describe(const PartitionImage& partition, Response::Partition& result) {
     result.leader_id = view_.leader(partition).value();
-    draft_.names_self |= result.leader_id == services_.self.value();
     draft_.may_be_stale |= view_.may_be_stale(partition);
     result.leader_epoch = partition.leader_epoch.value();
     result.replica_nodes = to_broker_ids(partition.replicas(), arena_);
