@@ -90,6 +90,7 @@ def test_a_destroyed_cluster_is_restored(confluent, archive, tmp_path, monkeypat
         # The directories are opened once more, to see what the original had.
         nodes.start(1, 2, 3)
         original = {topic: read_all(confluent, nodes.address, topic, "read_uncommitted") for topic in ("plain", "paid")}
+        keyed = read_all(confluent, nodes.address, "keyed")
         nodes.kill(1, 2, 3)
         shutil.rmtree(tmp_path / "lost")
 
@@ -112,6 +113,13 @@ def test_a_destroyed_cluster_is_restored(confluent, archive, tmp_path, monkeypat
             fields[3] for records in read_all(confluent, restored.bootstrap_servers, "paid") for fields in records
         ]
         assert visible and not any(value.startswith(b"aborted") for value in visible)
+        written = read_all(confluent, restored.bootstrap_servers, "paid", "read_uncommitted")
+        ended = {fields[3] for records in written for fields in records[:-1]}  # the last one may lack its marker
+        assert {value for value in ended if value.startswith(b"wanted")} <= set(visible)
+        for before, copied in zip(keyed, read_all(confluent, restored.bootstrap_servers, "keyed")):
+            assert {fields[2] for fields in copied} == {fields[2] for fields in before}
+            by_offset = {fields[0]: fields for fields in before}  # each side has compacted by itself
+            assert all(by_offset.get(fields[0], fields) == fields for fields in copied)
         assert len(restored.topic("large").read()) == 100
         with restored.topic("orders", value=Order).consume(group="billing", follow=False) as orders:
             assert [record.value.id for record in orders] == list(range(60, 100))

@@ -154,6 +154,25 @@ def test_a_failover_needs_no_source_and_aborts_what_is_open(source, target):
     assert [each.value for each in target.topic("paid").read()] == [b"committed", b"new"]
 
 
+def test_a_backup_keeps_a_group_that_it_may_no_longer_describe(target, tmp_path):
+    with ottla.Cluster(secure=True) as source:
+        fill(source)
+        config = tmp_path / "copier.properties"
+        add = [PATH, "user", "add", "copier", "--file", "-", "--command-config", source.config]
+        config.write_bytes(subprocess.run(add, capture_output=True, check=True).stdout)
+        for resource in (("topic", "*"), ("group", "*"), ("cluster", "kafka-cluster")):
+            source.admin.create_acl("copier", "all", *resource)
+        archive = ottla.Archive(tmp_path / "archive", schemas=False)
+        with ottla.connect(config=config) as copier:
+            archive.backup(copier)
+            deny = [PATH, "acl", "deny", "copier", "describe", "group", "billing", "--command-config", source.config]
+            subprocess.run(deny, capture_output=True, check=True)
+            with pytest.raises(ottla.Error, match="group billing keeps the offsets"):
+                archive.backup(copier)
+        archive.restore(target)
+        assert target.group("billing").offsets() == source.group("billing").offsets() != {}
+
+
 def test_a_topic_of_the_target_is_never_touched(source, target, tmp_path):
     target.topic("paid").send(b"own").result()
     with pytest.raises(ottla.TopicExistsError, match="has paid already"):

@@ -47,6 +47,7 @@ class BackupPass {
     if (catalog_.topics.empty() && options_.topics.names_topics()) add_problem("no topic of the source matches");
     schemas_ = parent.schemas;
     attempt("the groups", [&] { groups_ = host_.await(fetch_group_offsets(source_, is_wanted)); });
+    if (groups_) keep_denied_groups();
     attempt("the ACLs and quotas",
             [&] { state_.rules = host_.await(fetch_access_rules(source_, options_.with_acls, options_.with_quotas)); });
     begun_ = host_.wall();
@@ -99,6 +100,15 @@ class BackupPass {
       work();
     } catch (const Error& error) {
       add_problem("cannot copy " + what + ": " + error.what());
+    }
+  }
+
+  void keep_denied_groups() {
+    for (const std::string& name : groups_->denied) {
+      const auto archived = state_.groups.find(name);
+      if (archived == state_.groups.end()) continue;
+      groups_->groups.insert(*archived);
+      add_problem("group " + name + " keeps the offsets of an earlier backup, because DESCRIBE on it is denied now");
     }
   }
 

@@ -33,13 +33,16 @@ std::map<Offset, BatchView> batches_by_offset(BytesView batches, Offset end) {
 }
 
 // Compares the batches that end at or below `end`. Returns the first difference, or an empty text.
-std::string compare_batches(BytesView source, BytesView target, Offset end, bool is_compacted, int64_t& record_count) {
+std::string compare_batches(BytesView source, BytesView target, Offset end, bool is_compacted, Comparison& result) {
   const auto at = [](Offset offset, const char* what) {
     return "offset " + std::to_string(offset.value()) + " " + what;
   };
   const std::map<Offset, BatchView> ours = batches_by_offset(target, end);
   const std::map<Offset, BatchView> theirs = batches_by_offset(source, end);
+  const auto count_of = [](const BatchView& batch) { return batch.attributes().control() ? 0 : batch.record_count(); };
+  int64_t one_sided_count = 0;
   for (const auto& [base, batch] : theirs) {
+    one_sided_count += count_of(batch);
     const auto other = ours.upper_bound(batch.last_offset());
     const BatchView* copy =
         other == ours.begin() || std::prev(other)->second.last_offset() < base ? nullptr : &std::prev(other)->second;
@@ -58,12 +61,16 @@ std::string compare_batches(BytesView source, BytesView target, Offset end, bool
       }
       if (!is_compacted) return at(base, "begins a batch that differs at the target");
     }
-    record_count += batch.attributes().control() ? 0 : same_count;
+    if (batch.attributes().control()) continue;
+    result.record_count += same_count;
+    one_sided_count -= 2 * same_count;
   }
   for (const auto& [base, batch] : ours) {
+    one_sided_count += count_of(batch);
     if (!is_compacted && batch.record_count() > 0 && !theirs.contains(base))
       return at(base, "is missing at the source");
   }
+  result.uncompared_count += one_sided_count;
   return {};
 }
 
@@ -113,6 +120,10 @@ std::deque<ComparedRange> plan_comparison(Host& host, const Cluster& source, con
     } else {
       result.lag += std::max<int64_t>(source_end - std::max(end, *partition.offsets[0]), 0);
     }
+    if (is_mirror(partition.topic) && start > *partition.offsets[0]) {
+      result.differences.push_back("partition " + partition.name() + " lacks the offsets below " +
+                                   std::to_string(start.value()) + " at the target");
+    }
     const bool is_compacted = theirs.topics.at(partition.topic).is_compacted();
     ranges.push_back({std::make_shared<TopicHandle>(TopicHandle{partition.topic}), partition.index, is_compacted,
                       std::max(start, *partition.offsets[0]), std::min(end, source_end)});
@@ -156,8 +167,7 @@ Comparison compare(Host& host, const Cluster& source, const Cluster& target, con
     if (&reader == readers)
       return range.source_batches = read.batches, range.source_end = end, read_next(range, readers[1]);
     end = std::min({end, range.source_end, range.end});
-    const std::string difference =
-        compare_batches(range.source_batches, read.batches, end, range.is_compacted, result.record_count);
+    const std::string difference = compare_batches(range.source_batches, read.batches, end, range.is_compacted, result);
     if (!difference.empty()) result.differences.push_back("partition " + read.name() + ": " + difference);
     progress.size += std::ssize(read.batches);
     advance(read.name(), difference.empty() ? end : range.end);

@@ -11,6 +11,7 @@ namespace ottla::mirror {
 struct Comparison {
   size_t topic_count = 0;
   int64_t record_count = 0;                // that are the same on both sides; markers are not counted
+  int64_t uncompared_count = 0;            // records of compacted topics that only one side has
   int64_t lag = 0;                         // offsets of mirrors that are not copied yet
   std::vector<std::string> differences{};  // the first one of each partition
 };

@@ -81,7 +81,7 @@ void SourceCursor::take_out_of_range(const Read& read, Step& step) {
     step.problem = "the source was truncated: it ends below offset " + offset_text(end_) + ", where the copy ends";
     return;
   }
-  if (read.log_start > first_ && end_ > Offset(0)) {
+  if (read.log_start > first_ && complete_at_ != kNeverComplete) {
     step.warning = "the source has deleted the offsets " + offset_text(first_) + " to " +
                    offset_text(read.log_start - 1) + " before they were copied";
   }

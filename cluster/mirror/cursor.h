@@ -36,6 +36,8 @@ struct BatchDigest {
   static BatchDigest of(const BatchView& batch);
 };
 
+inline constexpr Timestamp kNeverComplete = Timestamp::from_ms(0);  // a partition is copied for the first time
+
 class SourceCursor {
  public:
   struct Step {

@@ -67,6 +67,7 @@ class Copier {
   StoredGroups copy_groups(const Groups& groups);
   [[nodiscard]] Future<std::string> copy_schemas() const;
   void copy_access_rules();
+  void require_source_registry();
   void follow_promoted_topics(std::vector<MirrorTopic>& topics);
   void await_standstill(Instant since, Duration quiet, Instant deadline);
   size_t copy_the_rest(std::vector<MirrorTopic>& topics, Duration quiet, Instant deadline);
@@ -80,6 +81,7 @@ class Copier {
   std::set<std::string> promoted_;
   std::vector<std::string> refusals_;  // of the last look at the topics
   bool is_own_source_ = false;         // two clusters may have the same id, but their topics have not
+  bool may_create_ = false;
   Groups copied_groups_;
   Instant groups_copied_since_ = host_.now();
   std::set<std::string> moved_groups_;  // that use the target
@@ -88,6 +90,23 @@ class Copier {
 };
 
 // --- Topics
+
+// Nothing if the topic is no mirror of this source.
+std::optional<MirrorToken> token_of(const SourceTopic& present, const TopicCatalog& source) {
+  auto token = MirrorToken::parse(present.mirror_token);
+  if (token && (token->cluster_id() != source.cluster_id || token->phase == Phase::restoring)) token.reset();
+  return token;
+}
+
+// Whether the target has topics of the source's names, and no mirror of it.
+bool looks_promoted(const TopicCatalog& target, const TopicCatalog& source) {
+  bool shares_a_name = false;
+  for (const auto& [name, present] : target.topics) {
+    if (token_of(present, source)) return false;
+    shares_a_name |= source.topics.contains(name) && !present.settings.empty();
+  }
+  return shares_a_name;
+}
 
 // Returns false when all mirrors have been promoted. The target comes first, because the source may be gone.
 bool Copier::follow_topics() {
@@ -109,15 +128,17 @@ bool Copier::follow_topics() {
   if (source.topics.empty()) replicator_.warn_once("no topic of the source matches yet");
   const bool has_new =
       std::ranges::any_of(source.topics, [&](const auto& topic) { return !target.topics.contains(topic.first); });
-  if (has_new) {
+  // A copier that starts again after the promotion must not change the cluster, which has users by now.
+  may_create_ |= !looks_promoted(target, source);
+  if (has_new && may_create_) {
     create_topics(source, target);
     target = await(fetch_catalog(target_, is_wanted));
   }
   refusals_.clear();
   for (const auto& [name, present] : target.topics) {
     is_own_source_ |= source.topics.contains(name) && source.topics.at(name).id == present.id;
-    const auto token = MirrorToken::parse(present.mirror_token);
-    if (!token || token->cluster_id() != source.cluster_id || token->phase == Phase::restoring) {
+    const auto token = token_of(present, source);
+    if (!token) {
       if (source.topics.contains(name) && !promoted_.contains(name) && !present.settings.empty())
         refusals_.push_back(name);
       continue;
@@ -241,6 +262,8 @@ StoredGroups Copier::copy_groups(const Groups& groups) {
     for (const auto& [partition, offset] : group.offsets) copied.offsets[partition] = offset;
     for (const auto& [partition, metadata] : group.metadata) copied.metadata[partition] = metadata;
   }
+  // These are tried again, because their members may leave without a commit.
+  for (const std::string& name : stored.in_use) copied_groups_.erase(name);
   // Offsets expire at the target, although the group may have members at the source.
   const bool are_old = host_.now() - groups_copied_since_ > Duration::from_s(3600);
   if (are_old) groups_copied_since_ = host_.now();
@@ -338,6 +361,15 @@ void Copier::mirror(std::function<void()> started) {
 
 // --- Promotion
 
+// The mirror may have got a registry that this command does not know. The newest schemas would be lost then.
+void Copier::require_source_registry() {
+  if (!source_.export_schemas || source_.has_named_registry || !copied_schemas_.empty()) return;
+  if (await(host_.offload<std::string>(target_.export_schemas)).empty()) return;
+  throw Error(ErrorCode::invalid_argument,
+              "nothing was promoted, because the target has schemas and the source shows none. Name the source's "
+              "registry with --from-schema-registry, or pass --no-schemas");
+}
+
 void Copier::follow_promoted_topics(std::vector<MirrorTopic>& topics) {
   const auto names = std::make_shared<std::set<std::string>>();
   for (const MirrorTopic& topic : topics) names->insert(topic.name);
@@ -345,6 +377,7 @@ void Copier::follow_promoted_topics(std::vector<MirrorTopic>& topics) {
   const Future<TopicCatalog> fetching_source = fetch_catalog(source_, is_wanted);
   const TopicCatalog target = await(fetch_catalog(target_, is_wanted));
   const TopicCatalog source = await(fetching_source);
+  for (const std::string& warning : warnings_about(source, source_)) replicator_.warn_once(warning);
   for (MirrorTopic& topic : topics) {
     const auto token = MirrorToken::parse(topic.token);
     if (!token || token->cluster_id() != source.cluster_id)
@@ -395,6 +428,7 @@ size_t Copier::copy_the_rest(std::vector<MirrorTopic>& topics, Duration quiet, I
     await_standstill(host_.now(), quiet, deadline);
     groups = fetch_groups(source_, true);
     const auto is_copied = [&](const auto& group) {
+      if (std::ranges::count(stored.in_use, group.first) > 0) return true;
       const auto copied = copied_groups_.find(group.first);
       return copied != copied_groups_.end() && std::ranges::all_of(group.second.offsets, [&](const auto& committed) {
                const auto offset = copied->second.offsets.find(committed.first);
@@ -438,6 +472,7 @@ Promotion Copier::promote(std::vector<MirrorTopic> topics, Duration quiet, Durat
   follow_promoted_topics(topics);
   copy_access_rules();
   copied_schemas_ = await(copy_schemas());
+  require_source_registry();
   await_standstill(Instant(), quiet, deadline);
   try {
     enter(Phase::promoting);

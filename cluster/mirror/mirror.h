@@ -19,8 +19,8 @@ struct CopyOptions {
 };
 
 // Creates the mirrors, and keeps their records, settings, groups and schemas up to date. It retries whatever fails, and
-// returns when all of them have been promoted. It throws an Error if its first look finds only topics to refuse.
-// Otherwise it calls `started` after that look.
+// returns when all of them have been promoted. It throws an Error if its first look finds a topic to refuse, and no
+// mirror. Otherwise it calls `started` after that look.
 void run_mirror(Host& host, const Cluster& source, const Cluster& target, const CopyOptions& options,
                 std::function<void()> started = nullptr);
 

@@ -6,6 +6,7 @@ namespace {
 constexpr Duration kReportInterval = Duration::from_ms(wire::MirrorAppendRequest::kReportAgeMaxMs / 6);
 constexpr Duration kProblemAfter = Duration::from_s(10);  // of retriable errors, which a failover of either side causes
 constexpr Duration kProblemBackoff = Duration::from_s(1);
+constexpr Duration kClockSkewMax = Duration::from_s(60);
 
 }  // namespace
 
@@ -117,7 +118,8 @@ void Replicator::on_appended(const Append& done) {
   if (!partition.cursor && partition.log_start < partition.end)
     return tails_.add({{done.topic, done.index, {}, kProblemAfter}, partition.end - 1});
   const bool is_new = !partition.cursor;
-  if (is_new) partition.cursor.emplace(partition.end, std::nullopt, host_.wall());
+  if (is_new)
+    partition.cursor.emplace(partition.end, std::nullopt, partition.end > Offset(0) ? host_.wall() : kNeverComplete);
   read_source(done, is_new || partition.source_end > partition.end);
 }
 
@@ -133,7 +135,8 @@ void Replicator::on_tail(const Read& read) {
       // The copy was complete when this batch was written, or it had not begun.
       const Timestamp began = MirrorToken::parse(read.topic->token).value_or(MirrorToken()).time;
       const auto digest = last.next_offset() == partition.end ? std::optional(BatchDigest::of(last)) : std::nullopt;
-      partition.cursor.emplace(partition.end, digest, std::max(began, last.max_timestamp()));
+      const bool is_plausible = last.max_timestamp() <= host_.wall() + kClockSkewMax;  // its producer has chosen it
+      partition.cursor.emplace(partition.end, digest, is_plausible ? std::max(began, last.max_timestamp()) : began);
       return false;
     });
   } catch (const Error& error) {

@@ -12,6 +12,10 @@ Duration duration_of(const SettingValues& values, const settings::IntegerSetting
   return Duration::from_ms(values.get(setting));
 }
 
+// A mirror topic follows the log start of its source. With a retention of its own it could lack records that the source
+// still has, and that a group has not read.
+bool is_mirror(const SettingValues& topic) { return !topic.get(settings::kMirrorSource).empty(); }
+
 }  // namespace
 
 CleanupPolicy read_cleanup_policy(const SettingValues& topic) {
@@ -38,8 +42,8 @@ LogSettings::LogSettings(const SettingValues& topic, const SettingValues& node)
       persisted(topic.get(settings::kDurability) == "persisted" || topic.get(settings::kFlushMessages) == 1),
       flush_interval(duration_of(topic, settings::kFlushMs)),
       flush_records(topic.get(settings::kFlushMessages)),
-      retention_ms(topic.get(settings::kRetentionMs)),
-      retention_size(topic.get(settings::kRetentionBytes)),
+      retention_ms(is_mirror(topic) ? -1 : topic.get(settings::kRetentionMs)),
+      retention_size(is_mirror(topic) ? -1 : topic.get(settings::kRetentionBytes)),
       file_delete_delay(duration_of(topic, settings::kFileDeleteDelayMs)),
       delete_retention_ms(topic.get(settings::kDeleteRetentionMs)),
       min_compaction_lag_ms(topic.get(settings::kMinCompactionLagMs)),

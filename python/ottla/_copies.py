@@ -258,7 +258,7 @@ class Mirror:
     def start(self) -> Copier:
         """Starts to copy in the background, and returns when the target has the topics.
 
-        Raises a TopicExistsError if the target has all of them already, and not as mirrors of this source.
+        Raises a TopicExistsError if the target has one of them already, and has no mirror of this source.
         """
         return Copier(["mirror", *self._options], self._clusters(with_source=True))._await_start()
 
@@ -267,7 +267,10 @@ class Mirror:
         return _run(["mirror", "status", *self._options], self._clusters(with_source=False))
 
     def verify(self) -> dict[str, Any]:
-        """Compares all records, also after a promotion. The list "differences" is empty if they are the same."""
+        """Compares all records, also after a promotion. The list "differences" is empty if they are the same.
+
+        "uncompared" counts the records of compacted topics that only one side still has.
+        """
         return _run(["mirror", "verify", *self._options], self._clusters(with_source=True))[0]
 
     def promote(self, *, quiet: _Span | None = None, timeout: _Span | None = None) -> dict[str, Any]:

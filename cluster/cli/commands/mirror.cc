@@ -97,6 +97,7 @@ int verify_mirrors(const MirrorOptions& options) {
     print_json_object([&](JsonWriter& json) {
       json.key("topics"), json.number(found.topic_count);
       json.key("records"), json.number(found.record_count);
+      json.key("uncompared"), json.number(found.uncompared_count);
       json.key("lag"), json.number(found.lag);
       write_texts(json, "differences", found.differences);
     });
@@ -106,6 +107,10 @@ int verify_mirrors(const MirrorOptions& options) {
                   count_text(found.topic_count, "topic") + ", and found " +
                   (found.differences.empty() ? "no difference" : count_text(found.differences.size(), "difference")) +
                   "." + (found.lag == 0 ? "" : " The mirror lags by " + count_text(found.lag, "offset") + "."));
+    if (found.uncompared_count > 0) {
+      print_wrapped("Could not compare " + count_text(found.uncompared_count, "record") +
+                    " that only one side has, because each side compacts its topics at its own times.");
+    }
   }
   return found.differences.empty() ? 0 : kVerifyFailed;
 }

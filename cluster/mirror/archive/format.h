@@ -53,8 +53,8 @@ struct ArchivedPartition {
   Offset start{0};
   Offset end{0};
   std::optional<BatchDigest> last{};
-  Timestamp complete_at = Timestamp::from_ms(0);  // as in SourceCursor
-  std::string stop_reason{};                      // why it is not continued; empty: it is
+  Timestamp complete_at = kNeverComplete;  // as in SourceCursor
+  std::string stop_reason{};               // why it is not continued; empty: it is
 };
 
 struct ArchivedTopic {

@@ -27,10 +27,17 @@ class CopyRules : public testing::Test {
     clusters.must(
         [&](SimProcess& process) { process.await(admin::delete_topic((process.*cluster).admin(), "t", false)); });
   }
+  void make_compacted() {
+    remove(&SimProcess::source);
+    create(&SimProcess::source, {{"cleanup.policy", "compact"},
+                                 {"segment.ms", "100"},
+                                 {"min.cleanable.dirty.ratio", "0.01"},
+                                 {"delete.retention.ms", "10000"}});
+  }
   void write(const std::vector<std::string>& values) { clusters.write(clusters.source, t, values); }
-  void delete_below(int64_t offset) {
+  void delete_below(int64_t offset, Cluster SimProcess::* cluster = &SimProcess::source) {
     clusters.must([&](SimProcess& process) {
-      process.await(admin::delete_records(process.source.admin(), "t", {{0, Offset(offset)}}));
+      process.await(admin::delete_records((process.*cluster).admin(), "t", {{0, Offset(offset)}}));
     });
   }
   void commit(Cluster SimProcess::* cluster, int64_t offset) {
@@ -58,8 +65,14 @@ class CopyRules : public testing::Test {
     copier.kill();
     return copier;
   }
-  SimProcess& promote_all() {
-    return clusters.run([](SimProcess& process) {
+  Comparison verify() {
+    Comparison found;
+    clusters.must([&](SimProcess& process) { found = compare(process, process.source, process.target, {}); });
+    return found;
+  }
+  SimProcess& promote_all(void (*prepare)(SimProcess&) = nullptr) {
+    return clusters.run([prepare](SimProcess& process) {
+      if (prepare != nullptr) prepare(process);
       promote(process, process.source, process.target,
               process.await(admin::fetch_mirror_topics(process.target.admin())), {}, Duration::from_ms(500),
               Duration::from_s(5));
@@ -128,10 +141,7 @@ TEST_F(CopyRules, a_source_that_was_truncated_and_has_grown_again_is_not_continu
   EXPECT_THAT(promote_all().error, HasSubstr("cannot promote partition t-0"));
   EXPECT_EQ(copied(), "0=a1=b") << "two histories are mixed";
   EXPECT_THAT(backup().problems, testing::ElementsAre(HasSubstr("is another log")));
-  clusters.must([](SimProcess& process) {
-    EXPECT_THAT(compare(process, process.source, process.target, {}).differences,
-                testing::ElementsAre(HasSubstr("offset 1 has another record")));
-  });
+  EXPECT_THAT(verify().differences, testing::ElementsAre(HasSubstr("offset 1 has another record")));
   BackupOptions anew;
   anew.anew = TopicFilter();
   EXPECT_THAT(backup(anew).problems, testing::IsEmpty());
@@ -303,12 +313,101 @@ TEST_F(CopyRules, a_manifest_names_few_indexes_after_many_backups) {
   EXPECT_EQ(clusters.read(clusters.target, t, false).size(), 100U);
 }
 
-TEST_F(CopyRules, a_copy_that_may_lack_tombstones_says_so_and_a_backup_begins_anew) {
+TEST_F(CopyRules, a_timestamp_in_the_future_does_not_hide_missed_tombstones) {
+  make_compacted();
+  pass_days(1);
+  write({"a"});
+  pass_days(-1);
+  mirror_for_a_while();
+  for (const char* value : {"b", "b", "b", "c"}) pass_days(2), write({value});
+  pass_days(-8);
+  clusters.run(Duration::from_s(20));
+  ASSERT_LT(clusters.read(clusters.source, t, false).size(), 5U);
+  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("missed tombstones")) << "missed tombstones are not reported";
+}
+
+TEST_F(CopyRules, verify_counts_the_records_that_only_one_side_has) {
+  make_compacted();
+  write({"a", "b"});
+  mirror_for_a_while();
+  for (const char* value : {"a", "c"}) write({value}), clusters.run(Duration::from_s(5));
+  const Comparison found = verify();
+  EXPECT_THAT(found.differences, testing::IsEmpty());
+  EXPECT_EQ(found.record_count, 1);
+  EXPECT_EQ(found.uncompared_count, 1);
+}
+
+TEST_F(CopyRules, a_mirror_has_no_retention_of_its_own_until_it_is_promoted) {
   remove(&SimProcess::source);
-  create(&SimProcess::source, {{"cleanup.policy", "compact"},
-                               {"segment.ms", "100"},
-                               {"min.cleanable.dirty.ratio", "0.01"},
-                               {"delete.retention.ms", "10000"}});
+  create(&SimProcess::source, {{"retention.ms", "20000"}});
+  write({"a"});
+  mirror_for_a_while();
+  clusters.run(Duration::from_s(60));
+  EXPECT_EQ(copied(), "0=a") << "the mirror has deleted records by itself";
+  clusters.must([](SimProcess& process) {
+    fail_over(process, process.target, process.await(admin::fetch_mirror_topics(process.target.admin())));
+  });
+  clusters.run(Duration::from_s(30));
+  EXPECT_EQ(copied(), "");
+}
+
+TEST_F(CopyRules, verify_finds_records_that_were_deleted_only_at_the_target) {
+  write({"a", "b"});
+  mirror_for_a_while();
+  delete_below(1, &SimProcess::target);
+  EXPECT_THAT(verify().differences, testing::ElementsAre(HasSubstr("lacks the offsets below 1"))) << "verify is blind";
+}
+
+TEST_F(CopyRules, a_gap_after_a_backup_of_an_empty_partition_is_reported) {
+  backup();
+  write({"a", "b"});
+  delete_below(1);
+  backup();
+  EXPECT_THAT(warnings, HasSubstr("deleted the offsets 0 to 0"));
+  EXPECT_EQ(mirror_for_a_while().warnings, "");  // a first copy has missed nothing
+}
+
+TEST_F(CopyRules, a_copier_that_starts_after_the_promotion_changes_nothing) {
+  mirror_for_a_while();
+  ASSERT_EQ(promote_all().error, "");
+  clusters.must(
+      [](SimProcess& process) { process.await(admin::create_topic(process.source.admin(), {"u", 1, 1, {}}, false)); });
+  EXPECT_THAT(mirror_for_a_while().error, HasSubstr("It may have been promoted"));
+  EXPECT_EQ(clusters.target.machine().broker().image()->find_topic("u"), nullptr) << "the promoted cluster is changed";
+}
+
+TEST_F(CopyRules, a_promotion_needs_the_registry_that_the_schemas_came_from) {
+  mirror_for_a_while();
+  const auto without_registry = [](SimProcess& process) {
+    process.source.export_schemas = [] { return ""; };
+    process.target.export_schemas = [] { return "schemas"; };
+  };
+  EXPECT_THAT(promote_all(without_registry).error, HasSubstr("--from-schema-registry")) << "new schemas are lost";
+  EXPECT_EQ(promote_all().error, "");
+}
+
+TEST_F(CopyRules, a_group_is_copied_when_its_members_have_left_the_target) {
+  write({"a", "b"});
+  clusters.start([](SimProcess& process) { run_mirror(process, process.source, process.target, {}); });
+  sim::SimClient& client = clusters.target.add_client();
+  clusters.run(Duration::from_s(3));
+  GroupConsumerOptions options{.member = {}, .auto_commit = false};
+  options.member.group = "g";
+  options.member.id = "member";
+  options.member.topics = {"t"};
+  GroupConsumer& member = client.client().add_consumer(options);
+  GroupConsumer::PollResult polled;
+  ASSERT_TRUE(clusters.run_until([&] { return client.wakeup(), member.poll(polled); }, Duration::from_s(20)));
+  commit(&SimProcess::source, 2);
+  clusters.run(Duration::from_s(3));
+  ASSERT_NE(committed(), Offset(2));
+  client.pause(sim::kUntilResumed);
+  clusters.run(Duration::from_s(60));
+  EXPECT_EQ(committed(), Offset(2)) << "a refused commit counts as copied";
+}
+
+TEST_F(CopyRules, a_copy_that_may_lack_tombstones_says_so_and_a_backup_begins_anew) {
+  make_compacted();
   write({"a"});
   mirror_for_a_while();
   backup();

@@ -14,6 +14,8 @@ sim::WorldOptions world_options(size_t machine_count) {
   options.machine.settings = {{"default.replication.factor", replicas},
                               {"min.insync.replicas", machine_count == 1 ? "1" : "2"},
                               {"log.cleaner.backoff.ms", "500"},
+                              {"log.retention.check.interval.ms", "10000"},
+                              {"log.initial.task.delay.ms", "0"},
                               {"log.message.timestamp.after.max.ms", "31536000000"},
                               {"offsets.topic.num.partitions", "1"},
                               {"offsets.topic.replication.factor", replicas},
