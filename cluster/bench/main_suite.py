@@ -456,22 +456,17 @@ def test_first_record(servers):
 
 
 def pytest_session(bench):
-    if bench.only.search("pytest"):  # its first run in an environment compiles all plugins, and keeps the result
-        subprocess.run(
-            [sys.executable, "-m", "pytest", "--version", "--version"],
-            cwd=bench.folder,
-            env=os.environ | {"PYTHONDONTWRITEBYTECODE": ""},
-            capture_output=True,
-            check=True,
-        )
+    environment = os.environ | {"PYTHONDONTWRITEBYTECODE": ""}
 
     def window(peer):
         text = "import sys, confluent_kafka, pytest\n" + PYTEST_FIXTURES[peer.name] + PYTEST_TEST
         (bench.folder / "test_first.py").write_text(text.format(here=sys.path[0], jars=str(bench.jars)))
         plugins = [] if peer.name == "Ottla" else ["-p", "no:ottla"]
         began = time.perf_counter()
-        command = [sys.executable, "-B", "-m", "pytest", "-q", *plugins, "--basetemp=pytest", "test_first.py"]
-        done = subprocess.run(command, cwd=bench.folder, capture_output=True, text=True, timeout=PATIENCE_SECONDS)
+        command = [sys.executable, "-m", "pytest", "-q", *plugins, "--basetemp=pytest", "test_first.py"]
+        done = subprocess.run(
+            command, cwd=bench.folder, env=environment, capture_output=True, text=True, timeout=PATIENCE_SECONDS
+        )
         if done.returncode != 0:
             raise BenchError(done.stdout + done.stderr)
         return {"session_ms": (time.perf_counter() - began) * 1e3}
@@ -482,5 +477,7 @@ def pytest_session(bench):
     )
     names = [name for name in PYTEST_FIXTURES if bench.jars or name != "Apache Kafka"]
     peers = [types.SimpleNamespace(name=name) for name in names]
+    if bench.only.search("pytest"):  # the first session in an environment compiles its modules, and keeps the result
+        window(peers[0])
     title = "A pytest session, from import to first record"
     bench.measure("pytest", "Python", title, description, ["session_ms"], peers, window, None)

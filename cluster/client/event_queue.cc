@@ -9,7 +9,7 @@ namespace ottla {
 size_t EventQueue::reserve(size_t wanted) {
   const size_t before = reserved_.fetch_add(wanted);
   const size_t granted = std::min(wanted, limit_ - std::min(before, limit_));
-  reserved_ -= wanted - granted;
+  release(wanted - granted);
   return granted;
 }
 

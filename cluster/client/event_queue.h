@@ -37,7 +37,9 @@ class EventQueue {
 
   // Reserves slots for the results of up to `wanted` operations, and returns how many. Each slot must get a result.
   size_t reserve(size_t wanted = 1);
-  void release(size_t count = 1) { reserved_ -= count; }
+  void release(size_t count = 1) {
+    if (count > 0) reserved_ -= count;  // each record comes here, and an atomic write is slow
+  }
 
   void add(uint64_t tag, ErrorCode code, std::string text);
   void add(const std::vector<Delivery>& deliveries);

@@ -217,9 +217,11 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         super().__init__(name, key, value, connection)
         self.connection = connection
         self._connection: BaseConnection = connection
-        self._connection_state = vars(connection)  # its AttributeHints would take a tenth of the time of send()
-        self._encoding = (name, self._value.encode, self._key.encode, self._value.name == "bytes")  # for the extension
+        # The extension reads these two. The AttributeHints of the connection would take a tenth of the time of send().
+        self._connection_state = vars(connection)
+        self._encoding = (name, self._value.encode, self._key.encode, self._value.name == "bytes")
 
+    @_native.send_method
     def send(
         self,
         value: V | None,

@@ -10,6 +10,7 @@
 #include "python/src/producer.h"
 #include "python/src/record.h"
 #include "python/src/registry.h"
+#include "python/src/send_method.h"
 #include "python/src/sigterm.h"
 #include "python/src/simulation.h"
 #include "python/src/sql_decoder.h"
@@ -22,6 +23,7 @@ PYBIND11_MODULE(_native, module) {
   ottla::python::add_worker(module);
   ottla::python::add_record(module);
   ottla::python::add_producer(module);
+  ottla::python::add_send_method(module);
   ottla::python::add_registry(module);
   ottla::python::add_simulation(module);
   ottla::python::add_sql_decoder(module);
