@@ -27,10 +27,12 @@ set(CMAKE_OPTIMIZE_DEPENDENCIES ON)  # a library need not wait for those it uses
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)
 set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
 
+# No object has the path of the checkout in it, so that all checkouts of a machine share the compiler's cache.
+add_compile_options("-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=")
 find_program(OTTLA_CCACHE ccache)
 if(OTTLA_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  set(CMAKE_C_COMPILER_LAUNCHER "${OTTLA_CCACHE}")
-  set(CMAKE_CXX_COMPILER_LAUNCHER "${OTTLA_CCACHE}")
+  set(CMAKE_C_COMPILER_LAUNCHER env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" "${OTTLA_CCACHE}")
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_C_COMPILER_LAUNCHER})
 endif()
 
 # The flags of all our targets. Include paths start at the repository's root.
@@ -110,8 +112,9 @@ include(.cmake/llhttp.cmake)
 if(OTTLA_TESTS)
   include(GoogleTest)
   enable_testing()
-  add_library(ottla_test_main INTERFACE)
-  target_link_libraries(ottla_test_main INTERFACE GTest::gmock_main GTest::gtest rapidcheck nlohmann_json::nlohmann_json Threads::Threads)
+  add_library(ottla_test_main STATIC core/base/tests/source_path.cc)
+  target_compile_definitions(ottla_test_main PRIVATE OTTLA_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+  target_link_libraries(ottla_test_main PRIVATE ottla_flags INTERFACE GTest::gmock_main GTest::gtest rapidcheck nlohmann_json::nlohmann_json Threads::Threads)
 endif()
 
 # The library's headers are found as <ottla/ottla.h>, as they are when installed.

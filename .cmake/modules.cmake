@@ -54,7 +54,6 @@ endfunction()
 function(ottla_test_program name)
   add_executable(${name} ${ARGN})
   target_link_libraries(${name} PRIVATE ottla_test_main ottla_flags)
-  target_compile_definitions(${name} PRIVATE OTTLA_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   target_compile_options(${name} PRIVATE ${OTTLA_TEST_OPTIMISATION})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test")
   gtest_discover_tests(${name} TEST_PREFIX "${name}." NO_PRETTY_VALUES WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}"

@@ -8,13 +8,14 @@
 #include "capi/ottla.h"
 #include "capi/tests/codes_testing.h"
 #include "core/base/tests/environment_testing.h"
+#include "core/base/tests/source_path.h"
 #include "core/model/errors.h"
 
 namespace ottla {
 namespace {
 
 TEST(ErrorCodes, in_the_header_are_those_of_the_table) {
-  const std::string path = std::string(OTTLA_SOURCE_DIR) + "/capi/error_codes.h";
+  const std::string path = source_path("capi/error_codes.h");
   if (updates_files()) std::ofstream(path, std::ios::binary) << render_error_codes();
   std::ostringstream committed;
   committed << std::ifstream(path, std::ios::binary).rdbuf();

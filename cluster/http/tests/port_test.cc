@@ -12,13 +12,14 @@
 #include "cluster/http/client.h"
 #include "cluster/net/tests/test_client_testing.h"
 #include "cluster/net/tls.h"
+#include "core/base/tests/source_path.h"
 
 namespace ottla {
 namespace {
 
 // A private key and a self-signed certificate for localhost and 127.0.0.1.
 std::string read_localhost_pem() {
-  const std::ifstream file(OTTLA_SOURCE_DIR "/cluster/net/tests/testdata/localhost.pem");
+  const std::ifstream file(source_path("cluster/net/tests/testdata/localhost.pem"));
   std::ostringstream text;
   text << file.rdbuf();
   return text.str();

@@ -12,6 +12,7 @@
 #include <thread>
 
 #include "cluster/net/tests/test_client_testing.h"
+#include "core/base/tests/source_path.h"
 #include "core/os/posix_disk.h"
 #include "core/os/tests/temporary_directory_testing.h"
 
@@ -20,7 +21,7 @@ namespace {
 
 // Holds a private key and a self-signed certificate for localhost and 127.0.0.1.
 std::string localhost_pem() {
-  const std::ifstream file(OTTLA_SOURCE_DIR "/cluster/net/tests/testdata/localhost.pem");
+  const std::ifstream file(source_path("cluster/net/tests/testdata/localhost.pem"));
   std::ostringstream text;
   text << file.rdbuf();
   return text.str();

@@ -13,6 +13,7 @@
 
 #include "cluster/net/tests/test_client_testing.h"
 #include "cluster/node/tests/node_process_testing.h"
+#include "core/base/tests/source_path.h"
 #include "core/os/tests/temporary_directory_testing.h"
 #include "core/sim/world/tests/scenario/world_scenario_testing.h"
 
@@ -51,7 +52,7 @@ class SocketScenarioHost final : public sim::ScenarioHost {
 
 std::vector<std::filesystem::path> scenario_files() {
   std::vector<std::filesystem::path> files;
-  for (const auto& entry : std::filesystem::directory_iterator(OTTLA_SOURCE_DIR "/core/sim/world/tests/testdata")) {
+  for (const auto& entry : std::filesystem::directory_iterator(source_path("core/sim/world/tests/testdata"))) {
     if (entry.path().extension() == ".scenario") files.push_back(entry.path());
   }
   std::sort(files.begin(), files.end());

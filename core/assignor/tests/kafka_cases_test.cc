@@ -12,6 +12,7 @@
 
 #include "core/assignor/tests/group_testing.h"
 #include "core/base/hex.h"
+#include "core/base/tests/source_path.h"
 
 namespace ottla::assignor {
 namespace {
@@ -52,7 +53,7 @@ GroupModel group_of(const Json& json) {
 }
 
 std::vector<Json> cases_in(const std::string& name) {
-  std::ifstream file(OTTLA_SOURCE_DIR "/core/assignor/tests/testdata/" + name + ".jsonl");
+  std::ifstream file(source_path("core/assignor/tests/testdata/") + name + ".jsonl");
   std::vector<Json> cases;
   for (std::string line; std::getline(file, line);) cases.push_back(Json::parse(line));
   return cases;

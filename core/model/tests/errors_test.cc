@@ -8,6 +8,8 @@
 #include <sstream>
 #include <string>
 
+#include "core/base/tests/source_path.h"
+
 namespace ottla {
 namespace {
 
@@ -18,7 +20,7 @@ struct KafkaError {
 };
 
 std::map<int, KafkaError> kafka_errors() {
-  std::ifstream file(std::string(OTTLA_SOURCE_DIR) + "/core/model/tests/testdata/kafka_errors.tsv");
+  std::ifstream file(source_path("core/model/tests/testdata/kafka_errors.tsv"));
   std::map<int, KafkaError> result;
   std::string line;
   while (std::getline(file, line)) {

@@ -6,13 +6,14 @@
 #include <sstream>
 
 #include "core/base/tests/environment_testing.h"
+#include "core/base/tests/source_path.h"
 #include "core/model/tests/pages_testing.h"
 
 namespace ottla {
 namespace {
 
 void expect_current(const std::string& name, const std::string& rendered) {
-  const std::string path = std::string(OTTLA_SOURCE_DIR) + "/docs/reference/" + name;
+  const std::string path = source_path("docs/reference/") + name;
   if (updates_files()) {
     std::ofstream(path, std::ios::binary) << rendered;
   }
@@ -23,7 +24,7 @@ void expect_current(const std::string& name, const std::string& rendered) {
 
 TEST(Pages, errors_page_is_up_to_date) { expect_current("errors.md", render_errors_page()); }
 TEST(Pages, settings_page_is_up_to_date) {
-  expect_current("settings.md", render_settings_page(OTTLA_SOURCE_DIR "/core/model/settings"));
+  expect_current("settings.md", render_settings_page(source_path("core/model/settings")));
 }
 
 }  // namespace

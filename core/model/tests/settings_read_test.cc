@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/tests/source_path.h"
 #include "core/model/settings.h"
 
 namespace ottla {
@@ -41,7 +42,7 @@ std::vector<Handle> read_handles(const std::string& header) {
 }
 
 std::vector<Handle> all_handles() {
-  const std::string directory = std::string(OTTLA_SOURCE_DIR) + "/core/model/";
+  const std::string directory = source_path("core/model/");
   return read_handles(read_file(directory + "settings_handles.h") + read_file(directory + "client_settings_handles.h"));
 }
 
@@ -56,8 +57,7 @@ const Setting* row_of(const Handle& handle) {
 std::string library_text() {
   std::string text;
   for (const char* directory : {"core", "cluster", "capi"}) {
-    for (const auto& entry :
-         std::filesystem::recursive_directory_iterator(std::string(OTTLA_SOURCE_DIR) + "/" + directory)) {
+    for (const auto& entry : std::filesystem::recursive_directory_iterator(source_path(directory))) {
       const std::string name = entry.path().filename().string();
       const bool is_source = name.ends_with(".cc") || name.ends_with(".h");
       const std::string stem = entry.path().stem().string();

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/tests/source_path.h"
 #include "core/model/limits.h"
 #include "core/model/settings/rules.h"
 
@@ -21,7 +22,7 @@ struct KafkaSetting {
 };
 
 std::vector<KafkaSetting> kafka_settings() {
-  std::ifstream file(std::string(OTTLA_SOURCE_DIR) + "/core/model/tests/testdata/kafka_settings.tsv");
+  std::ifstream file(source_path("core/model/tests/testdata/kafka_settings.tsv"));
   std::vector<KafkaSetting> result;
   std::string line;
   while (std::getline(file, line)) {

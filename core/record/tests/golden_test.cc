@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/tests/source_path.h"
 #include "core/record/batch_check.h"
 #include "core/record/control_records.h"
 #include "core/record/tests/record_testing.h"
@@ -27,7 +28,7 @@ struct Golden {
 const std::vector<Golden>& golden_batches() {
   static const std::vector<Golden> batches = [] {
     std::vector<Golden> read;
-    std::ifstream file(OTTLA_SOURCE_DIR "/core/record/tests/testdata/batches.tsv");
+    std::ifstream file(source_path("core/record/tests/testdata/batches.tsv"));
     for (std::string line; std::getline(file, line);) {
       const size_t first = line.find('\t');
       const size_t second = line.find('\t', first + 1);

@@ -12,6 +12,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/hex.h"
+#include "core/base/tests/source_path.h"
 #include "core/wire/internal_records.h"
 #include "core/wire/registry.h"
 
@@ -58,7 +59,7 @@ inline constexpr std::string_view kGoldenHeaders = "4.4.0-headers.tsv";
 inline const std::vector<GoldenLine>& golden_lines() {
   static const std::vector<GoldenLine> lines = [] {
     std::vector<std::filesystem::path> paths;
-    for (const auto& entry : std::filesystem::directory_iterator(OTTLA_SOURCE_DIR "/core/wire/tests/testdata/golden")) {
+    for (const auto& entry : std::filesystem::directory_iterator(source_path("core/wire/tests/testdata/golden"))) {
       if (entry.path().extension() == ".tsv" && entry.path().filename() != kGoldenHeaders)
         paths.push_back(entry.path());
     }

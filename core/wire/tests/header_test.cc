@@ -7,6 +7,7 @@
 
 #include "core/base/endian.h"
 #include "core/base/hex.h"
+#include "core/base/tests/source_path.h"
 #include "core/base/varint.h"
 #include "core/model/limits.h"
 #include "core/wire/frame.h"
@@ -25,8 +26,8 @@ ottla::Bytes from_hex(std::string_view text) { return hex_decode(text).value(); 
 TEST(Header, reads_and_writes_kafkas_golden_headers) {
   size_t requests = 0;
   size_t responses = 0;
-  for (const GoldenLine& line : read_golden_file(std::string(OTTLA_SOURCE_DIR "/core/wire/tests/testdata/golden/") +
-                                                 std::string(kGoldenHeaders))) {
+  for (const GoldenLine& line :
+       read_golden_file(source_path("core/wire/tests/testdata/golden/") + std::string(kGoldenHeaders))) {
     SCOPED_TRACE(line.where);
     const auto json = nlohmann::json::parse(line.json);
     std::vector<uint8_t> bytes(line.bytes.data(), line.bytes.data() + line.bytes.size());

@@ -8,6 +8,7 @@
 #include <sstream>
 #include <string>
 
+#include "core/base/tests/source_path.h"
 #include "core/model/limits.h"
 #include "core/wire/internal_records.h"
 
@@ -16,7 +17,7 @@ namespace {
 
 // The file was made from Kafka's own tables, so it knows nothing of our declarations.
 TEST(Registry, has_the_versions_of_kafka_4_4_and_3_9) {
-  std::ifstream in(OTTLA_SOURCE_DIR "/core/wire/tests/testdata/api-versions.tsv");
+  std::ifstream in(source_path("core/wire/tests/testdata/api-versions.tsv"));
   std::string line;
   ASSERT_TRUE(std::getline(in, line));
   size_t rows = 0;
@@ -86,8 +87,7 @@ TEST(InternalRecords, finds_each_record_by_name_and_by_its_bytes) {
 TEST(Registry, every_declared_message_is_in_one_of_the_two_lists) {
   size_t declared = 0;
   for (const char* directory : {"messages", "records"}) {
-    for (const auto& entry :
-         std::filesystem::directory_iterator(std::string(OTTLA_SOURCE_DIR "/core/wire/") + directory)) {
+    for (const auto& entry : std::filesystem::directory_iterator(source_path("core/wire/") + directory)) {
       if (entry.path().extension() != ".cc") continue;
       std::ifstream in(entry.path());
       constexpr std::string_view kDeclaration = "OTTLA_WIRE_MESSAGE(";

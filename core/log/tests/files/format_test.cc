@@ -4,6 +4,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "core/base/tests/source_path.h"
 #include "core/log/files/checkpoints.h"
 #include "core/log/files/checksums.h"
 #include "core/log/files/leader_epochs.h"
@@ -29,7 +30,7 @@ bool is_hex_byte(const std::string& word) {
 
 Page read_page() {
   Page page;
-  std::ifstream file(OTTLA_SOURCE_DIR "/docs/internals/log-format.md");
+  std::ifstream file(source_path("docs/internals/log-format.md"));
   for (std::string line; std::getline(file, line);) {
     if (!line.starts_with("```")) continue;
     std::string bytes;

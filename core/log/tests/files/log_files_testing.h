@@ -11,6 +11,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/hex.h"
+#include "core/base/tests/source_path.h"
 #include "core/log/log_error.h"
 
 namespace ottla::log_testing {
@@ -24,7 +25,7 @@ struct GoldenFile {
 // The lines of a file of testdata/, split at tabs.
 inline std::vector<std::vector<std::string>> golden_lines(const std::string& file) {
   std::vector<std::vector<std::string>> lines;
-  std::ifstream in(std::string(OTTLA_SOURCE_DIR "/core/log/tests/testdata/") + file);
+  std::ifstream in(source_path("core/log/tests/testdata/") + file);
   for (std::string line; std::getline(in, line);) {
     std::vector<std::string>& fields = lines.emplace_back(1);
     for (const char c : line) c == '\t' ? (void)fields.emplace_back() : fields.back().push_back(c);

@@ -9,6 +9,7 @@
 #include <sstream>
 
 #include "core/base/tests/environment_testing.h"
+#include "core/base/tests/source_path.h"
 #include "core/sim/world/tests/scenario/world_scenario_testing.h"
 
 namespace ottla::sim {
@@ -16,7 +17,7 @@ namespace {
 
 std::vector<std::filesystem::path> scenario_files() {
   std::vector<std::filesystem::path> files;
-  for (const auto& entry : std::filesystem::directory_iterator(OTTLA_SOURCE_DIR "/core/sim/world/tests/testdata")) {
+  for (const auto& entry : std::filesystem::directory_iterator(source_path("core/sim/world/tests/testdata"))) {
     if (entry.path().extension() == ".scenario") files.push_back(entry.path());
   }
   std::sort(files.begin(), files.end());
