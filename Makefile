@@ -1,8 +1,10 @@
 # Ottla. `make help` lists the targets. Each installs what it needs, and builds under build/ with a preset of CMake.
 .DEFAULT_GOAL := build
-.PHONY: build demo test test-all asan tsan lint format stress bench package docs clean help
+.PHONY: build demo test test-ci test-all asan tsan lint format stress bench package docs clean help
 .NOTPARALLEL:  # targets share build folders and the package manager's lock; each runs in parallel itself
 MAKEFLAGS += --no-print-directory
+# The tests start Python thousands of times. Without its cache of bytecode, each start takes seconds.
+unexport PYTHONDONTWRITEBYTECODE
 
 PYTHONS ?= python3
 PROCESSORS ?= x86_64
@@ -25,6 +27,7 @@ with = $(call for_tests,test,build/release,$1,$2)
 with_tests = $(call with,,)
 with_java = $(call with,java,java-clients)
 with_all = $(call with,java clang browser,all-clients)
+with_slow_tests = $(with_all)$(then)@.ci/build test microbench$(then)@.ci/test $@
 
 # The commands of `make $1 $2=NAME` are in the variable $1.NAME. $3 is the default.
 choices = $(sort $(patsubst $1.%,%,$(filter $1.%,$(.VARIABLES))))
@@ -49,10 +52,11 @@ test: ## test every module, binding and quick page, and librdkafka as a foreign 
 	$(with_tests)
 	@.ci/test test
 
-test-all: ## add the slow tests: all clients, Kafka's tools, Apache Kafka, faults, a browser, the notebooks and 1,000 seeds
-	$(with_all)
-	@.ci/build test microbench
-	@.ci/test test-all
+test-ci: ## add the slow tests: all clients, Kafka's tools, Apache Kafka, faults, a browser, the notebooks and 200 seeds
+	$(with_slow_tests)
+
+test-all: ## add the long tests: 1,000 seeds, Apache Kafka 3.9, and each scenario of the benchmarks
+	$(with_slow_tests)
 
 asan: ## run the quick tests and those of security under the address and undefined behaviour sanitizers
 	$(call for_tests,asan,build/asan,java clang,all-clients)

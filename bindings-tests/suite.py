@@ -87,6 +87,11 @@ def deselect(config, items, is_unwanted):
     items[:] = [item for item in items if not is_unwanted(item)]
 
 
+def pytest_itemcollected(item):
+    if item.get_closest_marker("long"):
+        item.add_marker(pytest.mark.slow)
+
+
 def pytest_collection_modifyitems(config, items):
     if cmake_variable("OTTLA_SANITIZE"):
         deselect(config, items, lambda item: item.get_closest_marker("not_sanitized"))

@@ -62,7 +62,9 @@ def run_tests(address, tests):
     assert done.returncode == 0, done.stdout[-10_000:] + done.stderr
 
 
-@pytest.mark.parametrize("jars, settings", [("tools", NEW), ("old_broker", {})], ids=["4.3", "3.9"])
+@pytest.mark.parametrize(
+    "jars, settings", [("tools", NEW), pytest.param("old_broker", {}, marks=pytest.mark.long)], ids=["4.3", "3.9"]
+)
 def test_our_client_works_with_apache_kafka(jars, settings, tmp_path):
     pytest.importorskip("ottla", reason="the Python package is not installed: the package registry does not answer")
     folder = folder_of(jars)

@@ -27,7 +27,13 @@ OF_REGISTRY = "../../schemas/clients"  # from SOURCES: the clients of the schema
 OF_CONSOLE = "../../console/tools"  # what checks the console's pages
 JARS = BUILD / "kafka-tools"
 DEPENDENCY_PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1"
-SHORT_LIVED_JVM = ("-Xmx256M", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
+SHORT_LIVED_JVM = (
+    "-Xmx256M",
+    "-XX:+UseSerialGC",
+    "-XX:TieredStopAtLevel=1",
+    "-XX:+UnlockDiagnosticVMOptions",
+    "-XX:-BytecodeVerificationRemote",  # a fifth of the start
+)
 
 
 def need(program):

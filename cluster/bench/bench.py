@@ -69,6 +69,9 @@ class Bench:
         results = json.loads(path.read_text())
         if self.suite.HAS_PEERS and (self.against or "other build" in results["versions"]):
             return {}  # a comparison of two builds has a report of its own
+        if not self.suite.HAS_PEERS and results["machine"] != self.machine:  # each of its scenarios has its own notes
+            self.note(f"Some scenarios ran on another machine: {self.machine}.")
+            self.machine = results["machine"]
         if (results["suite"], results["machine"]) != (self.options.suite, self.machine):
             raise peers.BenchError(f"{path} is of another suite or machine; remove it, or write to another directory")
         return results

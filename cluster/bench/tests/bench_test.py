@@ -38,7 +38,7 @@ def test_two_builds_are_compared(tmp_path):
     assert found["partitions-1000-slow"] == ["Ottla", "other build", "replicated"]
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_every_scenario_of_the_committed_report_runs_with_kafka(tmp_path):
     try:
         peers.fetched.get("tools", again=False)

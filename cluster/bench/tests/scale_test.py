@@ -56,19 +56,20 @@ def test_the_simulation_gives_the_figures_of_its_targets(tmp_path):
     assert "**missing**" not in (tmp_path / "report.md").read_text()
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_a_failure_loses_no_other_scenario_and_a_rerun_replaces_only_its_own(tmp_path):
     done = scale(tmp_path, "zstd|producers", "batches=20000 producers=5")  # too many partitions for one request
     assert done.returncode != 0 and "these scenarios have failed: zstd-20000" in done.stderr
     assert "1.log: " in scenarios_in(tmp_path)["zstd-20000"]["failure"]
     results = json.loads((tmp_path / "results.json").read_text())
     results["scenarios"] = [entry | {"commit": "older"} for entry in results["scenarios"]]
-    (tmp_path / "results.json").write_text(json.dumps(results))
+    (tmp_path / "results.json").write_text(json.dumps(results | {"machine": "an older one"}))
 
     assert scale(tmp_path, "producers", "producers=5").returncode == 0
     assert [entry["commit"] == "older" for entry in scenarios_in(tmp_path).values()] == [True, False]
     text = (tmp_path / "report.md").read_text()
     assert "| commit | older |" in text and "| `zstd-20000` | **failed** |" in text
+    assert all(words in " ".join(text.split()) for words in ("The machine: an older one", "on another machine"))
 
 
 def test_a_wrong_size_is_named(tmp_path):
