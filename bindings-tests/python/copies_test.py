@@ -160,8 +160,8 @@ def test_a_backup_keeps_a_group_that_it_may_no_longer_describe(target, tmp_path)
         config = tmp_path / "copier.properties"
         add = [PATH, "user", "add", "copier", "--file", "-", "--command-config", source.config]
         config.write_bytes(subprocess.run(add, capture_output=True, check=True).stdout)
-        for resource in (("topic", "*"), ("group", "*"), ("cluster", "kafka-cluster")):
-            source.admin.create_acl("copier", "all", *resource)
+        for resource in ("topic", "group"):
+            source.admin.create_acl("copier", "all", resource, "*")
         archive = ottla.Archive(tmp_path / "archive", schemas=False)
         with ottla.connect(config=config) as copier:
             archive.backup(copier)

@@ -2,6 +2,7 @@
 
 #include <deque>
 
+#include "cluster/admin/groups.h"
 #include "cluster/admin/share_offsets.h"
 #include "cluster/admin/topics.h"
 #include "cluster/mirror/archive/archive_writer.h"
@@ -46,8 +47,7 @@ class BackupPass {
     }
     if (catalog_.topics.empty() && options_.topics.names_topics()) add_problem("no topic of the source matches");
     schemas_ = parent.schemas;
-    attempt("the groups", [&] { groups_ = host_.await(fetch_group_offsets(source_, is_wanted)); });
-    if (groups_) keep_denied_groups();
+    attempt("the groups", [&] { groups_ = with_denied_groups(host_.await(fetch_group_offsets(source_, is_wanted))); });
     attempt("the ACLs and quotas",
             [&] { state_.rules = host_.await(fetch_access_rules(source_, options_.with_acls, options_.with_quotas)); });
     begun_ = host_.wall();
@@ -103,13 +103,19 @@ class BackupPass {
     }
   }
 
-  void keep_denied_groups() {
-    for (const std::string& name : groups_->denied) {
-      const auto archived = state_.groups.find(name);
-      if (archived == state_.groups.end()) continue;
-      groups_->groups.insert(*archived);
-      add_problem("group " + name + " keeps the offsets of an earlier backup, because DESCRIBE on it is denied now");
+  // A cluster need not list a group that the user may not describe. Only a request for it tells it from a deleted one.
+  FetchedGroups with_denied_groups(FetchedGroups fetched) {
+    for (const auto& [name, archived] : state_.groups) {
+      if (fetched.groups.contains(name) || archived.offsets.empty()) continue;
+      try {
+        host_.await(admin::fetch_committed_offsets(source_.admin(), name, false));
+      } catch (const Error& error) {
+        if (error.code != ErrorCode::group_authorization_failed) throw;
+        fetched.groups[name] = archived;
+        add_problem("group " + name + " keeps the offsets of an earlier backup, because DESCRIBE on it is denied now");
+      }
     }
+    return fetched;
   }
 
   void plan() {

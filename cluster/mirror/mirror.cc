@@ -84,7 +84,8 @@ class Copier {
   bool may_create_ = false;
   Groups copied_groups_;
   Instant groups_copied_since_ = host_.now();
-  std::set<std::string> moved_groups_;  // that use the target
+  std::set<std::string> moved_groups_;   // that have committed at the target
+  std::set<std::string> groups_in_use_;  // whose members at the target have prevented the last copy
   std::string copied_schemas_;
   std::vector<StandardAcl> copied_acls_;
 };
@@ -212,6 +213,7 @@ Groups Copier::fetch_groups(const Cluster& cluster, bool requires_stable) {
 }
 
 // An offset that this process has not copied before is not lowered, because the group may have gone on at the target.
+// A copy that members have prevented is repeated only as long as they have committed nothing.
 void Copier::leave_moved_groups(Groups& changed) {
   std::optional<Groups> present;
   for (auto& [name, group] : changed) {
@@ -219,8 +221,14 @@ void Copier::leave_moved_groups(Groups& changed) {
     for (auto entry = group.offsets.begin(); entry != group.offsets.end();) {
       const auto& [partition, offset] = *entry;
       const bool is_new = !copied.offsets.contains(partition);
-      if (is_new && !present) present = fetch_groups(target_, false);
-      if (!is_new || (*present)[name].offsets[partition] <= offset) {
+      const bool is_repeated = groups_in_use_.contains(name);
+      if ((is_new || is_repeated) && !present) present = fetch_groups(target_, false);
+      bool has_moved = false;
+      if (present && (*present)[name].offsets.contains(partition)) {
+        const Offset there = (*present)[name].offsets[partition];
+        has_moved = is_repeated ? is_new || there != copied.offsets[partition] : is_new && there > offset;
+      }
+      if (!has_moved) {
         ++entry;
         continue;
       }
@@ -255,15 +263,13 @@ StoredGroups Copier::copy_groups(const Groups& groups) {
   }
   leave_moved_groups(changed);
   StoredGroups stored = await(store_groups(target_, changed, replicator_.tokens()));
-  moved_groups_.insert(stored.in_use.begin(), stored.in_use.end());
+  groups_in_use_ = {stored.in_use.begin(), stored.in_use.end()};
   for (auto& [name, group] : changed) {
-    if (stored.failed.contains(name)) continue;
+    if (stored.failed.contains(name) || groups_in_use_.contains(name)) continue;
     GroupOffsets& copied = copied_groups_[name];
     for (const auto& [partition, offset] : group.offsets) copied.offsets[partition] = offset;
     for (const auto& [partition, metadata] : group.metadata) copied.metadata[partition] = metadata;
   }
-  // These are tried again, because their members may leave without a commit.
-  for (const std::string& name : stored.in_use) copied_groups_.erase(name);
   // Offsets expire at the target, although the group may have members at the source.
   const bool are_old = host_.now() - groups_copied_since_ > Duration::from_s(3600);
   if (are_old) groups_copied_since_ = host_.now();
@@ -428,7 +434,7 @@ size_t Copier::copy_the_rest(std::vector<MirrorTopic>& topics, Duration quiet, I
     await_standstill(host_.now(), quiet, deadline);
     groups = fetch_groups(source_, true);
     const auto is_copied = [&](const auto& group) {
-      if (std::ranges::count(stored.in_use, group.first) > 0) return true;
+      if (groups_in_use_.contains(group.first)) return true;
       const auto copied = copied_groups_.find(group.first);
       return copied != copied_groups_.end() && std::ranges::all_of(group.second.offsets, [&](const auto& committed) {
                const auto offset = copied->second.offsets.find(committed.first);
@@ -440,7 +446,7 @@ size_t Copier::copy_the_rest(std::vector<MirrorTopic>& topics, Duration quiet, I
     const auto moving = std::ranges::find_if_not(groups, is_copied);
     if (moving == groups.end() && changed_at == replicator_.source_changed_at()) {
       for (const auto& [name, group] : groups) {
-        if (moved_groups_.contains(name))
+        if (moved_groups_.contains(name) || groups_in_use_.contains(name))
           replicator_.warn_once("group " + name +
                                 " has members at the target or is further there, and keeps its offsets there");
         if (group.has_members)

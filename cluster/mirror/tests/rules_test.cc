@@ -109,6 +109,30 @@ class CopyRules : public testing::Test {
     clusters.source.machine().restore_disks(disks);
     EXPECT_TRUE(clusters.source.machine().start());
   }
+  void commit_while_a_member_visits_the_target(bool member_commits) {
+    write({"a", "b"});
+    clusters.start([](SimProcess& process) { run_mirror(process, process.source, process.target, {}); });
+    sim::SimClient& client = clusters.target.add_client();
+    clusters.run(Duration::from_s(3));
+    GroupConsumerOptions options{.member = {}, .auto_commit = false};
+    options.member.group = "g";
+    options.member.id = "member";
+    options.member.topics = {"t"};
+    GroupConsumer& member = client.client().add_consumer(options);
+    GroupConsumer::PollResult polled;
+    ASSERT_TRUE(clusters.run_until([&] { return client.wakeup(), member.poll(polled); }, Duration::from_s(20)));
+    if (member_commits) {
+      ASSERT_TRUE(member.deliver(std::vector<int64_t>{0, 1}));
+      member.store_offset(t, Offset(1));
+      member.commit(Duration::from_s(5), [](ErrorCode) {});
+      client.wakeup();
+    }
+    commit(&SimProcess::source, 2);
+    clusters.run(Duration::from_s(3));
+    ASSERT_NE(committed(), Offset(2));
+    client.pause(sim::kUntilResumed);
+    clusters.run(Duration::from_s(60));
+  }
   void pass_days(int count) { clusters.wall_jump = clusters.wall_jump + Duration::from_s(int64_t{count} * 24 * 3600); }
 
   TwoClusters clusters{1, 1};
@@ -387,23 +411,13 @@ TEST_F(CopyRules, a_promotion_needs_the_registry_that_the_schemas_came_from) {
 }
 
 TEST_F(CopyRules, a_group_is_copied_when_its_members_have_left_the_target) {
-  write({"a", "b"});
-  clusters.start([](SimProcess& process) { run_mirror(process, process.source, process.target, {}); });
-  sim::SimClient& client = clusters.target.add_client();
-  clusters.run(Duration::from_s(3));
-  GroupConsumerOptions options{.member = {}, .auto_commit = false};
-  options.member.group = "g";
-  options.member.id = "member";
-  options.member.topics = {"t"};
-  GroupConsumer& member = client.client().add_consumer(options);
-  GroupConsumer::PollResult polled;
-  ASSERT_TRUE(clusters.run_until([&] { return client.wakeup(), member.poll(polled); }, Duration::from_s(20)));
-  commit(&SimProcess::source, 2);
-  clusters.run(Duration::from_s(3));
-  ASSERT_NE(committed(), Offset(2));
-  client.pause(sim::kUntilResumed);
-  clusters.run(Duration::from_s(60));
+  commit_while_a_member_visits_the_target(false);
   EXPECT_EQ(committed(), Offset(2)) << "a refused commit counts as copied";
+}
+
+TEST_F(CopyRules, a_group_keeps_what_its_members_have_committed_at_the_target) {
+  commit_while_a_member_visits_the_target(true);
+  EXPECT_EQ(committed(), Offset(1)) << "the group would skip records";
 }
 
 TEST_F(CopyRules, a_copy_that_may_lack_tombstones_says_so_and_a_backup_begins_anew) {
