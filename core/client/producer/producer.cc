@@ -42,6 +42,7 @@ struct Producer::PartitionQueue {
   // The sequences have a gap. The partition gets a new producer id once nothing is in flight.
   bool needs_sequence_reset = false;
   bool flushing = false;
+  bool is_busy = false;  // the last batch has filled before its linger time was over, so the next one may grow
   std::shared_ptr<const std::string> storage_error{};  // the broker's words, if its last response had that error
   Instant not_before;
 };
@@ -49,6 +50,11 @@ struct Producer::PartitionQueue {
 namespace {
 
 constexpr size_t kSpareMax = 8;  // batches kept for reuse
+
+// A user who has chosen batch.size, or a long linger.ms, expects a full batch to leave at once.
+bool may_hold_full_batches(const ProducerOptions& options) {
+  return options.batch_size == ProducerOptions().batch_size && options.linger <= Duration::from_ms(5);
+}
 
 bool is_sequence_error(ErrorCode error) {
   return error == ErrorCode::out_of_order_sequence_number || error == ErrorCode::unknown_producer_id;
@@ -88,6 +94,7 @@ Producer::Producer(ClientNetwork& network, ClientMetadata& metadata, ClientAdmin
   OTTLA_ASSERT(!options_.idempotent || options_.acks == -1);
   OTTLA_ASSERT(!options_.transactions || options_.idempotent);
   if (!options_.idempotent) options_.batches_in_flight_max = 1;
+  if (options_.acks == 0) options_.backlog_batch_size = 0;  // no response would say that a batch is too large
   if (options_.transactions) {
     transactions_ = std::make_unique<TransactionManager>(network, admin, *options_.transactions);
     options_.backlog_batch_size = 0;  // a batch above the broker's limit would abort the transaction
@@ -117,8 +124,11 @@ ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint
   PartitionQueue& queue = *recent_;
   if (!queue.open.tokens.empty() && queue.builder.uncompressed_size() + size_max > options_.batch_size) {
     const size_t larger = std::min({options_.backlog_batch_size, options_.request_size_max, queue.backlog_size_max});
-    const bool may_grow = is_backlogged(queue) || (run.has_more && !queue.batches.empty());
-    if (!may_grow || queue.builder.uncompressed_size() + size_max > larger) close(queue);
+    const bool may_grow = queue.is_busy || is_backlogged(queue) || (run.has_more && !queue.batches.empty());
+    if (!may_grow || queue.builder.uncompressed_size() + size_max > larger) {
+      close(queue);
+      queue.is_busy = may_hold_full_batches(options_);
+    }
   }
   if (queue.open.tokens.empty()) {
     queue.builder.start({.compression = options_.compression}, queue.open.bytes);
@@ -179,13 +189,14 @@ void Producer::tick() {
   std::vector<BrokerId> brokers;
   bool needs_producer_id = false;
   for (auto& [partition, queue] : queues_) {
-    // A batch that has grown beyond batch.size waits only for the earlier ones.
-    const bool is_full =
-        !queue.open.tokens.empty() && queue.batches.empty() && queue.builder.uncompressed_size() > options_.batch_size;
+    // A batch that has grown beyond batch.size waits only for the earlier ones, unless more records are likely.
+    const bool has_grown = !queue.open.tokens.empty() && queue.builder.uncompressed_size() > options_.batch_size;
+    const bool is_full = has_grown && queue.batches.empty() && !queue.is_busy;
     if (!queue.open.tokens.empty() && !is_backlogged(queue) &&
         (queue.flushing || is_full || queue.open.created + options_.linger <= network_.now())) {
       close(queue);
       queue.flushing = false;
+      queue.is_busy &= has_grown;
     }
     expire(queue);
     if (queue.in_flight_count == 0 && queue.needs_sequence_reset) reset_sequences(queue);
@@ -321,7 +332,7 @@ void Producer::on_response(PartitionQueue& queue, uint64_t number, ErrorCode err
     return fail_transaction(error);
   }
   queue.muted = queue.needs_sequence_reset = options_.idempotent;
-  if (error == ErrorCode::message_too_large && at->tokens.size() > 1) return split(queue, index);
+  if (is_size_error(error) && at->tokens.size() > 1) return split(queue, index);
   complete_batch(queue, index, error, offset);
 }
 

@@ -79,6 +79,30 @@ TEST(Producer, accumulates_larger_batches_while_others_are_in_flight) {
   EXPECT_LE(*std::ranges::max_element(sizes.begin(), sizes.begin() + 6), 200U) << "nothing waits yet";
 }
 
+TEST(Producer, lets_the_batches_of_a_busy_partition_grow_unless_their_size_is_set) {
+  const auto count_batches = [](size_t batch_size) {
+    FakeCluster cluster(1);
+    cluster.broker().create_topic("t", 1);
+    Writer writer(cluster, {.batch_size = batch_size, .linger = Duration::from_ms(5)});
+    writer.write(0, 5000);
+    EXPECT_TRUE(writer.finish());
+    EXPECT_EQ(cluster.broker().values("t", 0).size(), 5000U);
+    return cluster.broker().partition("t", 0).batches.size();
+  };
+  EXPECT_EQ(count_batches(ProducerOptions().batch_size), 2U);
+  EXPECT_EQ(count_batches(16'000), 4U);
+}
+
+TEST(Producer, lets_no_batch_grow_without_acknowledgements) {
+  FakeCluster cluster(1);
+  cluster.broker().create_topic("t", 1);
+  cluster.broker().batch_size_max = 20'000;
+  Writer writer(cluster, {.idempotent = false, .acks = 0});
+  writer.write(0, 5000);
+  cluster.run(Duration::from_s(1));
+  EXPECT_EQ(cluster.broker().values("t", 0).size(), 5000U);
+}
+
 TEST(Producer, sends_a_batch_beyond_its_size_without_lingering) {
   FakeCluster cluster(1);
   cluster.broker().create_topic("t", 1);
