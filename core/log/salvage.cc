@@ -66,11 +66,18 @@ class IntactBatches {
   // The bytes that the last call has skipped.
   [[nodiscard]] int64_t skipped_size() const { return skipped_.second - skipped_.first; }
   [[nodiscard]] bool has_skipped() const { return skipped_size() > 0; }
-  // Whether they are a header without records, as compaction leaves it. One of its two sizes may be damaged.
-  [[nodiscard]] IoResult<bool> has_skipped_empty_batch() const {
-    if (skipped_size() != kHeaderSize) return false;
-    OTTLA_TRY(const Bytes header, read_skipped());
-    return size_in(header.data()) == kHeaderSize || load_be<int32_t>(header.data() + batch_format::kRecordCount) == 0;
+  // Whether they are headers without records, as compaction leaves them. One of the two sizes of each may be damaged.
+  [[nodiscard]] IoResult<bool> has_skipped_empty_batches() const {
+    if (!has_skipped() || skipped_size() % kHeaderSize != 0 || skipped_size() > kReportedBytesMax) return false;
+    OTTLA_TRY(const Bytes headers, read_skipped());
+    for (int64_t at = 0; at < skipped_size(); at += kHeaderSize) {
+      const uint8_t* header = headers.data() + at;
+      // Zeros in the place of a longer batch have no record count either.
+      const bool is_header = skipped_size() == kHeaderSize || header[batch_format::kMagic] == batch_format::kMagicV2;
+      const bool counts_none = is_header && load_be<int32_t>(header + batch_format::kRecordCount) == 0;
+      if (size_in(header) != kHeaderSize && !counts_none) return false;
+    }
+    return true;
   }
   IoResult<Bytes> read_skipped() const { return read(skipped_.first, std::min(skipped_size(), kReportedBytesMax)); }
 
@@ -433,7 +440,7 @@ IoResult<> MendJob::fill(const Gap& gap) {
   if (!is_compacted || survey_.is_complete_elsewhere(gap)) return {};
   // Compaction has removed many of its offsets. So only the number of bytes shows whether something is missing.
   if (donated_size >= std::max<int64_t>(reader_->skipped_size(), 1)) return {};
-  OTTLA_TRY(const bool had_no_records, reader_->has_skipped_empty_batch());
+  OTTLA_TRY(const bool had_no_records, reader_->has_skipped_empty_batches());
   return had_no_records ? IoResult<>() : report_loss(gap);
 }
 

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/base/endian.h"
 #include "core/log/tests/log_testing.h"
 
 namespace ottla::log_testing {
@@ -82,6 +83,34 @@ TEST(Mending, restores_the_batch_that_the_log_start_lies_in) {
   ExtractJob mended(world.disk, world.marks, {"t-0"}, {Offset(0), Offset(4)});
   run_to_completion(mended);
   EXPECT_EQ(mended.batches().view().text(), batches.view().text());
+}
+
+// Mends a compacted log that has these bytes in the place of its offsets 1 and 2, without another replica.
+size_t count_losses(BytesView damaged) {
+  LogWorld world(1);
+  Log& log = world.create();
+  world.run_until_idle();
+  BytesBuffer bytes;
+  bytes.append(world.batch({"a"}, {}, Offset(0), LeaderEpoch(0)));
+  bytes.append(damaged);
+  bytes.append(world.batch({"d"}, {}, Offset(3), LeaderEpoch(0)));
+  EXPECT_TRUE(world.disk.open("t-0/00000000000000000000.log", Access::read_write).value()->write(0, bytes.view()).ok());
+  SurveyJob survey(world.disk, world.marks, {"t-0", log.topic_id(), Offset(0), Offset(4), {}, true});
+  run_to_completion(survey);
+  MendJob mend(world.disk, world.marks, std::move(survey.survey()), {}, world.wall);
+  run_to_completion(mend);
+  EXPECT_EQ(mend.error(), "");
+  return mend.losses().size();
+}
+
+TEST(Mending, tells_damaged_batches_without_records_from_zeros) {
+  std::array<uint8_t, 2 * batch_format::kHeaderSize> damaged{};
+  EXPECT_EQ(count_losses(BytesView(damaged)), 1U);
+  for (uint8_t* header : {damaged.data(), damaged.data() + batch_format::kHeaderSize}) {
+    store_be<int32_t>(header + batch_format::kLength, batch_format::kHeaderSize - batch_format::kLengthEnd);
+    header[batch_format::kMagic] = batch_format::kMagicV2;
+  }
+  EXPECT_EQ(count_losses(BytesView(damaged)), 0U);
 }
 
 }  // namespace
