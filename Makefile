@@ -26,7 +26,7 @@ endef
 with = $(call for_tests,test,build/release,$1,$2)
 with_tests = $(call with,,)
 with_java = $(call with,java,java-clients)
-with_all = $(call with,java clang browser,all-clients)
+with_all = $(call with,java clang browser valgrind,all-clients)
 with_slow_tests = $(with_all)$(then)@.ci/build test microbench$(then)@.ci/test $@
 
 # The commands of `make $1 $2=NAME` are in the variable $1.NAME. $3 is the default.

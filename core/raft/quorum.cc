@@ -366,6 +366,7 @@ void Quorum::on_peer_exited(BrokerId peer) {
 }
 
 bool Quorum::has_lost_majority() const {
+  if (exited_peers_.empty()) return false;  // every turn asks
   VoterSet running = voters();
   for (const BrokerId id : exited_peers_) running.remove(id);
   return !voters().empty() && !has_majority(voters(), running);

@@ -1,4 +1,4 @@
-"""What whole nodes spend on one request, in counts that do not jitter: system calls and allocations.
+"""What whole nodes spend on one request, in counts that do not jitter: system calls, allocations and instructions.
 
 One request is in flight at a time, so no turn serves two. A change that raises a count must say why.
 """
@@ -41,6 +41,9 @@ SYSTEM_CALLS = {
 # These are made once for each turn of the event loop and for each sync, however many requests those serve.
 # core/broker/tests/allocation_test.cc checks that the broker makes none for a request.
 ALLOCATIONS = {"produce": 4, "persisted produce": 13, "replicated produce": 35.5, "fetch": 4}
+# Outside the kernel, with GCC 12 on x86-64. Other compilers and libraries may take INSTRUCTIONS_SLACK times as many.
+INSTRUCTIONS = {"request": 11_100, "turn": 12_500}
+INSTRUCTIONS_SLACK = 1.2
 
 
 class WrappedNodes(peers.Ottla):
@@ -94,3 +97,20 @@ def test_allocations_of_a_request(kind, tmp_path):
     assert before > 0, "the start of a node allocates, so the counter does not work"
     timed = ALLOCATIONS_PER_SECOND * seconds * (node.size - 1)
     assert after - before <= REQUESTS * (ALLOCATIONS[kind] + BACKGROUND * node.size) + timed
+
+
+@pytest.mark.slow
+def test_instructions_of_a_produce_and_of_its_turn(tmp_path):
+    callgrind = ["valgrind", "-q", "--tool=callgrind", "--compress-strings=no", "--callgrind-out-file={}"]
+    node = WrappedNodes(tmp_path, "produce", *callgrind)
+
+    def since_last_call(file):
+        subprocess.run(["vgdb", f"--pid={node.pids[0]}", "dump"], check=True, capture_output=True)
+        return max(tmp_path.glob(f"{file.name}.*")).read_text()
+
+    ((_, counts),), _ = during_requests(node, "produce", since_last_call)
+    total = int(re.search(r"^totals: (\d+)", counts, re.M)[1])
+    calls = r"^cfn=.*(?:Broker::client_received|ProduceQueue::flush)\(.*\ncalls=.*\n\S+ (\d+)"
+    request = sum(map(int, re.findall(calls, counts, re.M)))
+    found = {"request": request / REQUESTS, "turn": (total - request) / REQUESTS}
+    assert all(count / 2 < found[part] < count * INSTRUCTIONS_SLACK for part, count in INSTRUCTIONS.items()), found

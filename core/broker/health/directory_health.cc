@@ -121,10 +121,9 @@ void DirectoryHealth::watch_syncs(Registration& registration, Quorum& quorum, co
 
 Instant DirectoryHealth::next_sync_deadline() const {
   Instant next = Instant::never();
-  if (!compares_syncs()) return next;
   for (size_t at = 0; at < stalls_.size(); ++at)
     next = std::min(next, stalls_[at].next_deadline(logs(at).oldest_sync_began()));
-  return next;
+  return next == Instant::never() || compares_syncs() ? next : Instant::never();
 }
 
 }  // namespace ottla

@@ -79,6 +79,7 @@ Leadership Leader::leadership() const {
 
 Offset Leader::next_high_watermark() const {
   OTTLA_ASSERT(has_begun());
+  if (context_.log.high_watermark() == context_.log.end()) return context_.log.end();  // as in most turns
   const Leadership own = leadership();
   std::array<SyncedNode, limits::kQuorumVotersMax + 1> nodes{{{.node = own.self, .end = own.synced_end}}};
   size_t count = 1;
