@@ -21,7 +21,9 @@ class Periodic {
   void begin() { begun_ = host_.now(), due_ = Instant::never(); }
   // `problem` is empty after a success.
   void end(std::string problem) {
-    due_ = host_.now() + (problem.empty() ? std::max(interval_, (host_.now() - begun_) * 9) : interval_);
+    // One long attempt says nothing about the next: the process may have been paused.
+    const Duration before = std::exchange(took_, host_.now() - begun_);
+    due_ = host_.now() + (problem.empty() ? std::max(interval_, std::min(before, took_) * 9) : interval_);
     lasting_problem_ = std::exchange(has_failed_, !problem.empty()) ? std::move(problem) : "";
   }
   // Of the last attempt, if the one before has failed too.
@@ -32,6 +34,7 @@ class Periodic {
   const Duration interval_;
   Instant begun_;
   Instant due_;
+  Duration took_;
   bool has_failed_ = false;
   std::string lasting_problem_;
 };

@@ -177,10 +177,9 @@ class CopyRun {
       process.await(admin::delete_records(process.source.admin(), "plain", {{0, end}}));
     });
     copiers[0]->resume();
-    require(clusters_.run_until([&] { return std::ranges::none_of(copiers, &SimProcess::is_running); },
-                                Duration::from_s(60)) ||
-                has_late_copier(copiers),
-            "stuck: a copier outlives the promotion");
+    clusters_.run_until([&] { return std::ranges::none_of(copiers, &SimProcess::is_running); }, Duration::from_s(60));
+    require(has_late_copier(copiers),
+            "stuck: a copier outlives the promotion\n" + copiers[0]->warnings + copiers[1]->warnings);
     require(clusters_.read(clusters_.target, partition, false) == before, "a fenced copier has changed records");
     require(group_of(&SimProcess::target).offsets == committed.offsets, "a fenced copier has changed a group");
     check_takes_producers();
