@@ -18,7 +18,7 @@ class LocalName {
   static std::unique_ptr<LocalName> publish(Loop& loop, const std::string& name, std::string text);
   // Blocks for some seconds at most. Anybody can take a name, so only a process of this user or of root counts.
   static std::optional<std::string> find(const std::string& name);
-  ~LocalName();
+  ~LocalName();  // NOLINT(performance-noexcept-destructor): those of KJ's types may throw
 
  private:
   LocalName(Loop& loop, std::string path, FileDescriptor socket, std::string text);
