@@ -52,10 +52,10 @@ test: ## test every module, binding and quick page, and librdkafka as a foreign 
 	$(with_tests)
 	@.ci/test test
 
-test-ci: ## add the slow tests: all clients, Kafka's tools, Apache Kafka, faults, a browser, the notebooks and 200 seeds
+test-ci: ## add the slow tests: all clients, Kafka's tools, Apache Kafka, faults, a browser, the notebooks and 100 seeds
 	$(with_slow_tests)
 
-test-all: ## add the long tests: 1,000 seeds, Apache Kafka 3.9, and each scenario of the benchmarks
+test-all: ## add the long tests: the large model checks, 1,000 seeds, Apache Kafka 3.9, and each scenario of the benchmarks
 	$(with_slow_tests)
 
 asan: ## run the quick tests and those of security under the address and undefined behaviour sanitizers

@@ -11,8 +11,9 @@ set(slow
     "core_replica_test.ReplicationModel.replicated_topic_with_disk_losses"
     "core_sim_lab_test.Explain.matches_the_nodes_in_a_thousand_random_states"
     "core_sim_world_test.Simulation.violates_no_invariant_of_the_schema_registry"
+    "core_sim_world_test.Simulation.violates_no_invariant_in_any_seed/21-100"
     "core_wire_test.Golden.a_changed_byte_does_no_harm")
-# The large tests take minutes, so the sanitizers leave them out, too.
+# The large tests take minutes, so CI and the sanitizers leave them out, too.
 set(large
     "core_log_test.LogHistory.random_histories_violate_no_invariant"
     "core_raft_test.Quorum.keeps_its_invariants_whatever_fails"
@@ -20,18 +21,13 @@ set(large
     "core_replica_test.ReplicationModel.(persisted_.*|reassignments|durability_changes|two_records)"
     "core_replica_test.Replication.keeps_every_acknowledged_record"
     "core_sim_world_test.ShareSimulation.violates_no_invariant_in_any_seed"
-    "core_sim_world_test.Simulation.(is_a_function_of_its_seed|violates_no_invariant_in_any_seed/21-200)")
-# CI has no time for the long ones. It runs their first seeds.
-set(long "core_sim_world_test.Simulation.violates_no_invariant_in_any_seed(/501-1000)?")
+    "core_sim_world_test.Simulation.(is_a_function_of_its_seed|violates_no_invariant_in_any_seed(/501-1000)?)")
 list(JOIN slow "|" slow)
 list(JOIN large "|" large)
-list(JOIN long "|" long)
 
 # The limits are for a busy machine. They only end a test that hangs.
 function(ottla_label test module)
-  if(test MATCHES "^(${long})$")
-    set_tests_properties("${test}" PROPERTIES LABELS "${module};slow;large;long" TIMEOUT 3600 COST 2000)
-  elseif(test MATCHES "^(${large})$")
+  if(test MATCHES "^(${large})$")
     set_tests_properties("${test}" PROPERTIES LABELS "${module};slow;large" TIMEOUT 3600 COST 1000)
   elseif(test MATCHES "^(${slow})$")
     set_tests_properties("${test}" PROPERTIES LABELS "${module};slow" TIMEOUT 1800 COST 100)
@@ -64,7 +60,7 @@ ottla_seeds(core_log LogHistory.random_histories_violate_no_invariant 1 500)
 ottla_seeds(core_sim_world ShareSimulation.violates_no_invariant_in_any_seed 1 40)
 set(simulation Simulation.violates_no_invariant_in_any_seed)
 ottla_seeds(core_sim_world ${simulation} 1 20)
-ottla_seeds(core_sim_world ${simulation} 21 200)
+ottla_seeds(core_sim_world ${simulation} 21 100)
 # Two runs share the simulator's 1,000 seeds: the test itself has the first half.
 ottla_seeds(core_sim_world ${simulation} 501 1000)
 if(DEFINED core_sim_world_test_TESTS)
