@@ -51,7 +51,7 @@ class SecureCluster:
 
     def stays_quiet(self):
         """Whether the broker's log, which has a line for each denied request, gets no more of them."""
-        time.sleep(0.2)
+        time.sleep(1)  # a Metadata request may have been waiting for its backoff when the error came
         before = len(self.lines)
         time.sleep(1)  # the log takes only so many lines in a second
         return self.lines[before:] == []
