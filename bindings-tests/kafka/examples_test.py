@@ -68,6 +68,7 @@ def test_go(passes):
     )
 
 
+@pytest.mark.long  # it compiles its crates for minutes
 def test_rust(passes):
     def environment():
         return languages.environment("rust") | {"CARGO_TARGET_DIR": str(CLIENTS / "rust-build" / "target")}
