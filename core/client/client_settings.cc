@@ -244,6 +244,9 @@ ProducerOptions ClientSettings::producer() const {
   }
   options.batch_size = static_cast<size_t>(producer_.get(settings::kBatchSize));
   options.linger = milliseconds(producer_, settings::kLingerMs);
+  // A user who has chosen batch.size, or a longer linger.ms, expects a full batch to leave at once.
+  options.grows_busy_batches = producer_.source(settings::kBatchSize.name) == ConfigSource::default_config &&
+                               options.linger <= milliseconds(ClientSettings().producer_, settings::kLingerMs);
   options.compression = compression_of(producer_.get(settings::kProducerCompressionType));
   options.batches_in_flight_max =
       static_cast<size_t>(std::clamp<int64_t>(producer_.get(settings::kMaxInFlightRequests), 1, 5));

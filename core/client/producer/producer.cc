@@ -51,11 +51,6 @@ namespace {
 
 constexpr size_t kSpareMax = 8;  // batches kept for reuse
 
-// A user who has chosen batch.size, or a long linger.ms, expects a full batch to leave at once.
-bool may_hold_full_batches(const ProducerOptions& options) {
-  return options.batch_size == ProducerOptions().batch_size && options.linger <= Duration::from_ms(5);
-}
-
 bool is_sequence_error(ErrorCode error) {
   return error == ErrorCode::out_of_order_sequence_number || error == ErrorCode::unknown_producer_id;
 }
@@ -127,7 +122,7 @@ ErrorCode Producer::append(const TopicPartition& partition, const Run& run, uint
     const bool may_grow = queue.is_busy || is_backlogged(queue) || (run.has_more && !queue.batches.empty());
     if (!may_grow || queue.builder.uncompressed_size() + size_max > larger) {
       close(queue);
-      queue.is_busy = may_hold_full_batches(options_);
+      queue.is_busy = options_.grows_busy_batches;
     }
   }
   if (queue.open.tokens.empty()) {

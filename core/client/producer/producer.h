@@ -68,6 +68,7 @@ struct ProducerOptions {
   // The size that batches may reach while as many as possible are in flight. They must wait anyway, and a few large
   // ones cost less than many small ones.
   size_t backlog_batch_size = size_t{256} * 1024;
+  bool grows_busy_batches = false;  // after a full batch, the next may reach that size while it lingers
   std::optional<TransactionManager::Options> transactions{};
 };
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/client/client_settings.h"
 #include "core/client/tests/fake_broker_testing.h"
 
 namespace ottla {
@@ -80,24 +81,27 @@ TEST(Producer, accumulates_larger_batches_while_others_are_in_flight) {
 }
 
 TEST(Producer, lets_the_batches_of_a_busy_partition_grow_unless_their_size_is_set) {
-  const auto count_batches = [](size_t batch_size) {
+  const auto count_batches = [](std::string_view name, std::string_view value) {
+    ClientSettings settings;
+    EXPECT_TRUE(settings.set(name, value).ok());
     FakeCluster cluster(1);
     cluster.broker().create_topic("t", 1);
-    Writer writer(cluster, {.batch_size = batch_size, .linger = Duration::from_ms(5)});
+    Writer writer(cluster, settings.producer());
     writer.write(0, 5000);
     EXPECT_TRUE(writer.finish());
     EXPECT_EQ(cluster.broker().values("t", 0).size(), 5000U);
     return cluster.broker().partition("t", 0).batches.size();
   };
-  EXPECT_EQ(count_batches(ProducerOptions().batch_size), 2U);
-  EXPECT_EQ(count_batches(16'000), 4U);
+  EXPECT_EQ(count_batches("linger.ms", "5"), 2U);
+  EXPECT_EQ(count_batches("linger.ms", "6"), 4U);
+  EXPECT_EQ(count_batches("batch.size", "16384"), 4U);
 }
 
 TEST(Producer, lets_no_batch_grow_without_acknowledgements) {
   FakeCluster cluster(1);
   cluster.broker().create_topic("t", 1);
   cluster.broker().batch_size_max = 20'000;
-  Writer writer(cluster, {.idempotent = false, .acks = 0});
+  Writer writer(cluster, {.idempotent = false, .acks = 0, .grows_busy_batches = true});
   writer.write(0, 5000);
   cluster.run(Duration::from_s(1));
   EXPECT_EQ(cluster.broker().values("t", 0).size(), 5000U);
@@ -343,6 +347,19 @@ TEST(Producer, fails_over_to_the_new_leader_when_the_old_one_is_unresponsive) {
   EXPECT_LT(cluster.now(), removed + Duration::from_ms(1200));
   EXPECT_EQ(writer.count_of(ErrorCode::none), 6U);
   EXPECT_EQ(cluster.broker().values("t", 0), (std::vector<std::string>{"0", "1", "2", "3", "4", "5"}));
+}
+
+TEST(Producer, splits_a_batch_that_is_too_large_for_a_segment) {
+  FakeCluster cluster(1);
+  cluster.broker().create_topic("t", 1);
+  cluster.broker().injected_error = [error = ErrorCode::record_list_too_large](bool) mutable {
+    return std::exchange(error, ErrorCode::none);
+  };
+  Writer writer(cluster);
+  writer.write(0, 4);
+  ASSERT_TRUE(writer.finish());
+  EXPECT_EQ(cluster.broker().values("t", 0), (std::vector<std::string>{"0", "1", "2", "3"}));
+  EXPECT_EQ(cluster.broker().partition("t", 0).batches.size(), 2U);
 }
 
 TEST(Producer, splits_a_batch_that_is_too_large_for_the_broker) {
