@@ -8,6 +8,10 @@ constexpr Duration kProblemAfter = Duration::from_s(10);  // of retriable errors
 constexpr Duration kProblemBackoff = Duration::from_s(1);
 constexpr Duration kClockSkewMax = Duration::from_s(60);
 
+Timestamp mirrored_since(const TopicHandle& topic) {
+  return MirrorToken::parse(topic.token).value_or(MirrorToken()).time;
+}
+
 }  // namespace
 
 Replicator::Replicator(Host& host, const Cluster& source, const Cluster& target, int64_t rate)
@@ -118,8 +122,10 @@ void Replicator::on_appended(const Append& done) {
   if (!partition.cursor && partition.log_start < partition.end)
     return tails_.add({{done.topic, done.index, {}, kProblemAfter}, partition.end - 1});
   const bool is_new = !partition.cursor;
-  if (is_new)
-    partition.cursor.emplace(partition.end, std::nullopt, partition.end > Offset(0) ? host_.wall() : kNeverComplete);
+  if (is_new) {
+    const bool is_first_copy = partition.end == Offset(0) && mirrored_since(*done.topic) >= started_at_;
+    partition.cursor.emplace(partition.end, std::nullopt, is_first_copy ? kNeverComplete : host_.wall());
+  }
   read_source(done, is_new || partition.source_end > partition.end);
 }
 
@@ -133,7 +139,7 @@ void Replicator::on_tail(const Read& read) {
   try {
     for_each_batch(read.batches, [&](const BatchView& last) {
       // The copy was complete when this batch was written, or it had not begun.
-      const Timestamp began = MirrorToken::parse(read.topic->token).value_or(MirrorToken()).time;
+      const Timestamp began = mirrored_since(*read.topic);
       const auto digest = last.next_offset() == partition.end ? std::optional(BatchDigest::of(last)) : std::nullopt;
       const bool is_plausible = last.max_timestamp() <= host_.wall() + kClockSkewMax;  // its producer has chosen it
       partition.cursor.emplace(partition.end, digest, is_plausible ? std::max(began, last.max_timestamp()) : began);

@@ -79,6 +79,7 @@ class Replicator {
   [[nodiscard]] Instant next_poll() const;
 
   Host& host_;
+  const Timestamp started_at_ = host_.wall();
   BatchReader reads_;
   BatchReader tails_;
   PartitionRequests<Append> appends_;

@@ -391,6 +391,13 @@ TEST_F(CopyRules, a_gap_after_a_backup_of_an_empty_partition_is_reported) {
   EXPECT_EQ(mirror_for_a_while().warnings, "");  // a first copy has missed nothing
 }
 
+TEST_F(CopyRules, a_gap_after_a_mirror_of_an_empty_partition_is_reported) {
+  mirror_for_a_while();
+  write({"a", "b"});
+  delete_below(1);
+  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("deleted the offsets 0 to 0"));
+}
+
 TEST_F(CopyRules, a_copier_that_starts_after_the_promotion_changes_nothing) {
   mirror_for_a_while();
   ASSERT_EQ(promote_all().error, "");
