@@ -57,8 +57,9 @@ def archive(request, tmp_path, monkeypatch):
         put = ["curl", "-sf", "--noproxy", "*", "-XPUT", "--aws-sigv4", "aws:amz:us-east-1:s3", f"-u{KEY}:{SECRET}"]
         put += ["-Hx-amz-content-sha256:UNSIGNED-PAYLOAD"]
         url = f"http://127.0.0.1:{port}/backups"
-        # SeaweedFS has buckets long before it stores objects.
-        for words in ([url], [f"{url}/first", "-dtext"]):
+        # SeaweedFS has buckets long before it has volumes, which only a large object needs.
+        (tmp_path / "first").write_bytes(os.urandom(10_000_000))
+        for words in ([url], [f"{url}/first", f"-T{tmp_path}/first"]):
             await_true("the store", lambda: subprocess.run([*put, *words], capture_output=True).returncode == 0)
         yield "s3://backups/prod"
     finally:
