@@ -19,7 +19,7 @@ repos:
         name: ruff format
         entry: ruff format
       - id: prettier
-        name: prettier, if `make test-all` has fetched it
+        name: prettier, if `make test-ci` has fetched it
         language: system
         entry: sh -c '[ ! -x "$0" ] || "$0" --log-level warn --print-width 120 --write "$@"' build/kafka-clients/console/node_modules/.bin/prettier
         files: ^cluster/console/web/.*\.(js|css)$

@@ -13,8 +13,8 @@ set(slow
     "core_sim_world_test.Simulation.violates_no_invariant_of_the_schema_registry"
     "core_sim_world_test.Simulation.violates_no_invariant_in_any_seed/21-100"
     "core_wire_test.Golden.a_changed_byte_does_no_harm")
-# The large tests take minutes, so CI and the sanitizers leave them out, too.
-set(large
+# The long tests take minutes, so CI and the sanitizers leave them out, too.
+set(long
     "core_log_test.LogHistory.random_histories_violate_no_invariant"
     "core_raft_test.Quorum.keeps_its_invariants_whatever_fails"
     "core_raft_test.Rules.keep_their_invariants_in_every_order"
@@ -23,12 +23,12 @@ set(large
     "core_sim_world_test.ShareSimulation.violates_no_invariant_in_any_seed"
     "core_sim_world_test.Simulation.(is_a_function_of_its_seed|violates_no_invariant_in_any_seed(/501-1000)?)")
 list(JOIN slow "|" slow)
-list(JOIN large "|" large)
+list(JOIN long "|" long)
 
 # The limits are for a busy machine. They only end a test that hangs.
 function(ottla_label test module)
-  if(test MATCHES "^(${large})$")
-    set_tests_properties("${test}" PROPERTIES LABELS "${module};slow;large" TIMEOUT 3600 COST 1000)
+  if(test MATCHES "^(${long})$")
+    set_tests_properties("${test}" PROPERTIES LABELS "${module};slow;long" TIMEOUT 3600 COST 1000)
   elseif(test MATCHES "^(${slow})$")
     set_tests_properties("${test}" PROPERTIES LABELS "${module};slow" TIMEOUT 1800 COST 100)
   else()

@@ -82,7 +82,7 @@ CLIENT_MATRIX = """\
 # Tested clients
 
 This page lists the Kafka clients that Ottla's tests use, and the behaviours that each one is tested for. `make test`
-runs confluent-kafka, and `make test-all` runs all of them.
+runs confluent-kafka, and `make test-ci` runs all of them.
 
 | Client | Language | Version | Tests |
 | --- | --- | --- | ---: |

@@ -1,4 +1,4 @@
-"""Frames of pandas and pyarrow. Other tests run without the two, and `make test-all` adds them to the path."""
+"""Frames of pandas and pyarrow. Other tests run without the two, and `make test-ci` adds them to the path."""
 
 import asyncio
 import dataclasses

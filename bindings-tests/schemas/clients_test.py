@@ -1,4 +1,4 @@
-"""The registry's clients for Node and Go exchange records with confluent-kafka. `make test-all` runs this file.
+"""The registry's clients for Node and Go exchange records with confluent-kafka. `make test-ci` runs this file.
 
 Each program under clients/ reads one JSON object: the registry's URL, the order, and a case for each format. It writes
 the order to the case's topic, reads the record that confluent-kafka wrote, and prints both. Bytes are base64.

@@ -1,4 +1,4 @@
-"""Thirty processes that are linked by RPC. This takes a while, so only `make test-all` runs it."""
+"""Thirty processes that are linked by RPC. This takes a while, so `make test` leaves it out."""
 
 import concurrent.futures
 import json
