@@ -57,6 +57,34 @@ def sent(kafka, frame, value="json", **options):
     return [record.value for record in topic.read()]
 
 
+@dataclasses.dataclass
+class Counts:
+    by_name: Optional[dict[str, int]] = None
+    total: int = 0
+
+
+@pytest.mark.parametrize("value", ["json", Counts])
+@pytest.mark.parametrize("way", [{}, {"key": lambda row: None}])
+def test_columns_of_the_same_name_are_refused(kafka, value, way):
+    with pytest.raises((ValueError, ottla.Error), match=r"total is there twice|same name: \['total"):
+        sent(kafka, pyarrow.table([[1], [2]], names=["total", "total"]), value, **way)
+
+
+@pytest.mark.parametrize("way", [{}, {"key": lambda row: None}])
+def test_fields_of_the_same_name_are_refused(kafka, way):
+    with pytest.raises((ValueError, ottla.Error), match=r"a\.b is there twice|duplicate field"):
+        sent(kafka, pyarrow.table({"a": pyarrow.StructArray.from_arrays([[1], [2]], ["b", "b"])}), **way)
+
+
+def test_a_map_column_is_a_dict_of_a_typed_topic_unless_it_repeats_a_key(kafka):
+    def table(*pairs):
+        return pyarrow.table({"by_name": pyarrow.array([list(pairs)], pyarrow.map_(pyarrow.string(), pyarrow.int64()))})
+
+    assert sent(kafka, table(("a", 1), ("b", 2)), Counts) == [Counts({"a": 1, "b": 2})]
+    with pytest.raises(KeyError, match="duplicate key"):
+        sent(kafka, table(("a", 1), ("a", 2)), Counts)
+
+
 def arrow_backed(cells, kind=None):
     return pyarrow.table({"a": pyarrow.array(cells, kind)}).to_pandas(types_mapper=pandas.ArrowDtype)
 

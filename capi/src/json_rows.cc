@@ -6,6 +6,7 @@
 #include <cmath>
 #include <cstdio>
 #include <cstring>
+#include <set>
 #include <utility>
 
 #include "cluster/client/serdes.h"
@@ -272,10 +273,13 @@ Result<JsonCell, ClientError> JsonCell::make(const ArrowSchema& schema, const st
     cell.parts_.push_back(std::move(values));
     return cell;
   }
+  std::set<std::string> names;
   for (int64_t i = 0; i < schema.n_children; ++i) {
     const char* name = schema.children[i]->name;
     const std::string part_path = (path.empty() ? "" : path + ".") + (name == nullptr ? "" : name);
     OTTLA_TRY(JsonCell part, make(*schema.children[i], part_path, names_non_finite));
+    if (!names.insert(part.name_).second)
+      return Failure(column_error(part_path, "is there twice; rename one, or leave it out"));
     cell.parts_.push_back(std::move(part));
   }
   return cell;

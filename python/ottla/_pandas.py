@@ -126,13 +126,17 @@ def rows_of_frame(frame: Any) -> Iterator[dict[str, Any]]:
         yield from rows
 
 
-def rows_of_pyarrow(table: Any) -> Iterator[dict[str, Any]]:
+def rows_of_pyarrow(table: Any, maps_as_dicts: bool) -> Iterator[dict[str, Any]]:
     _check_types(table)
+    if len(set(table.schema.names)) < len(table.schema):
+        raise ValueError(f"the table has several columns with the same name: {table.schema.names!r:.200}")
+    has_maps = any("map<" in str(field.type) for field in table.schema)
+    options = {"maps_as_pydicts": "strict"} if maps_as_dicts and has_maps else {}  # since pyarrow 20
     fine = [field for field in table.schema if "[ns" in str(field.type)]
     for field in fine:
         if "time64[ns]" in str(field.type):
             raise nanoseconds_error(field.name)
     for batch in table.to_batches():
-        for row in batch.to_pylist():
+        for row in batch.to_pylist(**options):
             row.update({field.name: _plain(row[field.name], field.name) for field in fine})
             yield row

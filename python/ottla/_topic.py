@@ -160,7 +160,7 @@ def _changes_in_arrow(relation: Any, is_typed: bool) -> bool:
     return has_duplicates or any(re.search(rf"\b({altered})\b", str(kind)) for kind in relation.types)
 
 
-def rows_of(values: Any) -> Iterable[Any]:
+def rows_of(values: Any, is_typed: bool) -> Iterable[Any]:
     if _pandas.is_a(values, "DataFrame"):
         return _pandas.rows_of_frame(values)
     if not _is_table(values):
@@ -171,7 +171,7 @@ def rows_of(values: Any) -> Iterable[Any]:
         _check_microseconds(values)
         return values.iter_rows(named=True)  # type: ignore[no-any-return]
     if hasattr(values, "to_batches"):
-        return _pandas.rows_of_pyarrow(values)
+        return _pandas.rows_of_pyarrow(values, maps_as_dicts=is_typed)
     raise TypeError(f"cannot iterate over the rows of a {type(values).__name__}; wrap it in polars.DataFrame(...)")
 
 
@@ -331,7 +331,9 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
             raise TypeError(f"timestamp: expects the name of a field, not {timestamp!r}; send() takes a record's time")
         connection, producer = self._connection, self._connection._producer
         table = await self._table_sending(producer, values, key, timestamp)
-        sending = table or await self._value_sending(producer, rows_of(values), key_function(key, self._key), timestamp)
+        sending = table or await self._value_sending(
+            producer, rows_of(values, self._typed_value is not None), key_function(key, self._key), timestamp
+        )
         try:
             await connection._send_all(producer, sending, True)
         except Error as error:
