@@ -1,6 +1,7 @@
 #include "cluster/admin/offset_spec.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstring>
 #include <ctime>
 #include <optional>
@@ -28,12 +29,17 @@ std::optional<int64_t> parse_zone(std::string text) {
   return (text[0] == '-' ? -60 : 60) * (digits / 100 * 60 + digits % 100);
 }
 
+// strptime() takes the 31st of February, and mktime() makes a day of March of it.
+bool is_in_calendar(const std::tm& time) {
+  return (std::chrono::year(1900 + time.tm_year) / (1 + time.tm_mon) / time.tm_mday).ok();
+}
+
 std::optional<Timestamp> parse_timestamp(const std::string& text) {
   for (const char* format : {"%Y-%m-%d", "%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"}) {
     std::tm time{};
     time.tm_isdst = -1;  // the system knows whether daylight saving time applies
     const char* end = ::strptime(text.c_str(), format, &time);
-    if (end == nullptr) continue;
+    if (end == nullptr || !is_in_calendar(time)) continue;
     int64_t ms = 0;
     if (std::string_view(format).ends_with("%S") && *end == '.') {
       for (int64_t unit = 100; *++end >= '0' && *end <= '9'; unit /= 10) ms += (*end - '0') * unit;
