@@ -105,6 +105,9 @@ Future<Done> delete_records_at(Admin admin, Route route, const std::string& topi
       },
       [topic](const wire::DeleteRecordsResponse& response) {
         for (const auto& partition : only_result(response.topics, "topic " + topic).partitions) {
+          if (error_from_wire(partition.error_code) == ErrorCode::policy_violation)
+            throw Error(ErrorCode::policy_violation,
+                        "topic " + topic + " keeps its records: it is only compacted, or it is a mirror");
           check_topic_code(partition.error_code, topic);
         }
         return Done();

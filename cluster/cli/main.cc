@@ -60,7 +60,8 @@ void name_outer_options(CLI::App& program) {
   for (CLI::App* command : program.get_subcommands(all)) {
     std::string names;
     for (const CLI::Option* option : command->get_options()) {
-      if (option != command->get_help_ptr()) names += (names.empty() ? "" : ", ") + option->get_name();
+      if (option != command->get_help_ptr() && !option->get_group().empty())
+        names += (names.empty() ? "" : ", ") + option->get_name();
     }
     for (CLI::App* inner : command->get_subcommands(all)) {
       if (!inner->get_fallthrough() || names.empty()) continue;

@@ -74,7 +74,7 @@ std::string names_text(const std::vector<std::string>& names) {
 }
 
 TopicFilter::TopicFilter(const std::vector<std::string>& included, const std::vector<std::string>& excluded)
-    : included_(compile_patterns(included)), excluded_(compile_patterns(excluded)) {}
+    : included_texts_(included), included_(compile_patterns(included)), excluded_(compile_patterns(excluded)) {}
 
 bool TopicFilter::matches(std::string_view topic) const {
   const auto is_match = [topic](const Pattern& pattern) { return pattern.matches(topic); };

@@ -1,6 +1,7 @@
 // What a cluster has besides records: topics with their settings, the offsets of groups, ACLs and quotas.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -26,8 +27,20 @@ class TopicFilter {
   [[nodiscard]] bool matches(std::string_view topic) const;
   [[nodiscard]] bool is_partial() const { return !included_.empty() || !excluded_.empty(); }
   [[nodiscard]] bool names_topics() const { return !included_.empty(); }
+  // A sentence for each included expression that matches none of these topics, because it may be mistyped.
+  template <class Topic>
+  [[nodiscard]] std::vector<std::string> unmatched(const std::map<std::string, Topic>& topics,
+                                                   const std::string& place) const {
+    std::vector<std::string> sentences;
+    for (size_t at = 0; at < included_.size(); ++at) {
+      if (std::ranges::none_of(topics, [&](const auto& topic) { return included_[at].matches(topic.first); }))
+        sentences.push_back("no topic of " + place + " matches '" + included_texts_[at] + "'");
+    }
+    return sentences;
+  }
 
  private:
+  std::vector<std::string> included_texts_;
   std::vector<Pattern> included_;
   std::vector<Pattern> excluded_;
 };

@@ -2,6 +2,7 @@
 
 #include <deque>
 
+#include "cluster/admin/mirrors.h"
 #include "cluster/admin/topics.h"
 #include "cluster/mirror/cursor.h"
 
@@ -27,12 +28,12 @@ std::map<Offset, BatchView> batches_by_offset(BytesView batches, Offset end) {
     if (!batch.crc_matches())
       throw Error(ErrorCode::corrupt_message,
                   "the batch at offset " + std::to_string(batch.base_offset().value()) + " is damaged");
-    return batch.next_offset() <= end && found.emplace(batch.base_offset(), batch).second;
+    return batch.base_offset() < end && found.emplace(batch.base_offset(), batch).second;
   });
   return found;
 }
 
-// Compares the batches that end at or below `end`. Returns the first difference, or an empty text.
+// Compares the batches that begin below `end`. Returns the first difference, or an empty text.
 std::string compare_batches(BytesView source, BytesView target, Offset end, bool is_compacted, Comparison& result) {
   const auto at = [](Offset offset, const char* what) {
     return "offset " + std::to_string(offset.value()) + " " + what;
@@ -96,12 +97,16 @@ std::deque<ComparedRange> plan_comparison(Host& host, const Cluster& source, con
     if (!ours.topics.contains(name)) continue;
     if (ours.topics.at(name).partition_count < topic.partition_count)
       result.differences.push_back("topic " + name + " has fewer partitions at the target");
+    const auto token = admin::MirrorToken::parse(ours.topics.at(name).mirror_token);
+    if (token && token->source != theirs.cluster_id + "/" + topic.id.text())
+      result.differences.push_back("topic " + name + " is the mirror of another topic of that name");
     names.push_back(name);
   }
   for (const auto& [name, topic] : ours.topics) {
     if (is_mirror(name) && !theirs.topics.contains(name))
       result.differences.push_back("topic " + name + " is missing at the source");
   }
+  for (const std::string& text : filter.unmatched(theirs.topics, "the source")) host.warn(text);
   if (result.topic_count == 0 && result.differences.empty())
     throw Error(ErrorCode::unknown_topic_or_partition, "no topic of the source matches");
   std::deque<ComparedRange> ranges;

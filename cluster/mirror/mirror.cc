@@ -129,7 +129,9 @@ bool Copier::follow_topics() {
 
   const TopicCatalog source = await(fetch_catalog(source_, is_wanted));
   for (const std::string& warning : warnings_about(source, source_)) replicator_.warn_once(warning);
-  if (source.topics.empty()) replicator_.warn_once("no topic of the source matches yet");
+  for (const std::string& text : options_.topics.unmatched(source.topics, "the source"))
+    replicator_.warn_once(text + " yet");
+  if (source.topics.empty() && !options_.topics.names_topics()) replicator_.warn_once("the source has no topics yet");
   const bool has_new =
       std::ranges::any_of(source.topics, [&](const auto& topic) { return !target.topics.contains(topic.first); });
   // A copier that starts again after the promotion must not change the cluster, which has users by now.

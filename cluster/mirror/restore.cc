@@ -84,13 +84,16 @@ void choose_topics(Host& host, const TopicFilter& filter, RestorePlan& plan) {
   }
   if (!gone.empty())
     host.warn("the backup also has " + names_text(gone) +
-              ", which the source had deleted. --topics restores such a topic");
-  if (plan.topics.empty() && filter.names_topics())
-    throw Error(ErrorCode::unknown_topic_or_partition, "no topic of the backup matches");
+              ", which the source had deleted, or the backup had left out. --topics restores such a topic");
+  for (const std::string& text : filter.unmatched(plan.topics, "the backup")) {
+    if (plan.topics.empty()) throw Error(ErrorCode::unknown_topic_or_partition, text);
+    host.warn(text);
+  }
 }
 
-RestorePlan make_plan(Host& host, Archive& archive, const TopicFilter& filter, std::optional<Timestamp> until) {
-  RestorePlan plan;
+// `plan` has its time even if this throws for a damaged file.
+void make_plan(Host& host, Archive& archive, const TopicFilter& filter, std::optional<Timestamp> until,
+               RestorePlan& plan) {
   choose_backups(host, archive, until, plan);
   choose_topics(host, filter, plan);
   const Manifest& manifest = plan.newest().manifest;
@@ -101,7 +104,6 @@ RestorePlan make_plan(Host& host, Archive& archive, const TopicFilter& filter, s
     host.warn("the oldest backup is of " + time_text(plan.backups.front().manifest.time()) +
               ", so only the timestamps of records decide what is restored");
   for (const std::string& problem : manifest.problems) host.warn("the backup had a problem: " + problem);
-  return plan;
 }
 
 // Reads the batches of a plan, each partition's in their order. Some objects are fetched ahead.
@@ -479,9 +481,9 @@ size_t restore_groups(Host& host, const Cluster& target, const RestorePlan& plan
 }  // namespace
 
 Restoration restore(Host& host, Archive& archive, const Cluster& target, const RestoreOptions& options) {
-  RestorePlan plan =
-      make_plan(host, archive, options.topics,
-                options.until ? options.until : find_unfinished_restore(host, archive, target, options.topics));
+  RestorePlan plan;
+  make_plan(host, archive, options.topics,
+            options.until ? options.until : find_unfinished_restore(host, archive, target, options.topics), plan);
   Restoration result{plan.time};
   result.was_continued = !find_restored_topics(host, target, plan).empty();  // it throws before anything has changed
   restore_schemas(host, archive, target, plan, options.topics.is_partial());
@@ -513,20 +515,20 @@ Restoration restore(Host& host, Archive& archive, const Cluster& target, const R
 }
 
 Restoration check_archive(Host& host, Archive& archive, const RestoreOptions& options) {
-  RestorePlan plan;
-  Restoration result{options.until.value_or(host.wall())};
+  RestorePlan plan{options.until.value_or(host.wall())};
+  Restoration result{plan.time};
   const auto on_error = [&](const Error& error) { result.errors.emplace_back(error.what()); };
   try {
-    plan = make_plan(host, archive, options.topics, options.until);
+    make_plan(host, archive, options.topics, options.until, plan);
     for (const Backup* backup : {&plan.closest(), &plan.newest()}) {
       if (backup->manifest.schemas) host.await(archive.get(*backup->manifest.schemas));
     }
   } catch (const Error& error) {
     if (!is_damage(error)) throw;
     on_error(error);
-    if (plan.backups.empty()) return result;
   }
   result.time = plan.time;
+  if (plan.topics.empty() && !result.errors.empty()) return result;
   for (const auto& [name, topic] : plan.topics) result.topics.push_back(name);
   DecompressionScratch scratch;
   const auto check = [&](const std::shared_ptr<RestorePlan::Topic>& topic, int32_t index, const Bytes& batches) {

@@ -377,9 +377,49 @@ TEST_F(CopyRules, a_mirror_has_no_retention_of_its_own_until_it_is_promoted) {
 
 TEST_F(CopyRules, verify_finds_records_that_were_deleted_only_at_the_target) {
   write({"a", "b"});
+  const auto before = copy_source();
+  delete_below(1);
   mirror_for_a_while();
-  delete_below(1, &SimProcess::target);
+  roll_source_back(before);
   EXPECT_THAT(verify().differences, testing::ElementsAre(HasSubstr("lacks the offsets below 1"))) << "verify is blind";
+}
+
+TEST_F(CopyRules, no_client_deletes_records_of_a_mirror) {
+  write({"a", "b"});
+  mirror_for_a_while();
+  EXPECT_THROW(delete_below(1, &SimProcess::target), std::runtime_error);
+  EXPECT_EQ(copied(), "0=a1=b") << "a client has deleted records of a mirror";
+}
+
+TEST_F(CopyRules, verify_finds_a_forgotten_producer_of_a_compacted_topic) {
+  make_compacted();
+  write({"a"});
+  mirror_for_a_while();
+  ASSERT_EQ(promote_all().error, "");
+  write({"forgotten"});
+  clusters.write(clusters.target, t, {"b", "c"});
+  EXPECT_THAT(verify().differences, testing::ElementsAre(HasSubstr("offset 1 begins a batch"))) << "verify is blind";
+}
+
+TEST_F(CopyRules, verify_finds_a_source_that_was_created_again) {
+  mirror_for_a_while();
+  make_compacted();
+  EXPECT_THAT(verify().differences, testing::ElementsAre(HasSubstr("the mirror of another topic")));
+}
+
+TEST_F(CopyRules, a_mistyped_expression_is_named_and_makes_no_empty_backup) {
+  BackupOptions options;
+  options.topics = TopicFilter({"typo"}, {});
+  EXPECT_THROW(backup(options), std::runtime_error);
+  EXPECT_THAT(keys_in(""), testing::IsEmpty());
+  options.topics = TopicFilter({"t", "typo"}, {});
+  backup(options);
+  EXPECT_THAT(warnings, HasSubstr("no topic of the source matches 'typo'"));
+  RestoreOptions wanted;
+  wanted.topics = options.topics;
+  const auto& restored =
+      clusters.run([&](SimProcess& process) { restore(process, process.archive, process.target, wanted); });
+  EXPECT_THAT(restored.warnings, HasSubstr("no topic of the backup matches 'typo'"));
 }
 
 TEST_F(CopyRules, a_gap_after_a_backup_of_an_empty_partition_is_reported) {

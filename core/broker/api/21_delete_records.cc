@@ -21,6 +21,7 @@
 #include "core/broker/request_steps.h"
 #include "core/broker/services.h"
 #include "core/broker/topic_log_config.h"
+#include "core/metadata/mirror_topics.h"
 #include "core/model/topic_name.h"
 #include "core/wire/messages/21_delete_records.h"
 
@@ -32,6 +33,7 @@ using Response = wire::DeleteRecordsResponse;
 
 ErrorCode delete_records(Services& services, const TopicImage& topic, Replica& replica, Offset offset) {
   if (is_internal_topic(topic.name)) return ErrorCode::invalid_topic_exception;
+  if (services.topic_log_config(topic).is_mirror) return kMirrorRefusal;  // its log start follows that of its source
   if (!services.topic_log_config(topic).deletes) return ErrorCode::policy_violation;
   const auto deleted = replica.delete_records(offset);
   if (deleted.ok()) return ErrorCode::none;
