@@ -81,6 +81,7 @@ def test_a_map_column_is_a_dict_of_a_typed_topic_unless_it_repeats_a_key(kafka):
         return pyarrow.table({"by_name": pyarrow.array([list(pairs)], pyarrow.map_(pyarrow.string(), pyarrow.int64()))})
 
     assert sent(kafka, table(("a", 1), ("b", 2)), Counts) == [Counts({"a": 1, "b": 2})]
+    assert sent(kafka, table(("a", 1)).to_pandas(types_mapper=pandas.ArrowDtype), Counts) == [Counts({"a": 1})]
     with pytest.raises(KeyError, match="duplicate key"):
         sent(kafka, table(("a", 1), ("a", 2)), Counts)
 

@@ -104,14 +104,21 @@ def _plain(value: Any, column: str) -> Any:
     return str(value) if is_a(value, "Period", "Interval") else value
 
 
-def _cells(column: Any) -> Any:
+def _to_list(arrow: Any, maps_as_dicts: bool) -> Any:
+    """Before version 20, pyarrow always gives a map as a list of pairs."""
+    if maps_as_dicts and int(sys.modules["pyarrow"].__version__.partition(".")[0]) >= 20:
+        return arrow.to_pylist(maps_as_pydicts="strict")
+    return arrow.to_pylist()
+
+
+def _cells(column: Any, maps_as_dicts: bool) -> Any:
     if is_a(column.dtype, "ArrowDtype"):  # through numpy, the integers and times in a struct or a list would change
-        return column.array.__arrow_array__().to_pylist()
+        return _to_list(column.array.__arrow_array__(), maps_as_dicts)
     # Through objects, because the integers of a categorical would become floats beside a missing value.
     return column.astype(object).tolist()
 
 
-def rows_of_frame(frame: Any) -> Iterator[dict[str, Any]]:
+def rows_of_frame(frame: Any, maps_as_dicts: bool) -> Iterator[dict[str, Any]]:
     """What pandas calls missing is None: NaN, NaT and NA."""
     columns = _columns(frame)
     for name, column in columns.items():
@@ -121,7 +128,7 @@ def rows_of_frame(frame: Any) -> Iterator[dict[str, Any]]:
         rows: list[dict[str, Any]] = [{} for _ in range(min(_ROWS_AT_ONCE, len(frame) - start))]
         for name, column in columns.items():
             part = column.iloc[start : start + _ROWS_AT_ONCE]
-            for row, value, is_missing in zip(rows, _cells(part), part.isna().tolist()):
+            for row, value, is_missing in zip(rows, _cells(part, maps_as_dicts), part.isna().tolist()):
                 row[name] = None if is_missing else _plain(value, name)
         yield from rows
 
@@ -130,13 +137,11 @@ def rows_of_pyarrow(table: Any, maps_as_dicts: bool) -> Iterator[dict[str, Any]]
     _check_types(table)
     if len(set(table.schema.names)) < len(table.schema):
         raise ValueError(f"the table has several columns with the same name: {table.schema.names!r:.200}")
-    has_maps = any("map<" in str(field.type) for field in table.schema)
-    options = {"maps_as_pydicts": "strict"} if maps_as_dicts and has_maps else {}  # since pyarrow 20
     fine = [field for field in table.schema if "[ns" in str(field.type)]
     for field in fine:
         if "time64[ns]" in str(field.type):
             raise nanoseconds_error(field.name)
     for batch in table.to_batches():
-        for row in batch.to_pylist(**options):
+        for row in _to_list(batch, maps_as_dicts):
             row.update({field.name: _plain(row[field.name], field.name) for field in fine})
             yield row

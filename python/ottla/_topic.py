@@ -162,7 +162,7 @@ def _changes_in_arrow(relation: Any, is_typed: bool) -> bool:
 
 def rows_of(values: Any, is_typed: bool) -> Iterable[Any]:
     if _pandas.is_a(values, "DataFrame"):
-        return _pandas.rows_of_frame(values)
+        return _pandas.rows_of_frame(values, maps_as_dicts=is_typed)
     if not _is_table(values):
         return values  # type: ignore[no-any-return]
     if _is_relation(values):
