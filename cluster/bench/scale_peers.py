@@ -137,7 +137,8 @@ class Nodes(peers.Cluster):
 
     def await_synced(self, id, unsynced, pause=0.5):
         """Waits until the node has synced these logs, which its journal has listed. Returns time.monotonic()."""
-        wait_for("the sync of all segments", lambda: not unsynced & self.journals[id].unsynced(), pause)
+        while unsynced := unsynced & self.journals[id].unsynced():  # the disk may take minutes for all
+            wait_for("the sync of a segment", lambda: unsynced - self.journals[id].unsynced(), pause)
         return time.monotonic()
 
     def new_warnings(self):
