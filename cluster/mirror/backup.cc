@@ -46,8 +46,8 @@ class BackupPass {
                       catalog_.cluster_id + ". Each cluster needs an archive of its own, also a restored one");
     }
     // An empty backup would become the newest one, and --keep would remove the others.
-    if (catalog_.topics.empty() && options_.topics.names_topics())
-      throw Error(ErrorCode::unknown_topic_or_partition, unmatched_expressions().front());
+    if (catalog_.topics.empty() && options_.topics.is_partial())
+      throw Error(ErrorCode::unknown_topic_or_partition, "--topics and --exclude choose no topic of the source");
     schemas_ = parent.schemas;
     attempt("the groups", [&] { groups_ = with_denied_groups(host_.await(fetch_group_offsets(source_, is_wanted))); });
     attempt("the ACLs and quotas",
@@ -71,7 +71,7 @@ class BackupPass {
   [[nodiscard]] std::vector<std::string> warnings() const {
     std::vector<std::string> all = warnings_about(catalog_, source_);
     if (groups_ && !groups_->denied.empty()) all.push_back(groups_->warning());
-    std::ranges::move(unmatched_expressions(), std::back_inserter(all));
+    std::ranges::move(options_.topics.unmatched(catalog_.topics, "the source"), std::back_inserter(all));
     return all;
   }
 
@@ -91,10 +91,6 @@ class BackupPass {
     int32_t extension_count = 0;
     Instant advanced_at{};
   };
-
-  [[nodiscard]] std::vector<std::string> unmatched_expressions() const {
-    return options_.topics.unmatched(catalog_.topics, "the source");
-  }
 
   void add_problem(const std::string& text) {
     if (problems_.size() < kProblemsMax) problems_.push_back(text);

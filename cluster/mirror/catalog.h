@@ -34,7 +34,8 @@ class TopicFilter {
     std::vector<std::string> sentences;
     for (size_t at = 0; at < included_.size(); ++at) {
       if (std::ranges::none_of(topics, [&](const auto& topic) { return included_[at].matches(topic.first); }))
-        sentences.push_back("no topic of " + place + " matches '" + included_texts_[at] + "'");
+        sentences.push_back("no topic of " + place + " matches '" + included_texts_[at] +
+                            (excluded_.empty() ? "'" : "' and is not excluded"));
     }
     return sentences;
   }

@@ -98,7 +98,7 @@ std::deque<ComparedRange> plan_comparison(Host& host, const Cluster& source, con
     if (ours.topics.at(name).partition_count < topic.partition_count)
       result.differences.push_back("topic " + name + " has fewer partitions at the target");
     const auto token = admin::MirrorToken::parse(ours.topics.at(name).mirror_token);
-    if (token && token->source != theirs.cluster_id + "/" + topic.id.text())
+    if (token && token->cluster_id() == theirs.cluster_id && token->source != theirs.cluster_id + "/" + topic.id.text())
       result.differences.push_back("topic " + name + " is the mirror of another topic of that name");
     names.push_back(name);
   }

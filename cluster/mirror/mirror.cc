@@ -130,7 +130,7 @@ bool Copier::follow_topics() {
   const TopicCatalog source = await(fetch_catalog(source_, is_wanted));
   for (const std::string& warning : warnings_about(source, source_)) replicator_.warn_once(warning);
   for (const std::string& text : options_.topics.unmatched(source.topics, "the source"))
-    replicator_.warn_once(text + " yet");
+    replicator_.warn_once("so far, " + text);
   if (source.topics.empty() && !options_.topics.names_topics()) replicator_.warn_once("the source has no topics yet");
   const bool has_new =
       std::ranges::any_of(source.topics, [&](const auto& topic) { return !target.topics.contains(topic.first); });

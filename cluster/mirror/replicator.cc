@@ -123,7 +123,7 @@ void Replicator::on_appended(const Append& done) {
     return tails_.add({{done.topic, done.index, {}, kProblemAfter}, partition.end - 1});
   const bool is_new = !partition.cursor;
   if (is_new) {
-    const bool is_first_copy = partition.end == Offset(0) && mirrored_since(*done.topic) >= started_at_;
+    const bool is_first_copy = !partition.has_history() && mirrored_since(*done.topic) >= started_at_;
     partition.cursor.emplace(partition.end, std::nullopt, is_first_copy ? kNeverComplete : host_.wall());
   }
   read_source(done, is_new || partition.source_end > partition.end);
@@ -164,7 +164,13 @@ void Replicator::on_read(const Read& read) {
   } else {
     partition.cursor = next;
   }
-  if (!step.warning.empty()) warn_once("partition " + read.name() + ": " + step.warning);
+  if (!step.warning.empty() && partition.has_history()) {
+    warn_once("partition " + read.name() + ": " + step.warning);
+  } else if (!step.warning.empty()) {
+    warn_once("topic " + read.topic->name +
+              ": the source has deleted the first records of partitions whose mirror is still empty. That may have "
+              "been before the mirror was created");
+  }
   const std::string previous_problem = partition.problem;
   partition.is_stopped = step.is_final;
   // A problem with appends lasts until one succeeds.

@@ -60,6 +60,9 @@ class Replicator {
     std::string problem{};
     bool is_stopped = false;
     bool has_reported_end = false;  // of the source
+
+    // Whether records below the source's log start are known to have been deleted while the mirror existed.
+    [[nodiscard]] bool has_history() const { return end > Offset(0) || source_start == Offset(0); }
   };
   struct Topic : TopicHandle {
     SourceTopic source{};

@@ -366,16 +366,11 @@ def test_a_mirror_is_too_slow_and_then_loses_its_source(nodes, fire):
 @causes("BackupOld", "BackupIncomplete")
 def test_backups_lack_a_topic_and_then_fail(nodes, fire):
     archive = nodes[1].folder / "archive"
-    options = [
-        "--interval",
-        "1s",
-        "--metrics",
-        "127.0.0.1:9405",
-        "--topics",
-        "none",
-        "--bootstrap-server",
-        nodes.address,
-    ]
+    options = ["--interval=1s", "--metrics=127.0.0.1:9405", "--topics=replaced", "--bootstrap-server", nodes.address]
+    nodes.run("topic", "create", "replaced")
+    nodes.run("backup", str(archive), "--topics=replaced")
+    nodes.run("topic", "delete", "replaced")
+    nodes.run("topic", "create", "replaced")
 
     def take_the_archive_away():
         if "BackupIncomplete" in firing():

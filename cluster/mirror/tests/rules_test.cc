@@ -435,7 +435,7 @@ TEST_F(CopyRules, a_gap_after_a_mirror_of_an_empty_partition_is_reported) {
   mirror_for_a_while();
   write({"a", "b"});
   delete_below(1);
-  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("deleted the offsets 0 to 0"));
+  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("deleted the first records"));
 }
 
 TEST_F(CopyRules, a_copier_that_starts_after_the_promotion_changes_nothing) {

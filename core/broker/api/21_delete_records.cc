@@ -1,7 +1,7 @@
 // DeleteRecords, versions 0 to 2.
 //
 // The log start rises at once, and segments are deleted when they lie below it as a whole. A topic that is only compacted
-// refuses (POLICY_VIOLATION), and so does an internal topic (INVALID_TOPIC_EXCEPTION).
+// or is a mirror refuses (POLICY_VIOLATION), and so does an internal topic (INVALID_TOPIC_EXCEPTION).
 //
 // The response waits until every replica that may be elected has the new start on its disk. Otherwise the next leader
 // would serve the records again. In the same way an offset that is too high is refused only when they have confirmed

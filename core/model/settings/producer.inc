@@ -7,7 +7,7 @@ producer("acks", string, "all",
 producer("enable.idempotence", boolean, "true", "Stores a record once and in order, even when it is sent again.")
     .built(),
 producer("batch.size", int32, "16384",
-         "Size at which a batch is sent at once. Unless it is set, the batches of a busy partition grow beyond it.")
+         "Size at which a batch is sent at once. Batches that have to wait anyway may grow beyond it.")
     .at_least(0).built(),
 producer("linger.ms", int64, "5", "How long a batch waits for more records.").at_least(0).built(),
 producer("buffer.memory", int64, "33554432", "Memory for records that are not yet acknowledged.").at_least(0).built(),
