@@ -77,6 +77,7 @@ class SimProcess final : public Host {
   void switch_to_process();
 
   struct Connection {
+    explicit Connection(sim::SimClient& connected) : client(connected) {}
     sim::SimClient& client;
     admin::Scheduler scheduler{client.client()};
   };
