@@ -188,8 +188,10 @@ if(TARGET core_sim_world_test)
   target_compile_options(core_share_test PRIVATE -O1)
   target_compile_options(cluster_mirror_test PRIVATE -O1)
 endif()
-# Administration waits for the network, and the wheel has its code twice.
-target_compile_options(cluster_admin PRIVATE $<$<CONFIG:Release>:-Os>)
+# These modules are not on the path of produce and fetch, and the wheel has most of them twice.
+foreach(module cluster_admin cluster_console cluster_faults cluster_embedded core_sim_lab core_registry core_balance)
+  target_compile_options(${module} PRIVATE $<$<CONFIG:Release>:-Os>)
+endforeach()
 if(OTTLA_FUZZ)
   add_library(ottla_fuzz_cost OBJECT core/base/tests/fuzz_cost.cc core/base/tests/alloc_count_testing.cc)
   target_link_libraries(ottla_fuzz_cost PRIVATE ottla_flags)
