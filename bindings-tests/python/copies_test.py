@@ -154,7 +154,7 @@ def test_a_failover_needs_no_source_and_aborts_what_is_open(source, target):
     assert [each.value for each in target.topic("paid").read()] == [b"committed", b"new"]
 
 
-def test_a_backup_keeps_a_group_that_it_may_no_longer_describe(target, tmp_path, caplog):
+def test_a_backup_keeps_a_group_and_a_topic_that_it_may_no_longer_describe(target, tmp_path, caplog):
     with ottla.Cluster(secure=True) as source:
         fill(source)
         config = tmp_path / "copier.properties"
@@ -165,12 +165,14 @@ def test_a_backup_keeps_a_group_that_it_may_no_longer_describe(target, tmp_path,
         archive = ottla.Archive(tmp_path / "archive", schemas=False)
         with ottla.connect(config=config) as copier:
             archive.backup(copier)
-            deny = [PATH, "acl", "deny", "copier", "describe", "group", "billing", "--command-config", source.config]
-            subprocess.run(deny, capture_output=True, check=True)
+            for resource in (("group", "billing"), ("topic", "paid")):
+                deny = [PATH, "acl", "deny", "copier", "describe", *resource, "--command-config", source.config]
+                subprocess.run(deny, capture_output=True, check=True)
             with pytest.raises(ottla.Error, match="the backup was written, but has the problems"):
                 archive.backup(copier)
-        assert "group billing keeps the offsets" in caplog.text
+        assert "group billing keeps the offsets" in caplog.text and "topic paid keeps the records" in caplog.text
         archive.restore(target)
+        assert len(target.topic("paid").read()) == len(source.topic("paid").read()) > 0
         assert target.group("billing").offsets() == source.group("billing").offsets() != {}
 
 

@@ -1,6 +1,7 @@
 #include "cluster/mirror/backup.h"
 
 #include <deque>
+#include <set>
 
 #include "cluster/admin/groups.h"
 #include "cluster/admin/share_offsets.h"
@@ -121,11 +122,32 @@ class BackupPass {
     return fetched;
   }
 
+  // The same holds for topics. One that counted as deleted would leave the archive after --keep.
+  std::set<std::string> denied_topics() {
+    std::vector<std::string> unlisted;
+    for (const auto& [name, archived] : state_.topics) {
+      if (!archived.missing_since && !catalog_.topics.contains(name) && options_.topics.matches(name))
+        unlisted.push_back(name);
+    }
+    std::set<std::string> denied;
+    for (const std::vector<std::string>& names : in_chunks(unlisted, 200)) {
+      for (const admin::TopicInfo& topic :
+           host_.await(admin::fetch_metadata_with_errors(source_.admin(), names)).topics) {
+        if (topic.error == ErrorCode::topic_authorization_failed) denied.insert(topic.name);
+      }
+    }
+    return denied;
+  }
+
   void plan() {
+    const std::set<std::string> denied = denied_topics();
     for (auto topic = state_.topics.begin(); topic != state_.topics.end();) {
       std::optional<Timestamp>& since = topic->second.missing_since;
       if (catalog_.topics.contains(topic->first)) {
         since.reset();
+      } else if (denied.contains(topic->first)) {
+        add_problem("topic " + topic->first +
+                    " keeps the records of an earlier backup, because DESCRIBE on it is denied now");
       } else if (!since) {
         since = begun_;
         host_.warn("topic " + topic->first +
