@@ -97,6 +97,7 @@ stress.faults = $(with_java)$(call long,bindings-tests/kafka/fault_test.py bindi
 stress.gray = $(with_java)$(call long,bindings-tests/kafka/gray_failure_test.py)
 stress.mirror = $(with_java)$(call long,bindings-tests/kafka/migration_test.py)
 stress.s3 = $(with_tests)$(call long,bindings-tests/kafka/s3_stores.py)
+stress.oauth = $(call with,java,java-clients keycloak)$(call long,bindings-tests/kafka/keycloak_rotation.py)
 stress.portable = @.ci/setup build python test clients portable macos$(then)@.ci/build test bindings_c_test$(then)@.ci/macos test
 stress.kits = $(with_java)$(call long,cluster/testkits/tests)
 stress.chaos = $(with_tests)$(call long,bindings-tests/python/recipes_test.py)

@@ -53,8 +53,12 @@ ONLY_IN = [
     (r"^google/protobuf/", ["cluster/schema"], "libprotobuf only in cluster/schema"),
     (
         r"^re2/",
-        ["cluster/schema/json_schema/regex.cc", "cluster/console/records/filter.cc"],
-        "RE2 only behind cluster/schema/json_schema/regex.h and cluster/console/records/filter.h",
+        [
+            "cluster/schema/json_schema/regex.cc",
+            "cluster/console/records/filter.cc",
+            "cluster/node/security/principal_mapper.cc",
+        ],
+        "RE2 only behind json_schema/regex.h, records/filter.h and security/principal_mapper.h",
     ),
     (r"^spdlog/", ["cluster/node"], "spdlog only in cluster/node; other modules log through LogSink"),
     (r"^(pybind11/|Python\.h$)", ["python"], "pybind11 only in python/"),

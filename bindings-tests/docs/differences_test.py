@@ -18,6 +18,7 @@ LIMITS = """
     kTopologyTopicsMax kStreamsTasksMax kPatternSizeMax
     kConfigResourcesDescribedMax kOtherConfigsDescribedMax kAutoCreatedTopicsMax kFetchSessionPartitionsMax
     kFetchSessionMissingMax kPendingAuthenticationsMax kUnauthenticatedRequestsMax kClientChainSizeMax
+    kTokenSizeMax kTokenGroupsSizeMax kTokenKeysMax
     kScramMessageSizeMax
 """.split()
 VALUE = r'\s*("[^"]*"|\w+)'

@@ -117,6 +117,21 @@ def test_a_comma_in_a_name_does_not_make_it_another_users(secure, made, tmp_path
     assert topics_seen(secure.listener("REQUIRED"), showing(secure, forged)) == set()
 
 
+def test_rules_make_a_users_name_of_the_subject(made, tmp_path):
+    rules = {"listener.name.required.ssl.principal.mapping.rules": "RULE:^CN=([^,]+),O=Shop.*$/$1/L"}
+    with running(tmp_path, store("trust", made.authority.public, "PEM") | rules) as node:
+        node.give_topic("of-short-name", "billing")
+        assert topics_seen(node.listener("REQUIRED"), showing(node, made.billing)) == {"of-short-name"}
+        assert topics_seen(node.listener("REQUESTED"), showing(node, made.billing)) == {"of-billing"}
+        for subject, why in {"/O=Mall/CN=billing": "no rule of", "/O=Shop/CN=Admin": "the reserved name"}.items():
+            assert not is_served(node, "REQUIRED", Certificate(tmp_path / "client", subject, made.authority))
+            node.wait_for_line("authentication failed", why)
+
+
+def test_a_node_does_not_start_with_a_wrong_rule(tmp_path):
+    assert "is no rule" in refused_start(tmp_path / "data", {"ssl.principal.mapping.rules": "RULE:x"})
+
+
 def test_a_client_without_a_requested_certificate_is_anonymous(secure):
     assert topics_seen(secure.listener("REQUESTED"), showing(secure, None)) == {"of-nobody"}
 

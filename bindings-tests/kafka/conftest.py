@@ -28,7 +28,7 @@ QUICK_FILES = (
     "inject",
     "messages",
 )
-SECURITY_FILES = ("certificates", "sasl", "authorization", "secure", "tokens")
+SECURITY_FILES = ("certificates", "sasl", "authorization", "secure", "tokens", "oauth")
 SETTINGS = {"group.share.min.record.lock.duration.ms": 1000}
 
 

@@ -129,6 +129,11 @@ def make_flink(to):
     run("the local Flink", ["javac", "-proc:none", "-d", to, "-cp", f"{to}/*", sources / "LocalFlink.java"])
 
 
+def make_keycloak(to):
+    artifact = "-Dartifact=org.keycloak:keycloak-quarkus-dist:26.5.6:tar.gz"
+    run("Keycloak", ["mvn", "-q", "-B", f"{DEPENDENCY_PLUGIN}:copy", artifact, f"-DoutputDirectory={to}"])
+
+
 def make_node(to, sources="node"):
     """The drivers are copied beside the packages, since Node looks for packages there."""
     for name in ("package.json", "package-lock.json"):
@@ -225,6 +230,8 @@ GROUPS = {
     "avro": Group(CLIENTS / "avro", ("javac", "mvn"), ("../../schemas/avro_java/*",), make_avro),
     "flink": Group(BUILD / "flink", ("javac", "mvn"), ("flink/*",), make_flink),
     "node": Group(CLIENTS / "node", (), ("node/*",), make_node),
+    "oidc": Group(CLIENTS / "oidc", (), ("oidc/*",), lambda to: make_node(to, "oidc")),
+    "keycloak": Group(BUILD / "keycloak", ("java", "mvn"), (), make_keycloak),
     "go": Group(CLIENTS / "go", (), ("go/go.*", "go/*/*.go"), make_go),
     "rust": Group(CLIENTS / "rust", (), ("rust/Cargo.toml", "rust/src/*.rs"), make_rust),
     "registry_node": Group(
@@ -313,7 +320,7 @@ def main():
     """Fetches from several registries at once. The groups of Java take turns, since they share Maven's repository."""
     names = sys.argv[1:]
     if "all" in names:
-        names = [name for name in GROUPS if name != "flink"]  # Flink is large, and has a target of its own
+        names = [name for name in GROUPS if name not in ("flink", "keycloak")]  # large, with targets of their own
     of_java = [name for name in names if {"mvn", "javac"} & set(GROUPS[name].needs)]
     with concurrent.futures.ThreadPoolExecutor() as pool:
         list(pool.map(get_each, [of_java, *([name] for name in names if name not in of_java)]))

@@ -11,6 +11,7 @@ import time
 
 ISSUER, AUDIENCE = "https://issuer.example", "kafka"
 KINDS = {"RS256": ("RSA", "-pkeyopt", "rsa_keygen_bits:2048"), "ES256": ("EC", "-pkeyopt", "ec_paramgen_curve:P-256")}
+KINDS["PS256"] = KINDS["RS256"]
 
 
 def openssl(*words, stdin=b""):
@@ -76,8 +77,9 @@ class TokenKey:
         return {"kid": self.id, "kty": "RSA", "n": base64url(bytes.fromhex(modulus)), "e": "AQAB"}
 
     def sign(self, data):
-        signature = openssl("dgst", "-sha256", "-sign", self.file, stdin=data)
-        if self.algorithm == "RS256":
+        pss = ("-sigopt", "rsa_padding_mode:pss", "-sigopt", "rsa_pss_saltlen:digest") * (self.algorithm == "PS256")
+        signature = openssl("dgst", "-sha256", "-sign", self.file, *pss, stdin=data)
+        if self.algorithm != "ES256":
             return signature
         # OpenSSL writes the two numbers in DER. A token has them side by side.
         numbers = re.findall(rb"INTEGER +:(\w+)", openssl("asn1parse", "-inform", "DER", stdin=signature))

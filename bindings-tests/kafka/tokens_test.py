@@ -119,6 +119,11 @@ def test_a_token_of_another_key_is_refused(secure, key, tmp_path):
     assert "wrong signature" in refusal(secure, foreign.token({"kid": key.id, "jwk": foreign.in_key_set()}))
 
 
+def test_a_signature_does_not_fit_the_other_algorithm_of_rsa(secure, keys):
+    assert "wrong signature" in refusal(secure, keys["RS256"].token({"alg": "PS256"}))
+    assert "wrong signature" in refusal(secure, keys["PS256"].token({"alg": "RS256"}))
+
+
 def test_a_signature_does_not_fit_other_claims(secure, key):
     forged = key.token(sub="drone").rpartition(".")[0] + "." + key.token().rpartition(".")[2]
     assert "wrong signature" in refusal(secure, forged)
@@ -135,7 +140,7 @@ def test_a_malformed_header_is_refused(secure, header):
 
 def test_a_running_node_takes_a_new_key_set_unless_it_is_broken(tmp_path_factory, keys):
     """Two nodes share the wait until they read their files again."""
-    old, new = keys.values()
+    old, new = keys["RS256"], keys["ES256"]
     with (
         trusting(tmp_path_factory.mktemp("changed"), old) as changed,
         trusting(tmp_path_factory.mktemp("broken"), old) as broken,
@@ -154,7 +159,7 @@ def test_a_running_node_takes_a_new_key_set_unless_it_is_broken(tmp_path_factory
 @pytest.mark.parametrize(
     ("name", "value", "why"),
     [
-        ("jwks.endpoint.url", f"{ISSUER}/keys.json", "A node fetches no keys itself"),
+        ("jwks.endpoint.url", "", "sasl.oauthbearer.jwks.endpoint.url: the URL does not begin"),
         ("expected.issuer", "", "OAUTHBEARER needs"),
         ("expected.audience", "", "OAUTHBEARER needs"),
     ],

@@ -87,8 +87,8 @@ def test_a_setting_without_its_effect_is_logged_once(servers, caplog, setting, v
 
 
 def test_a_security_setting_without_its_effect_is_refused(servers):
-    with pytest.raises(ottla.SettingError, match="sasl.oauthbearer.header.urlencode: .* is refused"):
-        ottla.connect(servers, timeout=0, security_protocol="SSL", sasl_oauthbearer_header_urlencode=True)
+    with pytest.raises(ottla.SettingError, match="sasl.oauthbearer.sub.claim.name: .* is refused"):
+        ottla.connect(servers, timeout=0, security_protocol="SSL", sasl_oauthbearer_sub_claim_name="email")
     for setting in ("ssl.truststore.location", "sasl.jaas.config"):
         with pytest.raises(ottla.SettingError, match=f"{setting} needs security.protocol"):
             ottla.connect(servers, settings={setting: "x"})

@@ -65,8 +65,8 @@ std::vector<AclInfo> read_acls(const wire::DescribeAclsResponse& response) {
     }
   }
   std::ranges::sort(acls, {}, [](const StandardAcl& acl) {
-    return std::tie(acl.principal.name, acl.resource.type, acl.resource.pattern, acl.resource.name, acl.permission,
-                    acl.operation, acl.host);
+    return std::tie(acl.principal.type, acl.principal.name, acl.resource.type, acl.resource.pattern, acl.resource.name,
+                    acl.permission, acl.operation, acl.host);
   });
   return acls;
 }
@@ -179,11 +179,15 @@ StandardAcl read_acl(const AclWords& words, AclPermission permission) {
           .permission = permission};
 }
 
+std::string principal_words(const Principal& principal) {
+  return principal.type == "User" ? principal.name : principal.text();
+}
+
 std::string acl_text(const StandardAcl& acl) {
   const bool allows = acl.permission == AclPermission::allow;
-  return acl.principal.name + (allows ? " may " : " may not ") + lower_case(acl_operation_name(acl.operation)) + " " +
-         lower_case(resource_type_name(acl.resource.type)) + " " + pattern_text(acl.resource) +
-         (acl.host == "*" ? "" : " from " + acl.host);
+  return principal_words(acl.principal) + (allows ? " may " : " may not ") +
+         lower_case(acl_operation_name(acl.operation)) + " " + lower_case(resource_type_name(acl.resource.type)) + " " +
+         pattern_text(acl.resource) + (acl.host == "*" ? "" : " from " + acl.host);
 }
 
 ResourcePattern read_pattern(ResourceType type, const std::string& text) {
@@ -255,7 +259,8 @@ Future<AclDecision> explain_acl(Admin admin, AclWords words) {
     }
     text = "No: no ACL allows it. This one would: ottla acl allow " + words.user + " " + words.operation + " " +
            words.type + " " + words.name;
-    if (wanted.principal.name == kAdmin) text += "\nBut in a secure cluster admin is the super user, and needs no ACL.";
+    if (principal_words(wanted.principal) == kAdmin)
+      text += "\nBut in a secure cluster admin is the super user, and needs no ACL.";
     return decision;
   });
 }

@@ -26,6 +26,8 @@ struct AclWords {
 };
 // Throws an Error that names the right words.
 StandardAcl read_acl(const AclWords& words, AclPermission permission);
+// "billing" for a user, and "Group:billing" for another type.
+std::string principal_words(const Principal& principal);
 // "billing may read topic orders.*"
 std::string acl_text(const StandardAcl& acl);
 

@@ -25,23 +25,25 @@ Failure<ClientError> registry_was_closed() {
 
 }  // namespace
 
-std::string registry_authorization(const ClientRegistryOptions& options, const HttpUrl& url, bool is_clusters) {
+std::optional<ClientRegistryOptions::Credentials> registry_credentials(const ClientRegistryOptions& options,
+                                                                       const HttpUrl& url, bool is_clusters) {
   // HTTP shows the server a password that SCRAM would not. Without TLS, anybody on the way to the broker could have
   // named the URL, so the password stays on this machine.
   const bool is_safe = options.cluster_encryption ? url.is_tls : is_loopback(url.host);
   const bool inherits = is_clusters && is_safe && !url.user && !options.credentials;
-  const auto& credentials = inherits ? options.cluster_credentials : options.credentials;
-  if (!credentials) return {};
-  return credentials->user ? basic_authorization(*credentials->user, credentials->secret)
-                           : "Bearer " + credentials->secret;
+  return inherits ? options.cluster_credentials : options.credentials;
+}
+
+std::string authorization_of(const ClientRegistryOptions::Credentials& credentials) {
+  return credentials.user ? basic_authorization(*credentials.user, credentials.secret) : "Bearer " + credentials.secret;
 }
 
 RegistryTransport::RegistryTransport(ClientRegistryOptions options, std::vector<HttpUrl> urls,
                                      std::shared_ptr<SharedClient> cluster, RegistryClientLimits allowed)
-    : options_(std::move(options)),
-      urls_(std::move(urls)),
-      allowed_(std::move(allowed)),
-      cluster_(std::move(cluster)) {}
+    : options_(std::move(options)), urls_(std::move(urls)), allowed_(std::move(allowed)), cluster_(std::move(cluster)) {
+  if (const auto& own = options_.cluster_credentials; own && own->token_endpoint)
+    tokens_ = std::make_unique<TokenClient>(*own->token_endpoint);
+}
 
 bool RegistryTransport::is_retriable_status(int32_t status) {
   return status == 408 || status == 429 || status == 500 || (status >= 502 && status <= 504);
@@ -139,7 +141,7 @@ Result<RegistryTransport::Server, ClientError> RegistryTransport::make_server(co
     if (!tls.ok()) return Failure(ClientError{ErrorCode::bad_setting, "schema registry: " + tls.error()});
     http.tls = std::move(*tls);
   }
-  return Server{std::make_unique<HttpClient>(std::move(http)), registry_authorization(options_, url, is_clusters)};
+  return Server{std::make_unique<HttpClient>(std::move(http)), registry_credentials(options_, url, is_clusters)};
 }
 
 Result<RegistryTransport::Servers, ClientError> RegistryTransport::find_servers(Instant deadline) {
@@ -201,7 +203,16 @@ Result<HttpResponse, ClientError> RegistryTransport::send(HttpRequest request, I
       const size_t index = (first + tried) % servers->size();
       const Server& server = (*servers)[index];
       request.headers.resize(header_count);
-      if (!server.authorization.empty()) request.headers.push_back({"authorization", server.authorization});
+      if (server.credentials && server.credentials->token_endpoint) {
+        const auto token = tokens_->get(deadline - monotonic_now(), [this] { return must_give_up(); });
+        if (!token.ok()) {
+          failure = token.error();
+          continue;
+        }
+        request.headers.push_back({"authorization", authorization_of({.secret = *token})});
+      } else if (server.credentials) {
+        request.headers.push_back({"authorization", authorization_of(*server.credentials)});
+      }
       // A server that is silent leaves time for the others.
       const Duration share = (deadline - monotonic_now()) / static_cast<int64_t>(servers->size() - tried);
       auto response = server.http->send(request, std::min(share, kRegistryAttemptMax), is_repeatable,

@@ -11,13 +11,17 @@
 
 #include "cluster/client/registry_client.h"
 #include "cluster/http/client.h"
+#include "cluster/http/token_client.h"
 #include "core/client/client_settings.h"
 
 namespace ottla {
 
-// The Authorization header for the registry at `url`, which the cluster has named if `is_clusters` is set. Empty: it
-// gets only what the URL has.
-std::string registry_authorization(const ClientRegistryOptions& options, const HttpUrl& url, bool is_clusters);
+// The credentials for the registry at `url`, which the cluster has named if `is_clusters` is set. Nothing: it gets only
+// what the URL has.
+std::optional<ClientRegistryOptions::Credentials> registry_credentials(const ClientRegistryOptions& options,
+                                                                       const HttpUrl& url, bool is_clusters);
+// The Authorization header, for credentials without a token endpoint.
+std::string authorization_of(const ClientRegistryOptions::Credentials& credentials);
 
 class RegistryTransport {
  public:
@@ -40,7 +44,7 @@ class RegistryTransport {
  private:
   struct Server {
     std::unique_ptr<HttpClient> http;
-    std::string authorization;
+    std::optional<ClientRegistryOptions::Credentials> credentials;
   };
   using Servers = std::shared_ptr<const std::vector<Server>>;
   // What a broker says about the cluster's own registry.
@@ -64,7 +68,8 @@ class RegistryTransport {
   const ClientRegistryOptions options_;
   const std::vector<HttpUrl> urls_;
   const RegistryClientLimits allowed_;
-  std::atomic<size_t> preferred_ = 0;  // the server that answered last
+  std::unique_ptr<TokenClient> tokens_;  // null unless the cluster's credentials have a token endpoint
+  std::atomic<size_t> preferred_ = 0;    // the server that answered last
   std::atomic<bool> is_closed_ = false;
   std::condition_variable closing_;
   std::mutex mutex_;  // guards the pointers below

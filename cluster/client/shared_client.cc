@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cluster/admin/admin.h"
+#include "cluster/http/token_client.h"
 #include "cluster/net/socket.h"
 #include "core/os/posix_clock.h"
 #include "core/wire/messages/03_metadata.h"
@@ -38,7 +39,7 @@ Result<std::shared_ptr<SharedClient>, ClientError> SharedClient::start(Client::O
 
 SharedClient::SharedClient(Client::Options options, os::Wakeup wakeup)
     : bootstrap_(options.network.bootstrap), wakeup_(std::move(wakeup)) {
-  client_.emplace(ClientHost::with_entropy(std::move(options)));
+  client_.emplace(with_sasl_support(std::move(options)));
   host_.emplace(*client_, static_cast<ClientHost::LockHooks*>(this));
   scheduler_ = std::make_unique<admin::Scheduler>(*client_);
 }
@@ -145,6 +146,8 @@ std::string SharedClient::connect_error_text() {
   if (const std::string& authentication_error = client_->network().authentication_error();
       !authentication_error.empty())
     return "cannot authenticate with the broker: " + authentication_error;
+  if (host_->connect_errors().empty() && client_->network().awaits_token())
+    return "the provider at sasl.oauthbearer.token.endpoint.url does not respond";
   std::string text;
   const auto& brokers = client_->metadata().brokers();
   const auto has_failed = [this](const ClientEndpoint& endpoint) { return host_->connect_errors().contains(endpoint); };

@@ -99,6 +99,15 @@ Result<HttpUrl, std::string> HttpUrl::parse(std::string_view text) {
   return url;
 }
 
+Result<std::pair<HttpUrl, std::string>, std::string> HttpUrl::parse_with_target(std::string_view text) {
+  const std::string_view without_query = text.substr(0, text.find('?'));
+  OTTLA_TRY(HttpUrl url, parse(without_query));
+  url.prefix.clear();
+  const size_t path_at = without_query.find('/', without_query.find("://") + 3);
+  const std::string_view path = path_at == std::string_view::npos ? "/" : without_query.substr(path_at);
+  return std::pair(std::move(url), std::string(path).append(text.substr(without_query.size())));
+}
+
 std::string HttpUrl::authority() const {
   std::string whole = address_text(host, port);
   if (port == (is_tls ? 443 : 80)) whole.erase(whole.rfind(':'));

@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "core/base/result.h"
@@ -33,6 +34,8 @@ struct HttpUrl {
 
   // Takes http[s]://[user[:password]@]host[:port][/prefix]. The error does not repeat the password.
   static Result<HttpUrl, std::string> parse(std::string_view text);
+  // The same for the URL of one resource, which may have a query. Returns the server's URL and the request's target.
+  static Result<std::pair<HttpUrl, std::string>, std::string> parse_with_target(std::string_view text);
   // The host, and the port unless it is the scheme's: the value of the header Host.
   [[nodiscard]] std::string authority() const;
   // Without the user and the password, so it may be shown.

@@ -5,6 +5,7 @@
 #include <list>
 #include <memory>
 
+#include "cluster/http/token_client.h"
 #include "cluster/mirror/host.h"
 #include "cluster/net/client_host.h"
 #include "cluster/net/thread.h"
@@ -34,7 +35,7 @@ class ProcessHost : public Host {
 
  private:
   struct DrivenClient {
-    explicit DrivenClient(Client::Options options) : client(ClientHost::with_entropy(std::move(options))) {}
+    explicit DrivenClient(Client::Options options) : client(with_sasl_support(std::move(options))) {}
     Client client;
     ClientHost host{client};
     admin::Scheduler scheduler{client};

@@ -14,7 +14,6 @@
 #include "core/os/named_file.h"
 #include "core/os/os_error.h"
 #include "core/os/posix_clock.h"
-#include "core/os/posix_entropy.h"
 
 namespace ottla {
 namespace {
@@ -45,12 +44,6 @@ Result<std::shared_ptr<TlsClient>, std::string> make_client_tls(const ClientNetw
 ClientHost::ClientHost(Client& client, LockHooks* lock_hooks)
     : client_(client), buffer_(kReadMax), lock_hooks_(lock_hooks) {
   client_.tick(monotonic_now());
-}
-
-Client::Options ClientHost::with_entropy(Client::Options options) {
-  static PosixEntropy entropy;
-  options.network.connection.entropy = &entropy;
-  return options;
 }
 
 template <class Call>

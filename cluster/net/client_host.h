@@ -36,8 +36,6 @@ class ClientHost {
   };
 
   explicit ClientHost(Client& client, LockHooks* lock_hooks = nullptr);
-  // Adds the system's entropy, which a client needs for SASL.
-  static Client::Options with_entropy(Client::Options options);
 
   // Takes turns until `done` returns true after one of them. Returns false when `limit` passes first.
   bool run_until(const std::function<bool()>& done, Duration limit);

@@ -8,6 +8,7 @@
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
 #include <openssl/rand.h>
+#include <openssl/rsa.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
@@ -46,6 +47,8 @@ namespace ottla {
   USE(EVP_DigestVerifyInit)              \
   USE(EVP_MD_CTX_free)                   \
   USE(EVP_MD_CTX_new)                    \
+  USE(EVP_PKEY_CTX_set_rsa_padding)      \
+  USE(EVP_PKEY_CTX_set_rsa_pss_saltlen)  \
   USE(EVP_PKEY_Q_keygen)                 \
   USE(EVP_PKEY_free)                     \
   USE(EVP_PKEY_get_bits)                 \

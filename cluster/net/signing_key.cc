@@ -60,14 +60,20 @@ Result<SigningKey, std::string> SigningKey::read(std::string_view kind, const st
   return made;
 }
 
-bool SigningKey::verify_signature(std::string_view text, std::string_view signature) const {
-  if (!is_rsa_ && signature.size() != 2 * kP256Size) return false;
+bool SigningKey::verify_signature(std::string_view algorithm, std::string_view text, std::string_view signature) const {
+  if (!supports(algorithm) || (!is_rsa_ && signature.size() != 2 * kP256Size)) return false;
   const std::string proof =
       is_rsa_ ? std::string(signature) : der_pair(signature.substr(0, kP256Size), signature.substr(kP256Size));
   const OpenSsl& ssl = OpenSsl::get();
   const SslPtr<EVP_MD_CTX> check(ssl.EVP_MD_CTX_new(), ssl.EVP_MD_CTX_free);
+  EVP_PKEY_CTX* of_key = nullptr;  // `check` owns it
+  const auto use_pss = [&] {
+    return ssl.EVP_PKEY_CTX_set_rsa_padding(of_key, RSA_PKCS1_PSS_PADDING) == 1 &&
+           ssl.EVP_PKEY_CTX_set_rsa_pss_saltlen(of_key, RSA_PSS_SALTLEN_DIGEST) == 1;
+  };
   const bool fits = check != nullptr &&
-                    ssl.EVP_DigestVerifyInit(check.get(), nullptr, ssl.EVP_sha256(), nullptr, key_.get()) == 1 &&
+                    ssl.EVP_DigestVerifyInit(check.get(), &of_key, ssl.EVP_sha256(), nullptr, key_.get()) == 1 &&
+                    (algorithm != "PS256" || use_pss()) &&
                     ssl.EVP_DigestVerify(check.get(), BytesView::of(proof).data(), proof.size(),
                                          BytesView::of(text).data(), text.size()) == 1;
   ssl.ERR_clear_error();

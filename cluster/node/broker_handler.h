@@ -46,9 +46,7 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
     broker_.client_accepted(connection, address);
   }
   void client_opened(ConnectionId connection, ListenerId listener, const ClientAddress& address) override {
-    const std::string& name = address.certificate_subject;
-    broker_.client_opened(connection, listener, address,
-                          name.empty() ? Principal::anonymous() : Principal{"User", name});
+    broker_.client_opened(connection, listener, address);
   }
   std::span<uint8_t> receive_buffer(ConnectionId connection) override { return broker_.receive_buffer(connection); }
   void client_received(ConnectionId connection, size_t size) override { broker_.client_received(connection, size); }

@@ -78,6 +78,7 @@ struct Node::Components {
   std::optional<BrokerHandler> handler;
   std::unique_ptr<Host> host;
   std::unique_ptr<CertificateReloader> certificates;
+  std::vector<std::unique_ptr<JwksFetcher>> issuers;
   std::unique_ptr<AddressBook> addresses;  // of the other nodes
   std::unique_ptr<MonitoringPort> monitoring;
   RegistryPort* registry = nullptr;  // null: this node does not serve it
@@ -98,6 +99,7 @@ struct Node::Components {
   [[nodiscard]] std::vector<Disk*> all_disks() const;
   void listen(const SettingValues& settings, std::vector<BoundListener> clients,
               std::vector<BoundListener> controllers);
+  void in_broker(const std::function<void()>& step);
   Readiness readiness();
   void write_metrics(std::string& text, const NodeOptions& options);
 };
@@ -190,9 +192,11 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   broker.sasl_secret = options.sasl_secret;
   broker.has_secure_links = !is_reachable || options.links->authenticates_peers();
   for (const BoundListener& listener : clients) {
-    broker.listeners.push_back({listener.endpoint.name, listener.endpoint.advertised_host,
-                                listener.endpoint.advertised_port, false, listener.endpoint.mechanisms,
-                                listener.keys.tokens});
+    const auto session_max = Duration::from_ms(settings.get(settings::kConnectionsMaxReauthMs, listener.endpoint.name));
+    broker.listeners.push_back(
+        {listener.endpoint.name, listener.endpoint.advertised_host, listener.endpoint.advertised_port, false,
+         listener.endpoint.mechanisms, listener.keys.tokens,
+         session_max > Duration() ? std::optional(session_max) : std::nullopt, listener.keys.map_subject});
   }
   for (const BoundListener& controller : controllers) {
     const Endpoint& endpoint = controller.endpoint;
@@ -259,6 +263,12 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
   };
   components->handler.emplace(*components->broker, settings, claimed, options.sync_delay);
   components->host = std::make_unique<Host>(loop, *components->handler, *options.threads, &settings, *options.sink);
+  for (const BoundListener& client : clients) {
+    if (!client.keys.jwks) continue;
+    all.issuers.push_back(std::make_unique<JwksFetcher>(loop, *options.sink, client.endpoint.name, *client.keys.jwks,
+                                                        *client.keys.tokens,
+                                                        [&all](const auto& step) { all.in_broker(step); }));
+  }
   // Nodes that share a loop serve tests and demos, whose clients seldom spread evenly.
   if (is_reachable) components->host->limit_clients(descriptors.clients_max);
   if (options.links != nullptr) {
@@ -315,6 +325,12 @@ void Node::Components::listen(const SettingValues& settings, std::vector<BoundLi
   }
 }
 
+void Node::Components::in_broker(const std::function<void()>& step) {
+  broker->tick(monotonic_now(), wall_now());
+  step();
+  host->request_turn();
+}
+
 // Without the keys, the loss of the node that has them would leave the cluster unable to admit any node.
 Readiness Node::Components::readiness() {
   const Readiness of_broker = broker->readiness();
@@ -330,6 +346,7 @@ void Node::Components::write_metrics(std::string& text, const NodeOptions& optio
   if (options.links != nullptr) write_link_metrics(page, options.links->counts());
   if (registry != nullptr && registry->server() != nullptr) write_http_metrics(page, registry->server()->counts());
   write_certificate_metrics(page, certificates->listeners());
+  write_issuer_metrics(page, issuers);
   write_node_metrics(page, BrokerId(static_cast<int32_t>(options.settings->get(settings::kNodeId))),
                      broker->cluster_id(), readiness(), started);
   if (options.write_metrics) options.write_metrics(page);
@@ -386,9 +403,7 @@ std::string Node::registry_url() const { return components_->registry == nullptr
 const Broker& Node::broker() const { return *components_->broker; }
 
 void Node::change(const std::function<void(Broker&)>& step) {
-  components_->broker->tick(monotonic_now(), wall_now());
-  step(*components_->broker);
-  components_->host->request_turn();
+  components_->in_broker([&] { step(*components_->broker); });
 }
 
 }  // namespace ottla

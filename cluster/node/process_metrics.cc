@@ -83,6 +83,18 @@ void write_certificate_metrics(PrometheusPage& page, std::span<const ListenerKey
   }
 }
 
+void write_issuer_metrics(PrometheusPage& page, std::span<const std::unique_ptr<JwksFetcher>> issuers) {
+  constexpr std::string_view kFetched = "ottla_jwks_fetched_timestamp_seconds";
+  page.describe(kFetched, "gauge",
+                "When a listener last fetched the keys of its token issuer, in seconds since 1970. 0: never.");
+  for (const auto& issuer : issuers)
+    page.value(kFetched, PrometheusPage::label("listener", issuer->listener()), issuer->fetched_at().ms() / 1000);
+  constexpr std::string_view kFailures = "ottla_jwks_fetch_failures_total";
+  page.describe(kFailures, "counter", "Requests for the keys of a token issuer that have failed.");
+  for (const auto& issuer : issuers)
+    page.value(kFailures, PrometheusPage::label("listener", issuer->listener()), issuer->failure_count());
+}
+
 void write_node_metrics(PrometheusPage& page, BrokerId id, const std::string& cluster_id, Readiness readiness,
                         Timestamp started) {
   page.describe("ottla_node_info", "gauge", "Always 1. Its labels say which node this is, and which release it runs.");

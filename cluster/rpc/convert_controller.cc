@@ -6,7 +6,7 @@ namespace {
 
 void write(const ForwardedRequest& value, peer::ControllerRequest::Builder request) {
   const auto& [api_key, api_version, body, is_internal, principal, client_id, client_host, timeout_ms] = value;
-  const auto& [type, name] = principal;
+  const auto& [type, name, groups] = principal;
   auto to = request.initForwarded();
   to.setApiKey(api_key);
   to.setApiVersion(api_version);
@@ -14,6 +14,7 @@ void write(const ForwardedRequest& value, peer::ControllerRequest::Builder reque
   to.setIsInternal(is_internal);
   to.setPrincipalType(text_of(type));
   to.setPrincipalName(text_of(name));
+  to.setPrincipalGroups(text_of(groups));
   to.setClientId(text_of(client_id));
   to.setClientHost(text_of(client_host));
   to.setTimeoutMs(timeout_ms);
@@ -135,15 +136,16 @@ std::optional<ControllerRequest> read_request(peer::ControllerRequest::Reader re
   switch (request.which()) {
     case peer::ControllerRequest::FORWARDED: {
       const auto from = request.getForwarded();
-      return ControllerRequest{ForwardedRequest{
-          .api_key = from.getApiKey(),
-          .api_version = from.getApiVersion(),
-          .body = read_data(from.getBody()),
-          .is_internal = from.getIsInternal(),
-          .principal = {.type = read_text(from.getPrincipalType()), .name = read_text(from.getPrincipalName())},
-          .client_id = read_text(from.getClientId()),
-          .client_host = read_text(from.getClientHost()),
-          .timeout_ms = from.getTimeoutMs()}};
+      return ControllerRequest{ForwardedRequest{.api_key = from.getApiKey(),
+                                                .api_version = from.getApiVersion(),
+                                                .body = read_data(from.getBody()),
+                                                .is_internal = from.getIsInternal(),
+                                                .principal = {.type = read_text(from.getPrincipalType()),
+                                                              .name = read_text(from.getPrincipalName()),
+                                                              .groups = read_text(from.getPrincipalGroups())},
+                                                .client_id = read_text(from.getClientId()),
+                                                .client_host = read_text(from.getClientHost()),
+                                                .timeout_ms = from.getTimeoutMs()}};
     }
     case peer::ControllerRequest::REGISTER_BROKER: {
       const auto from = request.getRegisterBroker();

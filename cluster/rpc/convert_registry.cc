@@ -19,6 +19,7 @@ void write(const RegistryRequest& value, peer::RegistryRequest::Builder request)
   to.setBody(text_of(body));
   to.setPrincipalType(text_of(principal.type));
   to.setPrincipalName(text_of(principal.name));
+  to.setPrincipalGroups(text_of(principal.groups));
   to.setClientHost(text_of(client_host));
 }
 
@@ -34,7 +35,8 @@ std::optional<RegistryRequest> read_registry_request(peer::RegistryRequest::Read
       epoch, RegistryWrite{.method = read_text(from.getMethod()),
                            .target = read_text(from.getTarget()),
                            .body = read_text(from.getBody()),
-                           .principal = {read_text(from.getPrincipalType()), read_text(from.getPrincipalName())},
+                           .principal = {read_text(from.getPrincipalType()), read_text(from.getPrincipalName()),
+                                         read_text(from.getPrincipalGroups())},
                            .client_host = read_text(from.getClientHost())}};
 }
 

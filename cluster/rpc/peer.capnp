@@ -431,6 +431,7 @@ struct ControllerRequest {
       body @2 :Data;
       principalType @3 :Text;
       principalName @4 :Text;
+      principalGroups @34 :Text;  # each followed by a line feed
       clientId @5 :Text;
       clientHost @25 :Text;
       isInternal @26 :Bool;  # the node's own request, to which no ACL applies
@@ -639,6 +640,7 @@ struct RegistryRequest {
       body @5 :Text;
       principalType @6 :Text;
       principalName @7 :Text;
+      principalGroups @9 :Text;  # as in ControllerRequest
       clientHost @8 :Text;
     }
   }

@@ -14,7 +14,7 @@ namespace {
 constexpr std::string_view kAnyHost = "*";
 
 bool applies(const StandardAcl& acl, const Authorizer::Client& client) {
-  const bool matches_principal = acl.principal == client.principal || acl.principal == Principal::everyone();
+  const bool matches_principal = client.principal.matches(acl.principal) || acl.principal == Principal::everyone();
   return matches_principal && (acl.host == kAnyHost || acl.host == client.host);
 }
 
@@ -74,7 +74,7 @@ Authorizer::Authorizer(const std::vector<StandardAcl>& acls) {
 
 Authorizer::Authorizer(const MetadataImage& image, const SettingValues& node) : Authorizer(read_acls(image)) {
   if (image.feature(kSecure) != 0) {
-    super_users_.insert({"User", std::string(kAdmin)});
+    super_users_.push_back({"User", std::string(kAdmin)});
     return;
   }
   allow_if_no_acl_ = node.get(settings::kAllowEveryoneIfNoAclFound);
@@ -82,9 +82,13 @@ Authorizer::Authorizer(const MetadataImage& image, const SettingValues& node) : 
   std::string_view rest = node.get(settings::kSuperUsers);
   while (!rest.empty()) {
     const size_t end = std::min(rest.find(';'), rest.size());
-    if (const auto user = Principal::parse(rest.substr(0, end))) super_users_.insert(*user);
+    if (const auto user = Principal::parse(rest.substr(0, end))) super_users_.push_back(*user);
     rest.remove_prefix(std::min(end + 1, rest.size()));
   }
+}
+
+bool Authorizer::is_super_user(const Principal& principal) const {
+  return std::ranges::any_of(super_users_, [&](const Principal& user) { return principal.matches(user); });
 }
 
 template <class Visit>
@@ -101,7 +105,7 @@ void Authorizer::for_each_of(ResourceType type, std::string_view name, Visit&& v
 
 Authorizer::Decision Authorizer::authorize(const Client& client, AclOperation operation, ResourceType type,
                                            std::string_view name) const {
-  if (super_users_.contains(client.principal)) return {.allowed = true};
+  if (is_super_user(client.principal)) return {.allowed = true};
   const StandardAcl* allowing = nullptr;
   const StandardAcl* denying = nullptr;
   bool has_acls = false;
@@ -118,7 +122,7 @@ Authorizer::Decision Authorizer::authorize(const Client& client, AclOperation op
 }
 
 bool Authorizer::authorize_by_resource_type(const Client& client, AclOperation operation, ResourceType type) const {
-  if (super_users_.contains(client.principal)) return true;
+  if (is_super_user(client.principal)) return true;
   // There is always a name without ACLs, unless one denies them all.
   if (allow_if_no_acl_) {
     const Decision decision = authorize(client, operation, type, kAnyResourceName);

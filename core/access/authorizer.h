@@ -29,7 +29,7 @@ namespace ottla {
 struct StandardAcl {
   Uuid id;
   ResourcePattern resource;
-  Principal principal;  // "User:*" is everybody
+  Principal principal;  // "User:*" is everybody, and "Group:billing" whoever has a token with that group
   std::string host;     // "*" is every address
   AclOperation operation = AclOperation::unknown;
   AclPermission permission = AclPermission::unknown;
@@ -102,6 +102,7 @@ class Authorizer {
   };
   using AclMap = std::map<Key, std::vector<StandardAcl>, KeyLess>;
 
+  [[nodiscard]] bool is_super_user(const Principal& principal) const;
   // Calls visit(acl) for the ACLs of a resource until it returns false.
   template <class Visit>
   void for_each_of(ResourceType type, std::string_view name, Visit&& visit) const;
@@ -109,7 +110,7 @@ class Authorizer {
   AclMap exact_;
   AclMap prefixed_;
   std::set<size_t> prefix_sizes_;
-  std::set<Principal> super_users_;
+  std::vector<Principal> super_users_;
   bool allow_if_no_acl_ = false;
 };
 

@@ -9,6 +9,7 @@
 namespace ottla::dead_letter_owner {
 
 inline constexpr std::string_view kPrincipal = "ottla.dead.letter.owner.principal";
+inline constexpr std::string_view kGroups = "ottla.dead.letter.owner.groups";  // those of its token at that time
 inline constexpr std::string_view kHost = "ottla.dead.letter.owner.host";
 
 }  // namespace ottla::dead_letter_owner

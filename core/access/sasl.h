@@ -2,18 +2,36 @@
 #pragma once
 
 #include <functional>
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "core/base/time.h"
+
 namespace ottla {
 
+// An exchange that waits. The server takes the result as its next message.
+class SaslWaiter {
+ public:
+  virtual ~SaslWaiter() = default;
+  virtual void resume(std::string_view result) = 0;
+};
+
 struct SaslStep {
-  enum class Outcome : unsigned char { in_progress, done, refused, needs_work };
+  enum class Outcome : unsigned char { in_progress, done, refused, needs_work, waits };
   Outcome outcome = Outcome::refused;
   std::string response;  // for the other side
   std::string why;  // why it was refused; for the log or the client's user, never sent to an unauthenticated client
   // With `needs_work`: takes milliseconds, and may run on any thread. The server takes its result as the next message.
   std::function<std::string()> work{};
+  // With `waits`: has the waiter resumed in a later turn.
+  std::function<void(std::weak_ptr<SaslWaiter>)> wait{};
+  // With `refused`: the server could not check the credentials, so the client should try again.
+  bool is_temporary = false;
+  // With `done`: how long the authentication is valid, and the user's groups as in Principal.
+  std::optional<Duration> lifetime{};
+  std::string groups{};
 
   static SaslStep refuse(std::string why) { return {Outcome::refused, {}, std::move(why)}; }
 };

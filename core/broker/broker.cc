@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/access/authorizer.h"
+#include "core/broker/auth/certificate_principal.h"
 #include "core/broker/auth/http_authenticator.h"
 #include "core/broker/auth/password_verifier.h"
 #include "core/broker/broker_parts.h"
@@ -408,8 +409,14 @@ void Broker::client_accepted(ConnectionId connection, const ClientAddress& addre
 void Broker::client_opened(ConnectionId connection, ListenerId listener, const ClientAddress& address,
                            const Principal& principal) {
   const BrokerListener& at = parts_->options.listeners[listener.value()];
-  parts_->connections.opened(connection, listener, address.text, principal, !at.mechanisms.empty(),
+  const bool requires_sasl = !at.mechanisms.empty();
+  if (requires_sasl || address.certificate_subject.empty())
+    return parts_->connections.opened(connection, listener, address.text, principal, requires_sasl,
+                                      address.is_encrypted);
+  const auto certified = principal_of_certificate(*image(), at, address.certificate_subject);
+  parts_->connections.opened(connection, listener, address.text, certified.ok() ? *certified : principal, false,
                              address.is_encrypted);
+  if (!certified.ok()) parts_->connections.refuse(connection, address.certificate_subject, certified.error());
 }
 
 std::span<uint8_t> Broker::receive_buffer(ConnectionId connection) {
@@ -857,7 +864,7 @@ std::shared_ptr<void> Broker::authorize_scrape(const HttpRequest& request, Liste
   if (!p.has_served) return done(plain_error(503, "the node does not know the cluster's users yet")), nullptr;
   const auto authorize = [&p, listener, host = address.text, done = std::move(done)](const Outcome& outcome) {
     if (outcome.what == Outcome::What::overloaded)
-      return done(plain_error(503, "too many passwords are being checked"));
+      return done(plain_error(503, "the credentials cannot be checked now"));
     if (outcome.what == Outcome::What::refused)
       return done(
           p.http_authenticator->refusal(listener, [](const std::string& why) { return plain_error(401, why); }));

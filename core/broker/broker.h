@@ -50,6 +50,9 @@ struct BrokerListener {
   bool is_controller_listener = false;             // Kafka's tools reach the controller here (--bootstrap-controller)
   std::vector<std::string> mechanisms{};           // the enabled SASL mechanisms; none: no authentication
   std::shared_ptr<const TokenValidator> tokens{};  // for OAUTHBEARER
+  std::optional<Duration> session_max{};           // connections.max.reauth.ms
+  // ssl.principal.mapping.rules: the user of a certificate's subject, or nothing if no rule matches. Null: the subject.
+  std::function<std::optional<std::string>(const std::string& subject)> map_subject{};
 };
 
 struct ClientAddress {
@@ -141,7 +144,7 @@ class Broker {
   // A client has begun a TLS handshake. It counts as a pending authentication (pending_authentications.h), so the
   // broker may close it. Otherwise client_opened() or client_closed() follows.
   void client_accepted(ConnectionId connection, const ClientAddress& address);
-  // The client can send requests from now on.
+  // The client can send requests from now on. It is `principal` unless it has a certificate or authenticates by SASL.
   void client_opened(ConnectionId connection, ListenerId listener, const ClientAddress& address,
                      const Principal& principal = Principal::anonymous());
   // The buffer for the next bytes of the connection, valid until the next call for it. Empty while the connection

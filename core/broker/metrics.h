@@ -90,6 +90,9 @@ class Metrics {
   // The broker closed a connection: because of a frame that it could not take, or because it was idle.
   void frame_rejected() { ++frames_refused_; }
   void closed_idle() { ++closed_idle_; }
+  // A client has re-authenticated, or has sent a request after the end of its session.
+  void reauthenticated() { ++reauthentications_; }
+  void closed_expired() { ++closed_expired_; }
 
   // The counters of a topic, made at their first use. The reference is valid until forget(). The topics beyond
   // limits::kTopicsWithMetricsMax share those of kOtherTopics.
@@ -115,6 +118,8 @@ class Metrics {
   [[nodiscard]] uint64_t connections_opened() const { return connections_opened_; }
   [[nodiscard]] uint64_t frames_refused() const { return frames_refused_; }
   [[nodiscard]] uint64_t connections_closed_idle() const { return closed_idle_; }
+  [[nodiscard]] uint64_t connections_closed_expired() const { return closed_expired_; }
+  [[nodiscard]] uint64_t reauthentications() const { return reauthentications_; }
   [[nodiscard]] const Histogram& turns() const { return turns_; }
   [[nodiscard]] Duration longest_turn() const { return longest_turn_; }
   [[nodiscard]] const Histogram& sync_rounds() const { return sync_rounds_; }
@@ -145,6 +150,8 @@ class Metrics {
   uint64_t connections_opened_ = 0;
   uint64_t frames_refused_ = 0;
   uint64_t closed_idle_ = 0;
+  uint64_t closed_expired_ = 0;
+  uint64_t reauthentications_ = 0;
   uint64_t fetch_reads_ = 0;
   uint64_t share_loads_ = 0;
   Histogram sync_rounds_;

@@ -30,6 +30,8 @@ constexpr std::pair<std::string_view, std::string_view> kLibrdkafkaNames[] = {
     {"topic.metadata.refresh.interval.ms", "metadata.max.age.ms"},
     {"partitioner", "partitioner.class; without it keys go where murmur2 sends them"},
     {"sasl.mechanisms", "sasl.mechanism"},
+    {"sasl.oauthbearer.client.id", "sasl.oauthbearer.client.credentials.client.id"},
+    {"sasl.oauthbearer.client.secret", "sasl.oauthbearer.client.credentials.client.secret"},
     {"sasl.username", "sasl.jaas.config, which has the password, too"},
     {"sasl.password", "sasl.jaas.config, which has the user, too"},
     {"ssl.ca.location", "ssl.truststore.location"},
@@ -146,12 +148,15 @@ Result<void, SettingError> ClientSettings::check() const {
       acks_of(producer_.get(settings::kAcks)) != -1) {
     return Failure(SettingError{ErrorCode::bad_setting, "enable.idempotence=true needs acks=all"});
   }
-  if (!has_word(producer_.get(settings::kSecurityProtocol), "SASL")) return {};
-  const std::string_view jaas = producer_.find(settings::kSaslJaasConfig).value_or("");
-  if (producer_.get(settings::kSaslMechanism) == kBearerMechanism) {
-    if (read_jaas(jaas, "token")) return {};
-    return Failure(SettingError{ErrorCode::bad_setting, "sasl.jaas.config must have the token: token=\"...\";"});
+  const bool has_sasl = has_word(producer_.get(settings::kSecurityProtocol), "SASL");
+  if (has_sasl && producer_.get(settings::kSaslMechanism) == kBearerMechanism) return check_tokens();
+  if (token_endpoint()) {
+    return Failure(SettingError{
+        ErrorCode::bad_setting,
+        "sasl.oauthbearer.token.endpoint.url needs sasl.mechanism=OAUTHBEARER, and a security.protocol with SASL"});
   }
+  if (!has_sasl) return {};
+  const std::string_view jaas = producer_.find(settings::kSaslJaasConfig).value_or("");
   if (!read_jaas(jaas, "username") || !read_jaas(jaas, "password")) {
     return Failure(
         SettingError{ErrorCode::bad_setting,
@@ -159,6 +164,50 @@ Result<void, SettingError> ClientSettings::check() const {
                      "ScramLoginModule required username=\"alice\" password=\"...\";"});
   }
   return {};
+}
+
+Result<void, SettingError> ClientSettings::check_tokens() const {
+  const auto refuse = [](const char* why) { return Failure(SettingError{ErrorCode::bad_setting, why}); };
+  const std::string_view jaas = producer_.find(settings::kSaslJaasConfig).value_or("");
+  const std::optional<TokenEndpoint> endpoint = token_endpoint();
+  const bool has_token = read_jaas(jaas, "token").has_value();
+  if (!endpoint) {
+    if (has_token && !producer_.find(settings::kLoginCallbackHandler)) return {};
+    return refuse(
+        "OAUTHBEARER needs sasl.oauthbearer.token.endpoint.url, or sasl.jaas.config must have the token: "
+        "token=\"...\";");
+  }
+  if (has_token)
+    return refuse("sasl.jaas.config has a token, and sasl.oauthbearer.token.endpoint.url is set; expects one of them");
+  if (endpoint->client_id.empty() || endpoint->client_secret.empty()) {
+    return refuse(
+        "sasl.oauthbearer.token.endpoint.url needs sasl.oauthbearer.client.credentials.client.id and "
+        "sasl.oauthbearer.client.credentials.client.secret");
+  }
+  if (jaas.find("extension_") != jaas.npos)
+    return refuse("sasl.jaas.config has SASL extensions, which this client does not send");
+  return {};
+}
+
+// As in Java's client, a setting wins over the option of the same meaning in sasl.jaas.config.
+std::optional<TokenEndpoint> ClientSettings::token_endpoint() const {
+  const auto url = producer_.find(settings::kTokenEndpointUrl);
+  if (!url) return std::nullopt;
+  const auto option = [jaas = producer_.find(settings::kSaslJaasConfig).value_or("")](std::string_view name) {
+    return read_jaas(jaas, name).value_or("");
+  };
+  TokenEndpoint endpoint{
+      .url = std::string(*url),
+      .client_id = std::string(producer_.find(settings::kTokenClientId).value_or(option("clientId"))),
+      .client_secret = std::string(producer_.find(settings::kTokenClientSecret).value_or(option("clientSecret"))),
+      .scope = std::string(producer_.find(settings::kTokenScope).value_or(option("scope"))),
+      .encodes_header = producer_.get(settings::kTokenHeaderUrlencode),
+      .truststore = option("ssl.truststore.location"),
+      .truststore_password = option("ssl.truststore.password"),
+      .backoff_min = milliseconds(producer_, settings::kLoginBackoffMs),
+      .backoff_max = milliseconds(producer_, settings::kLoginBackoffMaxMs)};
+  if (const auto ms = producer_.find(settings::kLoginReadTimeoutMs)) endpoint.timeout = Duration::from_ms(*ms);
+  return endpoint;
 }
 
 std::vector<std::string> ClientSettings::warnings() const {
@@ -181,12 +230,13 @@ std::vector<std::string> ClientSettings::warnings() const {
 void ClientSettings::configure_security(Client::Options& options) const {
   const std::string_view protocol = producer_.get(settings::kSecurityProtocol);
   if (has_word(protocol, "SASL")) {
-    const std::string_view jaas = producer_.get(settings::kSaslJaasConfig);
+    const std::string_view jaas = producer_.find(settings::kSaslJaasConfig).value_or("");
     const std::string mechanism(producer_.get(settings::kSaslMechanism));
     options.network.connection.credentials = {
         .mechanism = mechanism,
         .user = read_jaas(jaas, "username").value_or(""),
-        .password = read_jaas(jaas, mechanism == kBearerMechanism ? "token" : "password").value_or("")};
+        .password = read_jaas(jaas, mechanism == kBearerMechanism ? "token" : "password").value_or(""),
+        .token_endpoint = token_endpoint()};
   }
   if (!has_word(protocol, "SSL")) return;
   const auto text = [&](const settings::TextSetting& handle) {
@@ -303,7 +353,7 @@ Result<ClientRegistryOptions, SettingError> ClientSettings::registry() const {
   configure_security(cluster);
   options.cluster_encryption = cluster.network.encryption;
   if (const auto& sasl = cluster.network.connection.credentials) {
-    options.cluster_credentials = Credentials{.secret = sasl->password};
+    options.cluster_credentials = Credentials{.secret = sasl->password, .token_endpoint = sasl->token_endpoint};
     if (sasl->mechanism != kBearerMechanism) options.cluster_credentials->user = sasl->user;
   }
   if (producer_.get(settings::kBasicAuthCredentialsSource) == "SASL_INHERIT") {

@@ -19,6 +19,7 @@ struct ClientRegistryOptions {
   struct Credentials {
     std::optional<std::string> user{};  // without one, the secret is a bearer token
     std::string secret{};
+    std::optional<TokenEndpoint> token_endpoint{};  // in place of the secret
   };
 
   std::string urls{};  // separated by commas; empty: the cluster names its own
@@ -58,6 +59,8 @@ class ClientSettings {
   [[nodiscard]] Result<ClientRegistryOptions, SettingError> registry() const;
 
  private:
+  [[nodiscard]] Result<void, SettingError> check_tokens() const;
+  [[nodiscard]] std::optional<TokenEndpoint> token_endpoint() const;
   void configure_security(Client::Options& options) const;
 
   SettingValues producer_{SettingScope::producer, SettingProfile::node};

@@ -281,8 +281,8 @@ ApiError authorize_dead_letters(Operation& operation, const ConfigResource& reso
   if (resource.type != ConfigResource::Type::group) return {};
   const std::string principal(dead_letter_owner::kPrincipal);
   const std::string host(dead_letter_owner::kHost);
-  changes.erase(principal);
-  changes.erase(host);
+  const std::string groups(dead_letter_owner::kGroups);
+  for (const std::string& name : {principal, host, groups}) changes.erase(name);
   const auto dead_letters_with = [&](const ConfigChanges& changed) {
     SettingValues values(SettingScope::group, operation.node.profile(), &operation.node);
     if (const ConfigMap* existing = operation.image.configs(resource)) {
@@ -299,7 +299,7 @@ ApiError authorize_dead_letters(Operation& operation, const ConfigResource& reso
   const auto [old_topic, copied] = dead_letters_with({});
   const auto [topic, copies] = dead_letters_with(changes);
   if (topic == old_topic && (copied || !copies)) return {};
-  changes[principal] = changes[host] = std::nullopt;
+  changes[principal] = changes[host] = changes[groups] = std::nullopt;
   if (topic.empty() || operation.authorizer == nullptr) return {};
   if (!operation.authorize(AclOperation::read, ResourceType::group, resource.name))
     return {ErrorCode::group_authorization_failed,
@@ -309,6 +309,7 @@ ApiError authorize_dead_letters(Operation& operation, const ConfigResource& reso
             "Topic authorization failed. Dead letters need permission to WRITE to " + topic + "."};
   changes[principal] = operation.client->principal.text();
   changes[host] = operation.client->client_host;
+  if (!operation.client->principal.groups.empty()) changes[groups] = operation.client->principal.groups;
   return {};
 }
 

@@ -34,6 +34,19 @@ inline constexpr TextSetting kClientTruststoreCertificates{SettingScope::produce
 inline constexpr TextSetting kClientTruststoreLocation{SettingScope::producer, "ssl.truststore.location"};
 inline constexpr TextSetting kClientTruststorePassword{SettingScope::producer, "ssl.truststore.password"};
 
+// --- Tokens by client credentials
+
+inline constexpr IntegerSetting kLoginBackoffMaxMs{SettingScope::producer, "sasl.login.retry.backoff.max.ms"};
+inline constexpr IntegerSetting kLoginBackoffMs{SettingScope::producer, "sasl.login.retry.backoff.ms"};
+inline constexpr TextSetting kLoginCallbackHandler{SettingScope::producer, "sasl.login.callback.handler.class"};
+inline constexpr IntegerSetting kLoginReadTimeoutMs{SettingScope::producer, "sasl.login.read.timeout.ms"};
+inline constexpr TextSetting kTokenClientId{SettingScope::producer, "sasl.oauthbearer.client.credentials.client.id"};
+inline constexpr TextSetting kTokenClientSecret{SettingScope::producer,
+                                                "sasl.oauthbearer.client.credentials.client.secret"};
+inline constexpr TextSetting kTokenEndpointUrl{SettingScope::producer, "sasl.oauthbearer.token.endpoint.url"};
+inline constexpr BooleanSetting kTokenHeaderUrlencode{SettingScope::producer, "sasl.oauthbearer.header.urlencode"};
+inline constexpr TextSetting kTokenScope{SettingScope::producer, "sasl.oauthbearer.scope"};
+
 // --- The schema registry
 
 inline constexpr TextSetting kBasicAuthCredentialsSource{SettingScope::producer, "basic.auth.credentials.source"};

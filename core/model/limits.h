@@ -105,7 +105,10 @@ inline constexpr size_t kScramMessageSizeMax =
 inline constexpr size_t kClientChainSizeMax = 16 * kKiB;
 inline constexpr size_t kPeerChainSizeMax = 4 * kKiB;
 inline constexpr size_t kTokenSizeMax = 32 * kKiB;
-inline constexpr size_t kInvitationsMax = 100;  // that are open at one time
+inline constexpr size_t kTokenGroupsSizeMax = 16 * kKiB;      // of the names of all groups in one token
+inline constexpr size_t kTokenKeysMax = 100;                  // in the key set of an issuer
+inline constexpr size_t kIssuerResponseSizeMax = 256 * kKiB;  // with a key set or a token
+inline constexpr size_t kInvitationsMax = 100;                // that are open at one time
 inline constexpr size_t kCertificateNamesMax = 100;
 
 // --- Record batches

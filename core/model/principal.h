@@ -1,7 +1,6 @@
 // The identity of a client: a type and a name, written "User:alice".
 #pragma once
 
-#include <compare>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,6 +10,9 @@ namespace ottla {
 struct Principal {
   std::string type;
   std::string name;
+  // The groups that its token names, each followed by a line feed. An ACL names one as "Group:billing". They are no part
+  // of the identity, so comparisons and text() leave them out.
+  std::string groups{};
 
   // A client that did not authenticate, as on every PLAINTEXT connection.
   static Principal anonymous() { return {"User", "ANONYMOUS"}; }
@@ -25,7 +27,10 @@ struct Principal {
   [[nodiscard]] std::string account_name(std::string_view host) const {
     return *this == anonymous() ? text() + "@" + std::string(host) : text();
   }
-  friend auto operator<=>(const Principal&, const Principal&) = default;
+  // Whether `other` is this principal, or one of its groups.
+  [[nodiscard]] bool matches(const Principal& other) const;
+
+  friend bool operator==(const Principal& a, const Principal& b) { return a.name == b.name && a.type == b.type; }
 };
 
 }  // namespace ottla

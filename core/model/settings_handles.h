@@ -136,6 +136,7 @@ inline constexpr IntegerSetting kProducerIdExpirationCheckIntervalMs{SettingScop
 inline constexpr IntegerSetting kProducerIdExpirationMs{SettingScope::node, "producer.id.expiration.ms"};
 inline constexpr IntegerSetting kReplicaLagTimeMaxMs{SettingScope::node, "replica.lag.time.max.ms"};
 inline constexpr TextSetting kReplicaSelectorClass{SettingScope::node, "replica.selector.class"};
+inline constexpr IntegerSetting kConnectionsMaxReauthMs{SettingScope::node, "connections.max.reauth.ms"};
 inline constexpr ListSetting kSaslEnabledMechanisms{SettingScope::node, "sasl.enabled.mechanisms"};
 inline constexpr IntegerSetting kSaslServerMaxReceiveSize{SettingScope::node, "sasl.server.max.receive.size"};
 inline constexpr BooleanSetting kSecure{SettingScope::node, "ottla.secure"};
@@ -149,6 +150,7 @@ inline constexpr TextSetting kSslKeystoreKey{SettingScope::node, "ssl.keystore.k
 inline constexpr TextSetting kSslKeystoreLocation{SettingScope::node, "ssl.keystore.location"};
 inline constexpr TextSetting kSslKeystoreType{SettingScope::node, "ssl.keystore.type"};
 inline constexpr TextSetting kSslKeystorePassword{SettingScope::node, "ssl.keystore.password"};
+inline constexpr TextSetting kSslPrincipalMappingRules{SettingScope::node, "ssl.principal.mapping.rules"};
 inline constexpr TextSetting kSslProtocol{SettingScope::node, "ssl.protocol"};
 inline constexpr TextSetting kSslTruststoreCertificates{SettingScope::node, "ssl.truststore.certificates"};
 inline constexpr TextSetting kSslTruststoreLocation{SettingScope::node, "ssl.truststore.location"};
@@ -156,7 +158,14 @@ inline constexpr TextSetting kSslTruststorePassword{SettingScope::node, "ssl.tru
 inline constexpr TextSetting kSslTruststoreType{SettingScope::node, "ssl.truststore.type"};
 inline constexpr ListSetting kTokenAudiences{SettingScope::node, "sasl.oauthbearer.expected.audience"};
 inline constexpr IntegerSetting kTokenClockSkewSeconds{SettingScope::node, "sasl.oauthbearer.clock.skew.seconds"};
+inline constexpr TextSetting kTokenGroupsClaim{SettingScope::node, "ottla.oauthbearer.groups.claim.name"};
 inline constexpr TextSetting kTokenIssuer{SettingScope::node, "sasl.oauthbearer.expected.issuer"};
+inline constexpr TextSetting kTokenIssuerTruststore{SettingScope::node, "ottla.oauthbearer.truststore.location"};
+inline constexpr IntegerSetting kTokenKeysBackoffMaxMs{SettingScope::node,
+                                                       "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"};
+inline constexpr IntegerSetting kTokenKeysBackoffMs{SettingScope::node,
+                                                    "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms"};
+inline constexpr IntegerSetting kTokenKeysRefreshMs{SettingScope::node, "sasl.oauthbearer.jwks.endpoint.refresh.ms"};
 inline constexpr TextSetting kTokenKeysUrl{SettingScope::node, "sasl.oauthbearer.jwks.endpoint.url"};
 inline constexpr TextSetting kTokenSubjectClaim{SettingScope::node, "sasl.oauthbearer.sub.claim.name"};
 inline constexpr TextSetting kSuperUsers{SettingScope::node, "super.users"};

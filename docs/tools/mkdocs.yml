@@ -130,6 +130,7 @@ nav:
       - operating/sizing.md
       - operating/configuration.md
       - operating/security.md
+      - operating/oauth.md
       - operating/quotas.md
       - operating/durability.md
       - operating/console.md

@@ -34,6 +34,8 @@ _NAMES = {
     "queue.buffering.max.ms": "linger.ms",
     "request.required.acks": "acks",
     "sasl.mechanisms": "sasl.mechanism",
+    "sasl.oauthbearer.client.id": "sasl.oauthbearer.client.credentials.client.id",
+    "sasl.oauthbearer.client.secret": "sasl.oauthbearer.client.credentials.client.secret",
     "socket.timeout.ms": "request.timeout.ms",
     "ssl.ca.location": "ssl.truststore.location",
     "ssl.ca.pem": "ssl.truststore.certificates",
@@ -68,9 +70,11 @@ _FIXED: dict[str, tuple[tuple[str, ...], str]] = {
     "enable.gapless.guarantee": (_FALSE, "a transaction stores all of its records or none"),
     "enable.partition.eof": (_FALSE, "consume(follow=False) stops at the end"),
     "enable.ssl.certificate.verification": (_TRUE, "certificates are always verified; set ssl.ca.location"),
-    "oauth_cb": ((), 'sasl.jaas.config takes a token, as token="...";'),
+    "oauth_cb": ((), "the client gets its tokens from sasl.oauthbearer.token.endpoint.url"),
     "on_commit": ((), "commit() raises if it fails"),
     "on_delivery": ((), "send(...).add_done_callback() takes it"),
+    "sasl.oauthbearer.grant.type": (("client_credentials",), "the client gets its tokens by a client id and a secret"),
+    "sasl.oauthbearer.method": (("oidc",), "the client gets its tokens from sasl.oauthbearer.token.endpoint.url"),
     **{
         f"{part}.{role}": ((), f"topic(name, {part}=...) takes a serializer")
         for part in ("key", "value")
@@ -121,6 +125,8 @@ def _take_credentials(given: dict[str, Any]) -> dict[str, Any]:
     parts = {name: str(given.pop(f"sasl.{name}")) for name in ("username", "password") if f"sasl.{name}" in given}
     if len(parts) == 1:
         raise SettingError(ErrorCode.BAD_SETTING, "sasl.username and sasl.password need each other")
+    if (trusted := given.pop("https.ca.location", "probe")) != "probe":
+        parts["ssl.truststore.location"] = str(trusted)  # of the token endpoint
     escapes = str.maketrans({"\\": "\\\\", '"': '\\"'})
     text = " ".join(f'{name}="{value.translate(escapes)}"' for name, value in parts.items())
     return {"sasl.jaas.config": f"{text};"} if parts else {}

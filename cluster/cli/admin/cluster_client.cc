@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "cluster/http/token_client.h"
 #include "cluster/node/config/references.h"
 #include "cluster/node/security/secrets_directory.h"
 #include "core/base/json_writer.h"
@@ -36,7 +37,7 @@ Client::Options options_of(const ConnectionOptions& connection_options, std::str
   }
   options.network.bootstrap = read_addresses(bootstrap);
   options.network.connection.request_timeout = kRequestMax;
-  return ClientHost::with_entropy(std::move(options));
+  return with_sasl_support(std::move(options));
 }
 
 std::string environment_variable(const char* name) {
@@ -45,6 +46,13 @@ std::string environment_variable(const char* name) {
 }
 
 }  // namespace
+
+std::string secret_of(const ClientRegistryOptions::Credentials& credentials) {
+  if (!credentials.token_endpoint) return credentials.secret;
+  auto token = TokenClient(*credentials.token_endpoint).get(kRequestMax);
+  if (!token.ok()) throw CommandError(token.error());
+  return std::move(*token);
+}
 
 std::vector<ClientEndpoint> read_addresses(const std::string& text, const char* option) {
   std::vector<ClientEndpoint> addresses;
@@ -170,6 +178,8 @@ ClusterClient::ClusterClient(const ConnectionOptions& connection_options)
     throw CommandError("no node responds at " + bootstrap_ + ": " + host_.connect_error() +
                        ". `ottla node` starts one, and --bootstrap-server names its address");
   }
+  if (client_.network().awaits_token())
+    throw CommandError("the provider at sasl.oauthbearer.token.endpoint.url does not respond");
   throw CommandError(
       "the node at " + bootstrap_ + " does not respond. " +
       (client_.network().encryption() ? "" : "If it is secure, --command-config must name a file with credentials. ") +

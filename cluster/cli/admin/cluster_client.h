@@ -77,6 +77,9 @@ struct OperationError : CommandError {
   ErrorCode code;
 };
 
+// The password, or a token. It asks the token endpoint if the credentials have one.
+std::string secret_of(const ClientRegistryOptions::Credentials& credentials);
+
 class ClusterClient {
  public:
   // Connects to one of these addresses. Throws a CommandError if no node responds there within some seconds.

@@ -34,7 +34,7 @@ class ConsoleSession {
       if (!http_.url().is_tls && !is_loopback(http_.url().host))
         throw CommandError("--console: would get the password without TLS; expects https, or a loopback address");
       if (credentials->user) login.add("user", JsonValue::of_string(*credentials->user));
-      login.add(credentials->user ? "password" : "token", JsonValue::of_string(credentials->secret));
+      login.add(credentials->user ? "password" : "token", JsonValue::of_string(secret_of(*credentials)));
     }
     if (login.members().empty()) return;
     const JsonValue admitted = call("login", login);

@@ -33,7 +33,7 @@ void print_acls(const AclOptions& options) {
   if (options.json) return print_json(acls);
   TextTable table({"USER", "PERMISSION", "OPERATION", "RESOURCE-TYPE", "NAME", "HOST"});
   for (const StandardAcl& acl : acls) {
-    table.add({acl.principal.name, acl.permission == AclPermission::allow ? "allow" : "deny",
+    table.add({admin::principal_words(acl.principal), acl.permission == AclPermission::allow ? "allow" : "deny",
                lower_case(acl_operation_name(acl.operation)), lower_case(resource_type_name(acl.resource.type)),
                admin::pattern_text(acl.resource), acl.host});
   }

@@ -256,8 +256,8 @@ void add_security(const ConnectionOptions& options, HttpClient::Options& http, H
   http.tls = std::move(*tls);
   const ClientRegistryOptions login{.cluster_credentials = own->cluster_credentials,
                                     .cluster_encryption = own->cluster_encryption};
-  if (std::string value = registry_authorization(login, http.url, true); !value.empty())
-    request.headers.push_back({"Authorization", std::move(value)});
+  if (const auto credentials = registry_credentials(login, http.url, true))
+    request.headers.push_back({"Authorization", authorization_of({credentials->user, secret_of(*credentials)})});
 }
 
 std::string fetch_metrics_page(const ConnectionOptions& options, const std::string& address) {

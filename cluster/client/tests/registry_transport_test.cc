@@ -13,7 +13,8 @@ std::string authorization_for(const char* protocol, const char* url, bool is_clu
                            {"sasl.jaas.config", R"(ScramLoginModule required username="me" password="secret";)"}});
   ClientSettings settings;
   for (const auto& [name, value] : more) EXPECT_TRUE(settings.set(name, value).ok()) << name;
-  return registry_authorization(settings.registry().value(), HttpUrl::parse(url).value(), is_clusters);
+  const auto credentials = registry_credentials(settings.registry().value(), HttpUrl::parse(url).value(), is_clusters);
+  return credentials ? authorization_of(*credentials) : "";
 }
 
 TEST(RegistryCredentials, those_of_kafka_go_only_to_the_clusters_registry) {

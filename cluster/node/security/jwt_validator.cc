@@ -1,14 +1,15 @@
 #include "cluster/node/security/jwt_validator.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
+#include <span>
 
 #include "core/base/base64.h"
+#include "core/json/json.h"
+#include "core/model/limits.h"
+#include "core/model/quoted.h"
 
 namespace ottla {
 namespace {
-
-using Json = nlohmann::json;
 
 // Base64 as URLs have it. Empty if it is malformed.
 std::string from_base64url(std::string_view given) {
@@ -21,76 +22,111 @@ std::string from_base64url(std::string_view given) {
 }
 
 // Text that is not JSON has no members.
-Json parse_json(const std::string& text) { return Json::parse(text, nullptr, false); }
+JsonValue parse_part(std::string_view base64url) { return parse_json(from_base64url(base64url)).value_or(JsonValue()); }
 
-std::string text_in(const Json& object, const std::string& name) {
-  const auto found = object.find(name);
-  return found != object.end() && found->is_string() ? found->get<std::string>() : "";
+std::string text_in(const JsonValue& object, std::string_view name) {
+  const JsonValue* found = object.find(name);
+  return found != nullptr && found->is_string() ? found->text() : "";
 }
 
-std::optional<double> seconds_in(const Json& object, const char* name) {
-  const auto found = object.find(name);
-  if (found == object.end() || !found->is_number()) return std::nullopt;
-  return found->get<double>();
+double seconds_in(const JsonValue& object, std::string_view name) {
+  const JsonValue* found = object.find(name);
+  return found == nullptr ? 0 : found->real().value_or(0);
 }
 
-// The claim is one text, or a list of them.
-bool is_for(const Json& claims, const std::vector<std::string>& audiences) {
-  const auto is_ours = [&](const Json& audience) {
-    return audience.is_string() && std::ranges::count(audiences, audience.get<std::string>()) != 0;
-  };
-  const auto found = claims.find("aud");
-  return found != claims.end() &&
-         (found->is_array() ? std::any_of(found->begin(), found->end(), is_ours) : is_ours(*found));
+// A claim is one value, or a list of them.
+std::span<const JsonValue> values_of(const JsonValue* claim) {
+  if (claim == nullptr || claim->is_null()) return {};
+  return claim->is_array() ? std::span(claim->elements()) : std::span(claim, 1);
+}
+
+// The name of a claim may have dots. If no claim has the whole name, they lead into objects.
+const JsonValue* find_claim(const JsonValue& claims, std::string_view path) {
+  if (const JsonValue* found = claims.find(path)) return found;
+  const size_t dot = path.find('.');
+  const JsonValue* outer = dot == path.npos ? nullptr : claims.find(path.substr(0, dot));
+  return outer == nullptr ? nullptr : find_claim(*outer, path.substr(dot + 1));
+}
+
+// To leave a group out could let its user pass an ACL that denies.
+Result<std::string, std::string> groups_in(const JsonValue& claims, const std::string& claim) {
+  std::string groups;
+  if (claim.empty()) return groups;
+  for (const JsonValue& group : values_of(find_claim(claims, claim))) {
+    if (!group.is_string() || group.text().find_first_of(std::string_view("\n\0", 2)) != std::string::npos)
+      return Failure("has something else than names in its claim " + claim);
+    groups += group.text() + "\n";
+  }
+  if (groups.size() > limits::kTokenGroupsSizeMax) return Failure("has too many groups in its claim " + claim);
+  return groups;
 }
 
 }  // namespace
 
-Result<void, std::string> JwtValidator::load_jwks(const std::string& json) {
-  const Json set = parse_json(json);
-  const auto all = set.find("keys");
-  if (all == set.end() || !all->is_array()) return Failure(std::string("expects a key set in JSON: {\"keys\": [...]}"));
-  std::vector<Key> keys;
-  for (const Json& jwk : *all) {
+Result<std::vector<IssuerKey>, std::string> read_jwks(std::string_view json) {
+  const JsonValue set = parse_json(json).value_or(JsonValue());
+  const JsonValue* all = set.find("keys");
+  if (all == nullptr || !all->is_array()) return Failure(std::string("expects a key set in JSON: {\"keys\": [...]}"));
+  if (all->elements().size() > limits::kTokenKeysMax)
+    return Failure("has more than " + std::to_string(limits::kTokenKeysMax) + " keys");
+  std::vector<IssuerKey> keys;
+  std::string problem = "has no key for RS256, PS256 or ES256";
+  for (const JsonValue& jwk : all->elements()) {
     const bool is_rsa = text_in(jwk, "kty") == "RSA";
     if (text_in(jwk, "use") == "enc" || (!is_rsa && text_in(jwk, "crv") != "P-256")) continue;
     const auto number = [&](const char* name) { return from_base64url(text_in(jwk, name)); };
     const auto key = is_rsa ? SigningKey::rsa(number("n"), number("e")) : SigningKey::p256(number("x"), number("y"));
-    if (!key.ok()) return Failure("key \"" + text_in(jwk, "kid") + "\": " + key.error());
-    if (!jwk.contains("alg") || text_in(jwk, "alg") == key->algorithm()) keys.push_back({text_in(jwk, "kid"), *key});
+    if (!key.ok()) {
+      problem = "key " + ottla::quoted(text_in(jwk, "kid")) + ": " + key.error();
+    } else if (jwk.find("alg") == nullptr || key->supports(text_in(jwk, "alg"))) {
+      keys.push_back({text_in(jwk, "kid"), text_in(jwk, "alg"), *key});
+    }
   }
-  if (keys.empty() && !all->empty()) return Failure(std::string("has no key for RS256 or ES256"));
-  keys_ = std::move(keys);
-  return {};
+  if (keys.empty() && !all->elements().empty()) return Failure(std::move(problem));
+  return keys;
 }
 
-Result<std::string, std::string> JwtValidator::subject_of(std::string_view token, Timestamp now) const {
-  const auto refuse = [](const std::string& why) { return Failure("the token " + why); };
+Result<TokenClaims, TokenRefusal> JwtValidator::validate(std::string_view token, Timestamp now) const {
+  const auto refuse = [this](const std::string& why, bool lacks_key = false) {
+    return Failure(TokenRefusal{"the token " + why, lacks_key && fetch_ != nullptr});
+  };
   if (std::ranges::count(token, '.') != 2) return refuse("is no JSON Web Token");
   const std::string_view signed_part = token.substr(0, token.rfind('.'));
-  const Json header = parse_json(from_base64url(token.substr(0, token.find('.'))));
-  // The key decides how the signature is checked. The token only names the key; one that names none may be of any.
-  const auto matches_header = [&](const Key& key) {
-    return key.key.algorithm() == text_in(header, "alg") &&
-           (!header.contains("kid") || key.id == text_in(header, "kid"));
+  const JsonValue header = parse_part(token.substr(0, token.find('.')));
+  const std::string algorithm = text_in(header, "alg");
+  const std::string id = text_in(header, "kid");
+  const bool names_key = header.find("kid") != nullptr;
+  const bool is_supported =
+      (algorithm == "RS256" || algorithm == "PS256" || algorithm == "ES256") && header.find("crit") == nullptr;
+  // The key limits how the signature is checked. The token only names the key; one that names none may be of any.
+  const auto matches_header = [&](const IssuerKey& key) {
+    return key.key.supports(algorithm) && (key.algorithm.empty() || key.algorithm == algorithm) &&
+           (!names_key || key.id == id);
   };
-  if (std::ranges::none_of(keys_, matches_header) || header.contains("crit"))
-    return refuse("is not signed by a known key, with RS256 or ES256");
+  if (!is_supported || std::ranges::none_of(keys_, matches_header))
+    return refuse("is not signed by a known key, with RS256, PS256 or ES256", is_supported);
   const std::string signature = from_base64url(token.substr(signed_part.size() + 1));
-  const auto verify_signature = [&](const Key& key) {
-    return matches_header(key) && key.key.verify_signature(signed_part, signature);
+  const auto verify_signature = [&](const IssuerKey& key) {
+    return matches_header(key) && key.key.verify_signature(algorithm, signed_part, signature);
   };
-  if (std::ranges::none_of(keys_, verify_signature)) return refuse("has a wrong signature");
+  if (std::ranges::none_of(keys_, verify_signature)) return refuse("has a wrong signature", !names_key);
 
-  const Json claims = parse_json(from_base64url(signed_part.substr(token.find('.') + 1)));
+  const JsonValue claims = parse_part(signed_part.substr(token.find('.') + 1));
   if (text_in(claims, "iss") != options_.issuer) return refuse("is of another issuer than " + options_.issuer);
-  if (!is_for(claims, options_.audiences)) return refuse("is for another audience");
+  const auto is_ours = [&](const JsonValue& audience) {
+    return audience.is_string() && std::ranges::count(options_.audiences, audience.text()) != 0;
+  };
+  if (std::ranges::none_of(values_of(claims.find("aud")), is_ours)) return refuse("is for another audience");
   const double seconds = static_cast<double>(now.ms()) / 1000;
   const double skew = static_cast<double>(options_.skew.ms()) / 1000;
-  if (seconds_in(claims, "exp").value_or(0) + skew <= seconds)
-    return refuse("has expired, or does not say when it does");
-  if (seconds_in(claims, "nbf").value_or(0) - skew > seconds) return refuse("does not count yet");
-  return text_in(claims, options_.subject_claim);
+  const double seconds_left = seconds_in(claims, "exp") + skew - seconds;
+  if (seconds_left <= 0) return refuse("has expired, or does not say when it does");
+  if (seconds_in(claims, "nbf") - skew > seconds) return refuse("does not count yet");
+  auto groups = groups_in(claims, options_.groups_claim);
+  if (!groups.ok()) return refuse(groups.error());
+  constexpr double kSecondsMax = 1e9;  // the conversion must not overflow
+  return TokenClaims{text_in(claims, options_.subject_claim), std::move(*groups),
+                     Duration::from_ms(static_cast<int64_t>(std::min(seconds_left, kSecondsMax) * 1000))};
 }
 
 }  // namespace ottla

@@ -13,6 +13,8 @@
 namespace ottla {
 namespace {
 
+constexpr std::string_view kFileScheme = "file:";
+
 // Reads the settings of a listener, and each file that it does not have yet.
 class KeyReader {
  public:
@@ -48,23 +50,63 @@ class KeyReader {
   Result<JwtValidator::Options, std::string> tokens() {
     JwtValidator::Options options{text(settings::kTokenIssuer), list(settings::kTokenAudiences),
                                   text(settings::kTokenSubjectClaim),
-                                  Duration::from_s(node_.get(settings::kTokenClockSkewSeconds, keys_.listener))};
+                                  Duration::from_s(node_.get(settings::kTokenClockSkewSeconds, keys_.listener)),
+                                  text(settings::kTokenGroupsClaim)};
     if (!options.issuer.empty() && !options.audiences.empty()) return options;
     return Failure(
         std::string("OAUTHBEARER needs sasl.oauthbearer.expected.issuer and sasl.oauthbearer.expected.audience"));
   }
 
   Result<void, std::string> load_token_keys() {
-    constexpr std::string_view kScheme = "file:";
     const std::string url = text(settings::kTokenKeysUrl);
-    if (!url.starts_with(kScheme)) {
-      return Failure(std::string(settings::kTokenKeysUrl.name) +
-                     ": expects a file, as file:/etc/keys.json. A node fetches no keys itself; it reads the file again "
-                     "when it has changed");
-    }
-    OTTLA_TRY(const std::string json, file(settings::kTokenKeysUrl, url.substr(kScheme.size())));
-    if (const auto taken = keys_.tokens->load_jwks(json); !taken.ok()) return Failure(url + ": " + taken.error());
+    OTTLA_TRY(const std::string json, file(settings::kTokenKeysUrl, url.substr(kFileScheme.size())));
+    auto read = read_jwks(json);
+    if (!read.ok()) return Failure(url + ": " + read.error());
+    keys_.tokens->set_keys(std::move(*read));
     return {};
+  }
+
+  // Nothing if the URL is that of a file.
+  Result<std::optional<JwksEndpoint>, std::string> jwks_endpoint() {
+    const std::string url = text(settings::kTokenKeysUrl);
+    if (url.starts_with(kFileScheme)) return std::optional<JwksEndpoint>();
+    const std::string name(settings::kTokenKeysUrl.name);
+    const auto parsed = HttpUrl::parse_with_target(url);
+    if (!parsed.ok()) return Failure(name + ": " + parsed.error() + ", or a file, as file:/etc/keys.json");
+    const auto milliseconds = [&](const settings::IntegerSetting& handle) {
+      return Duration::from_ms(node_.get(handle, keys_.listener));
+    };
+    JwksEndpoint endpoint{{.url = parsed->first, .response_size_max = limits::kIssuerResponseSizeMax},
+                          parsed->second,
+                          milliseconds(settings::kTokenKeysRefreshMs),
+                          milliseconds(settings::kTokenKeysBackoffMs),
+                          milliseconds(settings::kTokenKeysBackoffMaxMs)};
+    const HttpUrl& server = endpoint.http.url;
+    if (!server.is_tls && !is_loopback(server.host) && !node_.get(settings::kInsecureListeners)) {
+      return Failure(name +
+                     ": has no TLS and is not on loopback, so everyone on the way could forge tokens; expects https. "
+                     "ottla.insecure.listeners=true allows it");
+    }
+    if (!server.is_tls) return std::optional(std::move(endpoint));
+    TlsClient::Options trust;
+    if (const std::string path = text(settings::kTokenIssuerTruststore); !path.empty()) {
+      auto read = read_user_file(path, limits::kPropertiesSizeMax);
+      if (!read.ok()) return Failure(std::string(settings::kTokenIssuerTruststore.name) + ": " + read.error());
+      if (read->empty()) return Failure(std::string(settings::kTokenIssuerTruststore.name) + ": " + path + " is empty");
+      trust.trusted = std::move(*read);
+    }
+    auto tls = TlsClient::make(trust);
+    if (!tls.ok()) return Failure(std::string(settings::kTokenIssuerTruststore.name) + ": " + tls.error());
+    endpoint.http.tls = std::move(*tls);
+    return std::optional(std::move(endpoint));
+  }
+
+  Result<PrincipalMapper, std::string> mapper() const {
+    const std::string rules = text(settings::kSslPrincipalMappingRules);
+    if (rules == "DEFAULT") return PrincipalMapper();
+    auto parsed = parse_mapping_rules(rules);
+    if (!parsed.ok()) return Failure(std::string(settings::kSslPrincipalMappingRules.name) + ": " + parsed.error());
+    return parsed;
   }
 
  private:
@@ -130,8 +172,10 @@ Result<ListenerKeys, std::string> ListenerKeys::read(const SettingValues& node, 
   if (std::ranges::count(endpoint.mechanisms, kBearerMechanism) != 0) {
     OTTLA_TRY(JwtValidator::Options options, reader.tokens());
     keys.tokens = std::make_shared<JwtValidator>(std::move(options));
-    OTTLA_TRY_DONE(reader.load_token_keys());
+    OTTLA_TRY(keys.jwks, reader.jwks_endpoint());
+    if (!keys.jwks) OTTLA_TRY_DONE(reader.load_token_keys());
   }
+  OTTLA_TRY(keys.map_subject, reader.mapper());
   return keys;
 }
 
@@ -144,7 +188,7 @@ Result<void, std::string> ListenerKeys::renew(const SettingValues& node) {
     problem = options.ok() ? tls->renew(*options) : options.error();
     if (problem.empty()) expires_at = expiry_of(*options);
   }
-  if (tokens != nullptr) OTTLA_TRY_DONE(reader.load_token_keys());
+  if (tokens != nullptr && !jwks) OTTLA_TRY_DONE(reader.load_token_keys());
   if (!problem.empty()) return Failure(std::move(problem));
   return {};
 }

@@ -4,11 +4,14 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "cluster/net/tls.h"
 #include "cluster/node/config/endpoints.h"
+#include "cluster/node/security/jwks_fetcher.h"
 #include "cluster/node/security/jwt_validator.h"
+#include "cluster/node/security/principal_mapper.h"
 #include "core/base/time.h"
 
 namespace ottla {
@@ -26,6 +29,8 @@ struct ListenerKeys {
   std::shared_ptr<TlsServer> tls;        // null: plain text
   Timestamp expires_at;                  // its certificate
   std::shared_ptr<JwtValidator> tokens;  // null: it offers no OAUTHBEARER
+  std::optional<JwksEndpoint> jwks;      // nothing: the issuer's keys are in a file
+  PrincipalMapper map_subject;           // null: a certificate's subject is its user's name
 };
 
 // Whether ssl.client.auth requires certificates, but not at this listener. As in Kafka (KIP-684), a SASL listener

@@ -20,9 +20,9 @@ TEST(ForgedToken, is_rejected) {
       "Kr0ByiC05c1C-268fEqioeG6garbPg5mlei9mewqJEy5fXAEXg8QVU_sAyWiP41K2HjpA2axtF2CpbnLevUrmQ";
 
   JwtValidator tokens({.issuer = "i", .audiences = {"a"}, .subject_claim = "sub", .skew = Duration::from_s(0)});
-  EXPECT_TRUE(tokens.load_jwks(keys).ok());
+  tokens.set_keys(read_jwks(keys).value());
   const auto is_accepted = [&](const std::string& token) {
-    return tokens.subject_of(token, Timestamp::from_ms(1'000'000)).ok();
+    return tokens.validate(token, Timestamp::from_ms(1'000'000)).ok();
   };
   EXPECT_TRUE(is_accepted(es256 + alice + signature));
   for (const std::string& forged : {none + root, none + alice + signature, es256 + root, es256 + root + signature}) {

@@ -64,6 +64,19 @@ class AuthorizerTest : public testing::Test {
   uint8_t last_ = 0;
 };
 
+TEST_F(AuthorizerTest, applies_the_acls_of_a_group_to_its_members) {
+  const auto may_read = [&](const char* groups) {
+    return Authorizer(*image_, node_)
+        .authorize({{"User", "billing", groups}, "10.0.0.1"}, read, kTopic, "orders")
+        .allowed;
+  };
+  add({.principal = "Group:billing"});
+  add({.permission = AclPermission::deny, .principal = "Group:interns"});
+  EXPECT_TRUE(may_read("sales\nbilling\n"));
+  for (const char* groups : {"", "bill\n", "billing-eu\n", "no-billing\n", "billing\ninterns\n"})
+    EXPECT_FALSE(may_read(groups)) << "another group has the permission: " << groups;
+}
+
 TEST_F(AuthorizerTest, denies_everything_without_an_acl) {
   EXPECT_FALSE(allows(read, "orders"));
   add({});

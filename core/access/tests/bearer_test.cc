@@ -11,7 +11,7 @@ namespace {
 // The authenticated user, or why the authentication failed.
 std::string bearer_of(const std::string& message) {
   const sasl_testing::FewTokens tokens;
-  BearerServer server(tokens, Timestamp::from_ms(0), sasl_testing::is_alice);
+  BearerServer server(tokens, sasl_testing::no_clock, sasl_testing::is_alice);
   const SaslStep step = server.evaluate(message);
   return step.outcome == SaslStep::Outcome::done ? server.user() : step.why;
 }

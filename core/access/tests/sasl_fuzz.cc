@@ -67,10 +67,12 @@ void try_plain(const Messages& messages) {
 void try_bearer(const Messages& messages) {
   const FewTokens tokens;
   for (const std::string& message : messages) {
-    BearerServer server(tokens, Timestamp::from_ms(0), is_alice);
+    BearerServer server(tokens, no_clock, is_alice);
     if (server.evaluate(message).outcome != Outcome::done) continue;
-    OTTLA_ASSERT(server.user() == "carol" && message.find("\1auth=Bearer of-carol\1") != message.npos);
-    OTTLA_ASSERT(message.starts_with("n,,\1") || message.starts_with("n,a=carol,\1"));
+    const std::string& user = server.user();
+    OTTLA_ASSERT((user == "carol" || user == "erin") &&
+                 message.find("\1auth=Bearer of-" + user + "\1") != message.npos);
+    OTTLA_ASSERT(message.starts_with("n,,\1") || message.starts_with("n,a=" + user + ",\1"));
   }
 }
 

@@ -14,13 +14,22 @@ struct NoEntropy final : Entropy {
   void fill(std::span<uint8_t> out) override { std::ranges::fill(out, uint8_t{0}); }
 };
 
-// The only tokens are "of-alice", "of-carol" and "of-", which names nobody.
+// The only tokens are "of-alice", "of-carol", "of-erin" and "of-", which names nobody. They are valid for a minute.
+// "of-dora" has a key that is known only when `has_new_key` is set.
 struct FewTokens final : TokenValidator {
-  [[nodiscard]] Result<std::string, std::string> subject_of(std::string_view token, Timestamp) const override {
-    if (token != "of-alice" && token != "of-carol" && token != "of-") return Failure(std::string("is forged"));
-    return std::string(token.substr(3));
+  [[nodiscard]] Result<TokenClaims, TokenRefusal> validate(std::string_view token, Timestamp) const override {
+    if (token == "of-dora" && !has_new_key) return Failure(TokenRefusal{"has an unknown key", true});
+    if (token != "of-alice" && token != "of-carol" && token != "of-dora" && token != "of-erin" && token != "of-")
+      return Failure(TokenRefusal{"is forged"});
+    return TokenClaims{std::string(token.substr(3)), groups, Duration::from_s(60)};
   }
+  void await_keys(std::weak_ptr<SaslWaiter> exchange) const override { waiter = std::move(exchange); }
+
+  std::string groups;
+  bool has_new_key = false;
+  mutable std::weak_ptr<SaslWaiter> waiter;
 };
+inline Timestamp no_clock() { return {}; }
 inline bool is_alice(std::string_view user) { return user == "alice"; }
 
 class Password {

@@ -1,5 +1,5 @@
 // SaslHandshake, versions 0 to 1: the client names its SASL mechanism. A connection that needs no authentication, or
-// has completed it, refuses it (ILLEGAL_SASL_STATE), and so do Kafka's PLAINTEXT listeners.
+// has completed one that does not expire, refuses it (ILLEGAL_SASL_STATE), as Kafka does.
 #include "core/wire/messages/17_sasl_handshake.h"
 
 #include <algorithm>
@@ -23,7 +23,8 @@ void handle(Services& services, RequestContextPtr context, const wire::SaslHands
     response.error_code = static_cast<int16_t>(ErrorCode::illegal_sasl_state);
     return context->respond(response);
   }
-  const std::vector<std::string>& served = services.listener_of(*context).mechanisms;
+  const BrokerListener& listener = services.listener_of(*context);
+  const std::vector<std::string>& served = listener.mechanisms;
   const auto mechanisms = context->arena().array<wire::String>(served.size());
   std::transform(served.begin(), served.end(), mechanisms.begin(),
                  [](const std::string& name) { return std::string_view(name); });
@@ -34,8 +35,8 @@ void handle(Services& services, RequestContextPtr context, const wire::SaslHands
     return context->end_authentication(SaslStep::refuse("this listener does not offer the mechanism"));
   }
   authenticator->begin(std::string(request.mechanism.view()),
-                       make_sasl_server(services, services.listener_of(*context), request.mechanism.view()),
-                       *services.password_checks, context->version() < kSaslAuthenticateMinVersion);
+                       make_sasl_server(services, listener, request.mechanism.view()), *services.password_checks,
+                       context->version() < kSaslAuthenticateMinVersion, listener.session_max);
   context->respond(response);
 }
 

@@ -13,6 +13,11 @@ namespace ottla::api::sasl_authenticate {
 namespace {
 
 void respond_with_step(RequestContext& context, const std::string& mechanism, const SaslStep& step) {
+  // Clients give up after an error code, but they connect again after a closed connection.
+  if (step.is_temporary) {
+    context.end_authentication(step);
+    return context.close_connection(step.why);
+  }
   wire::SaslAuthenticateResponse response;
   const std::string refused = mechanism == kBearerMechanism
                                   ? "Authentication failed: the token is refused; the node's log says why."
@@ -23,6 +28,7 @@ void respond_with_step(RequestContext& context, const std::string& mechanism, co
   } else {
     response.error_message = wire::null;
     response.auth_bytes = wire::Bytes(BytesView::of(step.response));
+    response.session_lifetime_ms = step.lifetime.value_or(Duration()).ms();
   }
   context.respond(response);
   if (step.outcome != SaslStep::Outcome::in_progress) context.end_authentication(step);

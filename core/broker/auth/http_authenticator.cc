@@ -7,6 +7,7 @@
 #include "core/access/plain.h"
 #include "core/base/ascii.h"
 #include "core/base/base64.h"
+#include "core/broker/auth/certificate_principal.h"
 #include "core/broker/auth/sasl_authenticator.h"
 #include "core/broker/auth/sasl_servers.h"
 
@@ -61,8 +62,10 @@ HttpAuthenticator::Pending HttpAuthenticator::authenticate(const HttpRequest& re
   const BrokerListener& listener = (*services_.listeners)[listener_id.value()];
   if (listener.mechanisms.empty()) {
     const std::string& name = address.certificate_subject;
-    done({Outcome::What::authenticated, name.empty() ? Principal::anonymous() : Principal{"User", name}});
-    return nullptr;
+    if (name.empty()) return done({Outcome::What::authenticated, Principal::anonymous()}), nullptr;
+    const auto certified = principal_of_certificate(*services_.image, listener, name);
+    if (!certified.ok()) return done(refuse(name, address.text, certified.error())), nullptr;
+    return done({Outcome::What::authenticated, *certified}), nullptr;
   }
   const std::optional<std::string_view> header = request.header("authorization");
   // Many clients send their credentials only after a refusal, so this one is not logged.
@@ -89,10 +92,13 @@ HttpAuthenticator::Pending HttpAuthenticator::authenticate(const HttpRequest& re
 
 HttpAuthenticator::Outcome HttpAuthenticator::conclude(const SaslStep& step, std::string user,
                                                        const MetadataImage& image_before, std::string_view client) {
-  if (step.outcome != SaslStep::Outcome::done) return refuse(user, client, step.why);
+  if (step.outcome != SaslStep::Outcome::done) {
+    const Outcome refused = refuse(user, client, step.why);
+    return step.is_temporary ? Outcome{Outcome::What::overloaded} : refused;
+  }
   if (&image_before != services_.image.get() && !has_same_password(image_before, *services_.image, user))
     return refuse(user, client, "its user's password has changed");
-  return {Outcome::What::authenticated, {"User", std::move(user)}};
+  return {Outcome::What::authenticated, {"User", std::move(user), step.groups}};
 }
 
 HttpAuthenticator::Outcome HttpAuthenticator::refuse(std::string_view user, std::string_view client,

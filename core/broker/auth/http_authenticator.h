@@ -18,8 +18,8 @@ class SaslAuthenticator;
 class HttpAuthenticator {
  public:
   struct Outcome {
-    enum class What : uint8_t { authenticated, refused, overloaded };
-    What what = What::refused;  // it never says whether a user exists
+    enum class What : uint8_t { authenticated, refused, overloaded };  // the last also if the issuer's keys are missing
+    What what = What::refused;                                         // it never says whether a user exists
     Principal principal{};
   };
   // Dropping it cancels the authentication. It may outlive the authenticator.
@@ -28,7 +28,7 @@ class HttpAuthenticator {
   // The services outlive this object.
   explicit HttpAuthenticator(Services& services) : services_(services) {}
 
-  // Calls `done` exactly once, either at once or when a job has checked the password. Returns null in the first case.
+  // Calls `done` exactly once, either at once or in a later turn. Returns null in the first case.
   [[nodiscard]] Pending authenticate(const HttpRequest& request, ListenerId listener, const ClientAddress& address,
                                      std::function<void(Outcome)> done);
   // Whether authenticate() would check the signature of a token, which is slow.

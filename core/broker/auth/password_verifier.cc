@@ -42,7 +42,7 @@ void PasswordVerifier::begin_next() {
 bool PasswordVerifier::completed(JobId id, const Job& job) {
   if (job_ != id) return false;
   job_.reset();
-  if (const auto authenticator = checked_.lock()) authenticator->work_done(finished<PasswordCheck>(job).result());
+  if (const auto authenticator = checked_.lock()) authenticator->resume(finished<PasswordCheck>(job).result());
   begin_next();
   return true;
 }

@@ -1,5 +1,5 @@
-// The SASL authentication of one connection. Until it completes, the connection accepts only ApiVersions,
-// SaslHandshake and SaslAuthenticate, in small frames.
+// One SASL authentication of a connection: its first, or a re-authentication (KIP-368). Until it completes, the
+// connection accepts only ApiVersions, SaslHandshake and SaslAuthenticate, in small frames.
 //
 // SaslHandshake names the mechanism, whose messages follow in SaslAuthenticate. Old clients send them without Kafka's
 // headers (`raw_tokens`).
@@ -7,6 +7,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,34 +18,32 @@
 
 namespace ottla {
 
-class SaslAuthenticator : public std::enable_shared_from_this<SaslAuthenticator> {
+class SaslAuthenticator final : public SaslWaiter, public std::enable_shared_from_this<SaslAuthenticator> {
  public:
-  explicit SaslAuthenticator(std::string address) : address_(std::move(address)) {}
+  // A re-authentication names the user that the connection has.
+  explicit SaslAuthenticator(std::string address, std::optional<std::string> previous_user = std::nullopt)
+      : address_(std::move(address)), previous_user_(std::move(previous_user)) {}
 
-  void begin(std::string mechanism, std::unique_ptr<SaslServer> server, PasswordVerifier& checks, bool raw_tokens) {
+  void begin(std::string mechanism, std::unique_ptr<SaslServer> server, PasswordVerifier& checks, bool raw_tokens,
+             std::optional<Duration> lifetime_max = std::nullopt) {
     mechanism_ = std::move(mechanism);
     server_ = std::move(server);
     checks_ = &checks;
     raw_tokens_ = raw_tokens;
+    lifetime_max_ = lifetime_max;
   }
   [[nodiscard]] bool has_begun() const { return server_ != nullptr; }
   [[nodiscard]] bool takes_raw_tokens() const { return has_begun() && raw_tokens_; }
 
-  // `reply` gets the step to send to the client: at once, or after the password check. It may end the authentication.
+  // `reply` gets the step to send to the client: at once, or after the password check or the fetch of the issuer's keys.
+  // It may end the authentication.
   using Reply = std::function<void(const SaslStep&)>;
-  void evaluate(std::string_view message, Reply reply) {
-    OTTLA_ASSERT(!waits());
-    SaslStep step = server_->evaluate(message);
-    if (step.outcome != SaslStep::Outcome::needs_work) return reply(step);
-    work_ = std::move(step.work);
-    reply_ = std::move(reply);
-    checks_->add(address_, weak_from_this());
-  }
+  void evaluate(std::string_view message, Reply reply);
   // Whether a reply is outstanding. The client's next message must wait until it is sent.
   [[nodiscard]] bool waits() const { return reply_ != nullptr; }
   // For PasswordVerifier.
   std::function<std::string()> take_work() { return std::move(work_); }
-  void work_done(std::string_view result) { evaluate(result, std::exchange(reply_, nullptr)); }
+  void resume(std::string_view result) override { evaluate(result, std::exchange(reply_, nullptr)); }
 
   [[nodiscard]] const std::string& mechanism() const { return mechanism_; }
   [[nodiscard]] std::string_view user() const { return has_begun() ? server_->user() : std::string_view(); }
@@ -56,6 +55,8 @@ class SaslAuthenticator : public std::enable_shared_from_this<SaslAuthenticator>
 
  private:
   const std::string address_;
+  const std::optional<std::string> previous_user_;
+  std::optional<Duration> lifetime_max_;
   std::string mechanism_;
   std::unique_ptr<SaslServer> server_;
   PasswordVerifier* checks_ = nullptr;

@@ -20,7 +20,7 @@ std::unique_ptr<SaslServer> make_sasl_server(Services& services, const BrokerLis
       return is_of_certificate || user == kAdmin || user == Principal::anonymous().name ||
              has_password(*services.image, user);
     };
-    return std::make_unique<BearerServer>(*listener.tokens, services.wall, is_local_user);
+    return std::make_unique<BearerServer>(*listener.tokens, [&services] { return services.wall; }, is_local_user);
   }
   const ScramMechanism kind = *find_scram_mechanism(mechanism);
   return std::make_unique<ScramServer>(kind, std::bind_front(find, kind), services.sasl_secret, *services.entropy);

@@ -43,6 +43,7 @@ Connection::Connection(Connections& all, ConnectionId id, ListenerId listener, s
       memory_(&user_->memory),
       idle_memory_(&user_->idle),
       fixed_size_(kConnectionSize + (is_encrypted ? kTlsSessionSize : 0)),
+      is_encrypted_(is_encrypted),
       authentication_(requires_sasl ? Authentication::pending : Authentication::not_required) {
   count_idle_memory();
 }
@@ -190,7 +191,8 @@ bool Connection::begin_next() {
   }
   const auto key = load_be<int16_t>(so_far.data());
   const SupportedApi* served = all_.requests_.find(key);
-  if (served == nullptr || !served->takes(load_be<wire::Version>(so_far.data() + sizeof key))) {
+  const auto version = load_be<wire::Version>(so_far.data() + sizeof key);
+  if (served == nullptr || !served->takes(version)) {
     fail("an API or version that is not served");
     return false;
   }
@@ -202,6 +204,7 @@ bool Connection::begin_next() {
     blocked_ = true;
     return false;
   }
+  if (session_end_ != Instant::never() && !check_session(key, version)) return false;
   if (authenticator_ != nullptr && !authenticator_->count_request()) {
     fail("too many requests before authentication");
     return false;
@@ -239,6 +242,21 @@ bool Connection::begin_next() {
   return true;
 }
 
+// As in Kafka, an idle connection outlives its session: Java's client re-authenticates only when it has a request.
+bool Connection::check_session(int16_t key, wire::Version version) {
+  constexpr int16_t kSaslHandshakeKey = 17;
+  if (authenticator_ != nullptr) return true;
+  if (key == kSaslHandshakeKey && version > 0) {
+    authenticator_ = std::make_shared<SaslAuthenticator>(host_, principal_.name);
+    return true;
+  }
+  if (all_.now_ < session_end_) return true;
+  if (all_.metrics_ != nullptr) all_.metrics_->closed_expired();
+  all_.log_authentication_failure(*this, principal_.name, "its session has expired, and it has not re-authenticated");
+  close("its session has expired");
+  return false;
+}
+
 // The response has its size in front, as the message has.
 void Connection::take_raw_token(size_t size) {
   const Bytes message = receive_.take(wire::kFramePrefixSize, size, all_.blocks_);
@@ -263,7 +281,8 @@ void Connection::revoke_session() {
 
 std::optional<std::string_view> Connection::sasl_user() const {
   if (authentication_ == Authentication::not_required) return std::nullopt;
-  return authenticator_ != nullptr ? authenticator_->user() : std::string_view(principal_.name);
+  const bool is_claimed = authentication_ == Authentication::pending || authentication_ == Authentication::failed;
+  return is_claimed && authenticator_ != nullptr ? authenticator_->user() : std::string_view(principal_.name);
 }
 
 size_t Connection::frame_size_max() const {
@@ -276,13 +295,17 @@ void Connection::end_authentication(const SaslStep& step) {
   const std::shared_ptr<SaslAuthenticator> authenticator = authenticator_;
   all_.authentication_ended(*this, *authenticator, step);
   if (step.outcome == SaslStep::Outcome::done) {
-    principal_ = {"User", std::string(authenticator->user())};
+    if (authentication_ == Authentication::authenticated && all_.metrics_ != nullptr) all_.metrics_->reauthenticated();
+    fixed_size_ = fixed_size_ - principal_.groups.size() + step.groups.size();
+    principal_ = {"User", std::string(authenticator->user()), step.groups};
+    session_end_ = step.lifetime ? all_.now_ + *step.lifetime : Instant::never();
     authentication_ = Authentication::authenticated;
     authenticator_.reset();
     ConnectionMemory::User& user = all_.memory_.join(principal_.account_name(host_));
     memory_.set_parent(&user.memory);
     idle_memory_.set_parent(&user.idle);
     all_.memory_.leave(*std::exchange(user_, &user));
+    count_idle_memory();
     touch();
   } else if (all_.options_.failed_authentication_delay == Duration()) {
     close("authentication failed");
@@ -514,7 +537,7 @@ void Connection::touch() {
 void Connection::count_memory() {
   all_.received_capacity_ = all_.received_capacity_ - counted_capacity_ + receive_.capacity();
   counted_capacity_ = receive_.capacity();
-  const size_t encrypted_size = fixed_size_ > kConnectionSize ? std::min(unsent_, kTlsWriteSize) : 0;
+  const size_t encrypted_size = is_encrypted_ ? std::min(unsent_, kTlsWriteSize) : 0;
   const size_t size = !open() ? 0
                               : fixed_size_ + std::max(counted_capacity_, admitted_size_) + out_.capacity() +
                                     waiting_memory_ + unsent_memory_.size() + encrypted_size;

@@ -71,11 +71,11 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
     closed,   // by the client, or because the broker is destroyed
   };
   enum class Authentication : uint8_t {
-    not_required,  // the listener has no SASL
-    pending,       // only ApiVersions and the SASL requests are served
-    failed,        // no request begins, and the error response is held back until the connection closes
-    authenticated,
-    revoked,  // the user's password has changed; the connection closes after the response in flight
+    not_required,   // the listener has no SASL
+    pending,        // only ApiVersions and the SASL requests are served
+    failed,         // no request begins, and the error response is held back until the connection closes
+    authenticated,  // also while it re-authenticates
+    revoked,        // the user's password has changed; the connection closes after the response in flight
   };
   // Whether the host reads the socket. It learns of a change from the effects at the end of the turn.
   enum class Reading : uint8_t { active, pausing, paused, resuming };
@@ -113,6 +113,8 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   bool begin_next();
   void take_raw_token(size_t size);
   void revoke_session();
+  // Begins a re-authentication if this request asks for one. False: the session has expired, and the connection is closed.
+  bool check_session(int16_t key, wire::Version version);
   [[nodiscard]] size_t frame_size_max() const;
   [[nodiscard]] bool may_begin(const SupportedApi& api) const;
   bool check_header_so_far(BytesView frame);
@@ -151,12 +153,14 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   const ListenerId listener_;
   const std::string host_;
   Principal principal_;
-  std::shared_ptr<SaslAuthenticator> authenticator_;  // until the client has authenticated
+  std::shared_ptr<SaslAuthenticator> authenticator_;  // while the client authenticates
+  Instant session_end_ = Instant::never();            // later requests need a re-authentication
   ConnectionMemory::User* user_;
   MemoryAccount memory_;       // of its requests, and buffers_size_
   MemoryAccount idle_memory_;  // a part of that
   size_t buffers_size_ = 0;
-  const size_t fixed_size_;  // what it costs the broker and the host while it is idle
+  size_t fixed_size_;  // what it costs the broker and the host while it is idle
+  const bool is_encrypted_;
   State state_ = State::open;
   Authentication authentication_ = Authentication::not_required;
   Reading reading_ = Reading::active;

@@ -46,10 +46,21 @@ void Connections::opened(ConnectionId id, ListenerId listener, std::string host,
 void Connections::authentication_ended(const Connection& connection, const SaslAuthenticator& authenticator,
                                        const SaslStep& step) {
   if (step.outcome == SaslStep::Outcome::done) return pending_.erase(connection.id_);
+  log_authentication_failure(connection, authenticator.user(), step.why);
+}
+
+void Connections::refuse(ConnectionId id, std::string_view user, std::string_view why) {
+  Connection& connection = **connections_.find(id);
+  log_authentication_failure(connection, user, why);
+  connection.close("authentication failed");
+}
+
+void Connections::log_authentication_failure(const Connection& connection, std::string_view user,
+                                             std::string_view why) {
   if (!failure_log_.try_acquire(now_)) return;
-  sink_.warn("authentication failed", {{"user", authenticator.user()},
+  sink_.warn("authentication failed", {{"user", user},
                                        {"client", connection.host_},
-                                       {"why", step.why},
+                                       {"why", why},
                                        {"suppressed", failure_log_.take_suppressed_count()}});
 }
 

@@ -65,6 +65,8 @@ class Connections {
   void arrived(ConnectionId id, const std::string& host) { pending_.add(id, host, now_); }
   void opened(ConnectionId id, ListenerId listener, std::string host, Principal principal, bool requires_sasl = false,
               bool is_encrypted = false);
+  // Closes a connection that has just opened, because its certificate names no user.
+  void refuse(ConnectionId id, std::string_view user, std::string_view why);
   std::span<uint8_t> receive_buffer(ConnectionId id);
   void received(ConnectionId id, size_t size);
   void sent(ConnectionId id, size_t size);
@@ -111,6 +113,7 @@ class Connections {
   friend class Connection;
 
   void authentication_ended(const Connection& connection, const SaslAuthenticator& authenticator, const SaslStep& step);
+  void log_authentication_failure(const Connection& connection, std::string_view user, std::string_view why);
   void evict_unauthenticated(Effects& effects);
   void shorten_throttle(Connection& connection, Instant end);
   void end_throttles();

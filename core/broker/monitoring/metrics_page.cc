@@ -58,6 +58,10 @@ void write_connections(PrometheusPage& page, const Metrics& metrics) {
   page.one("ottla_connections_opened_total", "counter", "Connections that clients made.", metrics.connections_opened());
   page.one("ottla_connections_closed_idle_total", "counter", "Connections closed for being idle.",
            metrics.connections_closed_idle());
+  page.one("ottla_connections_closed_expired_total", "counter",
+           "Connections closed because their clients did not re-authenticate.", metrics.connections_closed_expired());
+  page.one("ottla_reauthentications_total", "counter", "Successful re-authentications of open connections.",
+           metrics.reauthentications());
   page.one("ottla_frames_refused_total", "counter", "Connections closed because of malformed or unknown requests.",
            metrics.frames_refused());
 }

@@ -147,7 +147,7 @@ void RegistryRequests::end_authentication(Request& request, HttpAuthenticator::O
   request.authentication = nullptr;
   if (outcome.what == What::authenticated) return accept(request, std::move(outcome.principal));
   if (outcome.what == What::overloaded)
-    return respond(request, registry_unavailable("Too many passwords are being checked at this node"));
+    return respond(request, registry_unavailable("This node cannot check the credentials now"));
   respond(request, services_.http_authenticator->refusal(request.listener, [](const std::string& why) {
     return registry::error_response(kUnauthenticated, why);
   }));

@@ -43,7 +43,9 @@ Result<void, std::string> authorize_dead_letter_owner(const Services& services, 
   const auto name = configs->find(dead_letter_owner::kPrincipal);
   const auto host = configs->find(dead_letter_owner::kHost);
   if (name == configs->end() || host == configs->end()) return {};
-  const std::optional<Principal> owner = Principal::parse(name->second);
+  std::optional<Principal> owner = Principal::parse(name->second);
+  if (const auto groups = configs->find(dead_letter_owner::kGroups); owner && groups != configs->end())
+    owner->groups = groups->second;
   const auto may = [&](AclOperation operation, const std::string& topic) {
     return owner &&
            services.authorizer->authorize({*owner, host->second}, operation, ResourceType::topic, topic).allowed;

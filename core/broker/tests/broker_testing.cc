@@ -42,6 +42,7 @@ void BrokerHost::start() {
                         .advertised_host = "here",
                         .advertised_port = 9094,
                         .mechanisms = {"SCRAM-SHA-512", "PLAIN"}}};
+  if (change_sasl_listener) change_sasl_listener(options.listeners.back());
   options.sink = &log_;
   options.entropy = &entropy_;
   options.voters = voters_;

@@ -46,6 +46,7 @@ class BrokerHost {
   std::optional<AdminCredentials> admin;     // makes the cluster secure at the next start
   int64_t turn_work_max = kTurnWorkDefault;  // from the next start on
   MemoryBudget memory;                       // the same
+  std::function<void(BrokerListener&)> change_sasl_listener;  // the same
   [[nodiscard]] bool running() const { return broker_ != nullptr; }
   Broker& broker() { return *broker_; }
   sim::SimDisk& disk() { return disk_; }

@@ -16,12 +16,15 @@ namespace {
 
 constexpr auto kUnsupportedVersion = static_cast<int16_t>(ErrorCode::unsupported_version);
 
-std::unique_ptr<SaslClient> make_sasl_client(const ClientCredentials& credentials, Entropy& entropy) {
+constexpr Duration kTokenPollInterval = Duration::from_ms(10);
+
+// `secret` is the password or the token.
+std::unique_ptr<SaslClient> make_sasl_client(const ClientCredentials& credentials, const std::string& secret,
+                                             Entropy& entropy) {
   if (const auto scram = find_scram_mechanism(credentials.mechanism))
-    return std::make_unique<ScramClient>(*scram, credentials.user, credentials.password, entropy);
-  return std::make_unique<SingleMessageSaslClient>(credentials.mechanism == kPlainMechanism
-                                                       ? plain_message(credentials.user, credentials.password)
-                                                       : bearer_message(credentials.password));
+    return std::make_unique<ScramClient>(*scram, credentials.user, secret, entropy);
+  return std::make_unique<SingleMessageSaslClient>(
+      credentials.mechanism == kPlainMechanism ? plain_message(credentials.user, secret) : bearer_message(secret));
 }
 
 }  // namespace
@@ -132,12 +135,32 @@ void ClientConnection::on_api_versions(const ClientResponse& raw_response, Insta
     ready_ = true;
     return;
   }
-  wire::SaslHandshakeRequest request;
-  request.mechanism = std::string_view(options_.credentials->mechanism);
-  send_internal(request, now);
+  authenticate(now);
 }
 
 // --- SASL authentication
+
+// A broker may take minutes over a request in flight, and the handshake would time out behind it. So it waits here.
+void ClientConnection::authenticate(Instant now) {
+  ready_ = false;
+  if (!in_flight_.empty()) return;
+  const ClientCredentials& credentials = *options_.credentials;
+  OTTLA_ASSERT(options_.entropy != nullptr &&
+               credentials.token_endpoint.has_value() == (credentials.tokens != nullptr));
+  const auto [secret, error] =
+      credentials.tokens != nullptr ? credentials.tokens->current() : TokenSource::State{credentials.password};
+  if (secret.empty() && credentials.tokens != nullptr) {
+    authenticate_at_ = now + kTokenPollInterval;
+    if (!error.empty()) fail_authentication(error);
+    return;
+  }
+  authenticate_at_ = Instant::never();
+  session_begun_ = now;
+  sasl_ = make_sasl_client(credentials, secret, *options_.entropy);
+  wire::SaslHandshakeRequest request;
+  request.mechanism = std::string_view(credentials.mechanism);
+  send_internal(request, now);
+}
 
 void ClientConnection::on_internal_response(const ClientResponse& raw_response, Instant now) {
   if (raw_response.api_key == wire::SaslHandshakeRequest::kApi.key) return on_sasl_handshake(raw_response, now);
@@ -163,8 +186,6 @@ void ClientConnection::on_sasl_handshake(const ClientResponse& raw_response, Ins
                                    ? "its listener does not use SASL"
                                    : "its listener offers " + offered + ", and not " + options_.credentials->mechanism);
   }
-  OTTLA_ASSERT(options_.entropy != nullptr);
-  sasl_ = make_sasl_client(*options_.credentials, *options_.entropy);
   send_sasl_authenticate(sasl_->begin(), now);
 }
 
@@ -178,12 +199,18 @@ void ClientConnection::on_sasl_authenticate(const ClientResponse& raw_response, 
   wire::Arena arena;
   wire::SaslAuthenticateResponse response;
   if (!raw_response.read(arena, response)) return fail(ErrorCode::malformed, ErrorCode::transport);
-  if (response.error_code != 0) return fail_authentication(std::string(response.error_message.or_empty().view()));
+  if (response.error_code != 0) {
+    if (options_.credentials->tokens != nullptr) options_.credentials->tokens->on_refused();
+    return fail_authentication(std::string(response.error_message.or_empty().view()));
+  }
   const SaslStep step = sasl_->evaluate(response.auth_bytes.view().text());
   if (step.outcome == SaslStep::Outcome::in_progress) return send_sasl_authenticate(step.response, now);
   if (step.outcome == SaslStep::Outcome::refused) return fail_authentication(step.why);
   sasl_.reset();
-  ready_ = true;
+  ready_ = has_session_ = true;
+  // Tokens are renewed after 80% of their lifetime, so a new one is there by then.
+  if (response.session_lifetime_ms > 0)
+    authenticate_at_ = session_begun_ + Duration::from_ms(response.session_lifetime_ms) / 100 * 85;
 }
 
 void ClientConnection::fail_authentication(std::string why) {
@@ -212,11 +239,12 @@ bool ClientConnection::take_response(ClientResponse& raw_response) {
 }
 
 void ClientConnection::tick(Instant now) {
+  if (!broken_ && authenticate_at_ <= now) authenticate(now);
   if (!broken_ && next_deadline() <= now) fail(ErrorCode::timed_out, ErrorCode::transport);
 }
 
 Instant ClientConnection::next_deadline() const {
-  Instant first = Instant::never();
+  Instant first = ready_ || in_flight_.empty() ? authenticate_at_ : Instant::never();
   for (const InFlight& sent : in_flight_) first = std::min(first, sent.deadline);
   return broken_ ? Instant::never() : first;
 }

@@ -13,6 +13,8 @@
 // Every request gets a response, if only an error. A response that is late or malformed breaks the connection, because
 // later responses could not be matched with their requests. Then broken() is true, the other requests in flight get the
 // error `transport`, and the owner must close the connection.
+//
+// If the broker limits the session, the connection re-authenticates before its end (KIP-368). It is not ready meanwhile.
 #pragma once
 
 #include <deque>
@@ -25,6 +27,7 @@
 #include "core/base/bytes.h"
 #include "core/base/entropy.h"
 #include "core/base/time.h"
+#include "core/client/network/credentials.h"
 #include "core/model/errors.h"
 #include "core/model/limits.h"
 #include "core/wire/codec.h"
@@ -51,13 +54,6 @@ struct ClientResponse {
   }
 };
 
-// For SASL authentication.
-struct ClientCredentials {
-  std::string mechanism;
-  std::string user;
-  std::string password;  // or the token, with OAUTHBEARER
-};
-
 class ClientConnection {
  public:
   struct Options {
@@ -75,13 +71,15 @@ class ClientConnection {
   void opened(Instant now);
   void received(BytesView bytes, Instant now);
   void closed();  // the other side closed it, or it was lost
-  // Ends the connection when a response is overdue.
+  // Ends the connection when a response is overdue, and re-authenticates when that is due.
   void tick(Instant now);
   [[nodiscard]] Instant next_deadline() const;
 
   // Requests may be sent: the broker's versions are known, and the client is authenticated.
   [[nodiscard]] bool ready() const { return ready_ && !broken_; }
   [[nodiscard]] bool broken() const { return broken_; }
+  // It was ready before, and should be again soon.
+  [[nodiscard]] bool is_reauthenticating() const { return has_session_ && !ready_ && !broken_; }
   // The broker has asked for no further request until then (KIP-219).
   [[nodiscard]] Instant throttled_until() const { return throttled_until_; }
   // Why authentication failed; empty if it has not.
@@ -125,6 +123,7 @@ class ClientConnection {
   void on_api_versions(const ClientResponse& raw_response, Instant now);
   template <class Request>
   void send_internal(const Request& request, Instant now);
+  void authenticate(Instant now);
   void send_sasl_authenticate(const std::string& message, Instant now);
   void on_sasl_handshake(const ClientResponse& raw_response, Instant now);
   void on_sasl_authenticate(const ClientResponse& raw_response, Instant now);
@@ -141,12 +140,15 @@ class ClientConnection {
   std::map<int16_t, wire::Versions> versions_;  // that the broker supports
   std::map<std::string, int16_t, std::less<>> features_;
   std::unique_ptr<SaslClient> sasl_;
+  Instant authenticate_at_ = Instant::never();  // when the next authentication begins, or looks for its token again
+  Instant session_begun_;                       // no later than by the clock of the broker
   std::string authentication_error_;
   Instant throttled_until_;
   Instant muted_until_;  // by the broker; timeouts count from then
   wire::Arena scratch_;
   int32_t next_correlation_id_ = 0;
   bool ready_ = false;
+  bool has_session_ = false;  // it has authenticated once
   bool broken_ = false;
 };
 

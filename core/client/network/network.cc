@@ -148,6 +148,17 @@ bool ClientNetwork::ready(BrokerId broker) {
   return node.state == State::open && node.connection->ready() && !is_throttled(node);
 }
 
+bool ClientNetwork::is_reachable(BrokerId broker) {
+  if (ready(broker)) return true;
+  const Node* found = node(broker);
+  return found != nullptr && found->state == State::open &&
+         (is_throttled(*found) || found->connection->is_reauthenticating());
+}
+
+bool ClientNetwork::awaits_token() const {
+  return credentials() && credentials()->tokens != nullptr && credentials()->tokens->current().token.empty();
+}
+
 Instant ClientNetwork::unresponsive_at(const Node& node) {
   if (node.state == State::idle) return Instant::never();
   return node.state == State::connecting ? node.connect_started_at + kUnresponsiveAfter

@@ -111,10 +111,8 @@ class ClientNetwork {
 
   // Whether requests can be sent to the broker now. If it is not connected, this call makes it connect. A broker is not ready during the throttle time of its last response.
   bool ready(BrokerId broker);
-  // The same, but a broker that throttles this client counts, too.
-  bool is_reachable(BrokerId broker) {
-    return ready(broker) || (node(broker) != nullptr && is_throttled(*node(broker)));
-  }
+  // The same, but a broker counts, too, that throttles this client, or with which it re-authenticates.
+  bool is_reachable(BrokerId broker);
   // Any ready broker, in round-robin order. An unresponsive one is returned only if no other can be reached. If none is
   // ready, it connects to one and returns kNoBroker.
   BrokerId any_ready_broker();
@@ -136,6 +134,8 @@ class ClientNetwork {
   [[nodiscard]] const std::optional<ClientCredentials>& credentials() const { return options_.connection.credentials; }
   // Why authentication with a broker failed; empty if it has not.
   [[nodiscard]] const std::string& authentication_error() const { return authentication_error_; }
+  // Whether the client still waits for the response of its token endpoint.
+  [[nodiscard]] bool awaits_token() const;
   // How many connections have failed. After a failure, cached leaders and coordinators may be stale.
   [[nodiscard]] uint64_t failed_count() const { return failed_; }
   // The number of malformed responses.

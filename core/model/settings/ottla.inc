@@ -46,7 +46,8 @@ node("ottla.initial.version", int32, nullptr,
      "the node supports. A lower one lets an older release run on the cluster's data.")
     .between(0, 32767),
 node("ottla.insecure.listeners", boolean, "false",
-     "Allows listeners without TLS or authentication on addresses other than loopback. Everyone who can reach them can read and write."),
+     "Allows listeners without TLS or authentication on addresses other than loopback. Everyone who can reach them can read and write. "
+     "It also allows the keys of a token issuer to come by plain HTTP."),
 node("ottla.join", list, "",
      "Nodes of a running cluster, each as host:port. This node joins that cluster, and never bootstraps one.")
     .follows(setting_validators::kEndpoints),
@@ -78,6 +79,12 @@ node("ottla.metrics.listener", string, nullptr,
 node("ottla.metrics.partitions.max", int32, "0",
      "Number of partitions whose size, offsets and lags are listed in the metrics. They are taken in the order of their names.")
     .between(0, 10000),
+node("ottla.oauthbearer.groups.claim.name", string, nullptr,
+     "The claim of a token that lists its user's groups, as groups or realm_access.roles. ACLs name them as Group:billing.")
+    .any_listener(),
+node("ottla.oauthbearer.truststore.location", string, nullptr,
+     "A PEM file with the CAs that vouch for sasl.oauthbearer.jwks.endpoint.url. Without it, a node trusts what the system trusts.")
+    .any_listener(),
 node("ottla.quorum.first.election.wait.ms", int32, "1500",
      "Time for which the first election of the metadata quorum after a start waits for all voters, so that the one with "
      "the newest metadata wins. Raise it for the start of a cluster that was restored from snapshots.")

@@ -40,6 +40,8 @@ inline constexpr std::string_view kNoTls =
 inline constexpr std::string_view kNoSasl =
     "this part of SASL is not built yet; the value would suggest an authentication that never happens";
 inline constexpr std::string_view kNoSaslToTune = "this part of SASL is not built yet";
+inline constexpr std::string_view kNoTokenRequests =
+    "a node requests no tokens; nodes authenticate each other by certificates";
 inline constexpr std::string_view kNoTokens = "delegation tokens are not built; nothing would check them";
 
 struct Row : Setting {

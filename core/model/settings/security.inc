@@ -15,8 +15,9 @@ clients("security.protocol", string, "PLAINTEXT", "The client's security protoco
 node("ssl.client.auth", string, "none",
      "Whether clients must show a certificate. A SASL_SSL listener takes it only with its own prefix.")
     .one_of("required requested none").any_listener(),
-node("ssl.principal.mapping.rules", string, "DEFAULT", "How a certificate's name becomes a principal.").per_broker()
-    .any_listener().refused(kNoTls),
+node("ssl.principal.mapping.rules", string, "DEFAULT",
+     "How a certificate's subject becomes a user's name, as RULE:^CN=([^,]+).*$/$1/L,DEFAULT. The first rule that matches "
+     "decides. The patterns are those of RE2.").any_listener(),
 node("ssl.allow.dn.changes", boolean, "false", "Accepts a new certificate with another name.").any_listener()
     .refused(kNoTls),
 node("ssl.allow.san.changes", boolean, "false", "Accepts a new certificate with other host names.").any_listener()
@@ -67,23 +68,28 @@ node("sasl.mechanism.inter.broker.protocol", string, "GSSAPI", "SASL mechanism b
     .refused(kNoSasl),
 node("sasl.mechanism.controller.protocol", string, "GSSAPI", "SASL mechanism from nodes to the controller.")
     .refused(kNoSasl),
-node("connections.max.reauth.ms", int64, "0", "How long an authentication is valid; 0: for ever.").any_listener()
-    .refused(kNoSasl),
+node("connections.max.reauth.ms", int64, "0",
+     "How long a SASL authentication is valid at most. A client must re-authenticate before then, or its next request "
+     "closes the connection. 0: a password is valid for ever, and a token until it expires.").at_least(0).any_listener(),
 node("sasl.server.max.receive.size", int32, "524288", "Largest request before a client is authenticated.")
     .between(1, limits::kUnauthenticatedFrameSizeMax),
 node("sasl.jaas.config", password, nullptr, "The identity and the secret for SASL.").per_broker().any_listener()
     .refused(kNoSasl),
 clients("sasl.jaas.config", password, nullptr,
         "The user and the password: `...ScramLoginModule required username=\"alice\" password=\"...\";`. With OAUTHBEARER, "
-        "`token=\"...\";`.").built(),
+        "`token=\"...\";`, or `clientId`, `clientSecret`, `scope` and `ssl.truststore.location` for the token endpoint.").built(),
 node("sasl.server.callback.handler.class", class_name, nullptr, "A class that verifies credentials.").any_listener()
     .refused(kNoJava),
 everywhere("sasl.client.callback.handler.class", class_name, nullptr, "A class that handles the client's SASL callbacks.")
     .any_listener().refused(kNoJava),
 everywhere("sasl.login.class", class_name, nullptr, "A class that performs the JAAS login.").per_broker().any_listener()
     .refused(kNoJava),
-everywhere("sasl.login.callback.handler.class", class_name, nullptr, "A class that provides the secrets for the JAAS login.")
+node("sasl.login.callback.handler.class", class_name, nullptr, "A class that provides the secrets for the JAAS login.")
     .any_listener().refused(kNoJava),
+clients("sasl.login.callback.handler.class", class_name, nullptr,
+        "Java's class that gets tokens from sasl.oauthbearer.token.endpoint.url. This client does that without it, too.")
+    .only("org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler "
+          "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerLoginCallbackHandler", kNoJava).built(),
 everywhere("sasl.login.refresh.window.factor", float64, "0.8",
            "Share of a token's lifetime after which a new one is fetched.").between_reals(0.5, 1.0).any_listener()
     .refused(kNoSaslToTune),
@@ -97,12 +103,18 @@ everywhere("sasl.login.refresh.buffer.seconds", int16, "300",
     .refused(kNoSaslToTune),
 everywhere("sasl.login.connect.timeout.ms", int32, nullptr, "How long a connection to the token's issuer may take.")
     .any_listener().refused(kNoSaslToTune),
-everywhere("sasl.login.read.timeout.ms", int32, nullptr, "How long the response of a token's issuer may take.")
-    .any_listener().refused(kNoSaslToTune),
-everywhere("sasl.login.retry.backoff.max.ms", int64, "10000",
-           "Longest pause between attempts to reach a token's issuer.").any_listener().refused(kNoSaslToTune),
-everywhere("sasl.login.retry.backoff.ms", int64, "100", "First pause between attempts to reach a token's issuer.")
-    .any_listener().refused(kNoSaslToTune),
+node("sasl.login.read.timeout.ms", int32, nullptr, "How long the response of a token's issuer may take.")
+    .any_listener().refused(kNoTokenRequests),
+clients("sasl.login.read.timeout.ms", int32, nullptr, "How long a request for a token may take. Without a value, 10 s.")
+    .at_least(1).built(),
+node("sasl.login.retry.backoff.max.ms", int64, "10000", "Longest pause between attempts to reach a token's issuer.")
+    .any_listener().refused(kNoTokenRequests),
+clients("sasl.login.retry.backoff.max.ms", int64, "10000", "Longest pause between attempts to reach a token's issuer.")
+    .at_least(1).built(),
+node("sasl.login.retry.backoff.ms", int64, "100", "First pause between attempts to reach a token's issuer.")
+    .any_listener().refused(kNoTokenRequests),
+clients("sasl.login.retry.backoff.ms", int64, "100", "First pause between attempts to reach a token's issuer.")
+    .at_least(1).built(),
 
 everywhere("sasl.kerberos.service.name", string, nullptr, "The service's name in Kerberos.").per_broker().any_listener()
     .refused(kNoSasl),
@@ -124,13 +136,14 @@ everywhere("sasl.oauthbearer.jwt.retriever.class", class_name,
 everywhere("sasl.oauthbearer.jwt.validator.class", class_name,
            "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator", "A class that checks tokens.")
     .any_listener().refused(kNoSasl),
-everywhere("sasl.oauthbearer.scope", string, nullptr, "Scope of the tokens to request.").any_listener()
-    .refused(kNoSasl),
-everywhere("sasl.oauthbearer.client.credentials.client.id", string, nullptr, "Client id for token requests.")
-    .any_listener()
-    .refused(kNoSasl),
-everywhere("sasl.oauthbearer.client.credentials.client.secret", password, nullptr, "Client secret for token requests.")
-    .any_listener().refused(kNoSasl),
+node("sasl.oauthbearer.scope", string, nullptr, "Scope of the tokens to request.").any_listener().refused(kNoTokenRequests),
+clients("sasl.oauthbearer.scope", string, nullptr, "Scope of the tokens to request.").built(),
+node("sasl.oauthbearer.client.credentials.client.id", string, nullptr, "Client id for token requests.").any_listener()
+    .refused(kNoTokenRequests),
+clients("sasl.oauthbearer.client.credentials.client.id", string, nullptr, "Client id for token requests.").built(),
+node("sasl.oauthbearer.client.credentials.client.secret", password, nullptr, "Client secret for token requests.")
+    .any_listener().refused(kNoTokenRequests),
+clients("sasl.oauthbearer.client.credentials.client.secret", password, nullptr, "Client secret for token requests.").built(),
 everywhere("sasl.oauthbearer.assertion.algorithm", string, "RS256", "How the client's own assertion is signed.")
     .any_listener().refused(kNoSaslToTune),
 everywhere("sasl.oauthbearer.assertion.claim.aud", string, nullptr, "The assertion's audience.").any_listener()
@@ -158,17 +171,26 @@ everywhere("sasl.oauthbearer.scope.claim.name", string, "scope", "The claim that
 node("sasl.oauthbearer.sub.claim.name", string, "sub", "The claim that holds the subject.").any_listener(),
 clients("sasl.oauthbearer.sub.claim.name", string, "sub", "The claim that holds the subject.")
     .not_yet(kNoSaslToTune),
-everywhere("sasl.oauthbearer.token.endpoint.url", string, nullptr, "Address of the token issuer.").any_listener()
-    .refused(kNoSasl),
-node("sasl.oauthbearer.jwks.endpoint.url", string, nullptr, "The issuer's keys, as file:/etc/keys.json.").any_listener(),
+node("sasl.oauthbearer.token.endpoint.url", string, nullptr, "Address of the token issuer.").any_listener()
+    .refused(kNoTokenRequests),
+clients("sasl.oauthbearer.token.endpoint.url", string, nullptr,
+        "Where the client gets its tokens for OAUTHBEARER, by its client id and secret.").built(),
+node("sasl.oauthbearer.jwks.endpoint.url", string, nullptr,
+     "The issuer's keys, as https://login.example/certs or file:/etc/keys.json.").any_listener(),
 clients("sasl.oauthbearer.jwks.endpoint.url", string, nullptr, "Address of the issuer's keys.")
     .refused(kNoSasl),
-everywhere("sasl.oauthbearer.jwks.endpoint.refresh.ms", int64, "3600000", "How often the issuer's keys are fetched.")
-    .any_listener().refused(kNoSaslToTune),
-everywhere("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", int64, "100",
-           "First pause after the issuer's keys could not be fetched.").any_listener().refused(kNoSaslToTune),
-everywhere("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", int64, "10000",
-           "Longest pause after the issuer's keys could not be fetched.").any_listener().refused(kNoSaslToTune),
+node("sasl.oauthbearer.jwks.endpoint.refresh.ms", int64, "3600000",
+     "How often the issuer's keys are fetched. A token of an unknown key has them fetched, too.").at_least(1000).any_listener(),
+clients("sasl.oauthbearer.jwks.endpoint.refresh.ms", int64, "3600000", "How often the issuer's keys are fetched.")
+    .refused(kNoSaslToTune),
+node("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", int64, "100",
+     "First pause after the issuer's keys could not be fetched.").at_least(1).any_listener(),
+clients("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", int64, "100",
+        "First pause after the issuer's keys could not be fetched.").refused(kNoSaslToTune),
+node("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", int64, "10000",
+     "Longest pause after the issuer's keys could not be fetched.").at_least(1).any_listener(),
+clients("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", int64, "10000",
+        "Longest pause after the issuer's keys could not be fetched.").refused(kNoSaslToTune),
 node("sasl.oauthbearer.clock.skew.seconds", int32, "30",
            "How far clocks may differ when a token's times are checked.").at_least(0).any_listener(),
 clients("sasl.oauthbearer.clock.skew.seconds", int32, "30",
@@ -185,7 +207,7 @@ node("sasl.oauthbearer.expected.issuer", string, nullptr, "The issuer that token
 clients("sasl.oauthbearer.expected.issuer", string, nullptr, "The issuer that tokens must have.")
     .refused(kNoSasl),
 clients("sasl.oauthbearer.header.urlencode", boolean, "false",
-        "Encodes the client's id and secret as the standard says.").not_yet(kNoSaslToTune),
+        "Encodes the client's id and secret as the standard says.").built(),
 
 node("delegation.token.secret.key", password, nullptr, "Secret for signing delegation tokens.")
     .refused(kNoTokens),

@@ -247,7 +247,7 @@ TEST(Settings, settings_for_security_that_is_not_built_are_refused) {
     return !checked && checked.error().code == ErrorCode::unsupported_setting;
   };
   for (const SettingScope scope : {SettingScope::producer, SettingScope::consumer, SettingScope::admin}) {
-    EXPECT_TRUE(refused(scope, "sasl.oauthbearer.token.endpoint.url", "https://issuer.example"));
+    EXPECT_TRUE(refused(scope, "sasl.oauthbearer.assertion.file", "assertion.jwt"));
     EXPECT_TRUE(refused(scope, "sasl.mechanism", "AWS_MSK_IAM"));
   }
   EXPECT_TRUE(refused(SettingScope::node, "sasl.oauthbearer.allow.unverified.issuer", "true"));
@@ -256,7 +256,7 @@ TEST(Settings, settings_for_security_that_is_not_built_are_refused) {
   EXPECT_TRUE(refused(SettingScope::node, "authorizer.class.name", "com.example.Authorizer"));
   EXPECT_TRUE(refused(SettingScope::node, "sasl.enabled.mechanisms", "PLAIN,GSSAPI"));
   EXPECT_TRUE(refused(SettingScope::node, "security.inter.broker.protocol", "SSL"));
-  EXPECT_TRUE(refused(SettingScope::node, "listener.name.internal.ssl.principal.mapping.rules", "RULE:x"));
+  EXPECT_TRUE(refused(SettingScope::node, "listener.name.internal.ssl.allow.dn.changes", "true"));
   EXPECT_TRUE(refused(SettingScope::node, "listener.name.internal.scram-sha-256.sasl.jaas.config", "x required;"));
   // Kafka's defaults enable nothing, so they are accepted.
   EXPECT_EQ(error_of(SettingScope::node, "ssl.client.auth", "none"), "");

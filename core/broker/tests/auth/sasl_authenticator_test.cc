@@ -5,6 +5,7 @@
 
 #include "core/access/plain.h"
 #include "core/access/scram.h"
+#include "core/access/tests/sasl_testing.h"
 #include "core/broker/tests/broker_testing.h"
 #include "core/wire/messages/03_metadata.h"
 #include "core/wire/messages/17_sasl_handshake.h"
@@ -307,6 +308,116 @@ TEST_F(SaslAuthenticatorTest, describes_credentials_without_their_secrets) {
   ASSERT_EQ(response.results.size(), 2U);
   EXPECT_EQ(response.results[0].error_code, number(ErrorCode::duplicate_resource));
   EXPECT_EQ(response.results[1].error_code, number(ErrorCode::resource_not_found));
+}
+
+// A token is valid for a minute, and a password for two.
+class ReauthenticationTest : public SaslAuthenticatorTest {
+ protected:
+  ReauthenticationTest() {
+    host.change_sasl_listener = [this](BrokerListener& listener) {
+      listener.mechanisms.emplace_back(kBearerMechanism);
+      listener.tokens = tokens;
+      listener.session_max = Duration::from_s(120);
+    };
+    host.stop();
+    host.start();
+    admin = host.connect();
+    client = connect();
+  }
+  const wire::SaslAuthenticateResponse& present(std::string_view token) {
+    EXPECT_EQ(handshake(client, kBearerMechanism), ErrorCode::none);
+    return send_token(client, bearer_message(token));
+  }
+  // Sends the token of a key that the broker does not have yet.
+  void present_new_key() {
+    EXPECT_EQ(handshake(client, kBearerMechanism), ErrorCode::none);
+    const std::string message = bearer_message("of-dora");
+    host.send(client, wire::SaslAuthenticateRequest{wire::Bytes(BytesView::of(message))}, 2);
+    host.settle();
+    EXPECT_FALSE(host.has_response(client) || host.closed(client));
+  }
+  void end_wait(std::string_view result) {
+    tokens->waiter.lock()->resume(result);
+    host.settle();
+  }
+  bool is_served() {
+    host.send(client, wire::MetadataRequest(), 12);
+    host.settle();
+    return host.has_response(client) && host.receive<wire::MetadataResponse>(client).brokers.size() == 1;
+  }
+
+  std::shared_ptr<sasl_testing::FewTokens> tokens = std::make_shared<sasl_testing::FewTokens>();
+  ConnectionId client;
+};
+
+TEST_F(ReauthenticationTest, a_request_after_the_end_of_the_session_closes_the_connection) {
+  EXPECT_EQ(present("of-carol").session_lifetime_ms, 60'000);
+  host.pass(Duration::from_s(59));
+  EXPECT_TRUE(is_served());
+  host.pass(Duration::from_s(1));
+  EXPECT_FALSE(is_served()) << "an expired token is served";
+  EXPECT_TRUE(host.closed(client));
+}
+
+TEST_F(ReauthenticationTest, renews_a_session_before_and_after_its_end) {
+  for (const int64_t seconds : {0, 50, 50, 300}) {
+    host.pass(Duration::from_s(seconds));
+    EXPECT_EQ(present("of-carol").error_code, 0);
+    EXPECT_TRUE(is_served());
+  }
+}
+
+TEST_F(ReauthenticationTest, limits_the_session_of_a_password_too) {
+  EXPECT_EQ(authenticate(client, "alice", "pencil"), ErrorCode::none);
+  host.pass(Duration::from_s(119));
+  EXPECT_EQ(authenticate(client, "alice", "pencil"), ErrorCode::none);
+  host.pass(Duration::from_s(119));
+  EXPECT_TRUE(is_served());
+  host.pass(Duration::from_s(1));
+  EXPECT_FALSE(is_served());
+}
+
+TEST_F(ReauthenticationTest, a_handshake_alone_renews_nothing) {
+  present("of-carol");
+  host.pass(Duration::from_s(60));
+  EXPECT_EQ(handshake(client, kBearerMechanism), ErrorCode::none);
+  EXPECT_FALSE(is_served());
+}
+
+TEST_F(ReauthenticationTest, cannot_change_the_user) {
+  present("of-carol");
+  EXPECT_EQ(present("of-erin").error_code, number(ErrorCode::sasl_authentication_failed)) << "the user has changed";
+  EXPECT_TRUE(host.closed(client));
+}
+
+TEST_F(ReauthenticationTest, ends_if_the_password_changes_meanwhile) {
+  EXPECT_EQ(authenticate(client, "alice", "pencil"), ErrorCode::none);
+  EXPECT_EQ(handshake(client), ErrorCode::none);
+  EXPECT_EQ(remove("alice"), ErrorCode::none);
+  EXPECT_TRUE(host.closed(client));
+}
+
+TEST_F(ReauthenticationTest, a_token_of_an_unknown_key_waits_for_the_keys_once) {
+  present_new_key();
+  end_wait("");
+  EXPECT_EQ(host.receive<wire::SaslAuthenticateResponse>(client).error_code,
+            number(ErrorCode::sasl_authentication_failed));
+  client = connect();
+  present_new_key();
+  end_wait("the issuer is down");
+  EXPECT_TRUE(host.closed(client) && !host.has_response(client)) << "the client would not try again";
+  client = connect();
+  present_new_key();
+  tokens->has_new_key = true;
+  end_wait("");
+  EXPECT_TRUE(is_authenticated(client) && is_served());
+}
+
+TEST_F(ReauthenticationTest, forgets_a_client_that_leaves_while_it_waits_for_the_keys) {
+  present_new_key();
+  host.disconnect(client);
+  host.settle();
+  EXPECT_TRUE(tokens->waiter.expired());
 }
 
 }  // namespace

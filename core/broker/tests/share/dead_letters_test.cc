@@ -142,14 +142,15 @@ class DeadLetterAclTest : public DeadLetterTest {
     allow(AclOperation::alter_configs, ResourceType::group, "g");
   }
 
-  void allow(AclOperation operation, ResourceType type, std::string_view name) {
+  void allow(AclOperation operation, ResourceType type, std::string_view name, std::string_view principal = "User:eve",
+             AclPermission permission = AclPermission::allow) {
     wire::CreateAclsRequest::Creation acl;
     acl.resource_type = static_cast<int8_t>(type);
     acl.resource_name = name;
-    acl.principal = "User:eve";
+    acl.principal = principal;
     acl.host = "127.0.0.1";
     acl.operation = static_cast<int8_t>(operation);
-    acl.permission_type = static_cast<int8_t>(AclPermission::allow);
+    acl.permission_type = static_cast<int8_t>(permission);
     host.call_and_wait<wire::CreateAclsResponse>(wire::CreateAclsRequest{std::span(&acl, 1)}, 3);
   }
   ErrorCode alter(std::string_view name, const char* value, int8_t operation = 0) {
@@ -202,6 +203,22 @@ TEST_F(DeadLetterAclTest, records_are_copied_only_if_the_owner_may_read_them) {
   allow(AclOperation::read, ResourceType::topic, "a");
   host.pass(Duration::from_s(2));
   EXPECT_EQ(host.fetch("dlq.eve", false).high_watermark, 1);
+}
+
+TEST_F(DeadLetterAclTest, the_owner_keeps_the_groups_of_its_token) {
+  eve = host.connect(ListenerId(0), {"User", "eve", "interns\n"});
+  create_topic("dlq.eve");
+  allow(AclOperation::read, ResourceType::group, "g");
+  allow(AclOperation::write, ResourceType::topic, "dlq.eve");
+  allow(AclOperation::read, ResourceType::topic, "a");
+  allow(AclOperation::read, ResourceType::topic, "a", "Group:interns", AclPermission::deny);
+  ASSERT_EQ(alter(kTopicSetting, "dlq.eve"), ErrorCode::none);
+  EXPECT_EQ(alter(dead_letter_owner::kGroups, "", 1), ErrorCode::none);
+  host.append();
+  ann.fetch(1);
+  ann.acknowledge({{0, 0, {kReject}}});
+  host.pass(Duration::from_s(2));
+  EXPECT_EQ(host.fetch("dlq.eve", false).high_watermark, 0) << "eve got a record";
 }
 
 }  // namespace

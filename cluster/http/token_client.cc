@@ -1,0 +1,155 @@
+#include "cluster/http/token_client.h"
+
+#include <algorithm>
+#include <charconv>
+#include <system_error>
+#include <utility>
+
+#include "cluster/net/client_host.h"
+#include "core/json/json.h"
+#include "core/model/quoted.h"
+#include "core/os/posix_clock.h"
+#include "core/os/posix_entropy.h"
+
+namespace ottla {
+namespace {
+
+constexpr Duration kAssumedTokenLifetime = Duration::from_s(60);  // if the provider does not name one
+constexpr Duration kTokenUseMax = Duration::from_s(24 * 3600);
+
+// A string's characters, or a number's digits: some providers write `expires_in` as a string.
+std::string_view member_text(const JsonValue& object, std::string_view name) {
+  const JsonValue* member = object.find(name);
+  return member != nullptr && (member->is_string() || member->is_number()) ? member->text() : std::string_view();
+}
+
+}  // namespace
+
+TokenClient::TokenClient(TokenEndpoint endpoint) : endpoint_(std::move(endpoint)) {
+  auto parsed = HttpUrl::parse_with_target(endpoint_.url);
+  if (!parsed.ok()) {
+    error_ = "sasl.oauthbearer.token.endpoint.url: " + parsed.error();
+    return;
+  }
+  HttpClient::Options http{.url = parsed->first, .response_size_max = limits::kIssuerResponseSizeMax};
+  if (http.url.is_tls) {
+    auto tls =
+        make_client_tls({.truststore = {.file = endpoint_.truststore, .password = endpoint_.truststore_password}});
+    if (!tls.ok()) {
+      error_ = "sasl.jaas.config: " + tls.error();
+      return;
+    }
+    http.tls = std::move(*tls);
+  }
+  target_ = std::move(parsed->second);
+  http_ = std::make_unique<HttpClient>(std::move(http));
+}
+
+TokenClient::~TokenClient() {
+  if (!thread_.joinable()) return;
+  http_->cancel();
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopping_ = true;
+  }
+  changed_.notify_all();
+  thread_.join();
+}
+
+TokenSource::State TokenClient::state() const { return {monotonic_now() < valid_until_ ? token_ : "", error_}; }
+
+TokenSource::State TokenClient::current() {
+  const std::lock_guard lock(mutex_);
+  try {
+    if (http_ != nullptr && !thread_.joinable()) thread_ = Thread([this] { keep_renewing(); });
+  } catch (const std::system_error& error) {
+    return {.error = std::string("cannot get a token: no thread is left: ") + error.what()};
+  }
+  return state();
+}
+
+void TokenClient::on_refused() {
+  const std::lock_guard lock(mutex_);
+  request_at_ = std::min(request_at_, requested_at_ + endpoint_.backoff_max);
+  changed_.notify_all();
+}
+
+void TokenClient::keep_renewing() {
+  while (true) {
+    (void)get(endpoint_.timeout);
+    std::unique_lock lock(mutex_);
+    const Instant due = request_at_;
+    changed_.wait_for(lock, time_until(due), [&] { return is_stopping_ || request_at_ != due; });
+    if (is_stopping_) return;
+  }
+}
+
+Result<std::string, std::string> TokenClient::get(Duration limit, const std::function<bool()>& is_cancelled) {
+  std::unique_lock lock(mutex_);
+  if (const Instant begun = monotonic_now(); http_ != nullptr && begun >= request_at_) {
+    requested_at_ = begun;
+    lock.unlock();
+    auto token = request(std::min(limit, endpoint_.timeout), is_cancelled);
+    lock.lock();
+    error_ = token.ok() ? "" : "cannot get a token from " + token.error();
+    backoff_ = token.ok() ? Duration() : std::min(std::max(backoff_ * 2, endpoint_.backoff_min), endpoint_.backoff_max);
+    request_at_ = token.ok() ? begun + token->lifetime / 5 * 4 : monotonic_now() + backoff_;
+    if (token.ok()) {
+      token_ = std::move(token->text);
+      valid_until_ = begun + token->lifetime;
+    }
+  }
+  State known = state();
+  if (!known.token.empty()) return std::move(known.token);
+  return Failure(known.error.empty() ? "the provider's token had expired when it came" : std::move(known.error));
+}
+
+Result<TokenClient::Token, std::string> TokenClient::request(Duration limit,
+                                                             const std::function<bool()>& is_cancelled) {
+  const auto encoded = [this](const std::string& text) {
+    return endpoint_.encodes_header ? percent_encode(text) : text;
+  };
+  HttpRequest request{.method = "POST",
+                      .target = target_,
+                      .headers = {{"authorization",
+                                   basic_authorization(encoded(endpoint_.client_id), encoded(endpoint_.client_secret))},
+                                  {"content-type", "application/x-www-form-urlencoded"},
+                                  {"accept", "application/json"}},
+                      .body = "grant_type=client_credentials"};
+  if (!endpoint_.scope.empty()) request.body += "&scope=" + percent_encode(endpoint_.scope);
+  const auto response = http_->send(request, limit, true, is_cancelled);
+  if (!response.ok()) return Failure(response.error().text);
+
+  const auto parsed = parse_json(response->body);
+  const JsonValue none;
+  const JsonValue& body = parsed.ok() ? *parsed : none;
+  const std::string provider = http_->url().text() + ": ";
+  if (response->status != 200) {
+    std::string why = provider + "its response has the status " + std::to_string(response->status);
+    for (const char* name : {"error", "error_description"}) {
+      if (const std::string_view text = member_text(body, name); !text.empty()) why += ": " + quoted(text);
+    }
+    return Failure(std::move(why));
+  }
+  const std::string_view token = member_text(body, "access_token");
+  // Other characters could end a field of the SASL message, or a header of HTTP.
+  if (token.empty() || !std::ranges::all_of(token, [](char c) { return c > ' ' && c < '\x7f'; }))
+    return Failure(provider + "its response has no valid access_token");
+  const std::string_view digits = member_text(body, "expires_in");
+  int64_t seconds = kAssumedTokenLifetime.s();
+  std::from_chars(digits.data(), digits.data() + digits.size(), seconds);
+  if (seconds <= 0) return Failure(provider + "its token has expired already");
+  // A token has its times in whole seconds, so it may expire a second early.
+  const Duration lifetime = std::min(Duration::from_s(seconds), kTokenUseMax);
+  return Token{std::string(token), std::max(lifetime - Duration::from_s(1), lifetime / 2)};
+}
+
+Client::Options with_sasl_support(Client::Options options) {
+  static PosixEntropy entropy;
+  options.network.connection.entropy = &entropy;
+  if (auto& credentials = options.network.connection.credentials; credentials && credentials->token_endpoint)
+    credentials->tokens = std::make_shared<TokenClient>(*credentials->token_endpoint);
+  return options;
+}
+
+}  // namespace ottla

@@ -1,0 +1,15 @@
+// The principal of a client that has authenticated with a certificate.
+#pragma once
+
+#include <string>
+
+#include "core/base/result.h"
+#include "core/broker/broker.h"
+
+namespace ottla {
+
+// Applies the listener's ssl.principal.mapping.rules. The error is for the log.
+Result<Principal, std::string> principal_of_certificate(const MetadataImage& image, const BrokerListener& listener,
+                                                        const std::string& subject);
+
+}  // namespace ottla
