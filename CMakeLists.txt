@@ -189,7 +189,7 @@ if(TARGET core_sim_world_test)
   target_compile_options(cluster_mirror_test PRIVATE -O1)
 endif()
 # These modules are not on the path of produce and fetch, and the wheel has most of them twice.
-foreach(module cluster_admin cluster_console cluster_faults cluster_embedded core_sim_lab core_registry core_balance)
+foreach(module cluster_admin cluster_console cluster_faults cluster_embedded cluster_cli cluster_node core_sim_lab core_registry core_balance)
   target_compile_options(${module} PRIVATE $<$<CONFIG:Release>:-Os>)
 endforeach()
 if(OTTLA_FUZZ)
