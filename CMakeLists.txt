@@ -192,6 +192,8 @@ endif()
 foreach(module cluster_admin cluster_console cluster_faults cluster_embedded cluster_cli cluster_node core_sim_lab core_registry core_balance)
   target_compile_options(${module} PRIVATE $<$<CONFIG:Release>:-Os>)
 endforeach()
+set_source_files_properties(core/broker/audit/audit_log.cc core/broker/audit/audited_requests.cc
+                            PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-Os>)
 if(OTTLA_FUZZ)
   add_library(ottla_fuzz_cost OBJECT core/base/tests/fuzz_cost.cc core/base/tests/alloc_count_testing.cc)
   target_link_libraries(ottla_fuzz_cost PRIVATE ottla_flags)

@@ -41,6 +41,7 @@ METRIC_SECTIONS = {  # the first pattern that matches a name takes it
     "The schema registry": "ottla_registry",
     "The schema registry's port": "ottla_http",
     "The console": "ottla_console",
+    "The audit log": "ottla_audit",
     "Process": "ottla_(node|turn|jobs|limit|memory|isolated|clock)|process",
 }
 CERTIFICATE = "ottla_certificate_expiry_timestamp_seconds"

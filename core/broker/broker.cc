@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/access/authorizer.h"
+#include "core/broker/audit/audit_log.h"
 #include "core/broker/auth/certificate_principal.h"
 #include "core/broker/auth/http_authenticator.h"
 #include "core/broker/auth/password_verifier.h"
@@ -118,6 +119,7 @@ Broker::Parts::Parts(const BrokerOptions& given, BrokerId id, Instant at, Timest
 // reject what still waits after the purgatory is gone, so their callbacks must not park or wake a request then.
 Broker::Parts::~Parts() {
   jobs->forget_running();
+  audit->stop();
   connections.close_all("the broker is destroyed");
   append_queue.reset();
   shares.reset();
@@ -417,6 +419,13 @@ void Broker::client_opened(ConnectionId connection, ListenerId listener, const C
   parts_->connections.opened(connection, listener, address.text, certified.ok() ? *certified : principal, false,
                              address.is_encrypted);
   if (!certified.ok()) parts_->connections.refuse(connection, address.certificate_subject, certified.error());
+  parts_->audit->add_login(certified.ok() ? *certified : Principal{"User", address.certificate_subject}, address.text,
+                           at.name, "certificate", certified.ok());
+}
+
+void Broker::Parts::on_login(const RequestOwner& client, const SaslAuthenticator& sasl, bool has_succeeded) {
+  audit->add_login({"User", std::string(sasl.user())}, client.host(), options.listeners[client.listener().value()].name,
+                   sasl.mechanism(), has_succeeded);
 }
 
 std::span<uint8_t> Broker::receive_buffer(ConnectionId connection) {
@@ -575,6 +584,7 @@ void Broker::take_effects(Effects& effects) {
     moved |= p.append_queue->flush();
     moved |= p.shares->turn();
     moved |= p.transactions->turn();
+    if (p.has_served) moved |= p.audit->turn();
     if (p.stage < Parts::Stage::closing) moved |= p.share_router->turn();
     moved |= p.groups->turn();
     if (p.schema_registry != nullptr) moved |= p.schema_registry->turn(p.has_served);
@@ -614,6 +624,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
                   [](const ConfigResource& resource) { return resource.type == ConfigResource::Type::broker; });
   if ((first || brokers_changed) && apply_broker_settings(*options.settings, *image, self, *options.sink)) {
     topics->invalidate_all();
+    audit->reconfigure();
     groups->reconfigure();
     transactions->reconfigure();
   }
@@ -726,6 +737,7 @@ void Broker::Parts::continue_shutdown() {
     if (schema_registry != nullptr) schema_registry->stop();
     parking->stop();
     connections.close_all("the broker stops");
+    audit->stop();
     replicas->stop();
     stage = Stage::closing;
   }
@@ -759,7 +771,9 @@ bool Broker::Parts::is_last() const {
 // Without a majority nobody can take over what this node leads: the whole cluster stops.
 bool Broker::Parts::may_stop() const { return registration->may_stop() || quorum->has_lost_majority(); }
 
-bool Broker::Parts::drained() const { return connections.in_flight() == 0 && connections.all_sent(); }
+bool Broker::Parts::drained() const {
+  return connections.in_flight() == 0 && connections.all_sent() && audit->is_idle();
+}
 
 // --- State
 
@@ -773,6 +787,7 @@ Instant Broker::next_deadline() const {
                 p.quorum_requests->next_deadline(), p.route->next_deadline(), p.registration->next_deadline(),
                 p.replicas->next_deadline(), p.peer_requests->next_deadline(), p.shares->next_deadline()});
   if (p.stage < Parts::Stage::closing) next = std::min(next, p.share_router->next_deadline());
+  if (p.has_served) next = std::min(next, p.audit->next_deadline());
   if (p.interceptor != nullptr) next = std::min(next, p.interceptor->next_deadline());
   if (p.schema_registry != nullptr) next = std::min(next, p.schema_registry->next_deadline());
   if (p.stage == Parts::Stage::ready) next = std::min(next, p.group_lag->next_deadline());
@@ -874,6 +889,8 @@ std::shared_ptr<void> Broker::authorize_scrape(const HttpRequest& request, Liste
   return p.http_authenticator->authenticate(request, listener, address, authorize);
 }
 
+void Broker::audit(const AuditEntry& entry) { parts_->audit->add(entry); }
+
 LogSink& Broker::sink() const { return *parts_->sink; }
 
 void Broker::reset_longest_turn() { parts_->metrics->reset_longest_turn(); }
@@ -890,6 +907,7 @@ void Broker::write_metrics(std::string& page) const {
   write_load_metrics(page, *parts_->jobs, *parts_->limit_monitor);
   write_memory_metrics(page, *parts_, parts_->connections);
   write_quota_metrics(page, parts_->connections);
+  parts_->audit->write_metrics(page);
   write_quorum_metrics(page, *parts_->quorum, parts_->wall);
   if (parts_->schema_registry != nullptr) write_registry_metrics(page, *parts_->schema_registry);
 }

@@ -35,6 +35,7 @@
 
 namespace ottla {
 
+struct AuditEntry;
 class RequestInterceptor;
 class RequestPool;
 class SchemaParser;
@@ -168,6 +169,8 @@ class Broker {
                                                        const ClientAddress& address,
                                                        std::function<void(std::optional<HttpResponse>)> done);
   [[nodiscard]] Readiness readiness() const;
+  // Adds an event that only the host sees to the audit log, if that is on. A turn must follow.
+  void audit(const AuditEntry& entry);
 
   // --- Other nodes (core/broker/peers/peer_message.h)
   // A link to this process of the node is open, whichever side has opened it. The host accepts no link from a second

@@ -48,6 +48,7 @@ struct Broker::Parts final : RequestSink, Services {
   void on_errors(RequestContext& context, std::span<const int16_t> codes, std::span<const Bytes> body) override {
     if (interceptor != nullptr) interceptor->on_errors(context, codes, body);
   }
+  void on_login(const RequestOwner& client, const SaslAuthenticator& sasl, bool has_succeeded) override;
 
   void open(OpenDirectories opened);
   void make_replicas();
@@ -71,7 +72,7 @@ struct Broker::Parts final : RequestSink, Services {
   // Resigns if this node is the controller and another voter can take over. Returns false while it waits for the
   // successor.
   [[nodiscard]] bool has_resigned();
-  // All requests that were begun are answered and the responses sent.
+  // All requests that were begun are answered and the responses sent. The audit log has their entries.
   [[nodiscard]] bool drained() const;
 
   BrokerOptions options;

@@ -2,6 +2,7 @@
 
 #include "core/access/authorizer.h"
 #include "core/access/denial_log.h"
+#include "core/broker/audit/audit_log.h"
 #include "core/broker/auth/http_authenticator.h"
 #include "core/broker/auth/password_verifier.h"
 #include "core/broker/coordinators/group_coordinators.h"
@@ -64,7 +65,8 @@ Services::Services(BrokerId id, SettingValues& node, LogSink& log_sink, Entropy&
       schema_lookup(std::make_unique<SchemaLookup>(*this)),
       clock(std::make_unique<ClockCheck>(*sink)),
       isolation(std::make_unique<IsolationCheck>(*this)),
-      mirror_reports(std::make_unique<MirrorReports>()) {}
+      mirror_reports(std::make_unique<MirrorReports>()),
+      audit(std::make_unique<AuditLog>(*this)) {}
 
 Services::~Services() { jobs->forget_running(); }
 

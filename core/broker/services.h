@@ -21,6 +21,7 @@ namespace ottla {
 
 class Activity;
 class AppendQueue;
+class AuditLog;
 class Authorizer;
 class BatchValidator;
 class ClockCheck;
@@ -117,6 +118,7 @@ struct Services {
   const std::unique_ptr<ClockCheck> clock;
   const std::unique_ptr<IsolationCheck> isolation;
   const std::unique_ptr<MirrorReports> mirror_reports;
+  const std::unique_ptr<AuditLog> audit;
 
   // --- Created when the data directories are open. Tests of handlers create only those that they need.
   std::unique_ptr<OpenDirectories> directories;

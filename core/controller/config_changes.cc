@@ -127,6 +127,26 @@ ApiError check_mirror(const Operation& operation, const ConfigResource& resource
   return {ErrorCode::invalid_config, "Only a new topic can become a mirror. `ottla mirror` creates its topics itself."};
 }
 
+// Not even a super user may erase recent entries, or make the topic refuse new ones. A move may still be throttled.
+ApiError check_audit_topic(const Operation& operation, const ConfigResource& resource, const ConfigChanges& changes,
+                           const SettingValues& values) {
+  if (resource.type != ConfigResource::Type::topic || resource.name != kAuditTopic) return {};
+  if (operation.image.find_topic(kAuditTopic) == nullptr) return {};  // a broker creates it
+  for (const auto& [name, value] : changes) {
+    const auto keeps = [&, &name = name](const settings::IntegerSetting& setting, int64_t least) {
+      return name == setting.name && (values.get(setting) == -1 || values.get(setting) >= least);
+    };
+    if (name.ends_with(".replication.throttled.replicas")) continue;
+    if (value && (keeps(settings::kRetentionMs, limits::kAuditRetentionMsMin) ||
+                  keeps(settings::kRetentionBytes, limits::kAuditRetentionSizeMin)))
+      continue;
+    return {ErrorCode::invalid_config,
+            "The audit log takes only a retention.ms of at least " + std::to_string(limits::kAuditRetentionMsMin) +
+                ", and retention.bytes of at least " + std::to_string(limits::kAuditRetentionSizeMin) + "."};
+  }
+  return {};
+}
+
 // Updates the partitions whose durability policy changes.
 void change_policies(Operation& operation, const ConfigResource& resource, const ConfigChanges& changes,
                      bool is_first) {
@@ -274,6 +294,7 @@ ApiError check_changes(const Operation& operation, const ConfigResource& resourc
     if (!set.ok())
       return {refusal_code(resource, name, *value), refusal_message(scope, name, *value, set.error().text)};
   }
+  if (ApiError error = check_audit_topic(operation, resource, changes, values)) return error;
   return check_consistency(resource, values, changes);
 }
 

@@ -11,7 +11,7 @@ size_t target_replication_factor(const Operation& operation, size_t default_fact
   const auto setting = [&](const settings::IntegerSetting& handle) {
     return static_cast<size_t>(operation.node.get(handle));
   };
-  if (topic.name == kOffsetsTopic || topic.name == kSchemasTopic)
+  if (topic.name == kOffsetsTopic || topic.name == kSchemasTopic || topic.name == kAuditTopic)
     return setting(settings::kOffsetsTopicReplicationFactor);
   if (topic.name == kTransactionStateTopic) return setting(settings::kTransactionStateLogReplicationFactor);
   return topic.default_replication_factor ? default_factor : 0;

@@ -39,6 +39,7 @@ enum class Limit : uint8_t {
   schema_memory,
   coordinator_memory,
   http_memory,
+  audit_rate,
 };
 
 inline constexpr std::string_view kLimitNames[] = {
@@ -47,9 +48,9 @@ inline constexpr std::string_view kLimitNames[] = {
     "quota_buckets",       "request_size",      "request_elements",  "pending_authentications",
     "controller_requests", "described_configs", "request_memory",    "connection_memory",
     "response_size",       "job_memory",        "job_work",          "schema_memory",
-    "coordinator_memory",  "http_memory"};
+    "coordinator_memory",  "http_memory",       "audit_rate"};
 inline constexpr size_t kLimitCount = std::size(kLimitNames);
-static_assert(kLimitCount == static_cast<size_t>(Limit::http_memory) + 1);
+static_assert(kLimitCount == static_cast<size_t>(Limit::audit_rate) + 1);
 
 inline constexpr std::string_view kLimitReached = "reached a limit";
 

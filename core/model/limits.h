@@ -481,6 +481,22 @@ inline constexpr size_t kJsonSchemaPatternMemoryMin = 128 * kKiB;  // that RE2 m
 inline constexpr size_t kJsonSchemaPatternMemoryMax = 2 * kMiB;    // for one that does not fit into that,
 inline constexpr size_t kJsonSchemaPatternsMemoryMax = 64 * kMiB;  // and for all of a schema with its references
 
+// --- The audit log
+
+inline constexpr size_t kAuditRequestSizeMax = kMiB;        // as JSON; a larger request is refused
+inline constexpr size_t kAuditResponseSizeMax = 64 * kKiB;  // a larger one is truncated
+inline constexpr size_t kAuditExcerptSizeMax = 4 * kKiB;    // of both, if nothing has changed
+inline constexpr size_t kAuditNameSizeMax = 512;            // of a principal or a client id
+inline constexpr size_t kAuditBytesPerSecond = 32 * kKiB;   // of one user and kind of event, at one node
+inline constexpr size_t kAuditBurstSize = 2 * kMiB;
+inline constexpr size_t kAuditRatesMax = 4096;
+inline constexpr size_t kAuditQueueSizeMax = 8 * kMiB;  // of the entries that wait for one partition
+inline constexpr size_t kAuditBatchSize = 256 * kKiB;   // the entry that exceeds this is a batch's last
+inline constexpr int64_t kAuditRetentionMs = int64_t{90} * 86'400'000;
+inline constexpr int64_t kAuditRetentionMsMin = int64_t{7} * 86'400'000;
+inline constexpr int64_t kAuditRetentionSize = 1024 * kMiB;  // of each partition
+inline constexpr int64_t kAuditRetentionSizeMin = 256 * kMiB;
+
 // --- Relations between the limits
 
 static_assert(kUnauthenticatedFrameSizeMax < kFrameSizeMax);

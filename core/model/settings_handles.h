@@ -67,6 +67,8 @@ inline constexpr BooleanSetting kUncleanLeaderElectionEnable{SettingScope::topic
 
 inline constexpr BooleanSetting kAllowEveryoneIfNoAclFound{SettingScope::node, "allow.everyone.if.no.acl.found"};
 inline constexpr ListSetting kAdvertisedListeners{SettingScope::node, "advertised.listeners"};
+inline constexpr BooleanSetting kAuditEnable{SettingScope::node, "ottla.audit.enable"};
+inline constexpr ListSetting kAuditInclude{SettingScope::node, "ottla.audit.include"};
 inline constexpr TextSetting kAuthorizerClassName{SettingScope::node, "authorizer.class.name"};
 inline constexpr BooleanSetting kAutoCreateTopicsEnable{SettingScope::node, "auto.create.topics.enable"};
 inline constexpr BooleanSetting kAutoLeaderRebalanceEnable{SettingScope::node, "auto.leader.rebalance.enable"};

@@ -23,20 +23,23 @@ constexpr bool is_topic_name_character(char c) {
 // to create the second such topic.
 bool topic_names_collide(std::string_view a, std::string_view b);
 
-// Internal topics, in which the cluster keeps groups, offsets, transactions and schemas. Clients see that they are
-// internal. They cannot create them, and write to them only through coordinators.
+// Internal topics, in which the cluster keeps groups, offsets, transactions, schemas and the audit log. Clients see that
+// they are internal. They cannot create them, and write to them only through coordinators.
 inline constexpr std::string_view kMetadataTopic = "__cluster_metadata";  // only a log; no image has it as a topic
 inline constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
 inline constexpr std::string_view kTransactionStateTopic = "__transaction_state";
 inline constexpr std::string_view kShareGroupStateTopic = "__share_group_state";
 inline constexpr std::string_view kSchemasTopic = "__schemas";
+inline constexpr std::string_view kAuditTopic = "__audit_log";
 inline constexpr std::string_view kInternalTopics[] = {kOffsetsTopic, kTransactionStateTopic, kShareGroupStateTopic,
-                                                       kSchemasTopic};
+                                                       kSchemasTopic, kAuditTopic};
 constexpr bool is_internal_topic(std::string_view name) {
   for (const std::string_view internal : kInternalTopics) {
     if (name == internal) return true;
   }
   return false;
 }
+// No client may create, write to or delete these, whatever its permissions.
+constexpr bool is_protected_topic(std::string_view name) { return name == kSchemasTopic || name == kAuditTopic; }
 
 }  // namespace ottla

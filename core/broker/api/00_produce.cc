@@ -374,7 +374,7 @@ void ProduceOperation::append(PartitionStatus& part) {
   const PartitionAccess access = access_leader(*services_, topic, PartitionIndex(part.request->index));
   part.log = access.number;
   if (access.error != ErrorCode::none) return fail(part, lookup_error(found, access.error));
-  if (is_internal_topic(topic->name) && (context_->client_id() != kAdminClientId || topic->name == kSchemasTopic)) {
+  if (is_internal_topic(topic->name) && (context_->client_id() != kAdminClientId || is_protected_topic(topic->name))) {
     return fail(part, ErrorCode::invalid_topic_exception, "Cannot append to an internal topic.");
   }
   if (services_->topic_log_config(*topic).is_mirror) {

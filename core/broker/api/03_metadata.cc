@@ -26,6 +26,7 @@
 #include "core/base/varint.h"
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/audit/audited_requests.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/metadata_cache.h"
 #include "core/broker/metrics.h"
@@ -464,7 +465,8 @@ void handle(Services& services, RequestContextPtr context, const wire::MetadataR
     }
   }
   if (!all && request.allow_auto_topic_creation && services.settings->get(settings::kAutoCreateTopicsEnable)) {
-    if (std::optional<Bytes> body = make_auto_create_request(services, *context, request)) {
+    std::optional<Bytes> body = make_auto_create_request(services, *context, request);
+    if (body && is_within_audit_rate(services, context->principal(), context->client_host())) {
       ForwardedRequest creation;
       creation.api_key = wire::CreateTopicsRequest::kApi.key;
       creation.api_version = kCreateVersion;
@@ -475,8 +477,9 @@ void handle(Services& services, RequestContextPtr context, const wire::MetadataR
       creation.timeout_ms = kCreationWait.ms();
       MutationCharge mutations(services, *context, creation);
       if (mutations.is_refused()) return UnfinishedMetadata::respond(services, std::move(context), request, {}, false);
-      services.parking->send_to_controller(
-          {std::move(creation)},
+      const RequestContext& cause = *context;
+      send_audited_creation(
+          services, cause, std::move(creation),
           std::make_unique<DelayedMetadata>(services, std::move(context), request, std::move(mutations)),
           services.now + kCreationWait);
       return;

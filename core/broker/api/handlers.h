@@ -11,12 +11,12 @@ namespace ottla {
 struct Services;
 
 namespace wire {
-#define OTTLA_SERVED(key, Name, name, order) struct Name##Request;
+#define OTTLA_SERVED(key, Name, name, order, audit) struct Name##Request;
 #include "core/broker/api/served.inc"
 #undef OTTLA_SERVED
 }  // namespace wire
 
-#define OTTLA_SERVED(key, Name, name, order)                                                      \
+#define OTTLA_SERVED(key, Name, name, order, audit)                                               \
   namespace api::name {                                                                           \
   void handle(Services& services, RequestContextPtr context, const wire::Name##Request& request); \
   }

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 #include "core/model/topic_name.h"
 #include "core/wire/messages/19_create_topics.h"
@@ -37,6 +38,21 @@ Plan internal_topic_spec(const SettingValues& node, std::string_view topic, int6
             {{"cleanup.policy", "compact"},
              {"ottla.durability", "persisted"},
              {"segment.bytes", std::to_string(node.get(settings::kOffsetsTopicSegmentBytes))},
+             {"unclean.leader.election.enable", "false"}}};
+  }
+  if (topic == kAuditTopic) {
+    // It has a value of its own for each default of the brokers that could refuse or delete its entries.
+    return {2,
+            capped(settings::kOffsetsTopicReplicationFactor),
+            {{"cleanup.policy", "delete"},
+             {"compression.type", "producer"},
+             {"max.message.bytes", std::to_string(limits::kAuditQueueSizeMax)},
+             {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)},
+             {"message.timestamp.before.max.ms", std::to_string(INT64_MAX)},
+             {"ottla.durability", "persisted"},
+             {"retention.bytes", std::to_string(limits::kAuditRetentionSize)},
+             {"retention.ms", std::to_string(limits::kAuditRetentionMs)},
+             {"segment.bytes", std::to_string(limits::kAuditRetentionSizeMin / 4)},
              {"unclean.leader.election.enable", "false"}}};
   }
   OTTLA_ASSERT(topic == kTransactionStateTopic);

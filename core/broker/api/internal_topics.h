@@ -21,8 +21,8 @@ const TopicImage* find_internal_topic(const Services& services, std::string_view
 // that still starts would leave it with too few replicas for ever.
 bool can_create_internal_topic(const Services& services, std::string_view topic);
 
-// The request that creates `topic`, which is kOffsetsTopic, kTransactionStateTopic or kSchemasTopic. Its replication
-// factor is that of its setting, capped at the number of voters.
+// The request that creates `topic`, which is kOffsetsTopic, kTransactionStateTopic, kSchemasTopic or kAuditTopic. Its
+// replication factor is that of its setting, capped at the number of voters.
 ForwardedRequest make_internal_topic_request(const Services& services, std::string_view client_id,
                                              std::string_view topic, bool validate_only = false);
 

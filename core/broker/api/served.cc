@@ -4,6 +4,7 @@
 #include <array>
 
 #include "core/broker/api/handlers.h"
+#include "core/broker/audit/audited_requests.h"
 #include "core/broker/services.h"
 #include "core/model/limit_report.h"
 #include "core/model/limits.h"
@@ -11,9 +12,18 @@
 namespace ottla {
 namespace {
 
-template <class M, void (*handler)(Services&, RequestContextPtr, const M&)>
+// What the audit log records of an API.
+enum class ApiAudit : uint8_t {
+  none,    // it only reads, or it is the daily work of producers, consumers and copiers
+  change,  // it changes the cluster, so each request gets an entry
+  commit,  // consumers send it all the time, and tools to reset offsets
+};
+
+template <class M, void (*handler)(Services&, RequestContextPtr, const M&), ApiAudit audit = ApiAudit::none>
 void decode_and_handle(Services& services, RequestContextPtr context) {
-  const void* body = decode_body(*context, services);
+  const void* body = audit == ApiAudit::none     ? decode_body(*context, services)
+                     : audit == ApiAudit::change ? begin_audited_change(services, context)
+                                                 : begin_audited_commit(services, context);
   if (body != nullptr) handler(services, std::move(context), *static_cast<const M*>(body));
 }
 
@@ -27,10 +37,11 @@ void decode_api_versions(Services& services, RequestContextPtr context) {
 }
 
 constexpr SupportedApi kServed[] = {
-#define OTTLA_SERVED(key, Name, name, order)                                                            \
-  {key, ApiOrder::order,                                                                                \
-   (key) == SupportedApi::kApiVersionsKey ? decode_api_versions<wire::Name##Request, api::name::handle> \
-                                          : decode_and_handle<wire::Name##Request, api::name::handle>},
+#define OTTLA_SERVED(key, Name, name, order, audit)                  \
+  {key, ApiOrder::order,                                             \
+   (key) == SupportedApi::kApiVersionsKey                            \
+       ? decode_api_versions<wire::Name##Request, api::name::handle> \
+       : decode_and_handle<wire::Name##Request, api::name::handle, ApiAudit::audit>},
 #include "core/broker/api/served.inc"
 #undef OTTLA_SERVED
 };

@@ -7,6 +7,7 @@
 #include "core/access/plain.h"
 #include "core/base/ascii.h"
 #include "core/base/base64.h"
+#include "core/broker/audit/audit_log.h"
 #include "core/broker/auth/certificate_principal.h"
 #include "core/broker/auth/sasl_authenticator.h"
 #include "core/broker/auth/sasl_servers.h"
@@ -103,6 +104,7 @@ HttpAuthenticator::Outcome HttpAuthenticator::conclude(const SaslStep& step, std
 
 HttpAuthenticator::Outcome HttpAuthenticator::refuse(std::string_view user, std::string_view client,
                                                      std::string_view why) {
+  services_.audit->add_login({"User", std::string(user)}, client, "", "HTTP", false);
   if (failure_log_.try_acquire(services_.now)) {
     services_.sink->warn(
         "authentication failed",

@@ -1,6 +1,7 @@
 #include "core/broker/auth/request_authorizer.h"
 
 #include "core/access/denial_log.h"
+#include "core/broker/audit/audit_log.h"
 
 namespace ottla {
 
@@ -38,6 +39,8 @@ bool RequestAuthorizer::authorize(AclOperation operation, ResourceType type, std
   const Authorizer::Decision decision = authorizer()->authorize(client(), operation, type, name);
   if (!decision.allowed && !is_quiet_)
     services_->denials->log(*services_->sink, services_->now, client(), {operation, type, name, decision});
+  if (!decision.allowed && !is_quiet_)
+    services_->audit->add_denial(client(), context_->api().name, operation, type, name);
   return decision.allowed;
 }
 

@@ -45,6 +45,7 @@ void Connections::opened(ConnectionId id, ListenerId listener, std::string host,
 
 void Connections::authentication_ended(const Connection& connection, const SaslAuthenticator& authenticator,
                                        const SaslStep& step) {
+  requests_.on_login(connection, authenticator, step.outcome == SaslStep::Outcome::done);
   if (step.outcome == SaslStep::Outcome::done) return pending_.erase(connection.id_);
   log_authentication_failure(connection, authenticator.user(), step.why);
 }

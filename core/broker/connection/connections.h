@@ -35,6 +35,8 @@ class RequestSink {
   // Reports the error codes of a response. If the handler has encoded the body itself, `body` is given instead, and may
   // contain errors.
   virtual void on_errors(RequestContext&, std::span<const int16_t> /*codes*/, std::span<const Bytes> /*body*/) {}
+  // A SASL authentication has ended.
+  virtual void on_login(const RequestOwner&, const SaslAuthenticator&, bool /*has_succeeded*/) {}
 };
 
 class Connections {

@@ -13,12 +13,14 @@ namespace ottla {
 void RequestContext::respond(const wire::Message& message, const void* response, std::span<const FileSlice> slices) {
   OTTLA_ASSERT(!responded_);
   responded_ = true;
+  if (observer_ != nullptr) notify_observer({.message = &message, .response = response});
   start_.owner->respond(*this, {.message = &message, .response = response, .slices = slices});
 }
 
 void RequestContext::respond_with_body(std::span<const Bytes> pieces, bool may_have_errors) {
   OTTLA_ASSERT(!responded_);
   responded_ = true;
+  if (observer_ != nullptr) notify_observer({.body = pieces});
   start_.owner->respond(*this, {.slices = {}, .body = pieces, .body_may_have_errors = may_have_errors});
 }
 
@@ -32,6 +34,10 @@ void RequestContext::close_connection(std::string_view reason) {
   OTTLA_ASSERT(!responded_);
   responded_ = true;
   start_.owner->close(reason);
+}
+
+[[gnu::noinline]] void RequestContext::notify_observer(const OutgoingResponse& response) {
+  std::exchange(observer_, nullptr)->on_end(*this, response);
 }
 
 void RequestContext::mute_connection() {
@@ -86,6 +92,7 @@ RequestContextPtr RequestPool::take(std::shared_ptr<RequestOwner> owner, Bytes f
 
 void RequestPool::release_to_pool(RequestContext* context) {
   OTTLA_ASSERT(context->responded_ || !context->open(), context->start_.header.api_key);
+  if (context->observer_ != nullptr) context->notify_observer({});
   --out_;
   context->memory_.set_parent(nullptr);
   context->start_ = {};

@@ -63,6 +63,14 @@ class RequestOwner {
   virtual ClientThrottle* throttle(const RequestContext&) { return nullptr; }
 };
 
+class RequestObserver {
+ public:
+  virtual ~RequestObserver() = default;
+  // Called once, before the response is sent, also if the connection has closed. The response is empty if the request
+  // ends without one.
+  virtual void on_end(RequestContext& context, const OutgoingResponse& response) = 0;
+};
+
 class RequestContext {
  public:
   [[nodiscard]] const wire::RequestHeader& header() const { return start_.header; }
@@ -111,6 +119,7 @@ class RequestContext {
   // The connection closes after the response, which makes the client try another broker.
   void close_after_response() { closes_ = true; }
   [[nodiscard]] bool responded() const { return responded_; }
+  void set_observer(std::unique_ptr<RequestObserver> observer) { observer_ = std::move(observer); }
 
   // While a connection is muted, none of its later requests is begun. This keeps the order of a producer's batches when
   // the first one has to wait before it is appended. The response unmutes it too.
@@ -133,6 +142,8 @@ class RequestContext {
     uint64_t sequence = 0;  // among the requests of its connection
   };
 
+  void notify_observer(const OutgoingResponse& response);
+
   Start start_;
   wire::Version response_version_ = 0;
   bool responded_ = false;
@@ -141,6 +152,7 @@ class RequestContext {
   MemoryAccount memory_;
   wire::Arena arena_{memory_};
   RequestPool* pool_ = nullptr;
+  std::unique_ptr<RequestObserver> observer_;
 };
 
 // Returns the request to its pool. To drop one without a response while its connection is open is a bug.

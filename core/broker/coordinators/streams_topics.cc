@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "core/broker/audit/audited_requests.h"
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/quotas/client_throttle.h"
 #include "core/broker/quotas/mutation_charge.h"
@@ -70,6 +71,7 @@ bool create_streams_topics(Services& services, RequestContext& member, std::stri
                            std::span<const StreamsTopic> topics) {
   const auto quota = member.throttle() == nullptr ? nullptr : member.throttle()->mutation_bucket();
   if (quota != nullptr && quota->tokens.paid_until() > services.now) return false;
+  if (!is_within_audit_rate(services, member.principal(), member.client_host())) return false;
   topics = topics_of_one_request(topics);
   wire::Arena& arena = member.arena();
   wire::CreateTopicsRequest request;
@@ -91,9 +93,9 @@ bool create_streams_topics(Services& services, RequestContext& member, std::stri
                             .client_host = std::string(member.client_host()),
                             .timeout_ms = request.timeout_ms};
   MutationCharge mutations(services, member, creation);
-  services.parking->send_to_controller({std::move(creation)},
-                                       std::make_unique<DelayedStreamsTopics>(services, group, std::move(mutations)),
-                                       services.now + kStreamsTopicCreationWait);
+  send_audited_creation(services, member, std::move(creation),
+                        std::make_unique<DelayedStreamsTopics>(services, group, std::move(mutations)),
+                        services.now + kStreamsTopicCreationWait);
   return true;
 }
 

@@ -26,7 +26,7 @@ struct ShareStateRequest {
   std::vector<Operation> operations;  // at most limits::kPeerPartitionsMax
 };
 
-// One record batch, for the leader of a partition of a dead-letter topic.
+// One record batch, for the leader of a partition of a dead-letter topic or of the audit log.
 struct DeadLettersRequest {
   TopicId topic;
   PartitionIndex partition;

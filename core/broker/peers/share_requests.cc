@@ -41,7 +41,8 @@ Result<AppendedBatch, ErrorCode> append_dead_letters(Services& services, Replica
                                                      const DeadLettersRequest& request) {
   const TopicImage* topic = services.image->find_topic(request.topic);
   if (topic == nullptr) return Failure(ErrorCode::unknown_topic_or_partition);
-  if (is_internal_topic(topic->name)) return Failure(ErrorCode::invalid_topic_exception);
+  // No group can name the audit log, because the name of a dead-letter topic never begins with two underscores.
+  if (is_internal_topic(topic->name) && topic->name != kAuditTopic) return Failure(ErrorCode::invalid_topic_exception);
   if (!services.replicas->full_disk_of(replica).empty()) return Failure(ErrorCode::kafka_storage_error);
   const BatchToValidate input{.batch = request.batch, .rules = services.topic_log_config(*topic), .now = services.wall};
   // Readers rely on the schemas of such a topic, and a dead letter may hold anything.

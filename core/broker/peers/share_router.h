@@ -41,7 +41,7 @@ class ShareRouter {
   size_t save(const SharePartitionKey& key, ShareToken token, int64_t sequence, const ShareSnapshot& snapshot,
               WriteCallback saved);
   // Succeeds when the batch is committed, as with acks=all. It may be written more than once. The caller has checked
-  // that the topic takes dead letters. The errors are those of Produce.
+  // that the topic takes dead letters. The errors are those of Produce. The audit log sends its batches this way, too.
   void write_dead_letters(TopicId topic, PartitionIndex partition, Bytes batch, WriteCallback written);
 
   // Sends what is due, and calls the callbacks of what has ended. True if anything happened.

@@ -2,6 +2,7 @@
 
 #include "core/access/authorizer.h"
 #include "core/access/denial_log.h"
+#include "core/broker/audit/audit_log.h"
 
 namespace ottla {
 
@@ -18,8 +19,10 @@ bool RegistryPermissions::authorize(AclOperation operation, ResourceType type, s
   if (services_.authorizer == nullptr) return true;
   const Authorizer::Client client{principal_, host_};
   const Authorizer::Decision decision = services_.authorizer->authorize(client, operation, type, name);
-  if (!decision.allowed && !is_quiet && !is_quiet_)
+  if (!decision.allowed && !is_quiet && !is_quiet_) {
     services_.denials->log(*services_.sink, services_.now, client, {operation, type, name, decision});
+    services_.audit->add_denial(client, "HTTP", operation, type, name);
+  }
   return decision.allowed;
 }
 

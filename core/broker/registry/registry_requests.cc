@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "core/broker/audit/audit_log.h"
+#include "core/broker/audit/audited_requests.h"
 #include "core/broker/registry/registry_access.h"
 #include "core/broker/registry/registry_times.h"
 
@@ -37,6 +39,7 @@ struct RegistryRequests::Request {
   bool is_working = false;
   uint64_t forwarded_as = 0;  // while the leader has it
   bool may_have_written = false;
+  size_t audit_size = 0;  // for which its user has paid; 0: it gets no entry in the audit log
   std::string user{};
   UserShares::Place place{};
   JobQueue::Handle job{};
@@ -67,6 +70,7 @@ void RegistryRequests::abandon(HttpCallId id) {
   const auto found = std::ranges::find(requests_, id, [](const auto& entry) { return entry.second->id; });
   if (found == requests_.end()) return;
   router_.withdraw(found->second->forwarded_as);
+  audit(*found->second, nullptr);
   remove(*found->second);
 }
 
@@ -159,6 +163,12 @@ void RegistryRequests::accept(Request& request, Principal principal) {
   request.principal = std::move(principal);
   request.call.emplace(std::move(request.http), services_.cluster_id);
   request.user = request.principal.account_name(request.address.text);
+  if (request.call->needs() == registry::Call::Needs::leader && services_.audit->records(AuditEvent::change)) {
+    if (!is_within_audit_rate(services_, request.principal, request.address.text))
+      return respond(request, registry_unavailable("This user makes more changes than the audit log takes"));
+    request.audit_size =
+        services_.audit->admit(request.principal, request.address.text, request.call->request().target.size());
+  }
   if (hold(request)) runnable_.push_front(request.number);
 }
 
@@ -266,8 +276,15 @@ void RegistryRequests::give_up(Request& request, std::string_view why) {
 }
 
 void RegistryRequests::respond(Request& request, HttpResponse response) {
+  audit(request, &response);
   send(request.id, std::move(response));
   remove(request);
+}
+
+void RegistryRequests::audit(const Request& request, const HttpResponse* response) {
+  if (request.audit_size == 0) return;
+  audit_registry_write(services_, request.principal, request.address.text, request.call->request(), response,
+                       request.audit_size);
 }
 
 void RegistryRequests::remove(const Request& request) {

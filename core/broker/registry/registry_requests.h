@@ -64,6 +64,7 @@ class RegistryRequests {
   void retry_later(Request& request);
   void give_up(Request& request, std::string_view why);
   void respond(Request& request, HttpResponse response);
+  void audit(const Request& request, const HttpResponse* response);
   void remove(const Request& request);
   void send(HttpCallId id, HttpResponse response);
 

@@ -34,6 +34,8 @@ class PartitionCreator {
       return refuse(kMirrorRefusal, std::string(kFencedCopierMessage));
     if (topic->name == kSchemasTopic)
       return refuse(ErrorCode::invalid_partitions, "The topic holds the schema registry, which has one partition.");
+    if (topic->name == kAuditTopic)
+      return refuse(ErrorCode::invalid_partitions, "The topic holds the audit log, which has two partitions.");
     if (topic->name == kOffsetsTopic || topic->name == kTransactionStateTopic) {
       return refuse(ErrorCode::invalid_partitions,
                     "Coordinators are found by the number of this topic's partitions. With another number they would "

@@ -150,7 +150,7 @@ class TopicCreator {
       return {ErrorCode::topic_authorization_failed,
               "Authorization failed. This needs permission to CREATE the topic."};
     }
-    if (name == kMetadataTopic || (name == kSchemasTopic && !operation_.client->is_internal)) {
+    if (name == kMetadataTopic || (is_protected_topic(name) && !operation_.client->is_internal)) {
       return {ErrorCode::invalid_request, "The topic " + std::string(name) + " is the cluster's own."};
     }
     if (const auto fault = validate_topic_name(name)) {

@@ -70,6 +70,7 @@ class TopicDeleter {
     result.topic_id = topic->id;
     // New schemas would get the ids that old records carry.
     if (topic->name == kSchemasTopic) return invalid("The topic holds the schema registry, and cannot be deleted.");
+    if (topic->name == kAuditTopic) return invalid("The topic holds the audit log, and cannot be deleted.");
     operation_.progress.deletions.push_back(topic->id);
     return {};
   }

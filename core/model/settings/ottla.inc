@@ -3,6 +3,15 @@
 node("ottla.admin.password.file", string, nullptr,
      "A file with the password that the admin gets when this node makes the cluster secure. Without it the node "
      "generates one. Later changes of the file have no effect."),
+node("ottla.audit.enable", boolean, "false",
+     "Records who changes the cluster, in the topic __audit_log. If a node's own settings turn it on, no request can "
+     "turn it off there.")
+    .cluster_wide(),
+node("ottla.audit.include", list, "",
+     "What the audit log records beside changes: logins, denials, and offsets that are committed from outside a group. "
+     "A request can add to a node's own list, but remove nothing from it.")
+    .one_of("logins denials offsets")
+    .cluster_wide(),
 node("ottla.balance.auto", boolean, "false",
      "Lets the controller move replicas by itself: to new nodes, and away from dead ones. It is off with ottla node --dev.")
     .cluster_wide()

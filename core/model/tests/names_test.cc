@@ -35,7 +35,8 @@ TEST(TopicName, collides_with_names_that_give_metrics_the_same_name) {
 }
 
 TEST(TopicName, internal_topics_are_known_by_name) {
-  for (const char* name : {"__consumer_offsets", "__transaction_state", "__share_group_state", "__schemas"}) {
+  for (const char* name :
+       {"__consumer_offsets", "__transaction_state", "__share_group_state", "__schemas", "__audit_log"}) {
     EXPECT_TRUE(is_internal_topic(name)) << name;
   }
   for (const char* name : {"__consumer_offset", "consumer_offsets", "", "__mine"})

@@ -1,0 +1,306 @@
+#include "core/broker/audit/audit_log.h"
+
+#include <algorithm>
+
+#include "core/base/ascii.h"
+#include "core/base/endian.h"
+#include "core/base/json_writer.h"
+#include "core/broker/api/internal_topics.h"
+#include "core/broker/monitoring/prometheus_page.h"
+#include "core/broker/peers/share_router.h"
+#include "core/model/limits.h"
+#include "core/model/settings_handles.h"
+#include "core/model/topic_name.h"
+#include "core/record/batch_builder.h"
+
+namespace ottla {
+namespace {
+
+constexpr std::string_view kAuditEventNames[] = {"change", "console", "login", "denial", "offsets"};
+constexpr std::string_view kAuditOutcomeNames[] = {"success", "partial", "unknown", "failure", "denied"};
+constexpr size_t kChangesPartition = 0;
+constexpr size_t kEntrySizeUsual = 400;  // without the request, and with a short response
+constexpr Duration kAuditRetryDelay = Duration::from_ms(200);
+constexpr Duration kAuditWarningInterval = Duration::from_s(60);
+constexpr Duration kAuditBurst = Duration::from_s(limits::kAuditBurstSize / limits::kAuditBytesPerSecond);
+
+class DelayedAuditTopic final : public Parked {
+ public:
+  explicit DelayedAuditTopic(std::function<void()> done) : done_(std::move(done)) {}
+  bool wake(Wake, LogNumber) override { return done_(), true; }
+
+ private:
+  const std::function<void()> done_;
+};
+
+// "2027-01-01T16:20:00.123Z"
+std::string utc_text(Timestamp time) {
+  constexpr int64_t kDayMs = 86'400'000;
+  const int64_t ms = time.ms() % kDayMs;
+  int64_t year = 1970;
+  int64_t month = 1;
+  int64_t day = time.ms() / kDayMs;
+  const auto days_in_month = [&] {
+    if (month == 2) return year % 4 == 0 && (year % 100 != 0 || year % 400 == 0) ? 29 : 28;
+    return month == 4 || month == 6 || month == 9 || month == 11 ? 30 : 31;
+  };
+  while (day >= days_in_month()) {
+    day -= days_in_month();
+    year += month / 12;
+    month = month % 12 + 1;
+  }
+  const auto padded = [](int64_t number, int64_t above = 100) { return std::to_string(above + number).substr(1); };
+  return std::to_string(year) + '-' + padded(month) + '-' + padded(day + 1) + 'T' + padded(ms / 3'600'000) + ':' +
+         padded(ms / 60'000 % 60) + ':' + padded(ms / 1000 % 60) + '.' + padded(ms % 1000, 1000) + 'Z';
+}
+
+}  // namespace
+
+// Each value of a setting counts, not only the one that applies. So no request turns off what a node's file asks for.
+void AuditLog::reconfigure() {
+  const auto bit_if = [&](std::string_view setting, std::string_view word, AuditEvent event) {
+    const auto has_word = [&](const SettingSynonym& each) {
+      return lower_case(each.value.value_or("")).find(word) != std::string::npos;
+    };
+    const auto values = services_.settings->synonyms(*find_setting(SettingScope::node, setting));
+    return unsigned{std::ranges::any_of(values, has_word)} << static_cast<int>(event);
+  };
+  events_ = bit_if(settings::kAuditEnable.name, "true", AuditEvent::change);
+  if (events_ == 0) return;
+  events_ |= 1U << static_cast<int>(AuditEvent::console) |
+             bit_if(settings::kAuditInclude.name, "logins", AuditEvent::login) |
+             bit_if(settings::kAuditInclude.name, "denials", AuditEvent::denial) |
+             bit_if(settings::kAuditInclude.name, "offsets", AuditEvent::offsets);
+}
+
+// --- Rates
+
+// Users for whom there is no room share one rate.
+AuditLog::Rate& AuditLog::rate_of(AuditEvent event, std::string account) {
+  if (rates_.size() >= limits::kAuditRatesMax && services_.now >= prune_at_) {
+    prune_at_ = services_.now + Duration::from_s(1);
+    std::erase_if(rates_, [&](const auto& each) { return each.second.tokens.is_full(kAuditBurst, services_.now); });
+  }
+  account.resize(std::min(account.size(), limits::kAuditNameSizeMax));
+  std::pair key(event, std::move(account));
+  if (rates_.size() >= limits::kAuditRatesMax && !rates_.contains(key)) key.second.clear();
+  return rates_[key];
+}
+
+void AuditLog::charge(Rate& rate, size_t size) const {
+  rate.tokens.take(TokenBucket::cost(static_cast<double>(size), limits::kAuditBytesPerSecond), kAuditBurst,
+                   services_.now);
+}
+
+Instant AuditLog::next_admission(const Principal& principal, std::string_view client) {
+  return rate_of(AuditEvent::change, principal.account_name(client)).tokens.paid_until();
+}
+
+size_t AuditLog::admit(const Principal& principal, std::string_view client, size_t size) {
+  charge(rate_of(AuditEvent::change, principal.account_name(client)), kEntrySizeUsual + size);
+  return kEntrySizeUsual + size;
+}
+
+// --- Entries
+
+void AuditLog::add(const AuditEntry& entry) {
+  if (!records(entry.event)) return;
+  if (entry.event == AuditEvent::change && entry.outcome < AuditOutcome::failure) return add_admitted(entry, 0);
+  // Anybody can claim a name, and must not use up the rate of its owner.
+  const bool is_claimed = entry.event == AuditEvent::login && entry.outcome != AuditOutcome::success;
+  Rate& rate =
+      rate_of(entry.event, is_claimed ? std::string(entry.client) : entry.principal.account_name(entry.client));
+  if (rate.tokens.paid_until() > services_.now) {
+    ++rate.suppressed_count;
+    ++counts_[static_cast<size_t>(Fate::suppressed)];
+    if (services_.now < warn_at_) return;
+    warn_at_ = services_.now + kAuditWarningInterval;
+    return services_.sink->warn(
+        "the audit log leaves out events of a client that causes too many",
+        {{"event", kAuditEventNames[static_cast<size_t>(entry.event)]}, {"client", entry.client}});
+  }
+  std::string text = format(entry, std::exchange(rate.suppressed_count, 0));
+  charge(rate, text.size());
+  enqueue(entry, std::move(text));
+}
+
+void AuditLog::add_admitted(const AuditEntry& entry, size_t paid_size) {
+  std::string text = format(entry, 0);
+  paid_size = std::min(paid_size, text.size());
+  charge(rate_of(AuditEvent::change, entry.principal.account_name(entry.client)), text.size() - paid_size);
+  enqueue(entry, std::move(text));
+}
+
+void AuditLog::add_login(const Principal& principal, std::string_view client, std::string_view via,
+                         std::string_view mechanism, bool has_succeeded) {
+  add({.event = AuditEvent::login,
+       .operation = mechanism,
+       .outcome = has_succeeded ? AuditOutcome::success : AuditOutcome::denied,
+       .principal = principal,
+       .client = client,
+       .via = via});
+}
+
+void AuditLog::add_denial(const Authorizer::Client& client, std::string_view operation, AclOperation denied,
+                          ResourceType type, std::string_view name) {
+  if (!records(AuditEvent::denial)) return;
+  AuditEntry entry{AuditEvent::denial, operation, AuditOutcome::denied, client.principal, client.host};
+  JsonWriter json(entry.request);
+  json.begin_object();
+  json.key("operation"), json.string(acl_operation_name(denied));
+  json.key("resourceType"), json.string(resource_type_name(type));
+  json.key("resourceName"), json.string(name.substr(0, limits::kAuditNameSizeMax));
+  json.end_object();
+  add(entry);
+}
+
+std::string AuditLog::format(const AuditEntry& entry, uint64_t suppressed_count) const {
+  std::string text;
+  JsonWriter json(text);
+  const auto write = [&](std::string_view key, std::string_view value) {
+    if (!value.empty()) json.key(key), json.string(value.substr(0, limits::kAuditNameSizeMax));
+  };
+  json.begin_object();
+  write("time", utc_text(services_.wall));
+  write("event", kAuditEventNames[static_cast<size_t>(entry.event)]);
+  write("operation", entry.operation);
+  write("outcome", kAuditOutcomeNames[static_cast<size_t>(entry.outcome)]);
+  write("principal", entry.principal.name.empty() ? "" : entry.principal.text());
+  write("client", entry.client);
+  write("clientId", entry.client_id);
+  write("via", entry.via);
+  json.key("node"), json.number(services_.self.value());
+  if (!entry.request.empty()) text.append(R"(,"request":)").append(entry.request);
+  if (!entry.response.empty()) text.append(R"(,"response":)").append(entry.response);
+  if (entry.is_truncated) json.key("truncated"), json.boolean(true);
+  if (suppressed_count > 0) json.key("suppressed"), json.number(suppressed_count);
+  json.end_object();
+  return text;
+}
+
+void AuditLog::enqueue(const AuditEntry& entry, std::string text) {
+  const bool is_change = entry.event <= AuditEvent::console && entry.outcome < AuditOutcome::failure;
+  const size_t partition = is_change ? kChangesPartition : 1;
+  if (is_change) services_.sink->info("audit", {{"entry", text}});
+  Queue& queue = queues_[partition];
+  if (is_stopped_) return lose(partition, text, "the node stops");
+  if (queue.size + text.size() > limits::kAuditQueueSizeMax) return lose(partition, text, "too many entries wait");
+  queue.size += text.size();
+  text.shrink_to_fit();
+  queue.entries.emplace_back(services_.wall, std::move(text));
+}
+
+void AuditLog::lose(size_t partition, std::string_view text, std::string_view why) {
+  const uint64_t count = ++counts_[static_cast<size_t>(Fate::lost)];
+  if (partition != kChangesPartition && !loss_log_.try_acquire(services_.now)) return;
+  services_.sink->error("an entry may be missing from the audit log",
+                        {{"why", why}, {"count", count}, {"entry", text}});
+}
+
+void AuditLog::stop() {
+  is_stopped_ = true;
+  for (size_t partition = 0; partition < queues_.size(); ++partition) {
+    for (const auto& [time, text] : std::exchange(queues_[partition], {}).entries)
+      lose(partition, text, "the node stops");
+  }
+}
+
+// --- The topic
+
+Instant AuditLog::next_deadline() const {
+  Instant next = Instant::never();
+  for (const Queue& queue : queues_) {
+    if (queue.size > 0) next = std::min(next, std::max(queue.send_at, services_.now));
+  }
+  return next;
+}
+
+bool AuditLog::send() {
+  bool has_sent = false;
+  const TopicImage* topic = find_internal_topic(services_, kAuditTopic);
+  for (size_t partition = 0; partition < queues_.size(); ++partition) {
+    Queue& queue = queues_[partition];
+    if (queue.size == 0 || queue.send_at > services_.now) continue;
+    if (topic == nullptr && !can_create_internal_topic(services_, kAuditTopic)) {
+      on_response(queue, ErrorCode::invalid_replication_factor);
+      continue;
+    }
+    has_sent = true;
+    queue.send_at = Instant::never();
+    if (topic != nullptr) {
+      send_batch(topic->id, partition);
+      continue;
+    }
+    const auto done = [this, &queue] {
+      if (find_internal_topic(services_, kAuditTopic) != nullptr) return void(queue.send_at = services_.now);
+      on_response(queue, ErrorCode::unknown_topic_or_partition);
+    };
+    services_.parking->send_to_controller({make_internal_topic_request(services_, "audit-log", kAuditTopic)},
+                                          std::make_unique<DelayedAuditTopic>(done),
+                                          services_.now + kInternalTopicWait);
+  }
+  return has_sent;
+}
+
+void AuditLog::send_batch(TopicId topic, size_t partition) {
+  Queue& queue = queues_[partition];
+  if (queue.batch_count == 0) {
+    for (size_t size = 0; queue.batch_count < queue.entries.size() && size < limits::kAuditBatchSize;)
+      size += queue.entries[queue.batch_count++].second.size();
+    if (queue.sequence > INT32_MAX / 2) queue.producer = kNoProducer;
+  }
+  if (queue.producer == kNoProducer) {
+    // No client writes to the topic, so a random id will do. It needs no controller.
+    std::array<uint8_t, sizeof(uint64_t)> random{};
+    services_.entropy->fill(random);
+    queue.producer = ProducerId(static_cast<int64_t>(load_be<uint64_t>(random.data()) >> 1));
+    queue.sequence = 0;
+  }
+  BytesBuffer batch;
+  BatchBuilder builder;
+  builder.start({.producer_id = queue.producer,
+                 .producer_epoch = ProducerEpoch(0),
+                 .base_sequence = Sequence(static_cast<int32_t>(queue.sequence))},
+                batch);
+  for (size_t at = 0; at < queue.batch_count; ++at)
+    builder.append({.timestamp = queue.entries[at].first, .value = BytesView::of(queue.entries[at].second)});
+  builder.finish();
+  services_.share_router->write_dead_letters(topic, PartitionIndex(static_cast<int32_t>(partition)), batch.freeze(),
+                                             [this, &queue](ErrorCode error) { on_response(queue, error); });
+}
+
+void AuditLog::on_response(Queue& queue, ErrorCode error) {
+  if (is_stopped_) return;
+  queue.send_at = services_.now;
+  if (error == ErrorCode::none) {
+    counts_[static_cast<size_t>(Fate::stored)] += queue.batch_count;
+    queue.sequence += static_cast<int64_t>(queue.batch_count);
+    for (; queue.batch_count > 0; --queue.batch_count) {
+      queue.size -= queue.entries.front().second.size();
+      queue.entries.pop_front();
+    }
+    return;
+  }
+  // The log has lost earlier batches in an unclean election, or a marker has fenced the producer.
+  if (error == ErrorCode::out_of_order_sequence_number || error == ErrorCode::invalid_producer_epoch ||
+      error == ErrorCode::unknown_producer_id)
+    queue.producer = kNoProducer;
+  queue.send_at = services_.now + kAuditRetryDelay;
+  if (services_.now < queue.warn_at) return;
+  queue.warn_at = services_.now + kAuditWarningInterval;
+  services_.sink->warn("entries of the audit log wait for their topic",
+                       {{"error", error_name(error)}, {"entries", queue.entries.size()}});
+}
+
+void AuditLog::write_metrics(std::string& text) const {
+  constexpr std::string_view kFates[] = {"stored", "suppressed", "lost"};
+  PrometheusPage page(text);
+  page.one("ottla_audit_enabled", "gauge", "Whether this node writes the audit log.", int{records(AuditEvent::change)});
+  page.describe("ottla_audit_entries_total", "counter", "Entries of the audit log, by what became of them.");
+  for (size_t at = 0; at < std::size(kFates); ++at)
+    page.value("ottla_audit_entries_total", PrometheusPage::label("outcome", kFates[at]), counts_[at]);
+  page.one("ottla_audit_waiting_entries", "gauge", "Entries of the audit log that are not stored yet.",
+           queues_[0].entries.size() + queues_[1].entries.size());
+}
+
+}  // namespace ottla

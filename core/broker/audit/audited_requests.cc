@@ -1,0 +1,377 @@
+#include "core/broker/audit/audited_requests.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/access/credentials.h"
+#include "core/broker/api/broker_loggers.h"
+#include "core/broker/api/served.h"
+#include "core/broker/audit/audit_log.h"
+#include "core/json/json.h"
+#include "core/model/limit_report.h"
+#include "core/model/limits.h"
+#include "core/wire/json.h"
+#include "core/wire/messages/08_offset_commit.h"
+
+namespace ottla {
+namespace {
+
+constexpr int16_t kAlterConfigsKey = 33;
+constexpr int16_t kIncrementalAlterConfigsKey = 44;
+constexpr size_t kAuditedPerUnit = 128;  // bytes of JSON in a unit of TurnBudget
+
+bool is_one_of(std::string_view word, std::initializer_list<std::string_view> words) {
+  return std::ranges::find(words, word) != words.end();
+}
+
+// --- Messages as JSON
+
+// A name that no table has may be a secret's, misspelt or with a listener's prefix. A URL may have credentials.
+bool is_public_setting(std::string_view name, std::string_view value) {
+  using enum SettingScope;
+  if (value.find('@', value.find("://")) != value.npos) return false;
+  for (const SettingScope scope : {node, topic, group, client_metrics}) {
+    if (const Setting* row = find_setting(scope, name)) return !row->is_sensitive();
+  }
+  return name == broker_loggers::kRoot;
+}
+
+// Empty if the number is written as it is.
+std::string_view name_of_number(const wire::Schema& schema, std::string_view field, int8_t number) {
+  constexpr std::string_view kConfigOperations[] = {"SET", "DELETE", "APPEND", "SUBTRACT"};
+  if (field == "configOperation") return number >= 0 && number < 4 ? kConfigOperations[number] : "";
+  if (field == "mechanism") return number == 1 ? "SCRAM-SHA-256" : number == 2 ? "SCRAM-SHA-512" : "";
+  if (field == "operation") return acl_operation_name(static_cast<AclOperation>(number));
+  if (field == "permissionType") return acl_permission_name(static_cast<AclPermission>(number));
+  if (is_one_of(field, {"resourcePatternType", "patternType", "patternTypeFilter"}))
+    return pattern_type_name(static_cast<PatternType>(number));
+  if (!field.starts_with("resourceType")) return {};
+  if (schema.find("permissionType") != nullptr) return resource_type_name(static_cast<ResourceType>(number));
+  return number == 2 ? "TOPIC" : number == 4 ? "BROKER" : number == 8 ? "BROKER_LOGGER" : number == 32 ? "GROUP" : "";
+}
+
+// Writes a message without its secrets. Arrays end, and strings are left out, where the text would exceed `size_max`.
+class RedactedMessage {
+ public:
+  RedactedMessage(const wire::Message& message, const void* structure, wire::Version version, size_t size_max)
+      : message_(message), version_(version), size_max_(size_max) {
+    write_struct(*message.schema, structure);
+  }
+
+  std::string text;
+  bool is_truncated = false;
+
+ private:
+  void write_struct(const wire::Schema& schema, const void* structure) {
+    wire::Message part = message_;
+    part.schema = &schema;
+    wire::write_json(part, structure, version_, json_,
+                     [this](const wire::Schema& of, const wire::Field& field, const void* in) {
+                       return write_member(of, field, in);
+                     });
+  }
+
+  bool has_room(size_t size) { return !(is_truncated |= text.size() + size > size_max_); }
+
+  // False: the codec writes the member.
+  bool write_member(const wire::Schema& schema, const wire::Field& field, const void* structure) {
+    const std::string_view name = field.name;
+    // Bytes are salts, salted passwords and tokens. An error's message may quote a value.
+    if (field.kind == wire::Kind::bytes || field.kind == wire::Kind::records) return true;
+    if (is_one_of(name, {"errorMessage", "committedMetadata", "timeoutMs", "throttleTimeMs"})) return true;
+    if (name == "configs" && schema.find("errorCode") != nullptr) return true;  // all settings of a new topic
+    if (field.null_in(structure)) return false;
+    const void* member = field.in(structure);
+    if (field.array) return write_array(field, wire::view_at(member)), true;
+    std::string_view shown;
+    if (name == "errorCode") shown = error_name(error_from_wire(wire::value_at<int16_t>(member)));
+    if (field.kind == wire::Kind::int8) shown = name_of_number(schema, name, wire::value_at<int8_t>(member));
+    if (field.kind == wire::Kind::string) {
+      const std::string_view value = wire::value_at<wire::String>(member).view();
+      const wire::Field* setting = name == "value" ? schema.find("name") : nullptr;
+      if (setting != nullptr && !is_public_setting(wire::value_at<wire::String>(setting->in(structure)).view(), value))
+        shown = "[hidden]";
+      if (shown.empty()) return !has_room(value.size());
+    }
+    if (!shown.empty()) json_.key(name), json_.string(shown);
+    return !shown.empty();
+  }
+
+  void write_array(const wire::Field& field, wire::View elements) {
+    json_.key(field.name), json_.begin_array();
+    for (size_t at = 0; at < elements.count && has_room(0); ++at) {
+      const void* element = wire::element_at(elements, wire::element_size(field), at);
+      if (field.kind == wire::Kind::structure) write_struct(*field.nested, element);
+      if (field.kind == wire::Kind::int32) json_.number(wire::value_at<int32_t>(element));
+      if (field.kind == wire::Kind::string && has_room(wire::view_at(element).count))
+        json_.string(wire::value_at<wire::String>(element).view());
+    }
+    json_.end_array();
+  }
+
+  const wire::Message& message_;
+  const wire::Version version_;
+  const size_t size_max_;
+  JsonWriter json_{text};
+};
+
+// --- Outcomes
+
+constexpr unsigned bit_of(AuditOutcome outcome) { return 1U << static_cast<int>(outcome); }
+
+AuditOutcome outcome_of_error(ErrorCode error) {
+  using enum ErrorCode;
+  if (error_name(error).ends_with("AUTHORIZATION_FAILED")) return AuditOutcome::denied;
+  // These may come after the change was made.
+  const bool is_open = error == request_timed_out || error == not_leader_or_follower || error == not_coordinator ||
+                       error == coordinator_not_available || error == unknown_server_error;
+  return is_open ? AuditOutcome::unknown : AuditOutcome::failure;
+}
+
+// A bit for the outcome of each item of a response. A struct without an error stands for its items, if it has any.
+unsigned outcomes_in(const wire::Schema& schema, const void* structure, wire::Version version) {
+  unsigned of_items = 0;
+  bool has_code = false;
+  for (const wire::Field& field : schema.all()) {
+    if (!field.versions.contains(version) || field.null_in(structure)) continue;
+    if (std::string_view(field.name) == "errorCode") {
+      const auto code = wire::value_at<int16_t>(field.in(structure));
+      if (code != 0) return bit_of(outcome_of_error(error_from_wire(code)));
+      has_code = true;
+    }
+    if (!field.array || field.kind != wire::Kind::structure) continue;
+    const wire::View items = wire::view_at(field.in(structure));
+    for (size_t at = 0; at < items.count; ++at)
+      of_items |= outcomes_in(*field.nested, wire::element_at(items, field.nested->size, at), version);
+  }
+  return of_items == 0 && has_code ? bit_of(AuditOutcome::success) : of_items;
+}
+
+// A request that names nothing has failed to change anything.
+AuditOutcome overall_outcome(unsigned outcomes) {
+  using enum AuditOutcome;
+  if ((outcomes & bit_of(success)) != 0) return outcomes == bit_of(success) ? success : partial;
+  return (outcomes & bit_of(unknown)) != 0 ? unknown : (outcomes & bit_of(denied)) != 0 ? denied : failure;
+}
+
+// --- Entries
+
+// Null if the bytes are malformed.
+const void* decode_audited(const wire::Message& message, BytesView bytes, wire::Version version, wire::Arena& arena) {
+  void* structure = arena.allocate(message.schema->size);
+  message.schema->set_defaults(structure);
+  return wire::decode(message, bytes, version, arena, structure).ok() ? structure : nullptr;
+}
+
+// Adds the messages to an entry. Without a response, the entry keeps its outcome.
+void describe_exchange(AuditEntry& entry, const wire::ApiInfo& api, wire::Version version, const void* request,
+                       const void* response) {
+  if (response != nullptr) entry.outcome = overall_outcome(outcomes_in(*api.response().schema, response, version));
+  const bool is_whole = entry.event == AuditEvent::change && entry.outcome < AuditOutcome::failure;
+  const auto write = [&](std::string& text, const wire::Message& message, const void* structure, size_t size_max) {
+    if (structure == nullptr) return;
+    RedactedMessage redacted(message, structure, version, is_whole ? size_max : limits::kAuditExcerptSizeMax);
+    text = std::move(redacted.text);
+    entry.is_truncated |= redacted.is_truncated;
+  };
+  write(entry.request, api.request(), request, limits::kAuditRequestSizeMax);
+  write(entry.response, api.response(), response, limits::kAuditResponseSizeMax);
+}
+
+AuditEntry entry_for(const Services& services, const RequestContext& context, AuditEvent event) {
+  return {.event = event,
+          .operation = context.api().name,
+          .principal = context.principal(),
+          .client = context.client_host(),
+          .client_id = context.client_id(),
+          .via = services.listener_of(context).name};
+}
+
+class AuditedRequest final : public RequestObserver {
+ public:
+  // `paid_size` is 0 unless it is a change that was admitted.
+  AuditedRequest(Services& services, AuditEvent event, const void* request, size_t paid_size)
+      : services_(services), event_(event), request_(request), paid_size_(paid_size) {}
+
+  void on_end(RequestContext& context, const OutgoingResponse& outgoing) override {
+    if (paid_size_ == 0 && !services_.audit->records(event_)) return;
+    const wire::ApiInfo& api = context.api();
+    const void* response = outgoing.response;
+    if (outgoing.body.size() == 1)
+      response = decode_audited(api.response(), outgoing.body[0], context.version(), context.arena());
+    AuditEntry entry = entry_for(services_, context, event_);
+    describe_exchange(entry, api, context.version(), request_, response);
+    services_.budget.spend(static_cast<int64_t>((entry.request.size() + entry.response.size()) / kAuditedPerUnit));
+    const wire::Field* dry_run = api.request().schema->find("validateOnly");
+    if (dry_run != nullptr && wire::value_at<bool>(dry_run->in(request_)) && entry.outcome != AuditOutcome::denied)
+      return;
+    paid_size_ > 0 ? services_.audit->add_admitted(entry, paid_size_) : services_.audit->add(entry);
+  }
+
+ private:
+  Services& services_;
+  const AuditEvent event_;
+  const void* const request_;  // in the request's arena
+  const size_t paid_size_;
+};
+
+class DelayedAdmission final : public Parked {
+ public:
+  DelayedAdmission(Services& services, RequestContextPtr context) : services_(services), context_(std::move(context)) {}
+
+  [[nodiscard]] bool is_read_only() const override { return true; }  // it has not begun, so it delays no stop
+  [[nodiscard]] bool abandoned() const override { return !context_->open(); }
+  bool wake(Wake why, LogNumber) override {
+    // The connection of a request that changes passwords outlives its user's password (Connection::revoke_session()).
+    if (why == Wake::stopping || abandoned() ||
+        !has_same_password(*image_, *services_.image, context_->principal().name))
+      return context_->close_connection("its request can wait for the audit log no longer"), true;
+    const SupportedApi* api = find_supported_api(context_->header().api_key);
+    api->handle(services_, std::move(context_));
+    return true;
+  }
+
+ private:
+  Services& services_;
+  RequestContextPtr context_;
+  const ImagePtr image_ = services_.image;
+};
+
+// The request that has caused the creation may have ended when the controller responds.
+class AuditedCreation final : public Parked {
+ public:
+  AuditedCreation(Services& services, const RequestContext& cause, ForwardedRequest creation,
+                  std::unique_ptr<Parked> parked)
+      : services_(services),
+        entry_(entry_for(services, cause, AuditEvent::change)),
+        creation_(std::move(creation)),
+        parked_(std::move(parked)) {
+    entry_.client = creation_.client_host;
+    entry_.client_id = creation_.client_id;
+  }
+
+  [[nodiscard]] bool is_read_only() const override { return parked_->is_read_only(); }
+  bool wake(Wake why, LogNumber log) override { return add({}), parked_->wake(why, log); }
+  bool on_response(const ControllerResponse& reply) override {
+    if (reply.error != ErrorCode::none) entry_.outcome = outcome_of_error(reply.error);
+    return add(reply.body), parked_->on_response(reply);
+  }
+
+ private:
+  void add(BytesView response) {
+    const wire::ApiInfo& api = *wire::find_api(creation_.api_key);
+    const wire::Version version = creation_.api_version;
+    wire::Arena arena;
+    entry_.operation = api.name;
+    describe_exchange(entry_, api, version, decode_audited(api.request(), creation_.body, version, arena),
+                      decode_audited(api.response(), response, version, arena));
+    services_.audit->add_admitted(entry_, paid_size_);
+  }
+
+  Services& services_;
+  AuditEntry entry_;
+  const ForwardedRequest creation_;
+  const std::unique_ptr<Parked> parked_;
+  const size_t paid_size_ = services_.audit->admit(creation_.principal, creation_.client_host, creation_.body.size());
+};
+
+void add_short_member(JsonValue& to, std::string_view name, const JsonValue& value) {
+  to.add(name, value.text().size() <= limits::kAuditNameSizeMax ? value : JsonValue());
+}
+
+// Schemas, their rules and their metadata are left out. They are large, and may have secrets. False: the body is too
+// large to be read on the event loop.
+bool add_registry_members(JsonValue& to, std::string_view body) {
+  if (body.size() > limits::kRegistryInlineBodySizeMax) return false;
+  const auto parsed = parse_json(body);
+  if (!parsed.ok()) return true;
+  if (!parsed->is_object() && to.members().empty()) to.add("versions", *parsed);  // the response to a deletion
+  for (const auto& [name, value] : parsed->members()) {
+    if (!value.is_array() && !value.is_object() &&
+        is_one_of(name, {"id", "version", "schemaType", "compatibility", "alias", "normalize", "mode", "error_code"}))
+      add_short_member(to, name, value);
+  }
+  return true;
+}
+
+}  // namespace
+
+bool is_within_audit_rate(Services& services, const Principal& principal, std::string_view client) {
+  AuditLog& log = *services.audit;
+  if (!log.records(AuditEvent::change) || log.next_admission(principal, client) <= services.now) return true;
+  report_limit(*services.sink, Limit::audit_rate, principal.account_name(client));
+  return false;
+}
+
+const void* begin_audited_change(Services& services, RequestContextPtr& context) {
+  AuditLog& log = *services.audit;
+  if (!is_within_audit_rate(services, context->principal(), context->client_host())) {
+    const Instant admission = log.next_admission(context->principal(), context->client_host());
+    services.parking->park(std::make_unique<DelayedAdmission>(services, std::move(context)), admission, {});
+    return nullptr;
+  }
+  const void* request = decode_body(*context, services);
+  if (request == nullptr) return nullptr;
+  if (!log.records(AuditEvent::change)) {
+    // These two may turn the log on.
+    if (const int16_t key = context->header().api_key; key == kAlterConfigsKey || key == kIncrementalAlterConfigsKey)
+      context->set_observer(std::make_unique<AuditedRequest>(services, AuditEvent::change, request, 0));
+    return request;
+  }
+  const RedactedMessage whole(context->api().request(), request, context->version(), limits::kAuditRequestSizeMax);
+  services.budget.spend(static_cast<int64_t>(whole.text.size() / kAuditedPerUnit));
+  const size_t paid_size = log.admit(context->principal(), context->client_host(), whole.text.size());
+  // A client could hide a change behind padding if its entry were cut.
+  if (whole.is_truncated) {
+    AuditEntry entry = entry_for(services, *context, AuditEvent::change);
+    entry.outcome = AuditOutcome::failure;
+    describe_exchange(entry, context->api(), context->version(), request, nullptr);
+    log.add_admitted(entry, paid_size);
+    report_limit(*services.sink, Limit::request_size, context->account_name(), limits::kAuditRequestSizeMax);
+    context->close_connection("a request that is too large for the audit log");
+    return nullptr;
+  }
+  context->set_observer(std::make_unique<AuditedRequest>(services, AuditEvent::change, request, paid_size));
+  return request;
+}
+
+const void* begin_audited_commit(Services& services, RequestContextPtr& context) {
+  const auto* request = static_cast<const wire::OffsetCommitRequest*>(decode_body(*context, services));
+  if (request != nullptr && services.audit->records(AuditEvent::offsets) && request->generation_id_or_member_epoch < 0)
+    context->set_observer(std::make_unique<AuditedRequest>(services, AuditEvent::offsets, request, 0));
+  return request;
+}
+
+void send_audited_creation(Services& services, const RequestContext& cause, ForwardedRequest creation,
+                           std::unique_ptr<Parked> parked, Instant deadline) {
+  if (services.audit->records(AuditEvent::change))
+    parked = std::make_unique<AuditedCreation>(services, cause, creation, std::move(parked));
+  services.parking->send_to_controller({std::move(creation)}, std::move(parked), deadline);
+}
+
+void audit_registry_write(Services& services, const Principal& principal, std::string_view client,
+                          const HttpRequest& request, const HttpResponse* response, size_t paid_size) {
+  // The query may have anything, even a token.
+  const HttpTarget target = HttpTarget::parse(request.target).value_or(HttpTarget());
+  std::string path;
+  for (const std::string& segment : target.path) path += '/' + percent_encode(segment);
+  JsonValue asked = JsonValue::object();
+  asked.add("path", JsonValue::of_string(path));
+  for (const char* name : {"permanent", "force"}) {
+    if (const auto value = target.parameter(name)) add_short_member(asked, name, JsonValue::of_string(*value));
+  }
+  JsonValue got = JsonValue::object();
+  bool is_whole = add_registry_members(asked, request.body);
+  if (response != nullptr) is_whole &= add_registry_members(got, response->body);
+  const AuditEntry entry{.operation = request.method,
+                         .outcome = response == nullptr ? AuditOutcome::unknown : outcome_of_status(response->status),
+                         .principal = principal,
+                         .client = client,
+                         .via = "registry",
+                         .request = asked.dump(),
+                         .response = response == nullptr ? "" : got.dump(),
+                         .is_truncated = !is_whole};
+  services.audit->add_admitted(entry, paid_size);
+}
+
+}  // namespace ottla
