@@ -113,6 +113,7 @@ int run(int argc, char** argv) {
   ottla::cli::add_invite_command(program);
   ottla::cli::add_user_command(program);
   ottla::cli::add_acl_command(program);
+  ottla::cli::add_audit_command(program);
   ottla::cli::add_quota_command(program);
   ottla::cli::add_report_command(program);
   ottla::cli::add_fault_command(program);

@@ -32,13 +32,14 @@ HttpResponse refusal(int32_t status, std::string_view why) {
 
 // What an operation is about, for the log. Other arguments may be secret, or large.
 std::string subject_of(const JsonValue& arguments) {
-  constexpr size_t kSizeMax = 1000;
+  constexpr size_t kSizeMax = 300;  // of each
   JsonValue named = JsonValue::object();
   for (const char* name : {"topic", "partition", "group", "to", "id", "subject", "user", "operation", "type", "kind",
                            "name", "deny", "nodes", "node", "api"}) {
-    if (const JsonValue* value = arguments.find(name)) named.add(name, *value);
+    const JsonValue* value = arguments.find(name);
+    if (value != nullptr) named.add(name, value->dump().size() <= kSizeMax ? *value : JsonValue::of_string("..."));
   }
-  return named.dump().substr(0, kSizeMax);
+  return named.dump();
 }
 
 JsonValue parse_arguments(const std::string& body, size_t value_count_max) {
@@ -262,6 +263,10 @@ void Console::run(const RequestPtr& request, std::function<std::string()> work,
 }
 
 void Console::finish(const Request& request, HttpResponse response) {
+  if (request.changes) {
+    record_({request.operation, request.session->user(), request.address, request.subject,
+             options_.is_read_only ? 403 : response.status});
+  }
   if (request.changes && options_.is_read_only)
     return respond(request.id, error_response(403, ErrorCode::policy_violation, "this console is read-only"));
   if (request.limit) report_(*request.limit, request.owner);
@@ -326,11 +331,13 @@ void Console::log_in(const RequestPtr& request) {
                                                                          HttpResponse response) {
     ++counts_.failed_logins;
     sink_.info("a login to the console has failed", {{"user", user}, {"address", address}});
+    record_({"login", user, address, "", response.status});
     port_->server.fail_login(id);
     respond(id, std::move(response));
   };
   const auto admit = [this, id = request->id, address = request->address](SessionPtr session) {
     logins_.forgive(address);
+    record_({"login", session->user(), address, "", 200});
     std::string token;
     workers_.release(logins_.add(std::move(session), monotonic_now(), token));
     if (options_.link == Options::Link::one_time) options_.on_new_link(url());

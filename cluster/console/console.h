@@ -22,6 +22,15 @@ namespace ottla::console {
 
 struct ApiOperation;
 
+// What a user has done in the console. The views are valid during the call that gets it.
+struct Activity {
+  std::string_view operation;  // "login", or one that changes something
+  std::string_view user;       // empty if the listener has no SASL
+  std::string_view address;    // of the browser
+  std::string_view subject;    // a JSON object, or empty
+  int32_t status = 0;
+};
+
 class Console final : private EventHandler {
  public:
   // The arguments outlive the console, which belongs to the loop's thread.
@@ -35,6 +44,8 @@ class Console final : private EventHandler {
   void offer(Faults& faults) { faults_ = &faults; }
   // `report` is called on the loop when a user has reached a limit.
   void on_limit(std::function<void(Limit, std::string_view user)> report) { report_ = std::move(report); }
+  // `record` is called on the loop when a change or a login has ended.
+  void on_activity(std::function<void(const Activity&)> record) { record_ = std::move(record); }
   // Accepts no more connections, and makes its operations give up. It does not block.
   void close();
 
@@ -93,6 +104,7 @@ class Console final : private EventHandler {
   Instant next_sweep_ = Instant::never();
   bool is_closed_ = false;
   std::function<void(Limit, std::string_view)> report_ = [](Limit, std::string_view) {};
+  std::function<void(const Activity&)> record_ = [](const Activity&) {};
   std::map<HttpCallId, RequestPtr> requests_;  // that the workers have
   std::unique_ptr<HttpPort> port_;
   Logins logins_;

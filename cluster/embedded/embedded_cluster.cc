@@ -185,6 +185,7 @@ Result<void, ClusterError> EmbeddedCluster::Components::open_console(Loop& loop,
   if (!opened.ok()) return Failure(ClusterError{opened.error().code, "the console: " + opened.error().text});
   console = std::move(*opened);
   console->offer(*faults);
+  audit_console(*console, *nodes);
   if (has_own_process) console_names = publish_console(loop, sink, nodes->nodes(), console->url());
   return {};
 }

@@ -134,6 +134,9 @@ class Node {
   [[nodiscard]] const Broker& broker() const;
   // Gives the broker the time, calls `step` with it, and asks for a turn. Faults are injected so.
   void change(const std::function<void(Broker&)>& step);
+  void audit(const AuditEntry& entry) {
+    if (!stopped()) change([&](Broker& broker) { broker.audit(entry); });
+  }
 
  private:
   struct Components;

@@ -6,7 +6,9 @@
 #include "cluster/node/config/ports.h"
 #include "cluster/node/descriptor_budget.h"
 #include "cluster/node/http_limits.h"
+#include "cluster/node/local/local_nodes.h"
 #include "cluster/node/security/security_setup.h"
+#include "core/broker/audit/audit_entry.h"
 #include "core/model/settings/rules.h"
 #include "core/model/settings_handles.h"
 #include "core/model/settings_load.h"
@@ -100,6 +102,21 @@ Result<std::unique_ptr<console::Console>, StartError> open_node_console(Loop& lo
   auto opened = console::Console::open(loop, *options.threads, *options.sink, std::move(*console));
   if (!opened.ok()) return Failure(cannot_listen(name, opened.error()));
   return std::move(*opened);
+}
+
+void audit_console(console::Console& console, const LocalNodes& nodes) {
+  console.on_activity([&nodes](const console::Activity& activity) {
+    const std::vector<Node*> running = nodes.nodes();
+    const auto node = std::ranges::find_if_not(running, &Node::paused);
+    if (node == running.end()) return;
+    (*node)->audit({.event = activity.operation == "login" ? AuditEvent::login : AuditEvent::console,
+                    .operation = activity.operation,
+                    .outcome = outcome_of_status(activity.status),
+                    .principal = {"User", std::string(activity.user)},
+                    .client = activity.address,
+                    .via = "console",
+                    .request = std::string(activity.subject)});
+  });
 }
 
 std::vector<std::unique_ptr<LocalName>> publish_console(Loop& loop, LogSink& sink, const std::vector<Node*>& nodes,

@@ -11,6 +11,8 @@
 
 namespace ottla {
 
+class LocalNodes;
+
 // The options for a console of these nodes, which must all run. Nothing if the first one has no listener at which the
 // console could act as its user: none for clients, or one that knows them only by their certificates.
 std::optional<console::Options> console_options_for(const std::vector<Node*>& nodes, const SettingValues& settings);
@@ -18,6 +20,10 @@ std::optional<console::Options> console_options_for(const std::vector<Node*>& no
 // Opens the console at ottla.console.listener. The result is null if it is off.
 Result<std::unique_ptr<console::Console>, StartError> open_node_console(Loop& loop, const NodeOptions& options,
                                                                         const std::vector<Node*>& nodes);
+
+// Writes the console's changes and logins into the audit log. The brokers record the requests that follow from them, but
+// only the console knows the browser's address. The nodes outlive the console.
+void audit_console(console::Console& console, const LocalNodes& nodes);
 
 // Lets `ottla fault` find a console's URL by the address of any of these nodes, even while none of them runs. The URL
 // is empty if the console is off.

@@ -190,6 +190,7 @@ class NodeRunner {
         if (const auto running = nodes_->nodes(); !running.empty())
           report_limit(running.front()->broker().sink(), limit, user);
       });
+      audit_console(*console_, *nodes_);
     }
     if (!authenticator_) return {};
     return authenticator_->attach(*nodes_->node(1), id());

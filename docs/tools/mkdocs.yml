@@ -131,6 +131,7 @@ nav:
       - operating/configuration.md
       - operating/security.md
       - operating/oauth.md
+      - operating/audit.md
       - operating/quotas.md
       - operating/durability.md
       - operating/console.md

@@ -33,6 +33,7 @@ void add_report_command(CLI::App& program);
 void add_quorum_command(CLI::App& program);
 void add_produce_command(CLI::App& program);
 void add_consume_command(CLI::App& program);
+void add_audit_command(CLI::App& program);
 void add_work_command(CLI::App& program);
 void add_topic_command(CLI::App& program);
 void add_schema_command(CLI::App& program);

@@ -7,6 +7,8 @@
 //   ottla consume orders --group g    from the committed offsets of group g, and commits
 //
 // A key or value whose schema belongs to the topic's subject is printed as JSON.
+//
+// ottla audit does the same for the topic of the audit log.
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -29,6 +31,7 @@
 #include "cluster/embedded/callback_sink.h"
 #include "core/base/json_writer.h"
 #include "core/base/utf8.h"
+#include "core/model/topic_name.h"
 #include "core/os/posix_clock.h"
 
 namespace ottla::cli {
@@ -187,7 +190,9 @@ size_t count_partitions(SharedClient& shared, const std::string& topic) {
     const ClientTopic* known = client->metadata().find(topic);
     if (known != nullptr && !known->partitions.empty()) return known->partitions.size();
     if (known != nullptr && known->error == ErrorCode::unknown_topic_or_partition) {
-      throw CommandError("there is no topic " + topic);
+      throw CommandError(topic == kAuditTopic
+                             ? "the audit log has no entries; the setting ottla.audit.enable turns it on"
+                             : "there is no topic " + topic);
     }
     if (known != nullptr && known->error != ErrorCode::none && !is_retriable(known->error)) {
       throw CommandError("topic " + topic + ": " + std::string(error_info(known->error).description));
@@ -349,6 +354,23 @@ void add_consume_command(CLI::App& program) {
   command->add_flag("--json", options->json,
                     "print an object for each record, with partition, offset, key and the rest");
   command->add_flag("--raw", options->raw, "print the bytes, also of records that the topic's schema would decode");
+  add_client_options(*command, options->client);
+  command->callback([options] { consume(*options); });
+}
+
+void add_audit_command(CLI::App& program) {
+  CLI::App* command =
+      program.add_subcommand("audit", "Print the audit log: who changed what, a line of JSON for each.");
+  const auto options = std::make_shared<ConsumeOptions>();
+  options->topic = kAuditTopic;
+  options->last = 1000;
+  options->raw = true;
+  command->add_option("-n,--last", options->last, "the number of entries, the newest ones; 1000 by default, 0 for all");
+  CLI::Option* follow = command->add_flag("-f,--follow", options->follow, "keep printing new entries");
+  command->add_option("--start", options->start, "where to begin, such as -2h or a date");
+  command->add_option("--end", options->end, "where to stop, in the same format")->excludes(follow);
+  command->add_flag_callback(
+      "--changes", [options] { options->partition = 0; }, "only changes that have or may have taken effect");
   add_client_options(*command, options->client);
   command->callback([options] { consume(*options); });
 }

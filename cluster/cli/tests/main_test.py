@@ -9,7 +9,7 @@ from node_program import OTTLA, ottla
 COMMANDS = (
     "node, run, produce, consume, work, cluster, console, balance, scrub, mirror, backup, restore,"
     " quorum, upgrade, topic, schema, group,"
-    " config, transaction, health, invite, user, acl, quota, report, fault, demo, log, wire, completion"
+    " config, transaction, health, invite, user, acl, audit, quota, report, fault, demo, log, wire, completion"
 )
 
 
@@ -60,6 +60,7 @@ CLIENT_COMMANDS = [
     "transaction list",
     "user list",
     "acl list",
+    "audit",
     "fault list",
     "demo",
 ]

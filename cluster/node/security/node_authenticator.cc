@@ -5,6 +5,7 @@
 
 #include "cluster/net/certificates.h"
 #include "core/base/hex.h"
+#include "core/base/json_writer.h"
 #include "core/base/sha2.h"
 #include "core/model/limits.h"
 #include "core/model/settings/rules.h"
@@ -12,6 +13,8 @@
 
 namespace ottla {
 namespace {
+
+constexpr size_t kInvitationIdSize = 8;  // digits of its hash, by which the audit log links a join to its invitation
 
 class WriteSecretsJob final : public Job {
  public:
@@ -78,7 +81,7 @@ Result<void, std::string> NodeAuthenticator::open() {
   return {};
 }
 
-Result<void, std::string> NodeAuthenticator::attach(const Node& node, BrokerId id) {
+Result<void, std::string> NodeAuthenticator::attach(Node& node, BrokerId id) {
   const SecretsDirectory& secrets = files_.secrets();
   const std::string& cluster = node.broker().cluster_id();
   if (server_ == nullptr) {
@@ -205,6 +208,26 @@ std::string hash_of_invitation(const std::string& secret) {
   return hex_encode(hash.view());
 }
 
+void NodeAuthenticator::audit(std::string_view operation, AuditOutcome outcome, BrokerId node,
+                              std::initializer_list<LogField> fields) {
+  if (node_ == nullptr) return;
+  AuditEntry entry{.operation = operation, .outcome = outcome, .via = "link"};
+  if (node != kNoBroker) entry.principal = {"Node", std::to_string(node.value())};
+  JsonWriter json(entry.request);
+  json.begin_object();
+  for (const LogField& field : fields) {
+    if (!field.text.empty()) json.key(field.name), json.string(field.text.substr(0, limits::kAuditNameSizeMax));
+  }
+  json.end_object();
+  node_->audit(entry);
+}
+
+void NodeAuthenticator::audit_join(const CertificateRequest& request, AuditOutcome outcome, BrokerId node) {
+  const bool is_invited = request.what != CertificateRequest::What::bootstrap;
+  const std::string invitation = is_invited ? hash_of_invitation(request.secret).substr(0, kInvitationIdSize) : "";
+  audit("JoinNode", outcome, node, {{"address", request.address}, {"invitation", invitation}});
+}
+
 CertificateResponse NodeAuthenticator::serve(const NodeIdentity& requester, const CertificateRequest& request) {
   if (node_ == nullptr || !node_->ready()) return {.refusal = "the node is starting or stopping; try again"};
   const BrokerId controller = node_->broker().quorum().leader;
@@ -232,6 +255,7 @@ CertificateResponse NodeAuthenticator::invite(const NodeIdentity& requester, con
     return {.refusal = "too many invitations are open; each ends after 30 minutes"};
   invitations_[hash] = {requester, now + kInvitationTtl};
   sink_.info("invites a node", {{"requested_by", requester.id.value()}});
+  audit("InviteNode", AuditOutcome::success, requester.id, {{"invitation", hash.substr(0, kInvitationIdSize)}});
   return {.controller = node_->address_of(self_.id), .node_certificate = certificate_};
 }
 
@@ -268,7 +292,10 @@ Result<void, std::string> NodeAuthenticator::use_invitation(const std::string& s
 
 // The links have checked the proof of a bootstrap request.
 Result<RegisterBroker, std::string> NodeAuthenticator::redeem(const CertificateRequest& request) {
-  if (request.what != CertificateRequest::What::bootstrap) OTTLA_TRY_DONE(use_invitation(request.secret));
+  if (request.what != CertificateRequest::What::bootstrap) {
+    const auto used = use_invitation(request.secret);
+    if (!used.ok()) return audit_join(request, AuditOutcome::denied), Failure(used.error());
+  }
   const auto address = read_endpoint(request.address);
   if (!address) return Failure(std::string("the new node has no address"));
   if (request.id == self_.id)
@@ -285,6 +312,8 @@ Result<RegisterBroker, std::string> NodeAuthenticator::redeem(const CertificateR
 CertificateResponse NodeAuthenticator::admit(const CertificateRequest& request,
                                              const ControllerResponse& registration) {
   const auto* registered = std::get_if<BrokerRegistered>(&registration.what);
+  registered == nullptr ? audit_join(request, AuditOutcome::failure)
+                        : audit_join(request, AuditOutcome::success, registered->id);
   if (registered == nullptr) return {.refusal = "the controller rejects the node: " + registration.message};
   const auto response = issue_certificates(request, {self_.cluster, registered->id, registered->epoch});
   if (!response.ok()) return {.refusal = response.error()};

@@ -17,6 +17,7 @@
 #include "cluster/node/security/security_setup.h"
 #include "cluster/rpc/links.h"
 #include "core/base/log_rate_limiter.h"
+#include "core/broker/audit/audit_entry.h"
 
 namespace ottla {
 
@@ -35,7 +36,7 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   Result<void, std::string> open();
   // The node has started, and has not taken a turn yet. The node that bootstraps a cluster gets its certificate now,
   // because the cluster has an id. The node must exist as long as the loop runs.
-  Result<void, std::string> attach(const Node& node, BrokerId id);
+  Result<void, std::string> attach(Node& node, BrokerId id);
   // The node id in this node's certificate; kNoBroker if it has none yet.
   [[nodiscard]] BrokerId id() const { return self_.id; }
   // Set when the node was removed. It must stop then, or it would serve clients with ACLs that are never updated again.
@@ -72,6 +73,9 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   void warn_once(std::string_view what, const std::string& why);
   [[nodiscard]] bool votes(BrokerId node) const;
   [[nodiscard]] bool holds_ca_keys() const { return !nodes_authority_.empty(); }
+  // `node` is the one that asks, if it has an id. Fields without a text are left out.
+  void audit(std::string_view operation, AuditOutcome outcome, BrokerId node, std::initializer_list<LogField> fields);
+  void audit_join(const CertificateRequest& request, AuditOutcome outcome, BrokerId node = kNoBroker);
   Result<void, std::string> use_invitation(const std::string& secret);
   CertificateResponse invite(const NodeIdentity& requester, const std::string& hash);
   [[nodiscard]] Result<CertificateResponse, std::string> issue_certificates(const CertificateRequest& request,
@@ -82,7 +86,7 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   const SecuritySetup& files_;
   BootstrapSecret secret_;
   LogSink& sink_;
-  const Node* node_ = nullptr;
+  Node* node_ = nullptr;
 
   NodeIdentity self_;
   std::string certificate_;  // of this node, without its key
