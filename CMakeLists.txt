@@ -130,7 +130,7 @@ set(alone core/wire/internal_records.cc core/wire/registry.cc  # declare what th
           core/wire/tests/allocation_test.cc core/base/tests/alloc_count_testing.cc  # replace operator new
           cluster/node/spdlog_sink.cc cluster/node/run_node.cc cluster/node/node_threads.cc  # need spdlog, which libottla.so does without
           cluster/node/security/invitation.cc cluster/node/security/startup_security.cc  # the same for Cap'n Proto's RPC
-          cluster/node/security/secure_discovery.cc
+          cluster/node/security/secure_discovery.cc cluster/node/security/node_client.cc cluster/node/security/ca_rotation.cc
           core/metadata/ottla_version.cc  # a test program replaces it
           core/record/batch_check.cc)  # is 8 % faster alone, as the compiler inlines more
 set_source_files_properties(${alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -27,7 +27,7 @@ in bytes. A metric with the label `api` or `topic` has a series only for the API
 """
 METRIC_SECTIONS = {  # the first pattern that matches a name takes it
     "Requests": "ottla_(request|response|fetch)",
-    "Connections": "ottla_(connections|frames|sockets|certificate)",
+    "Connections": "ottla_(connections|frames|sockets|certificate|ca_)",
     "Replication": "ottla_(partitions_|isr|leader|replica_|truncations)",
     "Topics": "ottla_(topic|partitions)",
     "Groups and transactions": "ottla_(group|streams|transaction)",

@@ -111,6 +111,7 @@ int run(int argc, char** argv) {
   ottla::cli::add_transaction_command(program);
   ottla::cli::add_health_command(program);
   ottla::cli::add_invite_command(program);
+  ottla::cli::add_ca_command(program);
   ottla::cli::add_user_command(program);
   ottla::cli::add_acl_command(program);
   ottla::cli::add_audit_command(program);

@@ -144,8 +144,16 @@ Result<CertificateInfo, std::string> read_certificate(const std::string& text) {
     ssl->ERR_clear_error();
     return Failure(std::string("expects a certificate in PEM"));
   }
-  return CertificateInfo{pem_of(read.get()), subject_of(read.get()), fingerprint_of(read.get()),
+  return CertificateInfo{pem_of(read.get()), subject_of(read.get()), issuer_of(read.get()), fingerprint_of(read.get()),
                          Duration::from_s(int64_t{days} * kDay + seconds)};
+}
+
+std::vector<CertificateInfo> read_certificates(const std::string& text) {
+  std::vector<CertificateInfo> all;
+  for (size_t at = text.find(kCertificateBegin); at != text.npos; at = text.find(kCertificateBegin, at + 1)) {
+    if (auto info = read_certificate(text.substr(at)); info.ok()) all.push_back(std::move(*info));
+  }
+  return all;
 }
 
 Result<std::string, std::string> keystore_to_pem(const std::string& store, const std::string& password) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/base/result.h"
@@ -29,11 +30,15 @@ Result<std::string, std::string> issue_node_certificate(const std::string& autho
 struct CertificateInfo {
   std::string pem;  // the certificate alone
   std::string subject;
+  std::string issuer;
   std::string fingerprint;
   Duration time_left;
 };
 // Reads the first certificate in a text.
 Result<CertificateInfo, std::string> read_certificate(const std::string& text);
+// Reads them all.
+std::vector<CertificateInfo> read_certificates(const std::string& text);
+inline constexpr std::string_view kCertificateBegin = "-----BEGIN CERTIFICATE-----";
 
 // Converts a key store or trust store in PEM or PKCS12 to PEM. The error for JKS says how to convert it.
 Result<std::string, std::string> keystore_to_pem(const std::string& store, const std::string& password);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/model/limits.h"
 #include "core/os/posix_clock.h"
 
 namespace ottla {
@@ -111,6 +112,11 @@ void Host::run_handshakes() {
     const ClientSocket::Handshake outcome = connection->continue_handshake();
     if (outcome == ClientSocket::Handshake::waits) continue;
     if (outcome == ClientSocket::Handshake::failed) {
+      if (connection->tls()->is_rejected()) {
+        std::erase_if(failed_handshakes_, [&](const auto& each) { return each.second == connection->address().text; });
+        if (failed_handshakes_.size() == limits::kListedClientsMax) failed_handshakes_.pop_front();
+        failed_handshakes_.emplace_back(monotonic_now(), connection->address().text);
+      }
       if (connection->tls()->is_rejected() && rejection_log_.try_acquire(monotonic_now())) {
         sink_.warn("a TLS handshake failed", {{"client", connection->address().text},
                                               {"why", connection->tls()->error()},
@@ -126,6 +132,26 @@ void Host::run_handshakes() {
     handler_.client_opened(connection->id(), connection->listener(), address);
     schedule(*connection);
   }
+}
+
+std::vector<std::string> Host::clients_of_issuer(const std::string& issuer) const {
+  std::vector<std::string> addresses;
+  for (const auto& [id, connection] : connections_) {
+    if (addresses.size() == limits::kListedClientsMax) break;
+    if (connection->tls() == nullptr || connection->in_handshake) continue;
+    const std::string& address = connection->address().text;
+    if (std::ranges::count(addresses, address) == 0 && connection->tls()->own_issuer() == issuer)
+      addresses.push_back(address);
+  }
+  return addresses;
+}
+
+std::vector<std::string> Host::clients_with_failed_handshakes(Instant since) const {
+  std::vector<std::string> addresses;
+  for (const auto& [at, address] : failed_handshakes_) {
+    if (at >= since) addresses.push_back(address);
+  }
+  return addresses;
 }
 
 // Drops a connection that the handler has not closed.

@@ -74,6 +74,11 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   }
   [[nodiscard]] bool paused() const { return paused_; }
   [[nodiscard]] HostStats counts() const;
+  // The addresses of open connections that have got a certificate of this issuer. Both lists are cut at
+  // limits::kListedClientsMax.
+  [[nodiscard]] std::vector<std::string> clients_of_issuer(const std::string& issuer) const;
+  // The addresses whose TLS handshakes have failed since then.
+  [[nodiscard]] std::vector<std::string> clients_with_failed_handshakes(Instant since) const;
 
   void turn(Instant now) override;
   [[nodiscard]] bool wants_turn() const override;
@@ -130,6 +135,7 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   // Connections that are closing, each with its deadline, in order of time.
   std::vector<std::pair<Instant, ConnectionId>> closing_;
   LogRateLimiter rejection_log_;
+  std::deque<std::pair<Instant, std::string>> failed_handshakes_;  // the last one of each address, in order of time
   Effects effects_;
   HostStats counts_;
   uint64_t next_id_ = 1;

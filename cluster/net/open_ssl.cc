@@ -39,6 +39,12 @@ int password_callback(char* into, int capacity, int, void* password) {
   return static_cast<int>(text->copy(into, text->size()));
 }
 
+std::string name_text(const X509_NAME* name) {
+  const MemoryBio text;
+  constexpr unsigned long kInUtf8 = XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB;
+  return OpenSsl::get().X509_NAME_print_ex(text.bio(), name, 0, kInUtf8) < 0 ? "" : text.written();
+}
+
 }  // namespace
 
 Result<const OpenSsl*, std::string> OpenSsl::load() {
@@ -78,13 +84,8 @@ SslPtr<EVP_PKEY> MemoryBio::public_key() const {
           OpenSsl::get().EVP_PKEY_free};
 }
 
-std::string subject_of(const X509* certificate) {
-  const OpenSsl& ssl = OpenSsl::get();
-  const MemoryBio text;
-  constexpr unsigned long kInUtf8 = XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB;
-  return ssl.X509_NAME_print_ex(text.bio(), ssl.X509_get_subject_name(certificate), 0, kInUtf8) < 0 ? ""
-                                                                                                    : text.written();
-}
+std::string subject_of(const X509* certificate) { return name_text(OpenSsl::get().X509_get_subject_name(certificate)); }
+std::string issuer_of(const X509* certificate) { return name_text(OpenSsl::get().X509_get_issuer_name(certificate)); }
 
 std::string fingerprint_of(const X509* certificate) {
   uint8_t digest[EVP_MAX_MD_SIZE];

@@ -93,6 +93,8 @@ namespace ottla {
   USE(SSL_export_keying_material)        \
   USE(SSL_free)                          \
   USE(SSL_get0_peer_certificate)         \
+  USE(SSL_get0_verified_chain)           \
+  USE(SSL_get_certificate)               \
   USE(SSL_get_error)                     \
   USE(SSL_get_verify_result)             \
   USE(SSL_new)                           \
@@ -117,6 +119,7 @@ namespace ottla {
   USE(X509_digest)                       \
   USE(X509_free)                         \
   USE(X509_get0_notAfter)                \
+  USE(X509_get_issuer_name)              \
   USE(X509_get_serialNumber)             \
   USE(X509_get_subject_name)             \
   USE(X509_getm_notAfter)                \
@@ -167,6 +170,7 @@ class MemoryBio {
 
 // "CN=billing,O=Shop", as Kafka writes it (RFC 2253).
 std::string subject_of(const X509* certificate);
+std::string issuer_of(const X509* certificate);
 // Its SHA-256, in hexadecimal digits.
 std::string fingerprint_of(const X509* certificate);
 

@@ -349,6 +349,21 @@ std::string TlsSession::peer_name() const {
                                                                                            : subject_of(certificate);
 }
 
+std::vector<std::string> TlsSession::peer_fingerprints() const {
+  const OpenSsl& ssl = OpenSsl::get();
+  const auto* chain = reinterpret_cast<OPENSSL_STACK*>(ssl.SSL_get0_verified_chain(ssl_));
+  std::vector<std::string> fingerprints;
+  if (ssl.SSL_get_verify_result(ssl_) != X509_V_OK) return fingerprints;
+  for (int i = 0; i < ssl.OPENSSL_sk_num(chain); ++i)
+    fingerprints.push_back(fingerprint_of(static_cast<X509*>(ssl.OPENSSL_sk_value(chain, i))));
+  return fingerprints;
+}
+
+std::string TlsSession::own_issuer() const {
+  const X509* certificate = OpenSsl::get().SSL_get_certificate(ssl_);
+  return certificate == nullptr ? "" : issuer_of(certificate);
+}
+
 std::string TlsSession::channel_binding() const {
   constexpr std::string_view kLabel = "EXPORTER-Channel-Binding";
   std::string binding(32, '\0');

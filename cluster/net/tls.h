@@ -49,6 +49,10 @@ class TlsSession {
   static constexpr size_t kWriteSizeMax = size_t{64} * 1024;
   // The subject of the other side's certificate, which a trusted CA has signed; empty if it has presented none.
   [[nodiscard]] std::string peer_name() const;
+  // The fingerprints of that certificate and of its chain. The last one is that of the trusted CA.
+  [[nodiscard]] std::vector<std::string> peer_fingerprints() const;
+  // The issuer of the certificate that this side presents; empty if it has none.
+  [[nodiscard]] std::string own_issuer() const;
   // The channel binding tls-exporter of RFC 9266. Both ends of a session have the same bytes, and no other session has.
   [[nodiscard]] std::string channel_binding() const;
   // Why it failed; empty if the other side only went away.

@@ -401,6 +401,8 @@ RegistryAddress Node::registry_address() const {
 }
 std::string Node::registry_url() const { return components_->registry == nullptr ? "" : components_->registry->url(); }
 const Broker& Node::broker() const { return *components_->broker; }
+const Host& Node::host() const { return *components_->host; }
+CertificateReloader& Node::certificates() { return *components_->certificates; }
 
 void Node::change(const std::function<void(Broker&)>& step) {
   components_->in_broker([&] { step(*components_->broker); });

@@ -48,6 +48,8 @@ struct RegistryAddress {
   // For the clients of a listener. Empty without a port.
   [[nodiscard]] std::string url(const std::string& advertised_host) const;
 };
+class CertificateReloader;
+class Host;
 class PrometheusPage;
 class RegistryPort;
 
@@ -132,6 +134,8 @@ class Node {
   // The same for the clients of the first listener: "http://127.0.0.1:8081", or empty.
   [[nodiscard]] std::string registry_url() const;
   [[nodiscard]] const Broker& broker() const;
+  [[nodiscard]] const Host& host() const;
+  [[nodiscard]] CertificateReloader& certificates();
   // Gives the broker the time, calls `step` with it, and asks for a turn. Faults are injected so.
   void change(const std::function<void(Broker&)>& step);
   void audit(const AuditEntry& entry) {

@@ -95,6 +95,13 @@ void write_issuer_metrics(PrometheusPage& page, std::span<const std::unique_ptr<
     page.value(kFailures, PrometheusPage::label("listener", issuer->listener()), issuer->failure_count());
 }
 
+void write_rotation_metrics(PrometheusPage& page, RotationStage stage) {
+  page.one("ottla_ca_rotation_stage", "gauge",
+           "0: no rotation of the CAs is in progress. 1 and 2: the node still trusts the old CA for nodes. 3: it waits "
+           "for `ottla ca rotate --finish`. 4 and 5: it drops the old CA for clients.",
+           static_cast<int>(stage));
+}
+
 void write_node_metrics(PrometheusPage& page, BrokerId id, const std::string& cluster_id, Readiness readiness,
                         Timestamp started) {
   page.describe("ottla_node_info", "gauge", "Always 1. Its labels say which node this is, and which release it runs.");

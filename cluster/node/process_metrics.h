@@ -19,6 +19,7 @@ void write_link_metrics(PrometheusPage& page, const LinkStats& counts);
 void write_http_metrics(PrometheusPage& page, const HttpServer::Counts& counts);
 void write_certificate_metrics(PrometheusPage& page, std::span<const ListenerKeys> listeners);
 void write_issuer_metrics(PrometheusPage& page, std::span<const std::unique_ptr<JwksFetcher>> issuers);
+void write_rotation_metrics(PrometheusPage& page, RotationStage stage);
 void write_node_metrics(PrometheusPage& page, BrokerId id, const std::string& cluster_id, Readiness readiness,
                         Timestamp started);
 void write_process_metrics(PrometheusPage& page);

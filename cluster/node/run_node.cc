@@ -176,6 +176,7 @@ class NodeRunner {
     if (authenticator_) options.awaits_ca_keys = [this] { return authenticator_->awaits_ca_keys(); };
     options.write_metrics = [this](PrometheusPage& page) {
       if (console_ != nullptr) write_console_metrics(page, console_->counts());
+      write_rotation_metrics(page, authenticator_ ? authenticator_->rotation_stage() : RotationStage::none);
     };
     auto nodes = faults_ ? faults_->start_nodes(options, options_.node_count) : LocalNodes::start(loop_, options, 1);
     if (!nodes.ok()) return Failure(nodes.error().text);

@@ -112,7 +112,7 @@ class Links : public PeerTransport {
   // --- In a secure cluster. Nodes of one process need none of this.
   // From now on the authenticator checks each connection. It lives as long as the loop runs these links.
   virtual void set_authenticator(PeerAuthenticator&) {}
-  // Ends all connections to nodes that the authenticator does not know any more.
+  // Ends all connections to nodes that the authenticator does not know or accept any more.
   virtual void drop_former_members() {}
   virtual void send_certificate_request(const std::string& /*address*/, const CertificateRequest&,
                                         Callback<CertificateResponse>) {}

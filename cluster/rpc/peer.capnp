@@ -38,7 +38,8 @@
 # Secure clusters
 # ---------------
 # In a secure cluster, a handshake of TLS 1.3 follows the eight bytes, and the RPC runs inside TLS. Both ends show a
-# certificate of the cluster's authority for nodes, and trust no other authority. Its subject is
+# certificate of the cluster's authority for nodes, and trust no other authority. A rotation adds a second one for a
+# while. The certificate's subject is
 #
 #   CN=node ID since EPOCH of CLUSTER
 #
@@ -135,6 +136,13 @@ struct CertificateRequest @0x9e8aadf42b5ef6e3 {
     renew @2;             # a voter responds with a serverCertificate
     fetchAuthorities @3;  # a voter gives another voter both authorities with their private keys
     bootstrap @4;         # as join, with a proof in place of an invitation. Without keys it only asks for the controller
+    # From ottla.version 1 on, `ottla ca` sends these. cluster/node/security/node_keys.h explains the steps.
+    describeRotation @5;
+    trustNodeCa @6;
+    useNodeCa @7;
+    dropNodeCa @8;
+    useClientCa @9;
+    dropClientCa @10;
   }
   what @0 :What;
   secret @1 :Text;       # join: that of the invitation. invite: its SHA-256, in hexadecimal digits. bootstrap: the proof
@@ -142,6 +150,28 @@ struct CertificateRequest @0x9e8aadf42b5ef6e3 {
   nodeKey @3 :Text;      # join: a public key in PEM, for links
   serverKey @4 :Text;    # join, renew: another one, for clients
   names @5 :List(Text);  # join, renew: by which clients call the node
+  newestAuthority @6 :Text;   # every step: as in the callee's RotationState, or the step is refused
+  nodeCertificate @7 :Text;   # useNodeCa: for the nodeKey of that state. This and the rest are PEM
+  nodesAuthority @8 :Text;    # trustNodeCa: the new CA. useNodeCa, for a voter: the same with its key
+  clientsAuthority @9 :Text;  # useNodeCa, for a voter: the old and the new CA, each with its key
+  clientsTrust @10 :Text;     # useNodeCa: the same without the keys
+}
+
+struct RotationState {
+  # cluster/rpc/peer_authenticator.h explains the fields.
+  struct Member {
+    id @0 :Int32;
+    admitted @1 :Int64;
+    address @2 :Text;
+    votes @3 :Bool;
+  }
+  stage @0 :UInt8;
+  newestAuthority @1 :Text;
+  nodeKey @2 :Text;
+  members @3 :List(Member);
+  oldClients @4 :List(Text);
+  failedClients @5 :List(Text);
+  hasRetiredSecret @6 :Bool;
 }
 
 struct CertificateResponse @0x99ee836989381be3 {
@@ -154,6 +184,8 @@ struct CertificateResponse @0x99ee836989381be3 {
   saslSecret @6 :Text;  # from which all nodes invent the same salts for unknown users
   proof @7 :Text;       # bootstrap: the callee's. Without it nothing in the response counts
   newcomer @8 :Node;    # bootstrap: the callee, if it has no cluster yet either; otherwise null
+  rotation @9 :RotationState;  # describeRotation
+  retiredSecret @10 :Text;     # join, bootstrap: an HMAC by the bootstrap secret from before the last rotation
 }
 
 struct Neighbour {

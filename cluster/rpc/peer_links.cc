@@ -853,6 +853,15 @@ void PeerLinks::continue_handshakes() {
     if (outcome != PeerStream::Handshake::done) continue;
     const std::string subject = stream.tls()->peer_name();
     connection->identity = authenticator_->find_member(subject);
+    if (const auto chain = stream.tls()->peer_fingerprints(); connection->identity && !chain.empty()) {
+      connection->identity->certificate = chain.front();
+      connection->identity->authority = chain.back();
+    }
+    // The handshake may have begun before a CA was dropped. A refusal would tell the caller that it was removed.
+    if (connection->identity && !authenticator_->accepts(*connection->identity)) {
+      reject(*connection, "its certificate is not accepted: " + subject);
+      continue;
+    }
     if (connection->identity && unlinked_.contains(number)) unlinked_.at(number).from.clear();
     const auto on_handshake = unlinked_.contains(number) ? unlinked_.at(number).on_handshake : nullptr;
     if (connection->identity.has_value() || !connection->is_outbound() || on_handshake != nullptr) {
@@ -885,7 +894,9 @@ std::string PeerLinks::identity_error(const PeerConnection& connection, const Pe
 
 void PeerLinks::drop_former_members() {
   for (const auto& [number, connection] : connections_) {
-    if (!connection->identity || authenticator_->find_member(connection->stream().tls()->peer_name())) continue;
+    if (!connection->identity) continue;
+    const bool is_member = authenticator_->find_member(connection->stream().tls()->peer_name()).has_value();
+    if (is_member && authenticator_->accepts(*connection->identity)) continue;
     std::erase_if(events_, [peer = connection->peer](const PeerEvent& events) {
       return peer != kNoBroker && events.peer == peer && std::holds_alternative<PeerMessage>(events.what);
     });
@@ -955,10 +966,14 @@ kj::Promise<void> PeerLinks::on_certificate_request(PeerConnection& connection, 
     return respond(connection.identity ? authenticator_->serve(*connection.identity, certificate_request)
                                        : CertificateResponse{.refusal = "only a node of the cluster may ask this"});
   }
+  const std::string authority = authenticator_->own_authority();
   auto broker = authenticator_->redeem(certificate_request);
   if (!broker.ok()) return respond({.refusal = broker.error()});
   return register_new_node({.what = ControllerRequest{std::move(*broker)}})
-      .then([this, certificate_request, respond](const PeerMessage& received) mutable {
+      .then([this, certificate_request, respond, authority](const PeerMessage& received) mutable {
+        // A thief of the old CA could have made the invitation.
+        if (authenticator_->own_authority() != authority)
+          return respond({.refusal = "the CAs were replaced meanwhile"});
         return respond(authenticator_->admit(certificate_request, std::get<ControllerResponse>(received.what)));
       });
 }

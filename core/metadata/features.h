@@ -45,6 +45,7 @@ inline constexpr int16_t kRepair = 1;
 inline constexpr int16_t kQuorumRecovery = 1;
 // Journal positions, stalled directories, reports of a leader that lacks committed records, and FencingRequest.
 inline constexpr int16_t kGrayFailures = 1;
+inline constexpr int16_t kCaRotation = 1;  // the requests of `ottla ca`, and files with two CAs
 }  // namespace ottla_version
 int16_t highest_ottla_version();
 

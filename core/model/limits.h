@@ -110,6 +110,7 @@ inline constexpr size_t kTokenKeysMax = 100;                  // in the key set 
 inline constexpr size_t kIssuerResponseSizeMax = 256 * kKiB;  // with a key set or a token
 inline constexpr size_t kInvitationsMax = 100;                // that are open at one time
 inline constexpr size_t kCertificateNamesMax = 100;
+inline constexpr size_t kListedClientsMax = 100;  // addresses that a node reports in each list of `ottla ca`
 
 // --- Record batches
 

@@ -132,6 +132,7 @@ nav:
       - operating/security.md
       - operating/oauth.md
       - operating/audit.md
+      - operating/ca-rotation.md
       - operating/quotas.md
       - operating/durability.md
       - operating/console.md

@@ -42,6 +42,7 @@ void add_config_command(CLI::App& program);
 void add_transaction_command(CLI::App& program);
 void add_health_command(CLI::App& program);
 void add_invite_command(CLI::App& program);
+void add_ca_command(CLI::App& program);
 void add_user_command(CLI::App& program);
 void add_acl_command(CLI::App& program);
 void add_quota_command(CLI::App& program);

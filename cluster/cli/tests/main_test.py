@@ -9,7 +9,7 @@ from node_program import OTTLA, ottla
 COMMANDS = (
     "node, run, produce, consume, work, cluster, console, balance, scrub, mirror, backup, restore,"
     " quorum, upgrade, topic, schema, group,"
-    " config, transaction, health, invite, user, acl, audit, quota, report, fault, demo, log, wire, completion"
+    " config, transaction, health, invite, ca, user, acl, audit, quota, report, fault, demo, log, wire, completion"
 )
 
 

@@ -26,6 +26,8 @@ class BootstrapSecret {
   Result<void, std::string> refresh();
   // Empty if there is no secret now.
   std::string proof(TlsSession::Side side, const std::string& channel_binding);
+  // Tells secrets apart, and proves nothing in any session. Empty if there is no secret now.
+  std::string fingerprint() { return proof(TlsSession::Side::client, "fingerprint"); }
 
  private:
   std::string path_;

@@ -24,6 +24,8 @@ class CertificateReloader final : private EventHandler {
   ~CertificateReloader() override;
 
   [[nodiscard]] const std::vector<ListenerKeys>& listeners() const { return listeners_; }
+  // Does not wait for the end of the ten seconds.
+  void reload_soon() { check_at_ = is_reading_ ? check_at_ : Instant(); }
 
  private:
   static constexpr Duration kInterval = Duration::from_s(10);

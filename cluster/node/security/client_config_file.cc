@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -15,12 +16,18 @@
 namespace ottla {
 namespace {
 
+constexpr std::string_view kTrustedPemKey = "\nssl.truststore.certificates=";
+
+std::string in_one_line(const std::string& pem) {
+  std::string line;
+  for (const char letter : pem) line += letter == '\n' ? std::string("\\n") : std::string(1, letter);
+  return line;
+}
+
 std::string trust_lines(const ClientConfigFile& config) {
   if (config.trusted.empty() && config.trusted_pem.empty()) return "";
   if (config.trusted_pem.empty()) return "ssl.truststore.type=PEM\nssl.truststore.location=" + config.trusted + "\n";
-  std::string lines = "ssl.truststore.type=PEM\nssl.truststore.certificates=";
-  for (const char letter : config.trusted_pem) lines += letter == '\n' ? std::string("\\n") : std::string(1, letter);
-  return lines + "\n";
+  return "ssl.truststore.type=PEM" + std::string(kTrustedPemKey) + in_one_line(config.trusted_pem) + "\n";
 }
 
 }  // namespace
@@ -41,6 +48,15 @@ std::string librdkafka_text_of(const ClientConfigFile& config) {
          "\nsecurity.protocol=" + (config.is_encrypted ? "SASL_SSL" : "SASL_PLAINTEXT") + "\n" +
          (config.trusted.empty() ? "" : "ssl.ca.location=" + config.trusted + "\n") +
          "sasl.mechanism=SCRAM-SHA-512\nsasl.username=" + config.user + "\nsasl.password=" + config.password + "\n";
+}
+
+std::optional<std::string> with_trusted_pem(const std::string& text, const std::string& pem) {
+  const size_t key = text.find(kTrustedPemKey);
+  if (key == text.npos) return std::nullopt;
+  const size_t begin = key + kTrustedPemKey.size();
+  const size_t end = std::min(text.find_first_of("\r\n", begin), text.size());
+  if (text[end - 1] == '\\') return std::nullopt;  // somebody has continued the value in the next line
+  return text.substr(0, begin) + in_one_line(pem) + text.substr(end);
 }
 
 std::string make_password(Entropy& entropy) {

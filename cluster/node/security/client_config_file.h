@@ -1,6 +1,7 @@
 // Client configuration files with a user's credentials. Nobody but their owner may read them, from their creation on.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "core/base/entropy.h"
@@ -21,6 +22,9 @@ struct ClientConfigFile {
 std::string text_of(const ClientConfigFile& config);
 // The same for librdkafka and what is built on it, such as kcat.
 std::string librdkafka_text_of(const ClientConfigFile& config);
+
+// The text of a file for Java's clients with other certificates to trust; nothing if it does not contain any.
+std::optional<std::string> with_trusted_pem(const std::string& text, const std::string& pem);
 
 // 24 letters and digits, which need no quotes anywhere.
 std::string make_password(Entropy& entropy);

@@ -7,13 +7,14 @@
 #include "cluster/node/config/ports.h"
 #include "cluster/node/security/client_config_file.h"
 #include "cluster/node/security/node_authenticator.h"
+#include "cluster/node/security/node_client.h"
 #include "core/model/settings_handles.h"
 
 namespace ottla {
 namespace {
 
 struct Token {
-  NodeIdentity controller;  // without its cluster, which has its own CA
+  NodeIdentity controller;  // only its id and epoch count: the cluster has its own CA
   std::string fingerprint;
   std::string secret;
 
@@ -34,39 +35,6 @@ Result<Token, std::string> read_token(std::string text) {
   return Failure(std::string("the token is not complete; expects all that `ottla invite` has printed, from ottla- on"));
 }
 
-// Sends requests to nodes from a process that is not a node.
-class NodeClient final : PeerAuthenticator, LogSink {
- public:
-  NodeClient(std::shared_ptr<TlsClient> tls, std::optional<NodeIdentity> wanted)
-      : tls_(std::move(tls)), wanted_(std::move(wanted)) {}
-
-  Result<CertificateResponse, std::string> send(const std::string& address, const CertificateRequest& request) {
-    std::optional<Result<CertificateResponse, std::string>> response;
-    Loop loop;
-    JobThreads threads(1);
-    const auto links = Links::make(loop, threads, *this);
-    links->set_authenticator(*this);
-    links->send_certificate_request(address, request, [&](const auto& received) { response.emplace(received); });
-    if (!response) loop.run_until([&] { return response.has_value(); });
-    if (!response->ok()) return Failure(address + ": " + response->error());
-    return std::move(*response);
-  }
-
- private:
-  std::unique_ptr<TlsSession> begin_tls(int socket, TlsSession::Side) override { return tls_->connect(socket, ""); }
-  [[nodiscard]] std::optional<NodeIdentity> find_member(const std::string& subject) const override {
-    auto identity = parse_identity(subject);
-    if (identity && wanted_ && (identity->id != wanted_->id || identity->admitted != wanted_->admitted))
-      return std::nullopt;
-    return identity;
-  }
-  void write(LogLevel, std::string_view, std::span<const LogField>) override {}  // errors are returned, not logged
-  [[nodiscard]] bool is_enabled(LogLevel) const override { return false; }
-
-  std::shared_ptr<TlsClient> tls_;
-  std::optional<NodeIdentity> wanted_;
-};
-
 Result<CertificateResponse, std::string> redeem_token(const Token& token, const std::vector<std::string>& addresses,
                                                       const CertificateRequest& request) {
   OTTLA_TRY(auto tls, TlsClient::make({.verify_hostname = false, .pinned = token.fingerprint}));
@@ -85,11 +53,8 @@ Result<CertificateResponse, std::string> redeem_token(const Token& token, const 
 }  // namespace
 
 Result<Invitation, std::string> invite(const SecretsDirectory& secrets, Entropy& entropy) {
-  OTTLA_TRY(const std::string own, secrets.read(secure_file::kNode));
-  OTTLA_TRY(const std::string trusted, secrets.read(secure_file::kNodeTruststore));
   OTTLA_TRY(const std::string address, secrets.read(secure_file::kAddress));
-  OTTLA_TRY(const CertificateInfo authority, read_certificate(trusted));
-  OTTLA_TRY(auto tls, TlsClient::make({.trusted = trusted, .verify_hostname = false, .own = own}));
+  OTTLA_TRY(auto tls, NodeClient::tls_of(secrets));
   NodeClient client(std::move(tls), std::nullopt);
   const std::string secret = make_password(entropy);
   const CertificateRequest request{.what = CertificateRequest::What::invite, .secret = hash_of_invitation(secret)};
@@ -98,8 +63,7 @@ Result<Invitation, std::string> invite(const SecretsDirectory& secrets, Entropy&
     response = client.send(response->controller, request);
   if (!response.ok()) return Failure("does the node run? " + response.error());
   if (!response->refusal.empty()) return Failure(response->refusal);
-  OTTLA_TRY(const CertificateInfo controller, read_certificate(response->node_certificate));
-  const Token token{parse_identity(controller.subject).value_or(NodeIdentity()), authority.fingerprint, secret};
+  const Token token{client.callee(), client.callee().authority, secret};
   return Invitation{token.text(), response->controller};
 }
 
@@ -122,13 +86,15 @@ Result<JoinRequest, std::string> JoinRequest::make(const SettingValues& node, co
 }
 
 Result<void, std::string> JoinRequest::store(const CertificateResponse& response, const SecuritySetup& files) const {
-  return files.secrets().make(
-      {{secure_file::kInvited, std::to_string(port)},
-       {secure_file::kNode, response.node_certificate + for_links.private_key},
-       {secure_file::kNodeTruststore, response.nodes_authority},
-       {secure_file::kServerKeystore, files.server_file(response.server_certificate, for_clients.private_key)},
-       {secure_file::kClientTruststore, response.clients_authority},
-       {secure_file::kSaslSecret, response.sasl_secret}});
+  SecretsDirectory::Files all{
+      {secure_file::kInvited, std::to_string(port)},
+      {secure_file::kNode, response.node_certificate + for_links.private_key},
+      {secure_file::kNodeTruststore, response.nodes_authority},
+      {secure_file::kServerKeystore, files.server_file(response.server_certificate, for_clients.private_key)},
+      {secure_file::kClientTruststore, response.clients_authority},
+      {secure_file::kSaslSecret, response.sasl_secret}};
+  if (!response.retired_secret.empty()) all[secure_file::kRetiredSecret] = response.retired_secret;
+  return files.secrets().make(all);
 }
 
 Result<void, std::string> accept_invitation(const std::string& text, const SettingValues& node,

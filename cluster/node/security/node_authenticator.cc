@@ -4,9 +4,13 @@
 #include <utility>
 
 #include "cluster/net/certificates.h"
+#include "cluster/net/host.h"
+#include "cluster/node/security/certificate_reloader.h"
+#include "cluster/node/security/client_config_file.h"
 #include "core/base/hex.h"
 #include "core/base/json_writer.h"
 #include "core/base/sha2.h"
+#include "core/metadata/features.h"
 #include "core/model/limits.h"
 #include "core/model/settings/rules.h"
 #include "core/os/posix_clock.h"
@@ -19,11 +23,12 @@ constexpr size_t kInvitationIdSize = 8;  // digits of its hash, by which the aud
 class WriteSecretsJob final : public Job {
  public:
   static constexpr std::string_view kName = "write secrets";
-  WriteSecretsJob(SecretsDirectory secrets, SecretsDirectory::Files files)
-      : directory_(std::move(secrets)), left_(std::move(files)) {}
+  WriteSecretsJob(SecretsDirectory secrets, SecretsDirectory::Files files, bool is_atomic)
+      : directory_(std::move(secrets)), left_(std::move(files)), is_atomic_(is_atomic) {}
   Step step() override {
-    const auto written = directory_.write(left_.begin()->first, left_.begin()->second);
-    if (written.ok()) left_.erase(left_.begin());
+    const auto written =
+        is_atomic_ ? directory_.replace(left_) : directory_.write(left_.begin()->first, left_.begin()->second);
+    if (written.ok()) left_.erase(left_.begin(), is_atomic_ ? left_.end() : std::next(left_.begin()));
     if (!written.ok()) error_ = written.error();
     return written.ok() && !left_.empty() ? Step::more : Step::done;
   }
@@ -34,6 +39,7 @@ class WriteSecretsJob final : public Job {
  private:
   SecretsDirectory directory_;
   SecretsDirectory::Files left_;
+  bool is_atomic_;
   std::string error_;
 };
 
@@ -52,10 +58,8 @@ NodeAuthenticator::~NodeAuthenticator() { loop_.remove_handler(*this); }
 
 Result<void, std::string> NodeAuthenticator::open() {
   const SecretsDirectory& secrets = files_.secrets();
-  if (secrets.has(secure_file::kNodeCa) && secrets.has(secure_file::kClientCa)) {
-    OTTLA_TRY(nodes_authority_, secrets.read(secure_file::kNodeCa));
-    OTTLA_TRY(clients_authority_, secrets.read(secure_file::kClientCa));
-  }
+  OTTLA_TRY(keys_, NodeKeys::read(secrets));
+  self_ = keys_.identity();
   if (const auto server = secrets.read(secure_file::kServerKeystore); server.ok()) server_file_ = *server;
   if (secrets.has(secure_file::kMembers)) {
     OTTLA_TRY(const std::string text, secrets.read(secure_file::kMembers));
@@ -63,31 +67,16 @@ Result<void, std::string> NodeAuthenticator::open() {
     if (!members) return Failure(secrets.path(secure_file::kMembers) + " is damaged; that of another node will do");
     members_ = *members;
   }
-  if (!secrets.has(secure_file::kNode)) return {};
-  OTTLA_TRY(const std::string own, secrets.read(secure_file::kNode));
-  OTTLA_TRY(const std::string trusted, secrets.read(secure_file::kNodeTruststore));
-  const auto info = read_certificate(own);
-  const auto identity = info.ok() ? parse_identity(info->subject) : std::nullopt;
-  if (!identity) return Failure(secrets.path(secure_file::kNode) + " has no certificate of a node");
-  self_ = *identity;
-  certificate_ = info->pem;
-  // The chain includes the CA, because an invited node knows only its fingerprint.
-  OTTLA_TRY(server_, TlsServer::make({.certificates = certificate_ + trusted,
-                                      .key = own,
-                                      .enable_tls_1_2 = false,
-                                      .trusted = trusted,
-                                      .client_chain_size_max = limits::kPeerChainSizeMax}));
-  OTTLA_TRY(client_, TlsClient::make({.trusted = trusted, .verify_hostname = false, .own = own}));
   return {};
 }
 
 Result<void, std::string> NodeAuthenticator::attach(Node& node, BrokerId id) {
   const SecretsDirectory& secrets = files_.secrets();
   const std::string& cluster = node.broker().cluster_id();
-  if (server_ == nullptr) {
+  if (self_.id == kNoBroker) {
     OTTLA_TRY(const KeyPair keys, make_key_pair());
     OTTLA_TRY(const std::string certificate,
-              issue_node_certificate(nodes_authority_, keys.public_key, name_of({cluster, id})));
+              issue_node_certificate(keys_.text(secure_file::kNodeCa), keys.public_key, name_of({cluster, id})));
     OTTLA_TRY_DONE(secrets.write(secure_file::kNode, certificate + keys.private_key));
     OTTLA_TRY_DONE(open());
   }
@@ -104,8 +93,7 @@ Result<void, std::string> NodeAuthenticator::attach(Node& node, BrokerId id) {
 }
 
 std::unique_ptr<TlsSession> NodeAuthenticator::begin_tls(int socket, TlsSession::Side side) {
-  OTTLA_ASSERT(server_ != nullptr);
-  return side == TlsSession::Side::server ? server_->accept(socket) : client_->connect(socket, "");
+  return keys_.begin_tls(socket, side);
 }
 
 std::optional<NodeIdentity> NodeAuthenticator::find_member(const std::string& subject) const {
@@ -136,7 +124,9 @@ void NodeAuthenticator::turn(Instant now) {
     pending_writes_.insert(job.left().begin(), job.left().end());  // except for those that have newer content
     may_write = job.left().empty();
     if (!may_write) warn_once("cannot write a file of the secure node", job.error());
+    write_error_ = job.error();
     is_writing_ = false;
+    if (may_write && next_keys_ && pending_writes_.empty()) end_step();
   }
   finished_.clear();
   update_members();
@@ -150,7 +140,8 @@ void NodeAuthenticator::turn(Instant now) {
   }
   if (is_writing_ || !may_write || pending_writes_.empty()) return;
   is_writing_ = true;
-  submitter_.start(JobId(1), std::make_unique<WriteSecretsJob>(files_.secrets(), std::exchange(pending_writes_, {})));
+  submitter_.start(JobId(1), std::make_unique<WriteSecretsJob>(files_.secrets(), std::exchange(pending_writes_, {}),
+                                                               next_keys_.has_value()));
 }
 
 void NodeAuthenticator::update_members() {
@@ -165,10 +156,11 @@ void NodeAuthenticator::update_members() {
 }
 
 void NodeAuthenticator::request_from_voter() {
-  if (holds_ca_keys() || is_request_in_flight_ || !node_->ready()) return;
+  if (holds_ca_keys() || is_request_in_flight_ || next_keys_ || !node_->ready()) return;
   std::vector<BrokerId> others = node_->broker().voters();
   const bool is_voter = std::erase(others, self_.id) != 0;
-  if (others.empty() || (!is_voter && !files_.is_renewal_due(server_file_))) return;
+  if (others.empty() || (!is_voter && !files_.is_renewal_due(server_file_, keys_.client_issuer()))) return;
+  if (is_voter && keys_.stage() == RotationStage::uses_node_ca) return;  // a thief of the old CA could respond
   const auto keys = make_key_pair();
   if (!keys.ok()) return warn_once("cannot renew the certificate", keys.error());
   const CertificateRequest request{
@@ -184,8 +176,12 @@ void NodeAuthenticator::request_from_voter() {
                        response.ok() ? response->refusal : response.error());
     }
     if (is_voter) {
-      pending_writes_[secure_file::kNodeCa] = nodes_authority_ = response->nodes_authority;
-      pending_writes_[secure_file::kClientCa] = clients_authority_ = response->clients_authority;
+      const SecretsDirectory::Files fetched{{secure_file::kNodeCa, response->nodes_authority},
+                                            {secure_file::kClientCa, response->clients_authority}};
+      auto with_keys = keys_.with(fetched);
+      if (!with_keys.ok()) return warn_once("waits for the CA keys", with_keys.error());
+      keys_ = std::move(*with_keys);
+      pending_writes_.insert(fetched.begin(), fetched.end());
     } else {
       pending_writes_[secure_file::kServerKeystore] = server_file_ =
           files_.server_file(response->server_certificate, key);
@@ -230,6 +226,16 @@ void NodeAuthenticator::audit_join(const CertificateRequest& request, AuditOutco
 
 CertificateResponse NodeAuthenticator::serve(const NodeIdentity& requester, const CertificateRequest& request) {
   if (node_ == nullptr || !node_->ready()) return {.refusal = "the node is starting or stopping; try again"};
+  if (request.what == CertificateRequest::What::describe_rotation) {
+    auto state = describe_rotation();
+    return state.ok() ? CertificateResponse{.rotation = std::move(*state)}
+                      : CertificateResponse{.refusal = state.error()};
+  }
+  if (request.what >= CertificateRequest::What::trust_node_ca) {
+    if (!keys_.allows(requester, request.what)) audit("RotateCa", AuditOutcome::denied, requester.id, {});
+    const auto begun = begin_step(requester, request);
+    return {.refusal = begun.ok() ? "" : begun.error()};
+  }
   const BrokerId controller = node_->broker().quorum().leader;
   if (request.what == CertificateRequest::What::invite && controller != self_.id) {
     return {.refusal = "the cluster has no controller at the moment; try again",
@@ -237,15 +243,19 @@ CertificateResponse NodeAuthenticator::serve(const NodeIdentity& requester, cons
   }
   if (!holds_ca_keys())
     return {.refusal = "node " + std::to_string(self_.id.value()) + " does not have the CA keys yet; try again"};
+  if (!keys_.allows(requester, request.what)) {
+    return {.refusal = "the CAs are being replaced, and node " + std::to_string(self_.id.value()) +
+                       " takes this request only from a node with the same CA as its own; try it on that node"};
+  }
   if (request.what == CertificateRequest::What::invite) return invite(requester, request.secret);
   if (request.what == CertificateRequest::What::renew) {
-    const auto made =
-        issue_server_certificate(clients_authority_, request.server_key, request.names, kServerCertificateValidityDays);
+    const auto made = issue_server_certificate(keys_.text(secure_file::kClientCa), request.server_key, request.names,
+                                               kServerCertificateValidityDays);
     return made.ok() ? CertificateResponse{.server_certificate = *made} : CertificateResponse{.refusal = made.error()};
   }
   if (!votes(requester.id)) return {.refusal = "only a voter gets the CA keys"};
   sink_.info("gave the CA keys to a voter", {{"node", requester.id.value()}});
-  return {.nodes_authority = nodes_authority_, .clients_authority = clients_authority_};
+  return {.nodes_authority = keys_.text(secure_file::kNodeCa), .clients_authority = keys_.text(secure_file::kClientCa)};
 }
 
 CertificateResponse NodeAuthenticator::invite(const NodeIdentity& requester, const std::string& hash) {
@@ -256,7 +266,7 @@ CertificateResponse NodeAuthenticator::invite(const NodeIdentity& requester, con
   invitations_[hash] = {requester, now + kInvitationTtl};
   sink_.info("invites a node", {{"requested_by", requester.id.value()}});
   audit("InviteNode", AuditOutcome::success, requester.id, {{"invitation", hash.substr(0, kInvitationIdSize)}});
-  return {.controller = node_->address_of(self_.id), .node_certificate = certificate_};
+  return {.controller = node_->address_of(self_.id), .node_certificate = keys_.certificate()};
 }
 
 std::string NodeAuthenticator::bootstrap_proof(TlsSession::Side side, const std::string& channel_binding) {
@@ -274,6 +284,13 @@ std::optional<CertificateResponse> NodeAuthenticator::defer_bootstrap(const Cert
   if (controller != self_.id || request.node_key.empty())
     return CertificateResponse{.refusal = "has a cluster", .controller = node_->address_of(controller)};
   if (!holds_ca_keys()) return CertificateResponse{.refusal = "does not have the CA keys yet"};
+  if (has_retired_secret()) {
+    const std::string why =
+        "has replaced its CAs, and admits nobody by the bootstrap secret from before; expects a new one in "
+        "ottla.bootstrap.secret.file on all nodes";
+    warn_once("admits no node by the bootstrap secret", why);
+    return CertificateResponse{.refusal = why};
+  }
   return std::nullopt;
 }
 
@@ -323,14 +340,90 @@ CertificateResponse NodeAuthenticator::admit(const CertificateRequest& request,
 
 Result<CertificateResponse, std::string> NodeAuthenticator::issue_certificates(const CertificateRequest& request,
                                                                                const NodeIdentity& identity) const {
-  OTTLA_TRY(const CertificateInfo of_nodes, read_certificate(nodes_authority_));
-  OTTLA_TRY(const CertificateInfo of_clients, read_certificate(clients_authority_));
-  CertificateResponse response{
-      .nodes_authority = of_nodes.pem, .clients_authority = of_clients.pem, .sasl_secret = files_.sasl_secret()};
-  OTTLA_TRY(response.node_certificate, issue_node_certificate(nodes_authority_, request.node_key, name_of(identity)));
-  OTTLA_TRY(response.server_certificate, issue_server_certificate(clients_authority_, request.server_key, request.names,
-                                                                  kServerCertificateValidityDays));
+  CertificateResponse response{.nodes_authority = keys_.text(secure_file::kNodeTruststore),
+                               .clients_authority = keys_.text(secure_file::kClientTruststore),
+                               .sasl_secret = files_.sasl_secret(),
+                               .retired_secret = keys_.text(secure_file::kRetiredSecret)};
+  OTTLA_TRY(response.node_certificate,
+            issue_node_certificate(keys_.text(secure_file::kNodeCa), request.node_key, name_of(identity)));
+  OTTLA_TRY(response.server_certificate,
+            issue_server_certificate(keys_.text(secure_file::kClientCa), request.server_key, request.names,
+                                     kServerCertificateValidityDays));
   return response;
+}
+
+// --- The rotation of the CAs
+
+bool NodeAuthenticator::has_retired_secret() {
+  const std::string& retired = keys_.text(secure_file::kRetiredSecret);
+  return !retired.empty() && retired == secret_.fingerprint();
+}
+
+RotationStage NodeAuthenticator::rotation_stage() const {
+  if (keys_.stage() != RotationStage::uses_client_ca || node_ == nullptr) return keys_.stage();
+  for (const ListenerKeys& listener : node_->certificates().listeners()) {
+    const auto file = listener.files.find(files_.secrets().path(secure_file::kServerKeystore));
+    if (file != listener.files.end() && files_.is_renewal_due(file->second, keys_.client_issuer()))
+      return RotationStage::renews;
+  }
+  return RotationStage::uses_client_ca;
+}
+
+Result<RotationState, std::string> NodeAuthenticator::describe_rotation() {
+  const MetadataImage& image = *node_->broker().image();
+  if (image.feature(kOttlaVersion) < ottla_version::kCaRotation)
+    return Failure(
+        std::string("the cluster's level of ottla.version has no rotation; expects `ottla upgrade finalize`"));
+  if (next_keys_) return Failure(write_error_.empty() ? "it still writes its files" : write_error_);
+  RotationState state{.stage = rotation_stage(),
+                      .newest_authority = keys_.newest_authority(),
+                      .has_retired_secret = has_retired_secret()};
+  if (state.stage == RotationStage::trusts_node_ca && next_node_key_.public_key.empty()) {
+    OTTLA_TRY(next_node_key_, make_key_pair());
+  }
+  if (state.stage == RotationStage::renews) node_->certificates().reload_soon();
+  state.node_key = next_node_key_.public_key;
+  for (const auto& [id, broker] : image.brokers())
+    state.members.push_back({id, broker->admitted, node_->address_of(id), votes(id)});
+  if (const std::string old = keys_.old_client_issuer(); !old.empty())
+    state.old_clients = node_->host().clients_of_issuer(old);
+  state.failed_clients = node_->host().clients_with_failed_handshakes(monotonic_now() - kFailedHandshakesPeriod);
+  return state;
+}
+
+Result<void, std::string> NodeAuthenticator::begin_step(const NodeIdentity& requester,
+                                                        const CertificateRequest& request) {
+  OTTLA_TRY_DONE(describe_rotation());
+  // What was requested before the step must not overwrite its files.
+  if (is_request_in_flight_ || is_writing_ || !pending_writes_.empty())
+    return Failure(write_error_.empty() ? "it is busy with its files" : write_error_);
+  OTTLA_TRY(SecretsDirectory::Files changes, keys_.changes_for(requester, request, next_node_key_.private_key));
+  if (request.what == CertificateRequest::What::use_node_ca && !secret_.fingerprint().empty())
+    changes[secure_file::kRetiredSecret] = secret_.fingerprint();
+  const auto admin = files_.secrets().read(secure_file::kAdminConfig);
+  if (admin.ok() && changes.contains(secure_file::kClientTruststore)) {
+    if (auto text = with_trusted_pem(*admin, changes[secure_file::kClientTruststore]))
+      changes[secure_file::kAdminConfig] = std::move(*text);
+  }
+  OTTLA_TRY(next_keys_, keys_.with(changes));
+  pending_writes_ = std::move(changes);
+  step_requester_ = requester.id;
+  check_at_ = Instant();
+  return {};
+}
+
+// The node acts on a step only when its files are durable.
+void NodeAuthenticator::end_step() {
+  // A thief of the old CA could have made an invitation.
+  if (next_keys_->own_authority() != keys_.own_authority()) invitations_.clear();
+  keys_ = *std::exchange(next_keys_, std::nullopt);
+  next_node_key_ = {};
+  check_at_ = Instant();
+  links_.drop_former_members();
+  sink_.info("took a step in the rotation of the CAs",
+             {{"stage", static_cast<int>(keys_.stage())}, {"authority", keys_.newest_authority()}});
+  audit("RotateCa", AuditOutcome::success, step_requester_,
+        {{"stage", std::to_string(static_cast<int>(keys_.stage()))}, {"authority", keys_.newest_authority()}});
 }
 
 }  // namespace ottla

@@ -4,6 +4,8 @@
 //   a voter          holds the keys of both CAs, which it fetches from another voter
 //   any other node   requests a new server certificate from a voter when its own is due for renewal
 //   the controller   keeps invitations, in memory only, and admits a node that presents one or has the bootstrap secret
+//
+// Every node also takes the steps of a rotation of the CAs that `ottla ca rotate` asks for (node_keys.h).
 #pragma once
 
 #include <map>
@@ -14,6 +16,7 @@
 
 #include "cluster/node/security/bootstrap_secret.h"
 #include "cluster/node/security/members.h"
+#include "cluster/node/security/node_keys.h"
 #include "cluster/node/security/security_setup.h"
 #include "cluster/rpc/links.h"
 #include "core/base/log_rate_limiter.h"
@@ -45,10 +48,13 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   // Whether this node votes, and does not have the keys of the CAs on its disk yet. If it cannot get them within half a
   // minute, they may be lost, and this is false again.
   [[nodiscard]] bool awaits_ca_keys() const;
+  [[nodiscard]] RotationStage rotation_stage() const;
 
   // --- PeerAuthenticator
   std::unique_ptr<TlsSession> begin_tls(int socket, TlsSession::Side side) override;
   [[nodiscard]] std::optional<NodeIdentity> find_member(const std::string& subject) const override;
+  bool accepts(const NodeIdentity& member) override { return keys_.trusts(member.authority); }
+  [[nodiscard]] std::string own_authority() const override { return keys_.own_authority(); }
   void on_membership_revoked(const std::string& why) override { removal_reason_ = why; }
   CertificateResponse serve(const NodeIdentity& requester, const CertificateRequest& request) override;
   std::string bootstrap_proof(TlsSession::Side side, const std::string& channel_binding) override;
@@ -60,6 +66,7 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   static constexpr Duration kCheckInterval = Duration::from_s(1);
   static constexpr Duration kCaKeysRetryInterval = Duration::from_ms(50);
   static constexpr Duration kCaKeysWaitMax = Duration::from_s(30);
+  static constexpr Duration kFailedHandshakesPeriod = Duration::from_s(int64_t{5} * 60);
   struct PendingInvitation {
     NodeIdentity host;  // the node that requested it
     Instant ends;
@@ -72,7 +79,11 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   void request_from_voter();
   void warn_once(std::string_view what, const std::string& why);
   [[nodiscard]] bool votes(BrokerId node) const;
-  [[nodiscard]] bool holds_ca_keys() const { return !nodes_authority_.empty(); }
+  [[nodiscard]] bool holds_ca_keys() const { return keys_.holds_ca_keys(); }
+  [[nodiscard]] bool has_retired_secret();
+  Result<RotationState, std::string> describe_rotation();
+  Result<void, std::string> begin_step(const NodeIdentity& requester, const CertificateRequest& request);
+  void end_step();
   // `node` is the one that asks, if it has an id. Fields without a text are left out.
   void audit(std::string_view operation, AuditOutcome outcome, BrokerId node, std::initializer_list<LogField> fields);
   void audit_join(const CertificateRequest& request, AuditOutcome outcome, BrokerId node = kNoBroker);
@@ -89,13 +100,12 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   Node* node_ = nullptr;
 
   NodeIdentity self_;
-  std::string certificate_;  // of this node, without its key
-  std::shared_ptr<TlsServer> server_;
-  std::shared_ptr<TlsClient> client_;
+  NodeKeys keys_;
+  std::optional<NodeKeys> next_keys_;    // those of a step whose files are not durable yet
+  BrokerId step_requester_ = kNoBroker;  // of that step
+  KeyPair next_node_key_;
   Members members_;
   std::string removal_reason_;
-  std::string nodes_authority_;  // both with their keys, or both empty
-  std::string clients_authority_;
   std::string server_file_;
   std::map<std::string, PendingInvitation> invitations_;  // by their hashes
 
@@ -107,6 +117,7 @@ class NodeAuthenticator final : public PeerAuthenticator, private EventHandler {
   Instant ca_keys_deadline_ = Instant::never();  // set when it first needs them
   SecretsDirectory::Files pending_writes_;
   bool is_writing_ = false;
+  std::string write_error_;  // of the last attempt
   JobThreads::Submitter submitter_;
   JobThreads::Submitter::Finished finished_;
 };

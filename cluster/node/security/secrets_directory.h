@@ -22,9 +22,10 @@ inline constexpr std::string_view kSaslSecret = "login.secret";     // as in Bro
 inline constexpr std::string_view kNodeCa = "nodes-authority.pem";
 inline constexpr std::string_view kNodeTruststore = "nodes-trust.pem";
 inline constexpr std::string_view kNode = "node.pem";
-inline constexpr std::string_view kMembers = "members";  // whose certificates are valid (members.h)
-inline constexpr std::string_view kAddress = "address";  // where `ottla invite` finds the node
-inline constexpr std::string_view kInvited = "invited";  // an invited node notes its port here
+inline constexpr std::string_view kMembers = "members";                  // whose certificates are valid (members.h)
+inline constexpr std::string_view kAddress = "address";                  // where `ottla invite` finds the node
+inline constexpr std::string_view kInvited = "invited";                  // an invited node notes its port here
+inline constexpr std::string_view kRetiredSecret = "bootstrap.retired";  // an HMAC of the one before the last rotation
 // Only the node that bootstrapped the cluster has these:
 inline constexpr std::string_view kNewPassword = "admin.new";  // until the cluster has it
 inline constexpr std::string_view kAdminConfig = "admin.properties";
@@ -46,6 +47,10 @@ class SecretsDirectory {
   [[nodiscard]] Result<void, std::string> remove(std::string_view file) const;
   // The directory appears with all of these, or not at all.
   [[nodiscard]] Result<void, std::string> make(const Files& files) const;
+  // Writes all of these or none, and removes those whose text is empty. After a crash or an error, recover() completes
+  // the change. This also calls it first.
+  [[nodiscard]] Result<void, std::string> replace(const Files& files) const;
+  [[nodiscard]] Result<void, std::string> recover() const;
 
  private:
   std::string directory_;

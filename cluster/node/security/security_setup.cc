@@ -160,6 +160,7 @@ Result<void, std::string> SecuritySetup::make(Entropy& entropy) {
     OTTLA_TRY_DONE(directory_.make({{secure_file::kNewPassword, password}}));
     created_directory_ = true;
   }
+  OTTLA_TRY_DONE(directory_.recover());
   if (directory_.has(secure_file::kNewPassword)) {
     OTTLA_TRY(password_, directory_.read(secure_file::kNewPassword));
   }
@@ -241,16 +242,19 @@ std::string SecuritySetup::server_file(const std::string& certificate, const std
   return text + "\n" + certificate + key;
 }
 
-bool SecuritySetup::is_renewal_due(const std::string& text) const {
+bool SecuritySetup::is_renewal_due(const std::string& text, const std::string& issuer) const {
   if (!has_own_certificate_) return false;
   const auto info = read_certificate(text);
+  if (info.ok() && !issuer.empty() && info->issuer != issuer) return true;
   return !info.ok() || info->time_left <= kRenewalThreshold || !text.starts_with(server_file("", ""));
 }
 
 Result<void, std::string> SecuritySetup::renew_certificate() const {
-  const auto server = directory_.read(secure_file::kServerKeystore);
-  if (!is_renewal_due(server.ok() ? *server : "") || !directory_.has(secure_file::kClientCa)) return {};
+  if (!has_own_certificate_ || !directory_.has(secure_file::kClientCa)) return {};
   OTTLA_TRY(const std::string authority, directory_.read(secure_file::kClientCa));
+  OTTLA_TRY(const CertificateInfo issuer, read_certificate(authority));
+  const auto server = directory_.read(secure_file::kServerKeystore);
+  if (!is_renewal_due(server.ok() ? *server : "", issuer.subject)) return {};
   OTTLA_TRY(const KeyPair keys, make_key_pair());
   OTTLA_TRY(const std::string certificate,
             issue_server_certificate(authority, keys.public_key, names_, kServerCertificateValidityDays));

@@ -48,7 +48,8 @@ class SecuritySetup {
   [[nodiscard]] const std::string& sasl_secret() const { return sasl_secret_; }
   // The text of server.pem. Its first line has the names, so that a start notices when they have changed.
   [[nodiscard]] std::string server_file(const std::string& certificate, const std::string& key) const;
-  [[nodiscard]] bool is_renewal_due(const std::string& server_file) const;
+  // `issuer` is the subject of the CA that is to sign it.
+  [[nodiscard]] bool is_renewal_due(const std::string& server_file, const std::string& issuer) const;
 
  private:
   explicit SecuritySetup(const SettingValues& node) : directory_(first_directory(node)) {}

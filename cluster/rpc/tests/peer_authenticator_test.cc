@@ -45,6 +45,21 @@ class SimpleAuthenticator final : public PeerAuthenticator {
     return CertificateResponse{.controller = "here:1"};
   }
 
+  bool accepts(const NodeIdentity& member) override { return member.authority != dropped_authority; }
+  [[nodiscard]] std::string own_authority() const override { return admitting_authority; }
+  Result<RegisterBroker, std::string> redeem(const CertificateRequest&) override {
+    admitting_authority = authority_after_redeeming;
+    return RegisterBroker();
+  }
+  CertificateResponse admit(const CertificateRequest&, const ControllerResponse&) override {
+    return {.node_certificate = "a certificate"};
+  }
+  void on_membership_revoked(const std::string&) override { is_revoked = true; }
+
+  std::string dropped_authority = "none";
+  std::string admitting_authority = "old";
+  std::string authority_after_redeeming;
+  bool is_revoked = false;
   std::string secret;
   std::string last_proof;
   std::string replayed_proof;
@@ -88,6 +103,39 @@ TEST_F(SecureLinks, carry_messages_until_a_node_is_no_member_any_more) {
   one_.links().drop_former_members();
   EXPECT_EQ(one_.counts().open, 0U);
   expect_rejection(two, one_, 1, "node 2 was removed");
+}
+
+TEST_F(SecureLinks, end_when_their_ca_is_dropped_and_stop_no_node) {
+  SecureNode two(*this, 2, 2);
+  two.add_peer(one_);
+  two.send(1, 1);
+  ASSERT_TRUE(loop_.run_until([&] { return one_.recorder.numbers.size() == 1; }));
+  // Its TLS still trusts the CA, as that of a handshake does which has begun before.
+  one_.authenticator.dropped_authority = read_certificate(authority_)->fingerprint;
+  one_.links().drop_former_members();
+  ASSERT_EQ(one_.counts().open, 0U) << "the attack succeeded: a link of the old CA stays";
+  std::optional<bool> is_served;
+  two.links().send_certificate_request(one_.address(), {.what = CertificateRequest::What::fetch_authorities},
+                                       [&](const auto& response) { is_served = response.ok(); });
+  ASSERT_TRUE(loop_.run_until([&] { return is_served.has_value(); }));
+  ASSERT_EQ(is_served, false) << "the attack succeeded: a handshake of the old CA counts";
+  ASSERT_TRUE(loop_.run_until([&] { return two.counts().connects_failed > 0; }));
+  EXPECT_FALSE(two.authenticator.is_revoked);
+}
+
+TEST_F(SecureLinks, admit_no_node_whose_invitation_is_older_than_the_ca) {
+  one_.recorder.respond_to_id_requests_via(&one_.links());
+  SecureNode newcomer(*this, 2, 0);
+  const auto join = [&](const std::string& authority_meanwhile) {
+    std::optional<std::string> certificate;
+    newcomer.links().send_certificate_request(one_.address(), {.what = CertificateRequest::What::join},
+                                              [&](const auto& response) { certificate = response->node_certificate; });
+    one_.authenticator.authority_after_redeeming = authority_meanwhile;
+    EXPECT_TRUE(loop_.run_until([&] { return certificate.has_value(); }));
+    return certificate;
+  };
+  EXPECT_EQ(join("old"), "a certificate");
+  EXPECT_EQ(join("new"), "") << "the attack succeeded";
 }
 
 TEST_F(SecureLinks, trust_the_certificate_and_not_what_a_node_claims) {
