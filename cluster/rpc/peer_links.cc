@@ -971,10 +971,12 @@ kj::Promise<void> PeerLinks::on_certificate_request(PeerConnection& connection, 
   if (!broker.ok()) return respond({.refusal = broker.error()});
   return register_new_node({.what = ControllerRequest{std::move(*broker)}})
       .then([this, certificate_request, respond, authority](const PeerMessage& received) mutable {
+        // The node may be registered in any case, and admit() records that.
+        const auto admitted = authenticator_->admit(certificate_request, std::get<ControllerResponse>(received.what));
         // A thief of the old CA could have made the invitation.
         if (authenticator_->own_authority() != authority)
           return respond({.refusal = "the CAs were replaced meanwhile"});
-        return respond(authenticator_->admit(certificate_request, std::get<ControllerResponse>(received.what)));
+        return respond(admitted);
       });
 }
 

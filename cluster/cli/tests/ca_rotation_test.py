@@ -302,7 +302,25 @@ def test_a_thief_at_a_nodes_address_gets_nothing_if_the_certificates_are_named(s
     (secrets(second) / "node.pem").write_text(real)
     second.start().await_ready()
     assert "expects to run on a voter" in held_up(second)
+    assert "it takes steps only for a voter" in held_up(thief), ATTACK
     assert "dropped the old CA for nodes" in ca(first, "rotate", *only)
+
+
+@pytest.mark.slow
+def test_a_command_that_begins_a_rotation_adopts_no_cas_of_another(secure):
+    first, second = secure(count=2, voter_count=1).start()
+    second.stop()
+    command = [OTTLA, "ca", "rotate", "--timeout", "5", "--data", first.data]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as ours:
+        assert ours.stdout.readline() == "This begins a rotation.\n"
+        ours.send_signal(signal.SIGSTOP)
+        try:
+            second.start().await_ready()
+            ca(first, "rotate")
+        finally:
+            ours.send_signal(signal.SIGCONT)
+        said = ours.communicate(timeout=60)[0]
+    assert ours.returncode == 1 and "dropped the old CA" not in said, ATTACK
 
 
 @pytest.mark.slow

@@ -138,6 +138,10 @@ Result<void, std::string> CaRotation::issue_certificates(const Members& members,
 CaRotation::Progress CaRotation::replace_node_ca(const Members& members) {
   OTTLA_TRY_DONE(check_all_respond(members));
   OTTLA_TRY(const NodeKeys own, NodeKeys::read(secrets_));
+  // A thief can take steps between ours, with CAs of his own.
+  if (!continues_ && own.stage() >= uses_node_ca && own.newest_authority() != authority_)
+    return Failure(std::string(
+        "this node has got new CAs from somebody else. After a theft, finish that rotation and begin another"));
   // A thief can claim any stage. So this node's files and the members' certificates have to confirm it.
   const Member* ahead = find_in_stages(members, awaits_clients, uses_client_ca);
   if (ahead != nullptr && own.stage() == none)

@@ -27,9 +27,10 @@ class CaRotation {
   using Members = std::vector<Member>;
 
   // If `fingerprints` has any, only the nodes that present these certificates get new ones. Both references outlive
-  // this object.
-  CaRotation(const SecretsDirectory& secrets, Entropy& entropy, std::vector<std::string> fingerprints)
-      : secrets_(secrets), entropy_(entropy), fingerprints_(std::move(fingerprints)) {}
+  // this object. Unless it `continues` a rotation, it accepts no new CAs but those that it has made itself.
+  CaRotation(const SecretsDirectory& secrets, Entropy& entropy, std::vector<std::string> fingerprints,
+             bool continues = false)
+      : secrets_(secrets), entropy_(entropy), fingerprints_(std::move(fingerprints)), continues_(continues) {}
 
   // Asks all members for their state. The voters come first.
   [[nodiscard]] Result<Members, std::string> survey() const;
@@ -53,6 +54,7 @@ class CaRotation {
   const SecretsDirectory& secrets_;
   Entropy& entropy_;
   std::vector<std::string> fingerprints_;
+  bool continues_;
   // The new CAs, as a voter's files will have them. Only this object has their keys until the first voter gets them.
   std::string authority_;  // the fingerprint of the one for nodes
   NewAuthorities keys_;

@@ -232,7 +232,10 @@ CertificateResponse NodeAuthenticator::serve(const NodeIdentity& requester, cons
                       : CertificateResponse{.refusal = state.error()};
   }
   if (request.what >= CertificateRequest::What::trust_node_ca) {
-    if (!keys_.allows(requester, request.what)) audit("RotateCa", AuditOutcome::denied, requester.id, {});
+    // Otherwise the thief of any broker's disk could have the nodes trust a CA of his own.
+    const bool is_voter = votes(requester.id);
+    if (!is_voter || !keys_.allows(requester, request.what)) audit("RotateCa", AuditOutcome::denied, requester.id, {});
+    if (!is_voter) return {.refusal = "it takes steps only for a voter"};
     const auto begun = begin_step(requester, request);
     return {.refusal = begun.ok() ? "" : begun.error()};
   }
@@ -329,7 +332,8 @@ Result<RegisterBroker, std::string> NodeAuthenticator::redeem(const CertificateR
 CertificateResponse NodeAuthenticator::admit(const CertificateRequest& request,
                                              const ControllerResponse& registration) {
   const auto* registered = std::get_if<BrokerRegistered>(&registration.what);
-  registered == nullptr ? audit_join(request, AuditOutcome::failure)
+  const bool may_be_registered = registration.error == ErrorCode::request_timed_out;
+  registered == nullptr ? audit_join(request, may_be_registered ? AuditOutcome::unknown : AuditOutcome::failure)
                         : audit_join(request, AuditOutcome::success, registered->id);
   if (registered == nullptr) return {.refusal = "the controller rejects the node: " + registration.message};
   const auto response = issue_certificates(request, {self_.cluster, registered->id, registered->epoch});
