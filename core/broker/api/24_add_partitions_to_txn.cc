@@ -126,8 +126,8 @@ Permission permission_for(bool from_broker) {
 // Producers may not write to internal topics; only coordinators do. Returns the function that checks a partition,
 // and says operation_not_attempted for a valid one.
 auto check_topic(const RequestAuthorizer& auth, std::string_view name, bool from_broker) {
-  const TopicLookup topic =
-      !from_broker && is_internal_topic(name) ? TopicLookup() : auth.find_topic(permission_for(from_broker), name);
+  const bool is_closed = from_broker ? is_protected_topic(name) : is_internal_topic(name);
+  const TopicLookup topic = is_closed ? TopicLookup() : auth.find_topic(permission_for(from_broker), name);
   return [topic](PartitionIndex index) {
     if (!topic.allowed) return ErrorCode::topic_authorization_failed;
     const bool exists = topic.image != nullptr && topic.image->find(index) != nullptr;

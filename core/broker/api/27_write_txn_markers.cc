@@ -13,6 +13,7 @@
 #include "core/broker/services.h"
 #include "core/model/limit_report.h"
 #include "core/model/limits.h"
+#include "core/model/topic_name.h"
 #include "core/wire/messages/27_write_txn_markers.h"
 
 namespace ottla::api::write_txn_markers {
@@ -66,6 +67,10 @@ void handle(Services& services, RequestContextPtr context, const wire::WriteTxnM
         partitions[k].partition_index = indexes[k];
         if (!allowed) {
           partitions[k].error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
+          continue;
+        }
+        if (is_protected_topic(marker.topics[j].name.view())) {
+          partitions[k].error_code = static_cast<int16_t>(ErrorCode::invalid_topic_exception);
           continue;
         }
         if (marker.producer_id < 0 || marker.producer_epoch < 0) {  // no producer has such numbers

@@ -70,7 +70,8 @@ void RegistryRequests::abandon(HttpCallId id) {
   const auto found = std::ranges::find(requests_, id, [](const auto& entry) { return entry.second->id; });
   if (found == requests_.end()) return;
   router_.withdraw(found->second->forwarded_as);
-  audit(*found->second, nullptr);
+  const HttpResponse not_begun{.status = 400};
+  audit(*found->second, found->second->may_have_written || found->second->forwarded_as != 0 ? nullptr : &not_begun);
   remove(*found->second);
 }
 

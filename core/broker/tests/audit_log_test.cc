@@ -9,9 +9,12 @@
 #include "core/broker/tests/broker_testing.h"
 #include "core/model/topic_name.h"
 #include "core/wire/messages/03_metadata.h"
+#include "core/wire/messages/10_find_coordinator.h"
 #include "core/wire/messages/17_sasl_handshake.h"
 #include "core/wire/messages/19_create_topics.h"
 #include "core/wire/messages/20_delete_topics.h"
+#include "core/wire/messages/24_add_partitions_to_txn.h"
+#include "core/wire/messages/27_write_txn_markers.h"
 #include "core/wire/messages/30_create_acls.h"
 #include "core/wire/messages/36_sasl_authenticate.h"
 #include "core/wire/messages/44_incremental_alter_configs.h"
@@ -126,6 +129,26 @@ class Audit : public testing::Test {
   ConnectionId root_ = connect("root");
 };
 
+TEST_F(Audit, takes_no_markers_of_transactions) {
+  send_deletion(connect("root"), "none");
+  ASSERT_THAT(entries(kOthers), SizeIs(1));
+  const wire::WriteTxnMarkersRequest::Topic marked{kAuditTopic, std::span(&kChanges, 1)};
+  const wire::WriteTxnMarkersRequest::Marker marker{.topics = std::span(&marked, 1)};
+  const auto& written =
+      host_.call<wire::WriteTxnMarkersResponse>(root_, wire::WriteTxnMarkersRequest{std::span(&marker, 1)}, 1);
+  EXPECT_EQ(written.markers[0].topics[0].partitions[0].error_code, code(ErrorCode::invalid_topic_exception));
+
+  host_.call<wire::FindCoordinatorResponse>(root_, wire::FindCoordinatorRequest{"t", 1, {}}, 2);
+  const wire::AddPartitionsToTxnRequest::Topic topic{kAuditTopic, std::span(&kChanges, 1)};
+  const wire::AddPartitionsToTxnRequest::Transaction transaction{.transactional_id = "t",
+                                                                 .topics = std::span(&topic, 1)};
+  wire::AddPartitionsToTxnRequest request;
+  request.transactions = std::span(&transaction, 1);
+  const auto& added = host_.call<wire::AddPartitionsToTxnResponse>(root_, request, 4);
+  EXPECT_EQ(added.results_by_transaction[0].topic_results[0].results_by_partition[0].partition_error_code,
+            code(ErrorCode::topic_authorization_failed));
+}
+
 TEST_F(Audit, says_who_has_changed_what_from_where_and_with_what_result) {
   host_.client_address = "10.1.2.3";
   wire::CreateAclsRequest::Creation acl{2, "orders", 4, "User:bob", "*", 3, 3};
@@ -220,19 +243,27 @@ TEST_F(Audit, drops_a_delayed_request_when_its_user_gets_a_new_password) {
 }
 
 TEST_F(Audit, has_a_change_whose_client_has_not_waited) {
+  const auto abandon_deletion = [&](HttpCallId id) {
+    host_.jobs_run = false;
+    host_.broker().registry_request(id, {"DELETE", "/subjects/s"}, ListenerId(0), {"127.0.0.1", 1, "root"});
+    host_.settle();
+    host_.broker().registry_request_abandoned(id);
+  };
   host_.create_topic("t", 1);
-  host_.jobs_run = false;
+  abandon_deletion(HttpCallId(8));  // while the registry does not exist, so it cannot have begun
+  host_.jobs_run = true;
+  ASSERT_EQ(register_schema("root"), 200);
+  abandon_deletion(HttpCallId(9));
   send_deletion(root_, "t");
   ASSERT_FALSE(host_.has_response(root_));
   host_.disconnect(root_);
-  host_.broker().registry_request(HttpCallId(1), {"DELETE", "/subjects/s"}, ListenerId(0), {"127.0.0.1", 1, "root"});
-  host_.settle();
-  host_.broker().registry_request_abandoned(HttpCallId(1));
   host_.jobs_run = true;
   host_.pass(Duration::from_s(1));
-  EXPECT_THAT(entries(kChanges), ElementsAre(HasSubstr("CreateTopics"), HasSubstr(R"("DELETE","outcome":"unknown")"),
-                                             HasSubstr(R"("DeleteTopics","outcome":"success")")))
+  EXPECT_THAT(entries(kChanges),
+              ElementsAre(HasSubstr("CreateTopics"), HasSubstr("POST"), HasSubstr(R"("DELETE","outcome":"unknown")"),
+                          HasSubstr(R"("DeleteTopics","outcome":"success")")))
       << "the attack succeeded";
+  EXPECT_THAT(entries(kOthers), ElementsAre(HasSubstr(R"("DELETE","outcome":"failure")")));
 }
 
 TEST_F(Audit, has_a_dry_run_only_if_it_is_denied) {
