@@ -27,7 +27,7 @@ in bytes. A metric with the label `api` or `topic` has a series only for the API
 """
 METRIC_SECTIONS = {  # the first pattern that matches a name takes it
     "Requests": "ottla_(request|response|fetch)",
-    "Connections": "ottla_(connections|frames|sockets|certificate|ca_)",
+    "Connections": "ottla_(connections|frames|sockets|certificate|ca_|jwks|reauth)",
     "Replication": "ottla_(partitions_|isr|leader|replica_|truncations)",
     "Topics": "ottla_(topic|partitions)",
     "Groups and transactions": "ottla_(group|streams|transaction)",
@@ -44,7 +44,8 @@ METRIC_SECTIONS = {  # the first pattern that matches a name takes it
     "The audit log": "ottla_audit",
     "Process": "ottla_(node|turn|jobs|limit|memory|isolated|clock)|process",
 }
-CERTIFICATE = "ottla_certificate_expiry_timestamp_seconds"
+# These have no samples on nodes without TLS and OAuth.
+OF_SECURE_LISTENERS = ("ottla_certificate_", "ottla_jwks_")
 APIS = """\
 # Kafka APIs and versions
 
@@ -133,7 +134,8 @@ def metrics(folder):
         while True:  # until every metric has shown its labels, and one node is the controller
             pages = [scrape(nodes[id]) for id in (1, 2, 3)]
             found |= {name: facts for page in pages for name, facts in page.items() if facts[2] is not None}
-            found[CERTIFICATE] = (*pages[0][CERTIFICATE][:2], ["listener"])  # these nodes have no TLS
+            for name in (name for name in pages[0] if name.startswith(OF_SECURE_LISTENERS)):
+                found[name] = (*pages[0][name][:2], ["listener"])
             if all(page.keys() <= found.keys() for page in pages) and len({len(page) for page in pages}) > 1:
                 break
             assert time.monotonic() < deadline, pages

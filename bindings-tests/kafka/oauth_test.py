@@ -222,6 +222,7 @@ def test_acls_name_the_groups_of_a_token(secure, issuer):
     assert "Group:interns" in secured.ottla(secure.address, secure.credentials.settings(), "acl", "list").stdout
     for groups in (["writers", 7], ["a\nwriters"], ["x" * 100] * 200):
         assert log_in(secure, issuer.token(groups=groups)) == AUTHENTICATION_FAILED
+    assert log_in(secure, issuer.token(groups=None, _claim_names={"groups": "src1"})) == AUTHENTICATION_FAILED
 
 
 def test_groups_count_at_the_controller_of_another_node(tmp_path, issuer):

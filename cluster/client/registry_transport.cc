@@ -204,7 +204,7 @@ Result<HttpResponse, ClientError> RegistryTransport::send(HttpRequest request, I
       const Server& server = (*servers)[index];
       request.headers.resize(header_count);
       if (server.credentials && server.credentials->token_endpoint) {
-        const auto token = tokens_->get(deadline - monotonic_now(), [this] { return must_give_up(); });
+        const auto token = tokens_->await(deadline, [this] { return must_give_up(); });
         if (!token.ok()) {
           failure = token.error();
           continue;
@@ -219,6 +219,7 @@ Result<HttpResponse, ClientError> RegistryTransport::send(HttpRequest request, I
                                         [this] { return must_give_up(); });
       if (response.ok()) {
         const int32_t status = response->status;
+        if (status == 401 && tokens_ != nullptr) tokens_->on_refused();
         if (!is_retriable_status(status) || (!is_repeatable && status != 429 && status != 503)) {
           preferred_ = index;
           return std::move(*response);

@@ -56,8 +56,6 @@ TokenClient::~TokenClient() {
   thread_.join();
 }
 
-TokenSource::State TokenClient::state() const { return {monotonic_now() < valid_until_ ? token_ : "", error_}; }
-
 TokenSource::State TokenClient::current() {
   const std::lock_guard lock(mutex_);
   try {
@@ -65,7 +63,7 @@ TokenSource::State TokenClient::current() {
   } catch (const std::system_error& error) {
     return {.error = std::string("cannot get a token: no thread is left: ") + error.what()};
   }
-  return state();
+  return {monotonic_now() < valid_until_ ? token_ : "", error_};
 }
 
 void TokenClient::on_refused() {
@@ -74,22 +72,30 @@ void TokenClient::on_refused() {
   changed_.notify_all();
 }
 
-void TokenClient::keep_renewing() {
+Result<std::string, std::string> TokenClient::await(Instant deadline, const std::function<bool()>& is_cancelled) {
   while (true) {
-    (void)get(endpoint_.timeout);
+    State known = current();
+    if (!known.token.empty()) return std::move(known.token);
+    if (!known.error.empty()) return Failure(std::move(known.error));
+    if (monotonic_now() >= deadline || (is_cancelled && is_cancelled()))
+      return Failure(std::string("the provider at sasl.oauthbearer.token.endpoint.url does not respond"));
     std::unique_lock lock(mutex_);
-    const Instant due = request_at_;
-    changed_.wait_for(lock, time_until(due), [&] { return is_stopping_ || request_at_ != due; });
-    if (is_stopping_) return;
+    changed_.wait_for(lock, time_until(std::min(deadline, monotonic_now() + Duration::from_ms(100))),
+                      [this] { return monotonic_now() < valid_until_ || !error_.empty(); });
   }
 }
 
-Result<std::string, std::string> TokenClient::get(Duration limit, const std::function<bool()>& is_cancelled) {
+void TokenClient::keep_renewing() {
   std::unique_lock lock(mutex_);
-  if (const Instant begun = monotonic_now(); http_ != nullptr && begun >= request_at_) {
+  while (!is_stopping_) {
+    const Instant begun = monotonic_now();
+    if (begun < request_at_) {
+      changed_.wait_for(lock, time_until(request_at_));
+      continue;
+    }
     requested_at_ = begun;
     lock.unlock();
-    auto token = request(std::min(limit, endpoint_.timeout), is_cancelled);
+    auto token = request();
     lock.lock();
     error_ = token.ok() ? "" : "cannot get a token from " + token.error();
     backoff_ = token.ok() ? Duration() : std::min(std::max(backoff_ * 2, endpoint_.backoff_min), endpoint_.backoff_max);
@@ -98,14 +104,11 @@ Result<std::string, std::string> TokenClient::get(Duration limit, const std::fun
       token_ = std::move(token->text);
       valid_until_ = begun + token->lifetime;
     }
+    changed_.notify_all();
   }
-  State known = state();
-  if (!known.token.empty()) return std::move(known.token);
-  return Failure(known.error.empty() ? "the provider's token had expired when it came" : std::move(known.error));
 }
 
-Result<TokenClient::Token, std::string> TokenClient::request(Duration limit,
-                                                             const std::function<bool()>& is_cancelled) {
+Result<TokenClient::Token, std::string> TokenClient::request() {
   const auto encoded = [this](const std::string& text) {
     return endpoint_.encodes_header ? percent_encode(text) : text;
   };
@@ -117,7 +120,7 @@ Result<TokenClient::Token, std::string> TokenClient::request(Duration limit,
                                   {"accept", "application/json"}},
                       .body = "grant_type=client_credentials"};
   if (!endpoint_.scope.empty()) request.body += "&scope=" + percent_encode(endpoint_.scope);
-  const auto response = http_->send(request, limit, true, is_cancelled);
+  const auto response = http_->send(request, endpoint_.timeout, true);
   if (!response.ok()) return Failure(response.error().text);
 
   const auto parsed = parse_json(response->body);

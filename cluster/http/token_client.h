@@ -26,18 +26,17 @@ class TokenClient final : public TokenSource {
   State current() override;
   // The next request follows the last one after the longest backoff.
   void on_refused() override;
-  // For callers that may block. It makes the request itself if one is due, and waits for `limit` at most.
-  // `is_cancelled` is as in HttpClient.
-  Result<std::string, std::string> get(Duration limit, const std::function<bool()>& is_cancelled = nullptr);
+  // For callers that may block. If there is no valid token, it waits for one or for an error. It calls `is_cancelled` ten
+  // times a second.
+  Result<std::string, std::string> await(Instant deadline, const std::function<bool()>& is_cancelled = nullptr);
 
  private:
   struct Token {
     std::string text;
     Duration lifetime;
   };
-  Result<Token, std::string> request(Duration limit, const std::function<bool()>& is_cancelled);
+  Result<Token, std::string> request();
   void keep_renewing();
-  [[nodiscard]] State state() const;  // with the lock
 
   const TokenEndpoint endpoint_;
   std::string target_;

@@ -49,7 +49,7 @@ std::string environment_variable(const char* name) {
 
 std::string secret_of(const ClientRegistryOptions::Credentials& credentials) {
   if (!credentials.token_endpoint) return credentials.secret;
-  auto token = TokenClient(*credentials.token_endpoint).get(kRequestMax);
+  auto token = TokenClient(*credentials.token_endpoint).await(monotonic_now() + kRequestMax);
   if (!token.ok()) throw CommandError(token.error());
   return std::move(*token);
 }

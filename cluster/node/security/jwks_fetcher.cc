@@ -48,7 +48,8 @@ Instant JwksFetcher::next_deadline() const {
 
 void JwksFetcher::turn(Instant now) {
   if (has_result_) take_result(now);
-  resume_waiters(now - kWaitMax, "the issuer has not sent its keys in time");
+  end_waits(now - kWaitMax, "the issuer has not sent its keys in time");
+  if (!ended_waits_.empty()) in_broker_([this] { resume_some(); });
   if (now >= next_request()) begin_request(monotonic_now());
 }
 
@@ -89,7 +90,7 @@ void JwksFetcher::take_result(Instant now) {
     if (std::exchange(error_, keys.error()) != keys.error())
       sink_.warn("cannot fetch the keys of the token issuer, so the old ones stay",
                  {{"listener", listener_}, {"why", error_}});
-    return resume_waiters(begun_at_, "the issuer's keys cannot be fetched: " + error_);
+    return end_waits(begun_at_, "the issuer's keys cannot be fetched: " + error_);
   }
   std::string ids;
   for (const IssuerKey& key : *keys) ids += (ids.empty() ? "" : " ") + ottla::quoted(key.id);
@@ -102,19 +103,20 @@ void JwksFetcher::take_result(Instant now) {
   due_at_ = now + endpoint_.interval;
   fetched_at_ = wall_now();
   // The issuer may have added a key since the request began. So unless the keys are new, later clients wait for the next.
-  resume_waiters(has_changed ? Instant::never() : begun_at_, "");
+  end_waits(has_changed ? Instant::never() : begun_at_, "");
 }
 
-void JwksFetcher::resume_waiters(Instant last, const std::string& result) {
+void JwksFetcher::end_waits(Instant last, const std::string& result) {
   const auto end = std::ranges::find_if(waiters_, [last](const Waiter& waiter) { return waiter.since > last; });
-  if (end == waiters_.begin()) return;
-  const std::vector<Waiter> resumed(waiters_.begin(), end);
+  for (auto at = waiters_.begin(); at != end; ++at) ended_waits_.emplace_back(std::move(at->exchange), result);
   waiters_.erase(waiters_.begin(), end);
-  in_broker_([&] {
-    for (const Waiter& waiter : resumed) {
-      if (const auto exchange = waiter.exchange.lock()) exchange->resume(result);
-    }
-  });
+}
+
+void JwksFetcher::resume_some() {
+  for (size_t count = 0; count < kResumedPerTurn && !ended_waits_.empty(); ended_waits_.pop_front()) {
+    const auto& [waiter, result] = ended_waits_.front();
+    if (const auto exchange = waiter.lock()) exchange->resume(result), ++count;
+  }
 }
 
 }  // namespace ottla

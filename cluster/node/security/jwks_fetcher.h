@@ -6,6 +6,7 @@
 #pragma once
 
 #include <atomic>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -45,6 +46,7 @@ class JwksFetcher final : private EventHandler {
   static constexpr Duration kUnknownKeyInterval = Duration::from_s(2);
   static constexpr Duration kRequestTimeout = Duration::from_s(10);
   static constexpr Duration kWaitMax = Duration::from_s(5);  // a client has 10 s to authenticate
+  static constexpr size_t kResumedPerTurn = 4;               // each checks a signature
   using Keys = Result<std::vector<IssuerKey>, std::string>;
   struct Waiter {
     std::weak_ptr<SaslWaiter> exchange;
@@ -52,14 +54,15 @@ class JwksFetcher final : private EventHandler {
   };
 
   void turn(Instant now) override;
-  [[nodiscard]] bool wants_turn() const override { return has_result_; }
+  [[nodiscard]] bool wants_turn() const override { return has_result_ || !ended_waits_.empty(); }
   [[nodiscard]] Instant next_deadline() const override;
   [[nodiscard]] Instant next_request() const;
   void add_waiter(std::weak_ptr<SaslWaiter> exchange);
   void begin_request(Instant now);
   Keys request();  // on the thread
   void take_result(Instant now);
-  void resume_waiters(Instant last, const std::string& result);  // those that wait since `last` or longer
+  void end_waits(Instant last, const std::string& result);  // of those that wait since `last` or longer
+  void resume_some();
 
   Loop& loop_;
   LogSink& sink_;
@@ -68,9 +71,10 @@ class JwksFetcher final : private EventHandler {
   JwtValidator& validator_;
   const InBroker in_broker_;
   HttpClient http_;
-  std::vector<Waiter> waiters_;  // the oldest first
-  Instant begun_at_;             // the last request
-  Instant due_at_;               // the next one, unless somebody waits
+  std::vector<Waiter> waiters_;                                                // the oldest first
+  std::deque<std::pair<std::weak_ptr<SaslWaiter>, std::string>> ended_waits_;  // with their results
+  Instant begun_at_;                                                           // the last request
+  Instant due_at_;                                                             // the next one, unless somebody waits
   Duration backoff_;
   std::string key_ids_;  // as they were logged last
   std::string error_;    // the same

@@ -11,6 +11,8 @@
 namespace ottla {
 namespace {
 
+constexpr size_t kKeysTriedMax = 4;  // for one token; each may take a millisecond of the loop
+
 // Base64 as URLs have it. Empty if it is malformed.
 std::string from_base64url(std::string_view given) {
   std::string text(given);
@@ -52,6 +54,10 @@ const JsonValue* find_claim(const JsonValue& claims, std::string_view path) {
 Result<std::string, std::string> groups_in(const JsonValue& claims, const std::string& claim) {
   std::string groups;
   if (claim.empty()) return groups;
+  // Entra ID does that for a user with many groups.
+  if (const JsonValue* elsewhere = claims.find("_claim_names");
+      elsewhere != nullptr && elsewhere->find(claim) != nullptr)
+    return Failure("only refers to its claim " + claim);
   for (const JsonValue& group : values_of(find_claim(claims, claim))) {
     if (!group.is_string() || group.text().find_first_of(std::string_view("\n\0", 2)) != std::string::npos)
       return Failure("has something else than names in its claim " + claim);
@@ -106,8 +112,10 @@ Result<TokenClaims, TokenRefusal> JwtValidator::validate(std::string_view token,
   if (!is_supported || std::ranges::none_of(keys_, matches_header))
     return refuse("is not signed by a known key, with RS256, PS256 or ES256", is_supported);
   const std::string signature = from_base64url(token.substr(signed_part.size() + 1));
+  size_t tried_count = 0;
   const auto verify_signature = [&](const IssuerKey& key) {
-    return matches_header(key) && key.key.verify_signature(algorithm, signed_part, signature);
+    return matches_header(key) && ++tried_count <= kKeysTriedMax &&
+           key.key.verify_signature(algorithm, signed_part, signature);
   };
   if (std::ranges::none_of(keys_, verify_signature)) return refuse("has a wrong signature", !names_key);
 

@@ -23,6 +23,7 @@ constexpr int64_t kCostOfResponse = 3;
 constexpr size_t kDecodedPerUnit = 64;
 constexpr size_t kEncodedPerUnit = 256;
 constexpr int16_t kProduceKey = 0;
+constexpr Duration kReauthenticationInterval = Duration::from_s(1);  // of one connection, at least
 
 constexpr size_t kConnectionSize = 2 * limits::kKiB;
 constexpr size_t kTlsSessionSize = 32 * limits::kKiB;  // with a record that has arrived in part
@@ -247,6 +248,10 @@ bool Connection::check_session(int16_t key, wire::Version version) {
   constexpr int16_t kSaslHandshakeKey = 17;
   if (authenticator_ != nullptr) return true;
   if (key == kSaslHandshakeKey && version > 0) {
+    // No quota counts the work of an authentication.
+    blocked_ = all_.now_ < next_reauthentication_;
+    if (blocked_) return throttle_until(next_reauthentication_), false;
+    next_reauthentication_ = all_.now_ + kReauthenticationInterval;
     authenticator_ = std::make_shared<SaslAuthenticator>(host_, principal_.name);
     return true;
   }

@@ -113,7 +113,8 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   bool begin_next();
   void take_raw_token(size_t size);
   void revoke_session();
-  // Begins a re-authentication if this request asks for one. False: the session has expired, and the connection is closed.
+  // Begins a re-authentication if this request asks for one. False: the request has to wait, or the session has expired
+  // and the connection is closed.
   bool check_session(int16_t key, wire::Version version);
   [[nodiscard]] size_t frame_size_max() const;
   [[nodiscard]] bool may_begin(const SupportedApi& api) const;
@@ -155,6 +156,7 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   Principal principal_;
   std::shared_ptr<SaslAuthenticator> authenticator_;  // while the client authenticates
   Instant session_end_ = Instant::never();            // later requests need a re-authentication
+  Instant next_reauthentication_;                     // none begins earlier
   ConnectionMemory::User* user_;
   MemoryAccount memory_;       // of its requests, and buffers_size_
   MemoryAccount idle_memory_;  // a part of that

@@ -33,14 +33,14 @@ TEST(SettingsLoad, accepts_or_explains_every_line) {
       "log.segment.bytes=2097152\n"
       "log.retention.hour=1\n"
       "num.io.threads=16\n"
-      "ssl.principal.mapping.rules=RULE:x\n"
+      "ssl.allow.dn.changes=true\n"
       "log.retention.ms=soon\n");
   ASSERT_EQ(loaded.report.errors.size(), 3U);
   EXPECT_EQ(loaded.report.errors[0].text,
             "line 2: unknown node setting \"log.retention.hour\"; the nearest is log.retention.hours");
   EXPECT_EQ(loaded.report.errors[1].code, ErrorCode::unsupported_setting);
   EXPECT_EQ(loaded.report.errors[1].text,
-            "line 4: ssl.principal.mapping.rules: \"RULE:x\" is refused: this part of TLS is not built yet; the value "
+            "line 4: ssl.allow.dn.changes: \"true\" is refused: this part of TLS is not built yet; the value "
             "would suggest a protection that does not exist");
   EXPECT_EQ(loaded.report.errors[2].code, ErrorCode::bad_setting);
   ASSERT_EQ(loaded.report.warnings.size(), 1U);

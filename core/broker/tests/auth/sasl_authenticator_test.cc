@@ -384,6 +384,16 @@ TEST_F(ReauthenticationTest, a_handshake_alone_renews_nothing) {
   EXPECT_FALSE(is_served());
 }
 
+TEST_F(ReauthenticationTest, happens_at_most_once_a_second) {
+  present("of-carol");
+  present("of-carol");
+  host.send(client, wire::SaslHandshakeRequest{kBearerMechanism}, 1);
+  host.pass(Duration::from_ms(500));
+  EXPECT_FALSE(host.has_response(client));
+  host.pass(Duration::from_ms(600));
+  EXPECT_TRUE(host.has_response(client));
+}
+
 TEST_F(ReauthenticationTest, cannot_change_the_user) {
   present("of-carol");
   EXPECT_EQ(present("of-erin").error_code, number(ErrorCode::sasl_authentication_failed)) << "the user has changed";
