@@ -5,7 +5,6 @@
 #include "core/model/topic_name.h"
 #include "core/wire/messages/09_offset_fetch.h"
 #include "core/wire/messages/10_find_coordinator.h"
-#include "core/wire/messages/22_init_producer_id.h"
 
 namespace ottla::sim {
 namespace {
@@ -30,9 +29,19 @@ RawTransactionalProducer::RawTransactionalProducer(World& world, Invariants& inv
   start();
 }
 
-// A transaction that timed out was aborted, and its producer fenced. Such a producer starts again. Nothing else excuses
-// a fatal error: an empty transaction, and the time between two of them, have no timeout.
+void RawTransactionalProducer::on_late_response(const wire::InitProducerIdResponse& response) {
+  if (response.error_code == 0)
+    of_crashed_process_ = {ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)};
+}
+
+// A transaction that timed out was aborted, and its producer fenced. Such a producer starts again. So does one that is
+// fenced by the delayed InitProducerId of its crashed predecessor, which no coordinator can tell from that of a successor.
+// Nothing else excuses a fatal error: an empty transaction, and the time between two of them, have no timeout.
 void RawTransactionalProducer::on_fatal_error(const char* what, ErrorCode error) {
+  const bool is_fenced = error == ErrorCode::invalid_producer_epoch || error == ErrorCode::producer_fenced;
+  if (is_fenced && of_crashed_process_.producer == identity_.producer.producer &&
+      of_crashed_process_.epoch > identity_.producer.epoch)
+    return crash(), start();
   if (!options_.may_time_out || !transaction_ || !transaction_started_) {
     return invariants_.report_violation(id_ + " made no mistake, and its " + what + " got the fatal error " +
                                         std::string(error_name(error)));

@@ -5,7 +5,7 @@
 // The guarantee for every producer: if it made no mistake, it never gets a fatal error. So it does all that a correct
 // client may do. It begins the next transaction while markers of the last one are written, aborts an empty one, gives
 // up waiting for a response and aborts, and bumps its epoch afterwards. Any fatal error then violates the invariant,
-// unless the transaction had a short timeout.
+// unless the transaction had a short timeout, or the InitProducerId of a crashed process was served after its own.
 //
 // A second client sends zombie requests, with earlier producer ids and epochs. They are as plausible as possible, and
 // the broker must reject them.
@@ -22,6 +22,7 @@
 #include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/workloads/transaction_requests.h"
 #include "core/state_machine/coordinator_shard.h"
+#include "core/wire/messages/22_init_producer_id.h"
 
 namespace ottla::sim {
 
@@ -72,6 +73,8 @@ class RawTransactionalProducer {
   template <class Request, class Response>
   void send_request(const char* what, TransactionRequestFields fields, wire::Version highest, Callback then,
                     std::function<void(const Response&)> inspect = nullptr);
+  void on_late_response(const wire::InitProducerIdResponse& response);
+  void on_late_response(const auto&) {}
   void on_fatal_error(const char* what, ErrorCode error);
   [[nodiscard]] TransactionRequestFields request_fields() const {
     return {.id = id_, .producer = identity_.producer, .group = id_};
@@ -125,10 +128,11 @@ class RawTransactionalProducer {
   bool ready_ = false;    // it knows its identity and its input offset
   bool quiescing_ = false;
   Identity identity_;
-  std::optional<Identity> last_identity_;   // its records may still be accepted
-  std::deque<Identity> zombie_identities_;  // the broker must reject these
-  Offset input_{0};                         // the offset that its group has committed
-  std::deque<Offset> inputs_;               // read from there on, and not processed yet
+  ProducerIdAndEpoch of_crashed_process_{};  // the last one that such a process has got
+  std::optional<Identity> last_identity_;    // its records may still be accepted
+  std::deque<Identity> zombie_identities_;   // the broker must reject these
+  Offset input_{0};                          // the offset that its group has committed
+  std::deque<Offset> inputs_;                // read from there on, and not processed yet
 
   std::optional<TransactionNumber> transaction_;
   std::deque<Batch> batches_;  // still to be written
@@ -154,7 +158,7 @@ void RawTransactionalProducer::send_request(const char* what, const ClientTarget
   client_.client().admin().call<Request, Response>(
       Duration::from_s(10), [build](Request& request, wire::Arena& arena, wire::Version) { build(request, arena); },
       [=, this, process = process_count_](ErrorCode error, const Response& response) {
-        if (process != process_count_) return;
+        if (process != process_count_) return error == ErrorCode::none ? on_late_response(response) : void();
         if (error == ErrorCode::none) error = read(response);
         if (error == ErrorCode::none) {
           ++operations_;
