@@ -258,9 +258,11 @@ LoadJob::Next LoadJob::read() {
 
 IoResult<> LoadJob::begin_scan(PlannedSegment& segment) {
   const bool is_last = &segment == &plan_.back();
-  // Without a snapshot here, the next recovery would read the segments before this one again.
+  // Without a snapshot here, the next recovery would read the segments before this one again. An import takes a new one,
+  // because the next side file would lack the windows of the one that it has found.
   if (is_last && plan_.size() > 1 &&
-      (segment.snapshot_crc == 0 || !std::ranges::binary_search(files_.snapshots, segment.base))) {
+      (known_.needs_import() || segment.snapshot_crc == 0 ||
+       !std::ranges::binary_search(files_.snapshots, segment.base))) {
     log_.snapshot = PendingSeal::Snapshot::of(log_.producers, segment.base);
     segment.snapshot_crc = log_.snapshot->crc;
   }

@@ -550,6 +550,30 @@ TEST(Journal, an_import_keeps_the_bytes_from_a_wrong_batch_on) {
   EXPECT_TRUE(DiskImage::of(world.disk).files[segment + ".stray"] == image.files[segment].substr(first_size));
 }
 
+TEST(Journal, a_retried_batch_is_a_duplicate_after_an_import_and_a_restart) {
+  const auto sent = [](int32_t sequence) {
+    return ProducerFields{.id = ProducerId(5), .epoch = ProducerEpoch(0), .sequence = Sequence(sequence)};
+  };
+  LogWorld origin(18, settings_of(true), small_journal());
+  Log& log = origin.create();
+  for (int32_t sequence = 0; sequence < 4; ++sequence) {
+    if (sequence == 3) {
+      ASSERT_TRUE(log.roll().ok());
+    }
+    origin.append(log, {"a"}, sent(sequence));
+    origin.run_until_idle();
+  }
+  DiskImage image = DiskImage::of(origin.disk);
+  for (const std::string& path : image.paths("ottla.journal", "")) image.files.erase(path);
+  LogWorld world(1, settings_of(true), small_journal());
+  start_on(world, image);
+  ASSERT_EQ(world.ready().log_end(), Offset(4));
+  world.run_until_idle();
+  world.crash();
+  for (int32_t sequence = 0; sequence < 4; ++sequence)
+    EXPECT_TRUE(world.append(world.ready(), {"a"}, sent(sequence)).duplicate) << sequence;
+}
+
 TEST(Journal, an_import_sets_aside_the_segments_behind_a_torn_one) {
   LogWorld origin(12, settings_of(true), small_journal());
   fill(origin);
