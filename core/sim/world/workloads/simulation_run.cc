@@ -1,6 +1,7 @@
 #include "core/sim/world/workloads/workloads.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/broker/quorum_recovery.h"
 #include "core/io/whole_file.h"
@@ -704,13 +705,18 @@ void SimulationRun::inject_cluster_fault() {
   }
 }
 
+// One clock at a time: a majority of wrong clocks counts as right, and retention follows it.
 void SimulationRun::set_clock_wrong(size_t node) {
+  const Duration period = Duration::from_ms(prng_.between(1, 6'000));
+  if (std::exchange(has_wrong_clock_, true)) return;
   const Duration error = Duration::from_s(int64_t{8} * 24 * 3600);
   SimMachine& machine = world_.machine(node);
   world_.trace().record(machine.options().node, "its clock is eight days ahead");
   machine.wall_clock().jump(error);
-  world_.clock().after(Duration::from_ms(prng_.between(1, 6'000)),
-                       [&machine, error] { machine.wall_clock().jump(Duration() - error); });
+  world_.clock().after(period, [this, &machine, error] {
+    machine.wall_clock().jump(Duration() - error);
+    has_wrong_clock_ = false;
+  });
 }
 
 void SimulationRun::cut_clients(size_t node) {

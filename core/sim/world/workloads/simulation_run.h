@@ -89,6 +89,7 @@ class SimulationRun {
   ClusterMonitor monitor_;                  // of several machines
   std::vector<TopicPartition> partitions_;  // of permanent topics
   bool disk_faults_ = false;
+  bool has_wrong_clock_ = false;
   const bool drains_node_;
   const bool recovers_quorum_;  // by force, as after the loss of a majority
 
