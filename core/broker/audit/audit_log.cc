@@ -75,7 +75,7 @@ void AuditLog::reconfigure() {
 
 // --- Rates
 
-// Users for whom there is no room share one rate.
+// Users beyond the limit share one rate.
 AuditLog::Rate& AuditLog::rate_of(AuditEvent event, std::string account) {
   if (rates_.size() >= limits::kAuditRatesMax && services_.now >= prune_at_) {
     prune_at_ = services_.now + Duration::from_s(1);
