@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "core/base/crc32c.h"
 #include "core/log/read/batch_header_iterator.h"
 
 namespace ottla {
@@ -21,6 +22,7 @@ struct SliceSearch {
   const File& file;
   const ReadRequest& request;
   const ByteRanges& trusted;
+  bool may_block = false;
 
   // At or before the batch that holds `offset`.
   [[nodiscard]] int64_t floor(Offset offset) const {
@@ -32,7 +34,7 @@ struct SliceSearch {
   [[nodiscard]] IoResult<std::optional<Located>> locate(Offset offset, int64_t start) const {
     // The header is read even if the place is known: after a failed sync the file may have lost it.
     const int64_t trusted_end = trusted.covered_until(start);
-    BatchHeaderIterator walk(file, start, trusted_end, request.may_block);
+    BatchHeaderIterator walk(file, start, trusted_end, may_block);
     BatchHeaderIterator::Header header;
     while (true) {
       OTTLA_TRY(const bool more, walk.next(header));
@@ -46,7 +48,7 @@ struct SliceSearch {
   // The last boundary between two batches at or below `limit`, from the one at `from` on.
   [[nodiscard]] IoResult<int64_t> boundary_below(int64_t from, int64_t limit) const {
     const int64_t start = std::max(segment.content().indexes()->offsets.floor_position(limit).position, from);
-    BatchHeaderIterator walk(file, start, trusted.covered_until(start), request.may_block);
+    BatchHeaderIterator walk(file, start, trusted.covered_until(start), may_block);
     BatchHeaderIterator::Header header;
     int64_t boundary = start;
     while (boundary < limit) {
@@ -82,19 +84,39 @@ struct SliceSearch {
     // Only headers were looked at so far. Batches that were just written are in memory. For the others, the socket that
     // sends them must not wait, and must not get them from the disk unchecked.
     const bool is_new = segment.dirty && segment.find_latest(request.offset).has_value();
-    return request.may_block || is_new || is_cached(file, out.position, out.size) ? Lookup::found : Lookup::cold;
+    return may_block || is_new || is_cached(file, out.position, out.size) ? Lookup::found : Lookup::cold;
   }
 };
 
+// A cold read has checked this place. Since then its bytes have left memory, or another job has begun to read near them.
+// A second cold read could end the same way, so the caller waits for the device, and the bytes are checked here. Damage
+// counts as cold: the next cold read reports it.
+IoResult<Lookup> find_and_check(Segment& segment, const File& file, const ReadRequest& request, Offset end,
+                                SegmentSlice& out) {
+  const SliceSearch search{segment, file, request, segment.verified(), true};
+  const int64_t start = search.floor(request.offset);
+  segment.expect_disk_read(start, request.size_max);
+  OTTLA_TRY(const Lookup found, search.run(end, out));
+  BytesBuffer bytes;
+  for (int64_t position = start; found == Lookup::found && position < out.position + out.size;) {
+    const ChunkChecksums::Chunk chunk = segment.content().checksums().chunk_at(position).value();
+    bytes.resize(static_cast<size_t>(chunk.end - chunk.start));
+    OTTLA_TRY_DONE(read_exactly(file, chunk.start, {bytes.data(), bytes.size()}));
+    if (crc32c(bytes.view()) != chunk.crc) return Lookup::cold;
+    segment.verify(chunk.start, chunk.end);
+    position = chunk.end;
+  }
+  return found;
+}
+
 }  // namespace
 
-IoResult<Lookup> find_slice(const Segment& segment, const File& file, const ReadRequest& request, Offset end,
+IoResult<Lookup> find_slice(Segment& segment, const File& file, const ReadRequest& request, Offset end,
                             SegmentSlice& out) {
   const auto found = SliceSearch{segment, file, request, segment.resident()}.run(end, out);
-  if (!found.ok() && found.error() == IoError::would_block) return Lookup::cold;
-  if (!found.ok() || *found != Lookup::cold || !request.may_block) return found;
-  // A cold read has just checked this place, and another job has begun to read near it since.
-  return SliceSearch{segment, file, request, segment.verified()}.run(end, out);
+  const bool is_cold = found.ok() ? *found == Lookup::cold : found.error() == IoError::would_block;
+  if (!is_cold) return found;
+  return request.may_block ? find_and_check(segment, file, request, end, out) : Lookup::cold;
 }
 
 }  // namespace ottla

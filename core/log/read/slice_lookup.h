@@ -24,7 +24,7 @@ struct SegmentSlice {
 
 // The segment has its indexes. `end` is the request's, and at most the log end. Fails with short_read where headers are
 // damaged.
-IoResult<Lookup> find_slice(const Segment& segment, const File& file, const ReadRequest& request, Offset end,
+IoResult<Lookup> find_slice(Segment& segment, const File& file, const ReadRequest& request, Offset end,
                             SegmentSlice& out);
 
 }  // namespace ottla

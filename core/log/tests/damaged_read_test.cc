@@ -76,6 +76,23 @@ TEST_F(DamagedRead, a_reader_that_has_waited_gets_its_batch_although_another_rea
   EXPECT_EQ(log.read(request(Offset(20), true)).value().records.size, batch_size);
 }
 
+// A fetch session may come back for its records long after its cold read.
+TEST_F(DamagedRead, is_not_served_to_a_reader_that_has_waited_and_comes_late) {
+  world.disk.drop_cache();
+  ASSERT_TRUE(log.start_cold_read(request(kDamaged)).ok());
+  world.run_jobs();
+  damage();
+  EXPECT_TRUE(log.read(request(kDamaged, true)).value().needs_cold_read) << "serves damage";
+  expect_not_served();
+}
+
+TEST_F(DamagedRead, is_not_served_after_it_was_read_ahead_for_a_reader_that_has_waited) {
+  damage();
+  EXPECT_EQ(log.read(request(Offset(20), true)).value().records.size, batch_size);
+  read_file(0, log.size());
+  expect_not_served();
+}
+
 // A reader of committed records has such an end while a transaction is open.
 TEST_F(DamagedRead, an_end_far_ahead_in_an_unchecked_segment_does_not_hold_up_the_reader) {
   world.restart();
