@@ -496,5 +496,6 @@ def test_the_diagnosis_names_another_cluster_at_the_address_of_a_node(tmp_path):
         nodes.start()[1].stop()
         del nodes[1].settings["controller.quorum.bootstrap.servers"]
         nodes[1].data = tmp_path / "unmounted"
+        nodes[1].settings["node.id"] = 9  # with its old id, it would stop as soon as another node connects to it
         nodes[1].start().await_ready()
         assert eventually(lambda: "runs at the address of node 1" in ottla(nodes[2].address, "cluster"))
