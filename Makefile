@@ -124,7 +124,7 @@ bench.quotas = $(with_java)$(call long,$(call option,--against,$(AGAINST)) \
   bindings-tests/kafka/quotas_test.py bindings-tests/kafka/instructions_bench.py)
 bench.console = $(with_all)$(call long,bindings-tests/console/speed_bench.py)
 
-package: ## make a package in dist/, or test the packages and the files of cluster/deploy
+package: ## make a package or a whole release in dist/, or test the packages and the files of cluster/deploy
 	$(call chosen,package,WHAT)
 
 program = @.ci/setup build package$(then)@.ci/build release cluster_cli$(then)@cluster/deploy/package.py $1 build/release/bin/ottla dist
@@ -135,6 +135,7 @@ package.macos = @.ci/setup build python portable macos$(then)@.ci/macos build
 package.image = $(call program,image)
 package.deb = $(call program,deb)
 package.kits = @.ci/setup build java package$(then)@.ci/build release cluster_cli$(then)@cluster/testkits/package.py dist build/release/bin/ottla
+package.release = @.ci/setup build package$(then)@.ci/release all
 package.test = $(call with,java package deploy,java-clients)$(then)@$(pytest) cluster/deploy/tests
 
 docs: ## build the site in build/site, where a broken link fails; or serve it, update its generated pages, and more

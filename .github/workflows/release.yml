@@ -17,7 +17,7 @@ jobs:
     runs-on: ubuntu-latest
     container:
       image: debian:12
-      options: --privileged  # buildah and the trial of the image make namespaces
+      options: --privileged  # buildah and the trials make namespaces
     strategy:
       matrix:
         step: [build x86_64, build aarch64, build macos, source]
@@ -30,6 +30,7 @@ jobs:
         with:
           init-shell: none
       - run: IMAGE=${REGISTRY:+$REGISTRY/${GITHUB_REPOSITORY,,}} .ci/release ${{ matrix.step }}
+      - run: .ci/trial dist/*
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.step }}

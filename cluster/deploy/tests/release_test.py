@@ -8,7 +8,7 @@ from node_program import OTTLA
 
 def test_the_linters_accept_the_workflows_and_the_scripts():
     run("actionlint", cwd=ROOT)
-    scripts = [".ci/release", ".ci/macos", DEPLOY / "debian/postinst", DEPLOY / "debian/prerm"]
+    scripts = [".ci/release", ".ci/trial", ".ci/macos", DEPLOY / "debian/postinst", DEPLOY / "debian/prerm"]
     run("shellcheck", "--external-sources", *scripts, cwd=ROOT)
 
 
