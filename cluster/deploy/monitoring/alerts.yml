@@ -206,6 +206,22 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: the certificate of {{ $labels.listener }} on {{ $labels.instance }} has less than 14 days left."
 
+      - alert: OttlaTokenKeysStale
+        expr: increase(ottla_jwks_fetch_failures_total[15m]) > 0 unless changes(ottla_jwks_fetched_timestamp_seconds[15m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} cannot fetch the keys of the token issuer for {{ $labels.listener }}."
+
+      - alert: OttlaAuditIncomplete
+        expr: >-
+          min_over_time(ottla_audit_waiting_entries[3m]) > 0
+          or increase(ottla_audit_entries_total{outcome="lost"}[15m]) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} has entries of the audit log that are not stored."
+
       - alert: OttlaLimitReached
         expr: increase(ottla_limit_reached_total[15m]) > 0
         labels: {severity: info}

@@ -95,7 +95,7 @@ def nodes(network, tmp_path_factory):
         "rule_files": ["alerts.yml"],
         "scrape_configs": [
             {"job_name": "ottla", "static_configs": [{"targets": targets}]},
-            {"job_name": "backup", "static_configs": [{"targets": ["127.0.0.1:9405"]}]},  # it runs in one test only
+            {"job_name": "other", "static_configs": [{"targets": ["127.0.0.1:9405"]}]},  # it runs in some tests only
         ],
     }
     (folder / "alerts.yml").write_text(accelerated(RULES.read_text()))
@@ -361,6 +361,24 @@ def test_a_mirror_is_too_slow_and_then_loses_its_source(nodes, fire):
     with running("mirror", "--from", address, "--throttle", "1000", "--bootstrap-server", nodes.address):
         fire(lambda: "MirrorLag" in firing() and source.alive() and source.stop())
     nodes.run("topic", "delete", "mirrored")
+
+
+@causes("TokenKeysStale", "AuditIncomplete")
+def test_a_node_has_no_token_issuer_and_too_few_replicas_for_its_audit_log(nodes, fire):
+    (folder := nodes[1].folder / "pair").mkdir()
+    settings = {"sasl.oauthbearer.jwks.endpoint.url": f"http://127.0.0.1:{stable_port()}/keys"}
+    settings |= {"sasl.enabled.mechanisms": "OAUTHBEARER", "sasl.oauthbearer.expected.audience": "kafka"}
+    settings |= {"sasl.oauthbearer.expected.issuer": "shop"}
+    settings |= {"ottla.audit.enable": "true", "min.insync.replicas": 2}
+    with contextlib.closing(Fleet(folder, settings, count=2, voter_count=1)) as pair:
+        pair[1].probe_port = 9405
+        for node in pair:
+            node.settings["listeners"] += f",SASL_PLAINTEXT://127.0.0.1:{stable_port()}"
+        pair.start().run("topic", "create", "orders")
+        assert eventually(lambda: "orders" in pair.run("audit", check=False).stdout)
+        pair[2].stop()
+        pair.run("topic", "delete", "orders")
+        fire()
 
 
 @causes("BackupOld", "BackupIncomplete")
