@@ -349,7 +349,11 @@ def test_a_provider_with_tls_needs_a_trusted_certificate(tmp_path):
 
 @pytest.mark.parametrize(
     ("url", "why"),
-    [("http://issuer.example/keys", "everyone on the way could forge tokens"), ("keys.json", "as file:/etc/keys.json")],
+    [
+        ("http://issuer.example/keys", "everyone on the way could forge tokens"),
+        ("keys.json", "as file:/etc/keys.json"),
+        ("https://ann:secret@issuer.example/keys", "expects a URL without one"),
+    ],
 )
 def test_a_node_does_not_start_with_a_wrong_url_of_the_keys(tmp_path, issuer, url, why):
     issuer.keys_url = url

@@ -37,7 +37,8 @@ ClientSettings read_client_settings(const RecordClientOptions& options) {
   check(settings.set("bootstrap.servers", config.bootstrap));
   for (const std::string& setting : options.settings) {
     const size_t equals = setting.find('=');
-    if (equals == setting.npos) throw CommandError("--set: expects name=value, not \"" + setting + "\"");
+    if (equals == setting.npos)  // what follows the name may be a secret
+      throw CommandError("--set " + setting.substr(0, setting.find_first_of(" \t:")) + ": expects name=value");
     check(settings.set(setting.substr(0, equals), setting.substr(equals + 1)));
   }
   if (!options.registry.empty()) check(settings.set("schema.registry.url", options.registry));

@@ -323,6 +323,7 @@ HttpResponse Console::login_needed(std::string_view why) const {
 
 void Console::log_in(const RequestPtr& request) {
   constexpr size_t kLoginValuesMax = 16;
+  constexpr size_t kLoggedUserSizeMax = 256;
   const JsonValue arguments = parse_arguments(request->body, kLoginValuesMax);
   const admin::Arguments given(arguments, "link, user, password, token");
   const Credentials credentials{given.text("user", ""), given.text("password", ""), given.text("token", "")};
@@ -330,7 +331,11 @@ void Console::log_in(const RequestPtr& request) {
   const auto fail = [this, id = request->id, address = request->address](const std::string& user,
                                                                          HttpResponse response) {
     ++counts_.failed_logins;
-    sink_.info("a login to the console has failed", {{"user", user}, {"address", address}});
+    if (failure_log_.try_acquire(monotonic_now())) {
+      sink_.info("a login to the console has failed", {{"user", std::string_view(user).substr(0, kLoggedUserSizeMax)},
+                                                       {"address", address},
+                                                       {"suppressed", failure_log_.take_suppressed_count()}});
+    }
     record_({"login", user, address, "", response.status});
     port_->server.fail_login(id);
     respond(id, std::move(response));

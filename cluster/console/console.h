@@ -17,6 +17,7 @@
 #include "cluster/console/workers.h"
 #include "cluster/http/port.h"
 #include "cluster/net/socket.h"
+#include "core/base/log_rate_limiter.h"
 
 namespace ottla::console {
 
@@ -101,6 +102,7 @@ class Console final : private EventHandler {
   std::string origin_;  // "http://127.0.0.1:9080"
   Faults* faults_ = nullptr;
   Counts counts_;
+  LogRateLimiter failure_log_;
   Instant next_sweep_ = Instant::never();
   bool is_closed_ = false;
   std::function<void(Limit, std::string_view)> report_ = [](Limit, std::string_view) {};

@@ -27,6 +27,12 @@ void append_utf8(std::string& text, uint32_t point) {
   }
 }
 
+// The next lines would count as names of settings, and errors would show them. They may be a private key.
+bool ends_inside_pem(std::string_view text) {
+  const size_t begin = text.rfind("-----BEGIN");
+  return begin != text.npos && text.find("-----END", begin) == text.npos;
+}
+
 class Parser {
  public:
   explicit Parser(std::string_view text) : text_(text) {}
@@ -43,6 +49,8 @@ class Parser {
       if (property.name.empty()) return fail(property.line, "a value without a name");
       if (property.name.size() > limits::kSettingNameSizeMax) return fail(property.line, "the name is too long");
       if (property.value.size() > limits::kSettingValueSizeMax) return fail(property.line, "the value is too long");
+      if (ends_inside_pem(property.name) || ends_inside_pem(property.value))
+        return fail(property.line, "the PEM text has no end; expects \\n\\ at the end of each of its lines");
       properties.push_back(std::move(property));
     }
     if (const auto twice = find_twice(properties)) return Failure(*twice);

@@ -97,8 +97,10 @@ class SettingsLoader {
 
   void assign(std::string_view assignment) {
     const size_t equals = assignment.find('=');
-    if (equals == std::string::npos || equals == 0)
-      return loaded_.errors.push_back("--set " + std::string(assignment) + ": expects name=value");
+    if (equals == std::string::npos || equals == 0) {
+      const std::string name(assignment.substr(0, assignment.find_first_of(" \t:=")));  // the rest may be a secret
+      return loaded_.errors.push_back("--set " + name + ": expects name=value");
+    }
     set("--set: ", trim_whitespace(assignment.substr(0, equals)), trim_whitespace(assignment.substr(equals + 1)));
   }
 

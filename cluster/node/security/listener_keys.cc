@@ -82,6 +82,8 @@ class KeyReader {
                           milliseconds(settings::kTokenKeysBackoffMs),
                           milliseconds(settings::kTokenKeysBackoffMaxMs)};
     const HttpUrl& server = endpoint.http.url;
+    if (server.user.has_value())
+      return Failure(name + ": has a user, whose password DescribeConfigs would show; expects a URL without one");
     if (!server.is_tls && !is_loopback(server.host) && !node_.get(settings::kInsecureListeners)) {
       return Failure(name +
                      ": has no TLS and is not on loopback, so everyone on the way could forge tokens; expects https. "

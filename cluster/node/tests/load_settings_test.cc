@@ -43,11 +43,11 @@ TEST_F(LoadSettings, later_assignments_precede_earlier_ones_and_the_file) {
 
 TEST_F(LoadSettings, report_all_errors) {
   const std::string path = file("node.idd=3\nlog.retention.ms=soon\n");
-  const LoadedSettings loaded = load_node_settings({path, {"nonsense", "=1", "num.partitions=0"}});
+  const LoadedSettings loaded = load_node_settings({path, {"nonsense secret", "=1", "num.partitions=0"}});
   EXPECT_THAT(loaded.errors,
               ElementsAre(HasSubstr(path + ": line 1: unknown node setting \"node.idd\""),
                           HasSubstr(path + ": line 2: log.retention.ms"), "--set nonsense: expects name=value",
-                          "--set =1: expects name=value", HasSubstr("--set: num.partitions")));
+                          "--set : expects name=value", HasSubstr("--set: num.partitions")));
 }
 
 TEST_F(LoadSettings, warn_about_settings_without_effect) {

@@ -92,6 +92,15 @@ TEST(Properties, errors_never_contain_a_value) {
   EXPECT_EQ(properties.error().text.find("hunter"), std::string::npos);
 }
 
+TEST(Properties, a_private_key_without_backslashes_does_not_become_names) {
+  for (const std::string before : {"key=", "key=\\\n", "key=\n"}) {
+    const auto read = parse_properties(before + "-----BEGIN PRIVATE KEY-----\nsecret\n-----END PRIVATE KEY-----\n");
+    ASSERT_FALSE(read.ok()) << before;
+    EXPECT_EQ(read.error().text, "the PEM text has no end; expects \\n\\ at the end of each of its lines");
+  }
+  EXPECT_TRUE(parse_properties("key=-----BEGIN PRIVATE KEY-----\\n\\\nsecret\\n\\\n-----END PRIVATE KEY-----\n").ok());
+}
+
 TEST(Properties, size_and_number_are_limited) {
   EXPECT_FALSE(parse_properties(std::string(limits::kPropertiesSizeMax + 1, '#')).ok());
   EXPECT_TRUE(parse_properties(std::string(limits::kPropertiesSizeMax, '#')).ok());
