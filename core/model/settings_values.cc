@@ -201,7 +201,8 @@ SettingDescription SettingValues::describe(const Setting& setting) const {
   // with a setting of ours. Nor may they copy the defaults that a cluster of several nodes stores for all brokers.
   const bool is_stored_default =
       result.source == ConfigSource::dynamic_default_broker && result.value == setting.default_for(profile_).text();
-  if (setting.is_ottla_specific() && result.source == ConfigSource::dynamic_topic) {
+  const bool is_unknown_to_kafka = setting.is_ottla_specific() || setting.name.starts_with("confluent.");
+  if (is_unknown_to_kafka && result.source == ConfigSource::dynamic_topic) {
     result.read_only = true;
   } else if (setting.is_ottla_specific() || is_stored_default) {
     result.source = ConfigSource::default_config;

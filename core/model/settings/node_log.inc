@@ -8,7 +8,7 @@ node("log.dirs", list, nullptr, "Data directories, separated by commas.").follow
     .falls_back_to("log.dir"),
 node("cordoned.log.dirs", list, "",
      "With *, the controller places no new replicas on this node. That takes effect only if it is set while the node "
-     "runs, as `ottla cluster drain` does. Single directories cannot be cordoned yet.").per_broker(),
+     "runs, as `ottla cluster drain` does.").per_broker().only("*", "single directories cannot be cordoned yet"),
 node("num.partitions", int32, "1", "Number of partitions of topics that are created without one.").at_least(1),
 node("auto.create.topics.enable", boolean, "true", "Creates a topic when a client asks for one that does not exist."),
 node("create.topic.policy.class.name", class_name, nullptr, "A class that can refuse new topics.")

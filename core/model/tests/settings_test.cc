@@ -255,6 +255,7 @@ TEST(Settings, settings_for_security_that_is_not_built_are_refused) {
   EXPECT_TRUE(refused(SettingScope::node, "ssl.endpoint.identification.algorithm", ""));
   EXPECT_TRUE(refused(SettingScope::node, "authorizer.class.name", "com.example.Authorizer"));
   EXPECT_TRUE(refused(SettingScope::node, "sasl.enabled.mechanisms", "PLAIN,GSSAPI"));
+  EXPECT_TRUE(refused(SettingScope::node, "cordoned.log.dirs", "/data/a"));
   EXPECT_TRUE(refused(SettingScope::node, "security.inter.broker.protocol", "SSL"));
   EXPECT_TRUE(refused(SettingScope::node, "listener.name.internal.ssl.allow.dn.changes", "true"));
   EXPECT_TRUE(refused(SettingScope::node, "listener.name.internal.scram-sha-256.sasl.jaas.config", "x required;"));

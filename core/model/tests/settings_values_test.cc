@@ -167,6 +167,16 @@ TEST(SettingValues, descriptions_leave_out_secrets_and_null_values) {
   EXPECT_TRUE(rack.read_only);
 }
 
+TEST(SettingValues, what_kafka_would_refuse_of_a_topic_is_described_as_read_only) {
+  const SettingValues node(SettingScope::node, SettingProfile::node);
+  SettingValues topic(SettingScope::topic, SettingProfile::node, &node);
+  for (const auto& [name, value] :
+       {std::pair("ottla.durability", "replicated"), std::pair("confluent.key.schema.validation", "true")}) {
+    set(topic, name, value, ConfigSource::dynamic_topic);
+    EXPECT_TRUE(topic.describe(*find_setting(SettingScope::topic, name)).read_only) << name;
+  }
+}
+
 TEST(SettingValues, every_row_can_be_described) {
   for (const SettingScope scope : kSettingScopes) {
     const SettingValues values(scope, SettingProfile::embedded);
