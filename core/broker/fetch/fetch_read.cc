@@ -5,6 +5,7 @@
 #include "core/broker/fetch/cold_reads.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/topic_log_config.h"
+#include "core/log/files/checksums.h"
 
 namespace ottla {
 namespace {
@@ -82,6 +83,7 @@ void read_records(Services& services, Log& log, FetchPartition& item, Offset end
                             .at_least_one = limits.at_least_one,
                             .may_block = waited,
                             .is_kept = true};
+  if (waited) services.budget.spend(kChunkSize / 4096);  // the log may have to check a whole chunk again
   auto found = log.read(request);
   if (!found.ok()) return refuse(read, error_code(found.error()), limits);
   if (found->needs_cold_read) {
