@@ -110,6 +110,10 @@ std::string_view nearest_by_words(SettingScope scope, std::string_view name) {
 }
 
 SettingError unknown(SettingScope scope, std::string_view name) {
+  // Somebody has put another separator before the value, which may be a secret.
+  if (const size_t end = name.find_first_of(" \t:"); end != name.npos)
+    return {ErrorCode::unknown_setting,
+            quoted(name.substr(0, end + 1)) + ": a setting's name has no blank and no colon"};
   std::string text = "unknown " + std::string(scope_name(scope)) + " setting " + quoted(name);
   for (const SettingScope other : kSettingScopes) {
     const Setting* elsewhere = find_setting(other, name);

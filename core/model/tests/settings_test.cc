@@ -158,6 +158,8 @@ TEST(Settings, errors_about_misspelt_names_suggest_the_nearest_one) {
             "unknown producer setting \"ligner.ms\"; the nearest is linger.ms");
   EXPECT_EQ(error_of(SettingScope::node, "something.else.entirely", "1"),
             "unknown node setting \"something.else.entirely\"");
+  EXPECT_EQ(error_of(SettingScope::node, "ssl.key.password:secret", ""),
+            "\"ssl.key.password:\": a setting's name has no blank and no colon");
   EXPECT_EQ(parse_setting_name(SettingScope::node, "log.retention.hour").error().code, ErrorCode::unknown_setting);
 }
 
