@@ -24,8 +24,11 @@ namespace {
 
 constexpr Duration kRenewalThreshold = Duration::from_s(int64_t{kServerCertificateValidityDays} * 24 * 3600 / 3);
 
+// A value that it takes from another setting does not count, as advertised.listeners takes that of listeners.
 bool is_chosen(const SettingValues& node, std::string_view name) {
-  return node.source(name) != ConfigSource::default_config;
+  return std::ranges::any_of(node.synonyms(*find_setting(SettingScope::node, name)), [&](const SettingSynonym& each) {
+    return each.name == name && each.source != ConfigSource::default_config;
+  });
 }
 
 Result<void, std::string> set_default(SettingValues& node, std::string_view name, const std::string& value) {

@@ -5,6 +5,7 @@
 
 #include <fstream>
 
+#include "cluster/node/security/security_setup.h"
 #include "core/model/settings_handles.h"
 #include "core/os/tests/temporary_directory_testing.h"
 
@@ -39,6 +40,15 @@ TEST_F(LoadSettings, later_assignments_precede_earlier_ones_and_the_file) {
   EXPECT_EQ(loaded.values.get(settings::kNodeId), 5);
   SettingList directories = loaded.values.get(settings::kLogDirs);
   EXPECT_EQ(directories.next(), "/a");
+}
+
+TEST_F(LoadSettings, a_secure_node_advertises_its_name_at_another_port_too) {
+  const TemporaryDirectory data;
+  SettingsSource source{std::nullopt, {"ottla.secure=true", "log.dirs=" + data / "data"}};
+  source.port = 9392;
+  LoadedSettings loaded = load_node_settings(source);
+  ASSERT_TRUE(SecuritySetup::configure(loaded.values, {"kafka.example"}).ok());
+  EXPECT_EQ(loaded.values.get(settings::kAdvertisedListeners).next(), "SASL_SSL://kafka.example:9392");
 }
 
 TEST_F(LoadSettings, report_all_errors) {
