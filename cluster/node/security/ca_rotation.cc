@@ -141,7 +141,8 @@ CaRotation::Progress CaRotation::replace_node_ca(const Members& members) {
   // A thief can take steps between ours, with CAs of his own.
   if (!continues_ && own.stage() >= uses_node_ca && own.newest_authority() != authority_)
     return Failure(std::string(
-        "this node has got new CAs from somebody else. After a theft, finish that rotation and begin another"));
+        "this node has got new CAs from somebody else, such as a second `ottla ca rotate`. After a theft, finish that "
+        "rotation and begin another"));
   // A thief can claim any stage. So this node's files and the members' certificates have to confirm it.
   const Member* ahead = find_in_stages(members, awaits_clients, uses_client_ca);
   if (ahead != nullptr && own.stage() == none)

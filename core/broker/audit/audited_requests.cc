@@ -29,7 +29,7 @@ bool is_one_of(std::string_view word, std::initializer_list<std::string_view> wo
 // A name that no table has may be a secret's, misspelt or with a listener's prefix. A URL may have credentials.
 bool is_public_setting(std::string_view name, std::string_view value) {
   using enum SettingScope;
-  if (value.find('@', value.find("://")) != value.npos) return false;
+  if (value.find_first_of("@?", value.find("://")) != value.npos) return false;
   for (const SettingScope scope : {node, topic, group, client_metrics}) {
     if (const Setting* row = find_setting(scope, name)) return !row->is_sensitive();
   }

@@ -186,11 +186,12 @@ TEST_F(Audit, has_no_secret) {
   set(kBroker, "1", "listener.name.x.ssl.keystore.password", "hunter");
   set(kBroker, "1", "ssl.keystore.pasword", "hunter");
   set(kBroker, "1", "sasl.oauthbearer.jwks.endpoint.url", "https://bob:hunter@keys");
+  set(kBroker, "1", "sasl.oauthbearer.jwks.endpoint.url", "https://keys/?secret=hunter");
   EXPECT_EQ(set(kBroker, "", "log.retention.ms", "1234567"), ErrorCode::none);
   EXPECT_EQ(register_schema("root", "?access_token=hunter"), 200);
   std::vector<std::string> all = entries(kChanges);
   for (const std::string& entry : entries(kOthers)) all.push_back(entry);
-  EXPECT_THAT(all, AllOf(SizeIs(7), Contains(HasSubstr("1234567")), Contains(HasSubstr(R"("iterations":4096)"))));
+  EXPECT_THAT(all, AllOf(SizeIs(8), Contains(HasSubstr("1234567")), Contains(HasSubstr(R"("iterations":4096)"))));
   EXPECT_THAT(all, Each(AllOf(Not(HasSubstr("hunter")), Not(HasSubstr("salt"))))) << "a secret is in the log";
 }
 
