@@ -75,10 +75,14 @@ def during_requests(node, kind, read):
 def test_system_calls_of_a_request(kind, tmp_path):
     if subprocess.run(["strace", "-o", "/dev/null", "true"], capture_output=True).returncode != 0:
         pytest.skip("this machine cannot trace system calls")
-    node = WrappedNodes(tmp_path, kind, "strace", "--daemonize", "--follow-forks", "--output", "{}")
-    traces, seconds = during_requests(node, kind, lambda trace: re.findall(r"^\d+ +(\w+)\(", trace.read_text(), re.M))
-    calls = collections.Counter(call for before, after in traces for call in after[len(before) :])
-    assert calls["preadv2"] < REQUESTS / 10 or kind == "fetch", "batches for followers are read back"
+    node = WrappedNodes(tmp_path, kind, "strace", "--daemonize", "--follow-forks", "--decode-fds", "--output", "{}")
+    pattern = re.compile(r"^\d+ +(\w+)\(([^,\n]*)", re.M)  # the call, and its first argument
+    traces, seconds = during_requests(node, kind, lambda trace: pattern.findall(trace.read_text()))
+    made = [call for before, after in traces for call in after[len(before) :]]
+    # The metadata log grows and is read by the clock, so only the topic's files count.
+    reads = sum(name == "preadv2" and re.search(r"/bench\d+-0/", file) is not None for name, file in made)
+    assert reads >= REQUESTS if kind == "fetch" else reads < REQUESTS / 10, "batches for followers are read back"
+    calls = collections.Counter(name for name, _ in made)
     del calls["futex"]  # how often a thread has to wait for a lock does jitter
     timed = SYSTEM_CALLS_PER_SECOND * seconds * (node.size - 1)
     assert REQUESTS <= calls.total() <= REQUESTS * (SYSTEM_CALLS[kind] + BACKGROUND * node.size) + timed, calls

@@ -20,6 +20,7 @@ def read(path):
 def test_a_file_names_only_metrics_that_exist(path):
     sources = read("core/broker/monitoring/metrics_page.cc") + read("cluster/node/process_metrics.cc")
     sources += read("core/broker/mirror/mirror_reports.cc") + read("cluster/cli/admin/backup_metrics.cc")
+    sources += read("core/broker/audit/audit_log.cc")
     known = set(re.findall(f'"({METRIC})"', sources))
     named = {re.sub("(?<=_seconds)_(bucket|sum|count)$", "", name) for name in re.findall(METRIC, read(path))}
     assert named and named - known == set()
