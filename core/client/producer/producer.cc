@@ -45,6 +45,9 @@ struct Producer::PartitionQueue {
   bool is_busy = false;  // the last batch has filled before its linger time was over, so the next one may grow
   std::shared_ptr<const std::string> storage_error{};  // the broker's words, if its last response had that error
   Instant not_before;
+  // A broker that the metadata does not name as the leader has acknowledged the last batch. So the named one may be a
+  // former leader that lacks this batch, and until then its sequence errors do not prove a loss.
+  Instant doubts_leader_until;
 };
 
 namespace {
@@ -310,12 +313,16 @@ void Producer::on_response(PartitionQueue& queue, uint64_t number, ErrorCode err
   --queue.in_flight_count;
   if (error == ErrorCode::none || error == ErrorCode::duplicate_sequence_number) {
     queue.first_batch_acked = true;
+    const ClientPartition* known = metadata_.find(queue.partition);
+    const bool is_from_leader = known == nullptr || known->leader == queue.sent_to;
+    queue.doubts_leader_until = is_from_leader ? Instant() : network_.now() + options_.request_timeout;
     return complete_batch(queue, index, ErrorCode::none, offset);
   }
   ++failures_;
-  if (needs_metadata_refresh(error)) metadata_.refresh();
+  const bool doubts_leader = is_sequence_error(error) && network_.now() < queue.doubts_leader_until;
+  if (needs_metadata_refresh(error) || doubts_leader) metadata_.refresh();
   // Batches after a failed one are out of sequence. They are retried after it has succeeded or failed for good.
-  const bool too_early = is_sequence_error(error) && options_.idempotent && (index > 0 || queue.muted);
+  const bool too_early = is_sequence_error(error) && options_.idempotent && (index > 0 || queue.muted || doubts_leader);
   if ((is_retriable(error) && options_.retries) || too_early) {
     queue.muted = true;
     queue.not_before = network_.now() + options_.retry_backoff;
