@@ -377,6 +377,9 @@ def test_our_client_says_why_it_has_no_token(secure, issuer):
         "no valid access_token": lambda request: request.reply(200, {"access_token": "a\1b"}),
         "has expired already": lambda request: request.reply(200, {"access_token": "a", "expires_in": -1}),
         "in its response": endless,
+        'status 401: "denied"': lambda request: request.reply(
+            401, {"error": "denied", "error_description": f"{CLIENT_SECRET} is wrong"}
+        ),
         "token.endpoint.url does not respond": issuer.hang,
     }.items():
         issuer.faults["token"] = fault

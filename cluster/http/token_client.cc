@@ -112,10 +112,10 @@ Result<TokenClient::Token, std::string> TokenClient::request() {
   const auto encoded = [this](const std::string& text) {
     return endpoint_.encodes_header ? percent_encode(text) : text;
   };
+  const std::string authorization = basic_authorization(encoded(endpoint_.client_id), encoded(endpoint_.client_secret));
   HttpRequest request{.method = "POST",
                       .target = target_,
-                      .headers = {{"authorization",
-                                   basic_authorization(encoded(endpoint_.client_id), encoded(endpoint_.client_secret))},
+                      .headers = {{"authorization", authorization},
                                   {"content-type", "application/x-www-form-urlencoded"},
                                   {"accept", "application/json"}},
                       .body = "grant_type=client_credentials"};
@@ -129,8 +129,14 @@ Result<TokenClient::Token, std::string> TokenClient::request() {
   const std::string provider = http_->url().text() + ": ";
   if (response->status != 200) {
     std::string why = provider + "its response has the status " + std::to_string(response->status);
+    // Some providers repeat the request in their error, which goes into logs.
+    const std::string secrets[] = {endpoint_.client_secret, encoded(endpoint_.client_secret),
+                                   authorization.substr(authorization.find(' ') + 1)};
     for (const char* name : {"error", "error_description"}) {
-      if (const std::string_view text = member_text(body, name); !text.empty()) why += ": " + quoted(text);
+      const std::string_view text = member_text(body, name);
+      if (!text.empty() &&
+          std::ranges::none_of(secrets, [&](const auto& each) { return text.find(each) != text.npos; }))
+        why += ": " + quoted(text);
     }
     return Failure(std::move(why));
   }
