@@ -10,6 +10,7 @@
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/admin/registry_requests.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/node/config/load_settings.h"
 #include "core/os/posix_clock.h"
 
 namespace ottla::cli {
@@ -36,10 +37,8 @@ ClientSettings read_client_settings(const RecordClientOptions& options) {
   ClientSettings settings = config.settings();
   check(settings.set("bootstrap.servers", config.bootstrap));
   for (const std::string& setting : options.settings) {
-    const size_t equals = setting.find('=');
-    if (equals == setting.npos)  // what follows the name may be a secret
-      throw CommandError("--set " + setting.substr(0, setting.find_first_of(" \t:")) + ": expects name=value");
-    check(settings.set(setting.substr(0, equals), setting.substr(equals + 1)));
+    const auto [name, value] = expect_ok(split_assignment(setting));
+    check(settings.set(name, value));
   }
   if (!options.registry.empty()) check(settings.set("schema.registry.url", options.registry));
   check(settings.check());

@@ -29,12 +29,6 @@ struct CaOptions {
   std::vector<std::string> files;
 };
 
-template <class T>
-T expect_ok(Result<T, std::string> result) {
-  if (!result.ok()) throw CommandError(result.error());
-  return std::move(*result);
-}
-
 SecretsDirectory secrets_of(const CaOptions& options) {
   SecretsDirectory secrets(secure_node_directory(options.data));
   if (!secrets.has(secure_file::kNode)) {

@@ -5,6 +5,9 @@
 #include <CLI/App.hpp>
 #include <stdexcept>
 #include <string>
+#include <utility>
+
+#include "core/base/result.h"
 
 namespace ottla::cli {
 
@@ -13,6 +16,12 @@ class CommandError : public std::runtime_error {
  public:
   using std::runtime_error::runtime_error;
 };
+
+template <class T>
+T expect_ok(Result<T, std::string> result) {
+  if (!result.ok()) throw CommandError(result.error());
+  return std::move(*result);
+}
 
 void add_wire_command(CLI::App& program);
 void add_log_command(CLI::App& program);

@@ -13,6 +13,7 @@
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
+#include "cluster/node/config/load_settings.h"
 
 namespace ottla::cli {
 namespace {
@@ -54,9 +55,8 @@ void alter(const ConfigOptions& options, const std::vector<admin::SettingChange>
 void set(const ConfigOptions& options) {
   std::vector<admin::SettingChange> changes;
   for (const std::string& setting : options.settings) {
-    const size_t equals = setting.find('=');
-    if (equals == setting.npos) throw CommandError("expects a setting as name=value, not \"" + setting + "\"");
-    changes.emplace_back(setting.substr(0, equals), setting.substr(equals + 1));
+    const auto [name, value] = expect_ok(split_assignment(setting));
+    changes.emplace_back(name, value);
   }
   alter(options, changes);
 }

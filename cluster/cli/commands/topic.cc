@@ -18,6 +18,7 @@
 #include "cluster/cli/admin/moves.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
+#include "cluster/node/config/load_settings.h"
 
 namespace ottla::cli {
 namespace {
@@ -129,9 +130,8 @@ void print_change(const TopicOptions& options, const admin::ChangedTopic& topic,
 void create_topics(const TopicOptions& options) {
   NewTopic topic{.name = {}, .partition_count = options.partitions, .replication_factor = options.replication_factor};
   for (const std::string& setting : options.settings) {
-    const size_t equals = setting.find('=');
-    if (equals == setting.npos) throw CommandError("--set: expects name=value, not \"" + setting + "\"");
-    topic.settings[setting.substr(0, equals)] = setting.substr(equals + 1);
+    const auto [name, value] = expect_ok(split_assignment(setting));
+    topic.settings[name] = value;
   }
   ClusterClient client(options);
   for (const std::string& name : options.topics) {

@@ -221,7 +221,12 @@ def test_config_errors(ottla):
     assert 'there is no topic "knwon"' in ottla("config", "show", "topic", "knwon", code=1)
     assert 'there is no topic "knwon"' in ottla("config", "set", "topic", "knwon", "retention.ms=1", code=1)
     assert 'topic known has no setting "retention"' in ottla("config", "show", "topic", "known", "retention", code=1)
-    assert "expects a setting as name=value" in ottla("config", "set", "topic", "known", "retention.ms", code=1)
+    for command in (
+        ["config", "set", "topic", "known"],
+        ["topic", "create", "new", "--set"],
+        ["consume", "known", "--set"],
+    ):
+        assert ottla(*command, "ssl.key.password:secret", code=1) == "ottla: ssl.key.password: expects name=value\n"
     assert "topic known: INVALID_CONFIG: " in ottla("config", "set", "topic", "known", "retention.ms=soon", code=1)
     assert 'there is no node "first"' in ottla("config", "show", "node", "first", code=1)
     assert "node 77 does not respond" in ottla("config", "show", "node", "77", code=1)

@@ -96,12 +96,9 @@ class SettingsLoader {
   }
 
   void assign(std::string_view assignment) {
-    const size_t equals = assignment.find('=');
-    if (equals == std::string::npos || equals == 0) {
-      const std::string name(assignment.substr(0, assignment.find_first_of(" \t:=")));  // the rest may be a secret
-      return loaded_.errors.push_back("--set " + name + ": expects name=value");
-    }
-    set("--set: ", trim_whitespace(assignment.substr(0, equals)), trim_whitespace(assignment.substr(equals + 1)));
+    const auto split = split_assignment(assignment);
+    if (!split.ok()) return loaded_.errors.push_back("--set " + split.error());
+    set("--set: ", trim_whitespace(split->first), trim_whitespace(split->second));
   }
 
   void complete_listeners() {
@@ -143,6 +140,13 @@ LoadedSettings load_node_settings(const SettingsSource& source) {
   LoadedSettings loaded = read_node_settings(source);
   validate_combined_settings(loaded);
   return loaded;
+}
+
+Result<std::pair<std::string, std::string>, std::string> split_assignment(std::string_view assignment) {
+  const size_t equals = assignment.find('=');
+  if (equals == assignment.npos || equals == 0)
+    return Failure(std::string(assignment.substr(0, assignment.find_first_of(" \t:="))) + ": expects name=value");
+  return std::pair(std::string(assignment.substr(0, equals)), std::string(assignment.substr(equals + 1)));
 }
 
 LoadedSettings read_given_settings(const SettingsSource& source) { return SettingsLoader(source).load(false); }

@@ -30,6 +30,9 @@ struct LoadedSettings {
   std::vector<std::pair<std::string, std::string>> given{};  // the names and their resolved values, in order
 };
 
+// Splits "name=value", as the command line has it. The error shows only the name, because the rest may be a secret.
+Result<std::pair<std::string, std::string>, std::string> split_assignment(std::string_view assignment);
+
 // Checks each value, and adds none.
 LoadedSettings read_given_settings(const SettingsSource& source);
 // Adds the listeners. Whether the values fit together is another step, because a secure node first adds some.
