@@ -10,6 +10,7 @@
 namespace ottla {
 namespace {
 
+using client_testing::FakeBroker;
 using client_testing::FakeCluster;
 
 class Writer {
@@ -181,6 +182,39 @@ TEST(Producer, reports_that_the_broker_lost_acknowledged_records_and_goes_on) {
   EXPECT_GT(writer.count_of(ErrorCode::out_of_order_sequence_number), 0U);
   EXPECT_GT(writer.count_of(ErrorCode::none), 10U) << "what came behind the batch that failed is stored";
   EXPECT_EQ(cluster.broker().values("t", 0).size(), writer.count_of(ErrorCode::none));
+}
+
+TEST(Producer, retries_a_sequence_error_for_a_while_if_the_metadata_may_name_a_former_leader) {
+  for (const bool is_lost : {false, true}) {
+    FakeCluster cluster(3);
+    FakeBroker& broker = cluster.broker();
+    broker.nodes = {7, 8};
+    broker.hosts = {"broker", "former"};
+    broker.create_topic("t", 1);
+    Writer writer(cluster);
+    writer.write(0);
+    ASSERT_TRUE(writer.finish());
+
+    // Stale metadata names node 8 while a batch is on its way to node 7, which then acknowledges it.
+    cluster.unresponsive_host = "broker";
+    writer.write(0);
+    cluster.run(Duration::from_ms(100));
+    broker.leader = 8;
+    ClientMetadata& metadata = cluster.client().metadata();
+    metadata.refresh();
+    ASSERT_TRUE(cluster.run_until([&] { return metadata.find({"t", PartitionIndex(0)})->leader == BrokerId(8); }));
+    cluster.unresponsive_host.clear();
+    ASSERT_TRUE(writer.finish());
+
+    const Instant until = is_lost ? Instant::never() : cluster.now() + Duration::from_s(1);
+    broker.injected_error = [&](bool) {
+      return cluster.now() < until ? ErrorCode::out_of_order_sequence_number : ErrorCode::none;
+    };
+    writer.write(0);
+    ASSERT_TRUE(writer.finish());
+    EXPECT_EQ(writer.count_of(ErrorCode::out_of_order_sequence_number), is_lost ? 1U : 0U) << "records that failed";
+    EXPECT_EQ(broker.values("t", 0).size(), is_lost ? 2U : 3U);
+  }
 }
 
 TEST(Producer, gives_up_after_the_delivery_timeout) {
