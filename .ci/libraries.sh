@@ -5,6 +5,8 @@ here=$PWD/build/portable
 # shellcheck disable=SC2034
 versions=${VERSIONS:-3.9 3.10 3.11 3.12 3.13 3.14}
 libraries="zlib lz4 libzstd snappy re2 fmtlib spdlog nlohmann-json3 cli11 capnproto protobuf"
+# The optimisation and the hardening of Debian's own builds. With a section for each symbol, the linker drops what Ottla does not use.
+library_flags="-O2 -DNDEBUG -D_FORTIFY_SOURCE=2 -fstack-protector-strong -ffunction-sections -fdata-sections"
 mkdir -p "$here"
 
 run() {  # WHAT COMMAND...
@@ -65,7 +67,7 @@ build_libraries() {  # WORK SYSTEM: compiles them in the first folder, and insta
   local library source shared
   [ -e build/llhttp/llhttp.c ] || run "unpacking llhttp" cmake -P .cmake/llhttp.cmake
   for library in $libraries; do
-    [ ! -e "$2/.has-$library" ] || continue
+    ! grep -qsxF -- "$library_flags" "$2/.has-$library" || continue
     fetch_source "$library"
     echo "compiling $library for ${1##*/}"
     source=$(echo "$here/sources/$library"-*/)
@@ -74,14 +76,14 @@ build_libraries() {  # WORK SYSTEM: compiles them in the first folder, and insta
     [ "$library" != snappy ] || shared=ON  # with OFF, Debian's snappy makes its static library twice and fails
     rm -rf "${1:?}/$library"
     run "configuring $library" cmake -S "$source" -B "$1/$library" -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_POSITION_INDEPENDENT_CODE=ON \
-      -DCMAKE_INSTALL_PREFIX=/usr -DCMAKE_INSTALL_LIBDIR=lib -DBUILD_SHARED_LIBS=$shared -DBUILD_TESTING=OFF \
+      -DCMAKE_{C,CXX}_FLAGS_RELEASE="$library_flags" -DCMAKE_INSTALL_PREFIX=/usr -DCMAKE_INSTALL_LIBDIR=lib -DBUILD_SHARED_LIBS=$shared -DBUILD_TESTING=OFF \
       -DLZ4_BUILD_CLI=OFF -DLZ4_BUILD_LEGACY_LZ4C=OFF -DZSTD_BUILD_PROGRAMS=OFF -DZSTD_BUILD_SHARED=OFF -DSNAPPY_BUILD_TESTS=OFF \
       -DSNAPPY_BUILD_BENCHMARKS=OFF -DFMT_TEST=OFF -DFMT_DOC=OFF -DSPDLOG_BUILD_EXAMPLE=OFF -DJSON_BuildTests=OFF -DCLI11_BUILD_EXAMPLES=OFF \
       -DRE2_BUILD_TESTING=OFF -DEXTERNAL_CAPNP=ON -DWITH_OPENSSL=OFF -Dprotobuf_BUILD_TESTS=OFF -Dprotobuf_BUILD_PROTOC_BINARIES=OFF -Dprotobuf_WITH_ZLIB=OFF
     run "compiling $library" cmake --build "$1/$library"
     DESTDIR=$2 run "installing $library" cmake --install "$1/$library"
     rm -f "$2"/usr/lib/lib{z,snappy}{.so*,*.dylib}  # the linker would prefer them
-    touch "$2/.has-$library"
+    echo "$library_flags" > "$2/.has-$library"
   done
 }
 
