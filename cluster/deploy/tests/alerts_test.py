@@ -376,6 +376,8 @@ def test_a_node_has_no_token_issuer_and_too_few_replicas_for_its_audit_log(nodes
             node.settings["listeners"] += f",SASL_PLAINTEXT://127.0.0.1:{stable_port()}"
         pair.start().run("topic", "create", "orders")
         assert eventually(lambda: "orders" in pair.run("audit", check=False).stdout)
+        # With one voter, the topic has one replica, on either node.
+        pair.run("topic", "reassign", "__audit_log", "--partition", "0", "--replicas", "1,2")
         pair[2].stop()
         pair.run("topic", "delete", "orders")
         fire()
