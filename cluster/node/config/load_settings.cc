@@ -144,8 +144,9 @@ LoadedSettings load_node_settings(const SettingsSource& source) {
 
 Result<std::pair<std::string, std::string>, std::string> split_assignment(std::string_view assignment) {
   const size_t equals = assignment.find('=');
-  if (equals == assignment.npos || equals == 0)
-    return Failure(std::string(assignment.substr(0, assignment.find_first_of(" \t:="))) + ": expects name=value");
+  if (equals == 0) return Failure(std::string("=...: expects name=value, but the name is missing"));
+  if (equals == assignment.npos)
+    return Failure(std::string(assignment.substr(0, assignment.find_first_of(" \t:"))) + ": expects name=value");
   return std::pair(std::string(assignment.substr(0, equals)), std::string(assignment.substr(equals + 1)));
 }
 

@@ -54,10 +54,11 @@ TEST_F(LoadSettings, a_secure_node_advertises_its_name_at_another_port_too) {
 TEST_F(LoadSettings, report_all_errors) {
   const std::string path = file("node.idd=3\nlog.retention.ms=soon\n");
   const LoadedSettings loaded = load_node_settings({path, {"nonsense secret", "=1", "num.partitions=0"}});
-  EXPECT_THAT(loaded.errors,
-              ElementsAre(HasSubstr(path + ": line 1: unknown node setting \"node.idd\""),
-                          HasSubstr(path + ": line 2: log.retention.ms"), "--set nonsense: expects name=value",
-                          "--set : expects name=value", HasSubstr("--set: num.partitions")));
+  EXPECT_THAT(
+      loaded.errors,
+      ElementsAre(HasSubstr(path + ": line 1: unknown node setting \"node.idd\""),
+                  HasSubstr(path + ": line 2: log.retention.ms"), "--set nonsense: expects name=value",
+                  "--set =...: expects name=value, but the name is missing", HasSubstr("--set: num.partitions")));
 }
 
 TEST_F(LoadSettings, warn_about_settings_without_effect) {
