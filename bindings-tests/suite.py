@@ -74,6 +74,7 @@ def pytest_configure(config):
         raise pytest.UsageError("--secure runs one node; leave out --nodes")
     if config.getoption("dist", None) == "load":
         config.option.dist = "loadfile"  # the tests of a file share their cluster
+        config.option.maxworkerrestart = "0"  # in this mode, each new worker would repeat the test that has crashed
 
 
 @pytest.hookimpl(optionalhook=True)
