@@ -27,7 +27,7 @@ def ottla(*arguments):
 def output_of(*arguments):
     done = ottla(*arguments)
     assert done.returncode == 0 and done.stderr == "", done.stderr
-    assert all(len(line) <= 80 for line in done.stdout.splitlines()) or "--json" in arguments
+    assert all(len(line) <= 80 for line in done.stdout.splitlines()) or "--json" in arguments, done.stdout
     return done.stdout
 
 
