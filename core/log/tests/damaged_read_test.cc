@@ -53,6 +53,17 @@ TEST_F(DamagedRead, is_not_served_from_a_segment_with_unsynced_batches) {
   expect_not_served();
 }
 
+// The cold read leaves the damaged bytes in memory, where the other reader has seen good ones.
+TEST_F(DamagedRead, is_not_served_from_an_unsynced_segment_that_another_reader_has_checked_during_the_cold_read) {
+  world.disk.drop_cache();
+  for (size_t i = 0; i < LatestBatches::kCount; ++i) world.append(log, {"unsynced"});
+  ASSERT_TRUE(log.start_cold_read(request(kDamaged)).ok());
+  EXPECT_EQ(log.read(request(kDamaged, true)).value().records.size, batch_size);
+  damage();
+  world.run_jobs();
+  expect_not_served();
+}
+
 TEST_F(DamagedRead, is_not_served_after_it_was_read_ahead_for_another_reader) {
   damage();
   EXPECT_EQ(world.read_once(log, request(Offset(0))).value().records.size, batch_size);

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "core/sim/world/tests/repair_testing.h"
+#include "core/wire/messages/02_list_offsets.h"
 #include "core/wire/messages/19_create_topics.h"
 
 namespace ottla::sim {
@@ -86,6 +87,29 @@ class GrayFailure : public Repair {
     client.client().admin().create_topic({.name = name, .partition_count = 1, .replication_factor = factor},
                                          Duration::from_s(10),
                                          [&](const TopicOutcome& outcome) { result = outcome.error; });
+    client.wakeup();
+    until([&] { return result.has_value(); });
+    return result.value_or(ErrorCode::request_timed_out);
+  }
+  // What the node answers a client that takes it for the leader of t-0.
+  ErrorCode list_offset_at(size_t node) {
+    std::optional<ErrorCode> result;
+    SimClient& client = world_->add_client("direct", {world_->addresses()[node]});
+    client.client().admin().call<wire::ListOffsetsRequest, wire::ListOffsetsResponse>(
+        Duration::from_s(2),
+        [](wire::ListOffsetsRequest& request, wire::Arena& arena, wire::Version) {
+          const auto topics = arena.array<wire::ListOffsetsRequest::Topic>(1);
+          const auto partitions = arena.array<wire::ListOffsetsRequest::Partition>(1);
+          partitions[0].timestamp = kOffsetEarliest.ms();
+          topics[0].name = wire::String("t");
+          topics[0].partitions = partitions;
+          request.topics = topics;
+          request.replica_id = -1;
+        },
+        [&](ErrorCode error, const wire::ListOffsetsResponse& response) {
+          result = error != ErrorCode::none ? error : error_from_wire(response.topics[0].partitions[0].error_code);
+        },
+        wire::kVersionLast, id_of(node));
     client.wakeup();
     until([&] { return result.has_value(); });
     return result.value_or(ErrorCode::request_timed_out);
@@ -373,6 +397,7 @@ TEST_F(GrayFailure, an_isolated_leader_sends_its_clients_to_its_successor) {
     EXPECT_TRUE(keeps_writing(7));
     EXPECT_TRUE(until([&] { return machine(isolated).broker().readiness() == Readiness::isolated; }, 3));
     EXPECT_EQ(logged("is cut off from the cluster, and"), 1U);
+    EXPECT_EQ(list_offset_at(isolated), ErrorCode::not_leader_or_follower) << "the node still acts as the leader";
     world_->links().heal_all();
     EXPECT_TRUE(until([&] { return machine(isolated).broker().readiness() == Readiness::ready; }));
     expect_recovery();
