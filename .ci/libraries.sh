@@ -14,6 +14,10 @@ run() {  # WHAT COMMAND...
   "$@" > "$log" 2>&1 < /dev/null || fail "$what"
 }
 
+# A library is compiled again when the flags change.
+has_library() { grep -qsxF -- "$library_flags" "$1/.has-$2"; }  # SYSTEM LIBRARY
+mark_library() { echo "$library_flags" > "$1/.has-$2"; }
+
 packages() {  # FOLDER PACKAGE...: a folder with these packages of conda-forge
   local folder=$1; shift
   [ "$(cat "$folder/.has" 2> /dev/null || true)" != "$*" ] || return 0
@@ -67,7 +71,7 @@ build_libraries() {  # WORK SYSTEM: compiles them in the first folder, and insta
   local library source shared
   [ -e build/llhttp/llhttp.c ] || run "unpacking llhttp" cmake -P .cmake/llhttp.cmake
   for library in $libraries; do
-    ! grep -qsxF -- "$library_flags" "$2/.has-$library" || continue
+    ! has_library "$2" "$library" || continue
     fetch_source "$library"
     echo "compiling $library for ${1##*/}"
     source=$(echo "$here/sources/$library"-*/)
@@ -83,7 +87,7 @@ build_libraries() {  # WORK SYSTEM: compiles them in the first folder, and insta
     run "compiling $library" cmake --build "$1/$library"
     DESTDIR=$2 run "installing $library" cmake --install "$1/$library"
     rm -f "$2"/usr/lib/lib{z,snappy}{.so*,*.dylib}  # the linker would prefer them
-    echo "$library_flags" > "$2/.has-$library"
+    mark_library "$2" "$library"
   done
 }
 
