@@ -136,10 +136,11 @@ FutureState::Ptr Admin::retry_untyped(std::function<FutureState::Ptr(Admin)> att
   return attempts->result;
 }
 
-FutureState::Ptr Admin::send_untyped(const wire::Message& message, Route route, ClientAdmin::RequestBuilder build,
-                                     std::function<FutureState::Ptr(const ClientResponse&)> read) const {
-  const auto attempt = [&message, route = std::move(route), build = std::move(build),
-                        read = std::move(read)](Admin admin) {
+FutureState::Ptr Admin::send_untyped(const wire::Message& message, Route route, SendSteps steps) const {
+  const auto attempt = [&message, route = std::move(route), steps = std::move(steps)](Admin admin) {
+    const auto build = [steps](wire::Version, wire::Arena& arena) {
+      return steps.call_build(steps.build.get(), arena);
+    };
     Scheduler* const host = admin.scheduler;
     const Instant send_by = admin.within(admin.request_timeout).deadline;
     Instant respond_by = std::min(admin.deadline, send_by + route.extra_timeout);
@@ -154,10 +155,10 @@ FutureState::Ptr Admin::send_untyped(const wire::Message& message, Route route, 
     host->client().admin().call(message, send_by - host->now(), build, keep, route.highest,
                                 is_for_node ? ClientTarget(admin.node) : route.to);
     return host->wait(respond_by, [reply] { return reply->has_value(); })
-        .then([&message, route, read, reply](Done) {
+        .then([&message, route, steps, reply](Done) {
           const ErrorCode error = reply->has_value() ? (*reply)->error : ErrorCode::timed_out;
           if (error != ErrorCode::none) throw send_error(error, message, route);
-          FutureState::Ptr value = read(**reply);
+          FutureState::Ptr value = steps.call_read(steps.read.get(), **reply);
           if (value == nullptr) throw send_error(ErrorCode::malformed, message, route);
           return Future<Done>(std::move(value));
         })

@@ -97,33 +97,40 @@ struct Admin {
 
   // Sends a request, with retries. build(request, arena) fills it in, and the request may point to what `build` has
   // captured. read(response) returns the value, which must not point into the response, or throws an Error.
-  template <wire::WireMessage Request, wire::WireMessage Response, class Read>
-  auto send(Route route, std::function<void(Request&, wire::Arena&)> build, Read read) const {
-    using Value = std::invoke_result_t<Read, const Response&>;
-    return Future<Value>(send_untyped(
-        wire::message_of<Request>(), std::move(route),
-        [build = std::move(build)](wire::Version, wire::Arena& arena) {
-          Request* request = arena.make<Request>();
-          if (build) build(*request, arena);
-          return request;
-        },
-        [read = std::move(read)](const ClientResponse& received) {
-          wire::Arena arena;
-          Response response;
-          return received.read(arena, response) ? Future<Value>(read(response)).state() : nullptr;
-        }));
+  // `build` may be nullptr.
+  template <wire::WireMessage Request, wire::WireMessage Response, class Build, class Read>
+  auto send(Route route, Build build, Read read) const {
+    using Value = decltype(read(std::declval<const Response&>()));
+    const auto call_build = []([[maybe_unused]] const void* kept, wire::Arena& arena) -> const void* {
+      Request* request = arena.make<Request>();
+      if constexpr (!std::is_null_pointer_v<Build>) (*static_cast<const Build*>(kept))(*request, arena);
+      return request;
+    };
+    const auto call_read = [](const void* kept, const ClientResponse& received) {
+      wire::Arena arena;
+      Response response;
+      if (!received.read(arena, response)) return FutureState::Ptr();
+      return Future<Value>((*static_cast<const Read*>(kept))(response)).state();
+    };
+    return Future<Value>(
+        send_untyped(wire::message_of<Request>(), std::move(route),
+                     {make_untyped(std::move(build)), make_untyped(std::move(read)), call_build, call_read}));
   }
 
   // Which of these nodes accept a connection within a second.
   Future<std::set<int32_t>> find_reachable(std::map<int32_t, ClientEndpoint> nodes) const;
 
  private:
+  struct SendSteps {
+    Untyped build;
+    Untyped read;
+    const void* (*call_build)(const void* build, wire::Arena&);
+    FutureState::Ptr (*call_read)(const void* read, const ClientResponse&);  // null if the response is malformed
+  };
+
   [[nodiscard]] FutureState::Ptr retry_untyped(std::function<FutureState::Ptr(Admin)> attempt,
                                                std::function<bool(const void*)> is_final) const;
-  // `read` returns null if the response is malformed.
-  [[nodiscard]] FutureState::Ptr send_untyped(const wire::Message& message, Route route,
-                                              ClientAdmin::RequestBuilder build,
-                                              std::function<FutureState::Ptr(const ClientResponse&)> read) const;
+  [[nodiscard]] FutureState::Ptr send_untyped(const wire::Message& message, Route route, SendSteps steps) const;
 };
 
 // For requests: an array with one element in the arena, and views of texts.

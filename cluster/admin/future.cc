@@ -2,6 +2,12 @@
 
 namespace ottla::admin {
 
+Untyped make_untyped(void* object, void (*destroy)(void*)) { return {object, destroy}; }
+
+FutureState::Ptr FutureState::ready(Untyped value) {
+  return std::make_shared<FutureState>(FutureState{.value = std::move(value)});
+}
+
 void FutureState::complete(FutureState& outcome) {
   OTTLA_ASSERT(!is_ready() && outcome.is_ready());
   value = std::move(outcome.value);
@@ -27,6 +33,19 @@ FutureState::Ptr FutureState::chain(std::function<Ptr(FutureState&)> step) {
     next->on_ready([result](FutureState& last) { result->complete(last); });
   });
   return result;
+}
+
+FutureState::Ptr FutureState::then(Untyped step, Ptr (*call)(void*, void*)) {
+  return chain([step = std::move(step), call](FutureState& outcome) {
+    if (outcome.error) throw Error(*outcome.error);
+    return call(step.get(), outcome.value.get());
+  });
+}
+
+FutureState::Ptr FutureState::recover(Untyped step, Ptr (*call)(void*, const Error&)) {
+  return chain([step = std::move(step), call](FutureState& outcome) {
+    return outcome.error ? call(step.get(), *outcome.error) : ready(outcome.value);
+  });
 }
 
 }  // namespace ottla::admin

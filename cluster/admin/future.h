@@ -12,7 +12,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -24,13 +23,24 @@ namespace ottla::admin {
 // The value of an operation that has none.
 struct Done {};
 
+// Owns an object of any type. Operations have hundreds of steps and values, and std::function or std::make_shared for
+// each would take most of their compile time.
+using Untyped = std::shared_ptr<void>;
+Untyped make_untyped(void* object, void (*destroy)(void*));
+template <class T>
+Untyped make_untyped(T object) {
+  return make_untyped(new T(std::move(object)), [](void* owned) { delete static_cast<T*>(owned); });
+}
+
 // A future without its type, so that the code for all types is compiled once.
 struct FutureState {
   using Ptr = std::shared_ptr<FutureState>;
 
-  std::shared_ptr<void> value{};
+  Untyped value{};
   std::optional<Error> error{};
   std::function<void(FutureState&)> consumer{};
+
+  static Ptr ready(Untyped value);
 
   [[nodiscard]] bool is_ready() const { return value != nullptr || error.has_value(); }
   // Takes the value or the error of another state, and calls the consumer.
@@ -38,6 +48,9 @@ struct FutureState {
   void on_ready(std::function<void(FutureState&)> call);
   // The state that `step` returns for this one's outcome, or the Error that it throws.
   Ptr chain(std::function<Ptr(FutureState&)> step);
+  // Future::then() and Future::recover(). `call` knows the types.
+  Ptr then(Untyped step, Ptr (*call)(void* step, void* value));
+  Ptr recover(Untyped step, Ptr (*call)(void* step, const Error& error));
 };
 
 template <class T>
@@ -57,23 +70,22 @@ class [[nodiscard]] Future {
   using Value = T;
 
   // NOLINTNEXTLINE(google-explicit-constructor): a step may return a value in place of a future
-  Future(T value) : state_(std::make_shared<FutureState>()) { state_->value = std::make_shared<T>(std::move(value)); }
+  Future(T value) : state_(FutureState::ready(make_untyped(std::move(value)))) {}
   explicit Future(FutureState::Ptr state) : state_(std::move(state)) {}
 
   // step(value) returns a value or a future, or throws an Error. It is left out after an error.
   template <class Step>
   auto then(Step step) const {
-    using Next = typename FutureOf<std::invoke_result_t<Step&, T>>::Type;
-    return Next(state_->chain([step = std::move(step)](FutureState& outcome) mutable {
-      if (outcome.error) throw Error(*outcome.error);
-      return Next(step(std::move(*static_cast<T*>(outcome.value.get())))).state();
+    using Next = typename FutureOf<decltype(step(std::declval<T>()))>::Type;
+    return Next(state_->then(make_untyped(std::move(step)), [](void* kept, void* value) {
+      return Next((*static_cast<Step*>(kept))(std::move(*static_cast<T*>(value)))).state();
     }));
   }
   // step(error) returns a value or a future in place of the error, or throws an Error.
   template <class Step>
   Future recover(Step step) const {
-    return Future(state_->chain([step = std::move(step)](FutureState& outcome) mutable {
-      return outcome.error ? Future(step(*outcome.error)).state() : std::make_shared<FutureState>(outcome);
+    return Future(state_->recover(make_untyped(std::move(step)), [](void* kept, const Error& error) {
+      return Future((*static_cast<Step*>(kept))(error)).state();
     }));
   }
   // Ends a chain: calls `done` with the value or the error. It must not throw.

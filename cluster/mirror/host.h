@@ -80,7 +80,7 @@ class Host {
     const auto result = std::make_shared<admin::FutureState>();
     const auto run = [outcome, work = std::move(work)] {
       try {
-        outcome->value = std::make_shared<T>(work());
+        outcome->value = admin::make_untyped(work());
       } catch (const Error& error) {
         outcome->error = error;
       } catch (const std::runtime_error& error) {

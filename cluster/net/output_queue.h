@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cluster/net/tls.h"
-#include "core/broker/effects.h"
+#include "core/broker/output.h"
 
 namespace ottla {
 

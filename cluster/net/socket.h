@@ -10,7 +10,7 @@
 
 #include "core/base/result.h"
 #include "core/base/time.h"
-#include "core/broker/broker.h"
+#include "core/model/client_address.h"
 #include "core/model/errors.h"
 #include "core/os/file_descriptor.h"
 

@@ -7,9 +7,9 @@
 // If Kafka's protocol defines the error, it is an error code in the response instead. A bug is an OTTLA_ASSERT.
 #pragma once
 
+#include <new>
 #include <type_traits>
 #include <utility>
-#include <variant>
 
 #include "core/base/assert.h"
 
@@ -27,6 +27,61 @@ class [[nodiscard]] Failure {
   E error_;
 };
 
+namespace result_detail {
+
+struct NoValue {};
+
+// A tagged union. There are hundreds of Result types, and std::variant takes several times as long to compile for each.
+// This form is trivially copyable, so a small Result is returned in registers.
+template <class T, class E, bool = std::is_trivially_copyable_v<T> && std::is_trivially_copyable_v<E>>
+struct Storage {
+  explicit constexpr Storage(T&& given) : value(std::move(given)), ok(true) {}
+  template <class F>
+  constexpr Storage(NoValue, F&& given) : error(std::forward<F>(given)), ok(false) {}
+
+  union {
+    T value;
+    E error;
+  };
+  bool ok;
+};
+
+template <class T, class E>
+struct Storage<T, E, false> {
+  explicit Storage(T&& given) : value(std::move(given)), ok(true) {}
+  template <class F>
+  Storage(NoValue, F&& given) : error(std::forward<F>(given)), ok(false) {}
+  Storage(const Storage& other) : ok(other.ok) {
+    if (ok) {
+      new (&value) T(other.value);
+    } else {
+      new (&error) E(other.error);
+    }
+  }
+  Storage(Storage&& other) noexcept : ok(other.ok) {
+    if (ok) {
+      new (&value) T(std::move(other.value));
+    } else {
+      new (&error) E(std::move(other.error));
+    }
+  }
+  // `other` is a copy, so it survives even if the source was this object or a part of it.
+  Storage& operator=(Storage other) noexcept {
+    this->~Storage();
+    new (this) Storage(std::move(other));
+    return *this;
+  }
+  ~Storage() { ok ? value.~T() : error.~E(); }
+
+  union {
+    T value;
+    E error;
+  };
+  bool ok;
+};
+
+}  // namespace result_detail
+
 template <class T, class E>
 class [[nodiscard]] Result {
  public:
@@ -34,38 +89,38 @@ class [[nodiscard]] Result {
   using Error = E;
 
   // NOLINTBEGIN(google-explicit-constructor): `return value;` and `return Failure(error);` are the point
-  constexpr Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}
+  constexpr Result(T value) : state_(std::move(value)) {}
   template <class F>
     requires std::is_convertible_v<F, E>
-  constexpr Result(Failure<F> failure) : state_(std::in_place_index<1>, std::move(failure).error()) {}
+  constexpr Result(Failure<F> failure) : state_(result_detail::NoValue(), std::move(failure).error()) {}
   // NOLINTEND(google-explicit-constructor)
 
-  [[nodiscard]] constexpr bool ok() const { return state_.index() == 0; }
+  [[nodiscard]] constexpr bool ok() const { return state_.ok; }
   constexpr explicit operator bool() const { return ok(); }
 
   constexpr T& value() & {
     OTTLA_ASSERT(ok());
-    return *std::get_if<0>(&state_);
+    return state_.value;
   }
   constexpr const T& value() const& {
     OTTLA_ASSERT(ok());
-    return *std::get_if<0>(&state_);
+    return state_.value;
   }
   // Returns a copy, not a reference: `for (auto& one : list().value())` would otherwise iterate over a destroyed
   // Result.
   constexpr T value() && {
     OTTLA_ASSERT(ok());
-    return std::move(*std::get_if<0>(&state_));
+    return std::move(state_.value);
   }
   constexpr const E& error() const& {
     OTTLA_ASSERT(!ok());
-    return *std::get_if<1>(&state_);
+    return state_.error;
   }
   constexpr E&& error() && {
     OTTLA_ASSERT(!ok());
-    return std::move(*std::get_if<1>(&state_));
+    return std::move(state_.error);
   }
-  constexpr T value_or(T otherwise) && { return ok() ? std::move(*std::get_if<0>(&state_)) : std::move(otherwise); }
+  constexpr T value_or(T otherwise) && { return ok() ? std::move(state_.value) : std::move(otherwise); }
 
   constexpr T* operator->() { return &value(); }
   constexpr const T* operator->() const { return &value(); }
@@ -74,7 +129,7 @@ class [[nodiscard]] Result {
   constexpr T operator*() && { return std::move(*this).value(); }
 
  private:
-  std::variant<T, E> state_;
+  result_detail::Storage<T, E> state_;
 };
 
 template <class E>
@@ -83,26 +138,26 @@ class [[nodiscard]] Result<void, E> {
   using Value = void;
   using Error = E;
 
-  constexpr Result() = default;
+  constexpr Result() : state_(result_detail::NoValue()) {}
   template <class F>
     requires std::is_convertible_v<F, E>
   constexpr Result(Failure<F> failure)  // NOLINT(google-explicit-constructor)
-      : state_(std::in_place_index<1>, std::move(failure).error()) {}
+      : state_(result_detail::NoValue(), std::move(failure).error()) {}
 
-  [[nodiscard]] constexpr bool ok() const { return state_.index() == 0; }
+  [[nodiscard]] constexpr bool ok() const { return state_.ok; }
   constexpr explicit operator bool() const { return ok(); }
   constexpr void value() const { OTTLA_ASSERT(ok()); }
   constexpr const E& error() const& {
     OTTLA_ASSERT(!ok());
-    return *std::get_if<1>(&state_);
+    return state_.error;
   }
   constexpr E&& error() && {
     OTTLA_ASSERT(!ok());
-    return std::move(*std::get_if<1>(&state_));
+    return std::move(state_.error);
   }
 
  private:
-  std::variant<std::monostate, E> state_;
+  result_detail::Storage<result_detail::NoValue, E> state_;
 };
 
 #define OTTLA_TRY_CONCAT_(a, b) a##b

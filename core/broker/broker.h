@@ -28,6 +28,7 @@
 #include "core/broker/start_error.h"
 #include "core/io/disk.h"
 #include "core/metadata/image.h"
+#include "core/model/client_address.h"
 #include "core/model/limits.h"
 #include "core/model/memory_budget.h"
 #include "core/model/principal.h"
@@ -54,13 +55,6 @@ struct BrokerListener {
   std::optional<Duration> session_max{};           // connections.max.reauth.ms
   // ssl.principal.mapping.rules: the user of a certificate's subject, or nothing if no rule matches. Null: the subject.
   std::function<std::optional<std::string>(const std::string& subject)> map_subject{};
-};
-
-struct ClientAddress {
-  std::string text;  // "127.0.0.1", without the port
-  uint16_t port = 0;
-  std::string certificate_subject{};  // the subject of a trusted client certificate: "CN=billing"
-  bool is_encrypted = false;
 };
 
 // The cluster and the node that a node's data directories belong to.

@@ -7,27 +7,16 @@
 #include <memory>
 #include <vector>
 
-#include "core/base/bytes.h"
 #include "core/base/strong_id.h"
+#include "core/broker/output.h"
 #include "core/broker/peers/peer_message.h"
 #include "core/http/message.h"
-#include "core/io/file.h"
 #include "core/io/job.h"
 
 namespace ottla {
 
-using ConnectionId = StrongId<struct ConnectionIdTag, uint64_t>;
 using HttpCallId = StrongId<struct HttpCallIdTag, uint64_t>;
 using ListenerId = StrongId<struct ListenerIdTag, uint32_t>;
-
-// Bytes from memory or a slice of a file: in that case slice.file is set and `bytes` is empty. Either stays valid while
-// the output is kept.
-struct Output {
-  ConnectionId connection;
-  Bytes bytes;
-  FileSlice slice;
-  [[nodiscard]] size_t size() const { return slice.file != nullptr ? static_cast<size_t>(slice.size) : bytes.size(); }
-};
 
 enum class ReadingChange : uint8_t { stop, resume };
 

@@ -56,6 +56,32 @@ TEST(Result, carries_move_only_values) {
   EXPECT_EQ(*failed.error(), 6);
 }
 
+static_assert(std::is_trivially_copyable_v<Result<int, IoError>> &&
+              std::is_trivially_copyable_v<Result<void, IoError>>);
+
+TEST(Result, destroys_each_value_and_error_once_when_it_is_copied_moved_or_assigned) {
+  using Shared = Result<std::shared_ptr<int>, std::shared_ptr<char>>;
+  const auto value = std::make_shared<int>();
+  const auto error = std::make_shared<char>();
+  const auto copies = [&] { return std::pair<long, long>(value.use_count() - 1, error.use_count() - 1); };
+  {
+    Shared first = value;
+    Shared second = first;
+    EXPECT_EQ(copies(), std::pair(2L, 0L));
+    first = Failure(error);
+    EXPECT_EQ(copies(), std::pair(1L, 1L));
+    const Shared& itself = first;
+    first = itself;
+    const Shared third = first;
+    EXPECT_EQ(copies(), std::pair(1L, 2L));
+    first = std::move(second);
+    EXPECT_EQ(copies(), std::pair(1L, 1L));
+    EXPECT_EQ(*first, value);
+    EXPECT_EQ(third.error(), error);
+  }
+  EXPECT_EQ(copies(), std::pair(0L, 0L));
+}
+
 TEST(Result, try_binds_the_value_or_returns_the_error) {
   const auto quarter_of = [](int n) -> Result<int, IoError> {
     OTTLA_TRY(const int half, half_of(n));
