@@ -1,168 +1,289 @@
-# Ottla. `make help` lists the targets. Each installs what it needs, and builds under build/ with a preset of CMake.
+# `make help` lists the targets. Each one installs the packages that it needs, and builds under build/.
 .DEFAULT_GOAL := build
-.PHONY: build demo test test-ci test-all asan tsan lint format stress bench package docs clean help
 .NOTPARALLEL:  # targets share build folders and the package manager's lock; each runs in parallel itself
 MAKEFLAGS += --no-print-directory
-# The tests start Python thousands of times. Without its cache of bytecode, each start takes seconds.
+# The tests start Python thousands of times. Without its bytecode cache, each start takes seconds.
 unexport PYTHONDONTWRITEBYTECODE
 
+VENV = .venv
 PYTHONS ?= python3
 PROCESSORS ?= x86_64
-SUITE ?= main
-OUT ?= build/bench/$(SUITE)
 
-python = build/python-env/bin/python
-pytest = $(python) -m pytest -q
-option = $(if $2,$1 '$2')
+OTTLA = build/release/bin/ottla
+PYTHON = build/python-env/bin/python
+PYTEST = $(PYTHON) -m pytest -q
+PRE_COMMIT = build/lint-env/bin/pre-commit run --all-files
+MKDOCS = NO_MKDOCS_2_WARNING=1 build/docs-env/bin/python -m mkdocs
 
-# Builds the tests and the wheel with the preset $1 in the folder $2. It installs the groups $3 first, and fetches the
-# groups $4 and makes the wheel while the tests compile.
-define for_tests
-@.ci/setup build python test $3
-@.ci/build $1 lib/libottla.so cluster_cli
-@{ .ci/setup clients $4 && .ci/wheel --of $2 --into $(2:/release=)/python-env $(PYTHONS); } & \
-  .ci/build $1; built=$$?; wait $$! && exit $$built
-endef
-with = $(call for_tests,test,build/release,$1,$2)
-with_tests = $(call with,,)
-with_java = $(call with,java,java-clients)
-with_all = $(call with,java clang browser valgrind,all-clients)
-with_slow_tests = $(with_all)$(then)@.ci/build test microbench$(then)@.ci/test $@
+##@ Get started
+.PHONY: build demo venv notebooks clean help
 
-# The commands of `make $1 $2=NAME` are in the variable $1.NAME. $3 is the default.
-choices = $(sort $(patsubst $1.%,%,$(filter $1.%,$(.VARIABLES))))
-chosen = $(or $($1.$(or $($2),$3)),$(error make $1 needs $2= with one of: $(call choices,$1)))
-define then
-
-
-endef
-
-build: ## build the program, build/release/bin/ottla, and the library
+build: ## Build the program, build/release/bin/ottla, and the C library
 	@.ci/setup build
-	@.ci/build release
-	@echo "built build/release/bin/ottla"
+	@.ci/build release shipped
+	@echo "built $(OTTLA)"
 
-demo: ## build the program, and kill a leader under load
-	@.ci/setup build
-	@.ci/build release cluster_cli
-	@build/release/bin/ottla demo
-	@printf '\nTo see a cluster in the web console, run this, and open the address that it prints last:\n\n    build/release/bin/ottla node --dev 3\n'
+demo: program ## Build the program, and kill a leader under load
+	@$(OTTLA) demo
+	@printf '\nTo see a cluster in the web console, run this, and open the address that it prints last:\n\n'
+	@printf '    $(OTTLA) node --dev 3\n'
 
-test: ## test every module, binding and quick page, and librdkafka as a foreign client
-	$(with_tests)
-	@.ci/test test
+venv: build ## Install Ottla, its SQL extra and pytest in the Python environment .venv, or in VENV=path
+	@.ci/setup python
+	@[ -e $(VENV)/bin/python ] || python3 -m venv $(VENV)
+	@.ci/wheel --of build/release --into $(VENV) $(VENV)/bin/python
+	@$(VENV)/bin/python -m pip install -q 'ottla[sql]' pytest
+	@printf '\nOttla is installed. To use it in this shell, run:\n\n    source $(VENV)/bin/activate\n'
 
-test-ci: ## add the slow tests: all clients, Kafka's tools, Apache Kafka, faults, a browser, the notebooks and 100 seeds
-	$(with_slow_tests)
+notebooks: venv ## Add JupyterLab to that environment, and open the notebooks
+	@$(VENV)/bin/python -m pip install -q 'ottla[notebooks]'
+	@$(VENV)/bin/jupyter lab $$([ "$$(id -u)" != 0 ] || echo --allow-root) notebooks
 
-test-all: ## add the long tests: the large model checks, 1,000 seeds, Apache Kafka 3.9, and each scenario of the benchmarks
-	$(with_slow_tests)
-
-asan: ## run the quick tests and those of security under the address and undefined behaviour sanitizers
-	$(call for_tests,asan,build/asan,java clang,all-clients)
-	@.ci/test asan
-
-tsan: ## run the tests of all that has threads under the thread sanitizer
-	$(call for_tests,tsan,build/tsan,clang,)
-	@.ci/test tsan
-
-lint: ## run the hooks of pre-commit and clang-tidy; SINCE=commit gives clang-tidy only the files that changed
-	@.ci/setup build python test lint
-	@build/lint-env/bin/pre-commit run --all-files --show-diff-on-failure
-	@.ci/tidy $(call option,--since,$(SINCE)) $(call option,--minutes,$(MINUTES))
-
-format: ## rewrite the sources with the hooks of pre-commit
-	@.ci/setup python lint
-	@build/lint-env/bin/pre-commit run --all-files > /dev/null || build/lint-env/bin/pre-commit run --all-files
-
-stress: ## run one kind of test for long; COUNT sets its seeds, rounds or seconds, and SEED the first seed
-	$(call chosen,stress,WHAT)
-
-seeds = @.ci/setup build test$(then)@.ci/build test $1$(then)@OTTLA_SEEDS=$(or $(COUNT),$3) OTTLA_FIRST_SEED=$(or $(SEED),$4) \
-  OTTLA_TRACE=$(TRACE) $5 build/release/test/$1 --gtest_filter=$2
-long = $(then)@ulimit -n "$$(ulimit -Hn)"; $(pytest) -s -rs -o faulthandler_timeout=0 --stress $(call option,--count,$(COUNT)) $1
-stress.sim = $(call seeds,core_sim_world_test,Simulation.violates_no_invariant_in_any_seed,10000,1001)
-stress.sim-disks = $(call seeds,core_sim_world_test,Simulation.violates_no_invariant_in_any_seed,10000,1001,OTTLA_DISKS=1)
-stress.sim-queues = $(call seeds,core_sim_world_test,ShareSimulation.violates_no_invariant_in_any_seed,10000,1001)
-stress.sim-gray = $(call seeds,cluster_admin_test,DiagnosisSimulation.*,10000,1001)
-stress.sim-mirror = $(call seeds,cluster_mirror_test,CopySimulation.*,3000,1001)
-stress.sim-schemas = $(call seeds,core_sim_world_test,Simulation.violates_no_invariant_of_the_schema_registry,1000,1001)
-stress.histories = $(call seeds,core_log_test,LogHistory.random_histories_violate_no_invariant,100000,1000000)
-stress.fuzz = @.ci/setup build clang$(then)@.ci/build fuzz$(then)@.ci/fuzz build/fuzz $(or $(COUNT),60)
-stress.mutants = $(with_tests)$(then)@.ci/mutants build/release $(call option,--only,$(ONLY)) $(call option,--sample,$(COUNT))
-stress.soak = $(with_tests)$(call long,cluster/cli/tests/node_soak.py)
-stress.hostile = $(with_tests)$(call long,bindings-tests/kafka/hostile_soak.py)
-stress.faults = $(with_java)$(call long,bindings-tests/kafka/fault_test.py bindings-tests/kafka/share_fault_test.py \
-  cluster/cli/tests/power_cut_test.py)
-stress.gray = $(with_java)$(call long,bindings-tests/kafka/gray_failure_test.py)
-stress.mirror = $(with_java)$(call long,bindings-tests/kafka/migration_test.py)
-stress.s3 = $(with_tests)$(call long,bindings-tests/kafka/s3_stores.py)
-stress.oauth = $(call with,java,java-clients keycloak)$(call long,bindings-tests/kafka/keycloak_rotation.py)
-stress.portable = @.ci/setup build python test clients portable macos$(then)@.ci/build test bindings_c_test$(then)@.ci/macos test
-stress.kits = $(with_java)$(call long,cluster/testkits/tests)
-stress.chaos = $(with_tests)$(call long,bindings-tests/python/recipes_test.py)
-stress.sql-cases = $(with_tests)$(call long,--seed $(or $(SEED),1000000) bindings-tests/sql/oracle_test.py)
-stress.sql-faults = $(with_tests)$(call long,bindings-tests/sql/workers_test.py bindings-tests/sql/recovery_test.py)
-stress.flink = $(call with,java,flink)$(call long,bindings-tests/sql/flink_jobs.py)
-
-bench: ## measure; AGAINST=path/to/ottla compares two builds, and ONLY=fetch picks scenarios
-	$(call chosen,bench,SUITE)
-
-report = $(with_java)$(then)$(if $1,@.ci/build test $1$(then))@$(python) cluster/bench/bench.py --suite $(SUITE) --out $(OUT) \
-  $(call option,--against,$(AGAINST)) $(call option,--only,$(ONLY)) $(call option,--sizes,$(SIZES))
-bench.main = $(call report,)
-bench.queues = $(call report,)
-bench.registry = $(call report,)
-bench.mirror = $(call report,)
-bench.sql = $(call report,)
-bench.scale = $(call report,scale_bench)
-bench.micro = @.ci/setup build test$(then)@.ci/build test microbench$(then)@for bench in build/release/microbench/*; do \
-  echo "== $${bench\#\#*/}"; $$bench || exit 1; done
-bench.failover = $(with_java)$(call long,$(addprefix bindings-tests/kafka/,\
-  failover_bench.py rolling_test.py moving_test.py repairing_test.py throttle_bench.py))
-bench.quotas = $(with_java)$(call long,$(call option,--against,$(AGAINST)) \
-  bindings-tests/kafka/quotas_test.py bindings-tests/kafka/instructions_bench.py)
-bench.console = $(with_all)$(call long,bindings-tests/console/speed_bench.py)
-
-package: ## make a package or a whole release in dist/, or test the packages and the files of cluster/deploy
-	$(call chosen,package,WHAT)
-
-program = @.ci/setup build package$(then)@.ci/build release cluster_cli$(then)@cluster/deploy/package.py $1 build/release/bin/ottla dist
-wheel = @.ci/setup build python$(then)@.ci/build release$(then)@.ci/wheel --of build/release --to dist
-package.wheel = $(wheel) $(PYTHONS)
-package.wheels = @.ci/setup build python portable$(then)@.ci/portable $(PROCESSORS)
-package.macos = @.ci/setup build python portable macos$(then)@.ci/macos build
-package.image = $(call program,image)
-package.deb = $(call program,deb)
-package.kits = @.ci/setup build java package$(then)@.ci/build release cluster_cli$(then)@cluster/testkits/package.py dist build/release/bin/ottla
-package.release = @.ci/setup build package$(then)@.ci/release all
-package.test = $(call with,java package deploy,java-clients)$(then)@$(pytest) cluster/deploy/tests
-
-docs: ## build the site in build/site, where a broken link fails; or serve it, update its generated pages, and more
-	$(call chosen,docs,WHAT,site)
-
-mkdocs = @.ci/setup python docs$(then)@NO_MKDOCS_2_WARNING=1 build/docs-env/bin/python -m mkdocs $1 --config-file docs/tools/mkdocs.yml
-docs.site = $(call mkdocs,build)$(then)@echo "built build/site"
-docs.serve = $(call mkdocs,serve --no-strict)
-docs.screenshots = $(with_all)$(then)@$(python) bindings-tests/console/screenshots.py build/screenshots
-define docs.update
-$(with_tests)
-@OTTLA_UPDATE=1 build/release/test/core_model_test --gtest_filter='Pages.*' --gtest_brief=1
-@$(pytest) --update bindings-tests/docs/reference_test.py bindings-tests/python/codes_test.py \
-  cluster/testkits/tests/sources_test.py \
-  bindings-tests/kafka/authorization_test.py::test_the_acl_page_says_what_each_request_needs
-endef
-define docs.notebooks
-$(wheel) --into build/notebooks-env
-@build/notebooks-env/bin/python -m pip install -q "$$(ls -t dist/ottla-*.whl | head -1)[notebooks]"
-@build/notebooks-env/bin/jupyter lab $$([ "$$(id -u)" != 0 ] || echo --allow-root) notebooks
-endef
-
-clean: ## remove everything that was built
+clean: ## Remove build/
 	@rm -rf build
 
-help: ## this list
-	@sed -n 's/^\([a-z -]*\):.*## /\1\t/p' Makefile | expand -t 12
-	@echo
-	@printf '%-15s %s\n' 'stress WHAT=' '$(call choices,stress)' 'bench SUITE=' '$(call choices,bench)' \
-	  'package WHAT=' '$(call choices,package)' 'docs WHAT=' '$(call choices,docs)'
+help: ## Show this list
+	@awk -F ':.*## ' '/^##@/ { printf "\n%s\n", substr($$0, 5) } /^[a-z].*## / { printf "  %-19s %s\n", $$1, $$2 }' Makefile
+
+##@ Test and check
+.PHONY: test test-ci test-all asan tsan debug format lint
+
+test: test-build ## Test every module and binding, and librdkafka as a foreign client
+	@.ci/test test
+
+test-ci: full-test-build all-clients ## Add the slow tests: exhaustive tables, all clients, Apache Kafka, faults, a browser
+	@.ci/test test-ci
+
+test-all: full-test-build all-clients ## Add the long tests: the large model checks, 1,000 seeds, Apache Kafka 3.9
+	@.ci/test test-all
+
+asan: ## Run tests under the address and undefined behaviour sanitizers
+	@.ci/setup build python test java clang all-clients
+	@.ci/build asan
+	@.ci/wheel --of build/asan --for-tests build/asan/python-env
+	@.ci/test asan
+
+tsan: ## Run the tests of multithreaded code under the thread sanitizer
+	@.ci/setup build python test clang clients
+	@.ci/build tsan
+	@.ci/wheel --of build/tsan --for-tests build/tsan/python-env
+	@.ci/test tsan
+
+debug: ## Build for editing and debugging, in build/debug; TARGET=core_log_test builds only that
+	@.ci/setup build test clang
+	@.ci/build debug $(TARGET)
+
+format: ## Format the sources
+	@.ci/setup python lint
+	@$(PRE_COMMIT) > /dev/null || $(PRE_COMMIT)
+
+lint: ## Check the format, and run clang-tidy; SINCE=commit limits clang-tidy to the changed files
+	@.ci/setup build python test lint
+	@$(PRE_COMMIT) --show-diff-on-failure
+	@.ci/tidy $(if $(SINCE),--since '$(SINCE)') $(if $(MINUTES),--minutes $(MINUTES))
+
+##@ Simulate. COUNT sets the number of seeds, SEED the first one, and TRACE=1 prints every event
+.PHONY: sim sim-disks sim-queues sim-gray sim-mirror sim-schemas sim-log
+
+sim: ## Whole clusters under faults (10,000 seeds)
+	@.ci/seeds core_sim_world_test Simulation.violates_no_invariant_in_any_seed 10000
+
+sim-disks: ## The same, with only the seeds that replace disks in turn (10,000)
+	@OTTLA_DISKS=1 .ci/seeds core_sim_world_test Simulation.violates_no_invariant_in_any_seed 10000
+
+sim-queues: ## Share groups (10,000)
+	@.ci/seeds core_sim_world_test ShareSimulation.violates_no_invariant_in_any_seed 10000
+
+sim-gray: ## Lasting faults, and their diagnosis (10,000)
+	@.ci/seeds cluster_admin_test 'DiagnosisSimulation.*' 10000
+
+sim-mirror: ## Mirrors and backups (3,000)
+	@.ci/seeds cluster_mirror_test 'CopySimulation.*' 3000
+
+sim-schemas: ## The schema registry (1,000)
+	@.ci/seeds core_sim_world_test Simulation.violates_no_invariant_of_the_schema_registry 1000
+
+sim-log: ## Random histories of one log (100,000)
+	@.ci/seeds core_log_test LogHistory.random_histories_violate_no_invariant 100000 1000000
+
+##@ Stress. COUNT sets the number in parentheses
+.PHONY: mutants fuzz stress-soak stress-hostile stress-faults stress-gray stress-mirror stress-s3 stress-oauth \
+        stress-portable stress-kits stress-chaos stress-sql-cases stress-sql-faults stress-flink
+
+STRESS = ulimit -n "$$(ulimit -Hn)"; $(PYTEST) -s -rs -o faulthandler_timeout=0 --stress $(if $(COUNT),--count $(COUNT))
+KAFKA_TESTS = bindings-tests/kafka
+
+mutants: full-test-build ## Check that the tests catch (all) mutants; ONLY=name,name picks some
+	@.ci/mutants build/release $(if $(ONLY),--only '$(ONLY)') $(if $(COUNT),--sample $(COUNT))
+
+fuzz: ## Run every fuzzer for (60) seconds
+	@.ci/setup build clang
+	@.ci/build fuzz
+	@.ci/fuzz build/fuzz $(or $(COUNT),60)
+
+stress-soak: test-env ## Keep a node under load for (180) seconds
+	@$(STRESS) cluster/cli/tests/node_soak.py
+
+stress-hostile: test-env ## Let a hostile user attack a secure cluster for (600) seconds
+	@$(STRESS) $(KAFKA_TESTS)/hostile_soak.py
+
+stress-faults: test-env java-clients ## Run the fault tests with (20) kills of the leader
+	@$(STRESS) $(KAFKA_TESTS)/fault_test.py $(KAFKA_TESTS)/share_fault_test.py cluster/cli/tests/power_cut_test.py
+
+stress-gray: test-env java-clients ## Try each gray failure on every node, then kills, pauses and power cuts for (3,600) seconds
+	@$(STRESS) $(KAFKA_TESTS)/gray_failure_test.py
+
+stress-mirror: test-env java-clients ## Move applications from Apache Kafka, with (100) kills of copiers and leaders
+	@$(STRESS) $(KAFKA_TESTS)/migration_test.py
+
+stress-s3: test-env ## Back up to MinIO and SeaweedFS for (20) seconds, and restore; needs micromamba
+	@$(STRESS) $(KAFKA_TESTS)/s3_stores.py
+
+stress-oauth: test-env java-clients ## Produce for (10) token lifetimes while Keycloak rotates its key twice
+	@.ci/setup keycloak
+	@$(STRESS) $(KAFKA_TESTS)/keycloak_rotation.py
+
+stress-portable: ## Run the C and Python tests on the code for macOS, compiled for Linux
+	@.ci/setup build python test clients portable macos
+	@.ci/build test bindings_c_test
+	@.ci/macos test
+
+stress-kits: test-env java-clients ## Test the packaged kits, time their start, and compare them with @EmbeddedKafka
+	@$(STRESS) cluster/testkits/tests
+
+stress-chaos: test-env ## Run each recipe (50) times with its bug and with its fix
+	@$(STRESS) bindings-tests/python/recipes_test.py
+
+stress-sql-cases: test-env ## Compare (2,000) random continuous queries with their batch results
+	@$(STRESS) --seed $(or $(SEED),1000000) bindings-tests/sql/oracle_test.py
+
+stress-sql-faults: test-env ## Run continuous queries through (100) kills of workers and leaders
+	@$(STRESS) bindings-tests/sql/workers_test.py bindings-tests/sql/recovery_test.py
+
+stress-flink: test-env ## Compare the results of queries on Ottla and on Apache Flink
+	@.ci/setup java flink
+	@$(STRESS) bindings-tests/sql/flink_jobs.py
+
+##@ Measure. AGAINST=path/to/ottla compares two builds, ONLY=pattern picks scenarios, and OUT=folder gets the report
+.PHONY: bench bench-scale bench-queues bench-registry bench-mirror bench-sql bench-micro bench-failover bench-quotas \
+        bench-console
+
+BENCH = $(PYTHON) cluster/bench/bench.py $(if $(AGAINST),--against '$(AGAINST)') $(if $(ONLY),--only '$(ONLY)') \
+        $(if $(SIZES),--sizes '$(SIZES)') $(if $(OUT),--out '$(OUT)')
+
+bench: bench-build ## Ottla against Apache Kafka
+	@$(BENCH) --suite main
+
+bench-scale: bench-build ## Large clusters
+	@.ci/build test scale_bench
+	@$(BENCH) --suite scale
+
+bench-queues: bench-build ## Share groups
+	@$(BENCH) --suite queues
+
+bench-registry: bench-build ## The schema registry
+	@$(BENCH) --suite registry
+
+bench-mirror: bench-build ## Mirrors
+	@$(BENCH) --suite mirror
+
+bench-sql: bench-build ## Continuous SQL
+	@$(BENCH) --suite sql
+
+bench-micro: ## The micro-benchmarks of single modules
+	@.ci/setup build test
+	@.ci/build test microbench
+	@for bench in build/release/microbench/*; do echo "== $${bench##*/}"; $$bench || exit 1; done
+
+bench-failover: bench-build ## The failover time when nodes are killed, paused or restarted, COUNT (20) times each
+	@$(STRESS) $(addprefix $(KAFKA_TESTS)/,failover_bench.py rolling_test.py moving_test.py repairing_test.py throttle_bench.py)
+
+bench-quotas: bench-build ## How closely clients keep to their quotas; with Valgrind, the instructions per request
+	@$(STRESS) $(if $(AGAINST),--against '$(AGAINST)') $(KAFKA_TESTS)/quotas_test.py $(KAFKA_TESTS)/instructions_bench.py
+
+bench-console: bench-build all-clients ## The console with ten million records, with 30,000 partitions, and in a failover
+	@$(STRESS) bindings-tests/console/speed_bench.py
+
+##@ Package, into dist/
+.PHONY: wheel wheels wheels-macos image deb kits release test-packages
+
+wheel: build ## The wheel for systems like this one; PYTHONS="python3.9 python3.13" makes several
+	@.ci/setup python
+	@.ci/wheel --of build/release --to dist $(PYTHONS)
+
+wheels: ## The wheels for any Linux; VERSIONS=3.11 makes one, and PROCESSORS="x86_64 aarch64" adds Arm
+	@.ci/setup build python portable
+	@.ci/portable $(PROCESSORS)
+
+wheels-macos: ## The wheels for macOS
+	@.ci/setup build python portable macos
+	@.ci/macos build
+
+image: program ## The container image
+	@.ci/setup package
+	@cluster/deploy/package.py image $(OTTLA) dist
+
+deb: program ## The Debian package
+	@.ci/setup package
+	@cluster/deploy/package.py deb $(OTTLA) dist
+
+kits: program ## The test kits: a Maven repository, and the npm packages
+	@.ci/setup java package
+	@cluster/testkits/package.py dist $(OTTLA)
+
+release: ## All files of a release, each tried on a bare Debian
+	@.ci/setup build package
+	@.ci/release all
+
+test-packages: full-test-build java-clients ## Test the image, the chart, the .deb and the alerts; needs root and micromamba
+	@.ci/setup package deploy
+	@$(PYTEST) cluster/deploy/tests
+
+##@ Document
+.PHONY: docs docs-serve docs-update docs-screenshots
+
+docs: ## Build the site in build/site; a broken link is an error
+	@.ci/setup python docs
+	@$(MKDOCS) build --config-file docs/tools/mkdocs.yml
+	@echo "built build/site"
+
+docs-serve: ## Serve the site, and rebuild it when a page changes
+	@.ci/setup python docs
+	@$(MKDOCS) serve --no-strict --config-file docs/tools/mkdocs.yml
+
+docs-update: test-env ## Regenerate the reference pages and the kits' generated code
+	@.ci/build test core_model_test
+	@OTTLA_UPDATE=1 build/release/test/core_model_test --gtest_filter='Pages.*' --gtest_brief=1
+	@$(PYTEST) --update bindings-tests/docs/reference_test.py bindings-tests/python/codes_test.py \
+	  cluster/testkits/tests/sources_test.py \
+	  $(KAFKA_TESTS)/authorization_test.py::test_the_acl_page_says_what_each_request_needs
+
+docs-screenshots: test-env all-clients ## Take a screenshot of each page of the console, into build/screenshots
+	@$(PYTHON) bindings-tests/console/screenshots.py build/screenshots
+
+##@ Prepare. The targets above run these when they need them
+.PHONY: program test-env test-build full-test-build bench-build java-clients all-clients
+
+program: ## Build only the program
+	@.ci/setup build
+	@.ci/build release cluster_cli
+
+test-env: build ## Install the package and the test tools in build/python-env
+	@.ci/setup python test clients
+	@.ci/build test test_helpers
+	@.ci/wheel --of build/release --for-tests build/python-env $(PYTHONS)
+
+test-build: test-env ## Add the C++ tests
+	@.ci/build test
+
+full-test-build: test-build ## Add what only the slow tests need
+	@.ci/build test microbench
+
+bench-build: test-env java-clients ## Build the load generator and the floor
+	@.ci/build test bench_load bench_floor
+
+java-clients: ## Fetch Apache Kafka, its tools and its Java client into build/
+	@.ci/setup python java java-clients
+
+all-clients: ## Fetch all foreign clients and a browser, and list those that are not available
+	@.ci/setup python java clang browser valgrind clients all-clients

@@ -2,6 +2,7 @@
 
 import pathlib
 import re
+import shutil
 import subprocess
 
 import pytest
@@ -26,15 +27,15 @@ def make_tree(tmp_path):
 
 
 def test_two_targets_of_a_parallel_make_do_not_share_a_build_folder(make_tree):
-    assert make(make_tree, "-j4", "build", "package", "WHAT=wheel").returncode == 0
+    assert make(make_tree, "-j4", "build", "program", "wheel").returncode == 0
     lines = (make_tree / "log").read_text().split()
-    assert lines == ["begin", "end"] * (len(lines) // 2) and len(lines) == 10
+    assert lines == ["begin", "end"] * (len(lines) // 2) and len(lines) == 12
 
 
-@pytest.mark.parametrize("name, arguments", [("setup", "clients"), ("build", "test")])
-def test_a_step_that_fails_beside_another_fails_make_test(make_tree, name, arguments):
+@pytest.mark.parametrize("name", ["setup", "build", "wheel", "test"])
+def test_a_step_that_fails_fails_make_test(make_tree, name):
     assert make(make_tree, "test").returncode == 0
-    (make_tree / ".ci" / name).write_text(f'#!/bin/sh\n[ "$*" != {arguments} ]\n')
+    (make_tree / ".ci" / name).write_text("#!/bin/sh\nexit 1\n")
     assert make(make_tree, "test").returncode != 0
 
 
@@ -43,16 +44,36 @@ def test_a_benchmark_that_fails_fails_the_run(make_tree):
     benches.mkdir(parents=True)
     (benches / "a_bench").symlink_to("/bin/false")
     (benches / "b_bench").symlink_to("/bin/true")
-    assert make(make_tree, "bench", "SUITE=micro").returncode != 0
+    assert make(make_tree, "bench-micro").returncode != 0
 
 
-@pytest.mark.parametrize("target", ["stress", "bench", "package", "docs"])
-def test_an_unknown_choice_is_answered_with_the_known_ones(make_tree, target):
-    done = make(make_tree, target, "WHAT=nothing", "SUITE=nothing")
-    choices = re.search(r"with one of: (.*)\.  Stop", done.stderr)[1].split()
-    assert done.returncode != 0 and not (make_tree / "log").exists()
-    for choice in choices:
-        assert make(make_tree, "--dry-run", target, f"WHAT={choice}", f"SUITE={choice}").stdout.startswith(".ci/setup")
+def test_every_target_is_in_the_help_and_runs_beside_a_folder_of_its_name(make_tree):
+    targets = re.findall(r"^([a-z][\w-]*):", (make_tree / "Makefile").read_text(), re.M)
+    assert re.findall(r"^  (\S+) +\w", make(make_tree, "help").stdout, re.M) == targets and "demo" in targets
+    for target in targets:
+        commands = make(make_tree, "--dry-run", target).stdout
+        (make_tree / target).mkdir()
+        assert commands and make(make_tree, "--dry-run", target).stdout == commands
+
+
+@pytest.mark.skipif(not shutil.which("apt-get"), reason="this machine cannot install Debian's packages")
+@pytest.mark.parametrize(
+    "compiler, option, missing",
+    [
+        ("no-such-compiler", "-Wno-dev", "a C++ compiler"),
+        ("/usr/bin/c++", "-DCMAKE_DISABLE_FIND_PACKAGE_spdlog=ON", "these packages: libspdlog-dev"),
+        ("/usr/bin/c++", "-DCMAKE_DISABLE_FIND_PACKAGE_Python=ON", "the header files of Python"),
+    ],
+)
+@pytest.mark.slow
+def test_pip_gets_one_complete_command_whatever_is_missing(tmp_path, monkeypatch, compiler, option, missing):
+    monkeypatch.setenv("CXX", compiler)
+    command = ["cmake", "-GNinja", "-S", HERE.parent, "-B", tmp_path, "-DOTTLA_PYTHON=ON", option]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=120)
+    assert done.returncode != 0 and done.stderr.count("CMake Error") == 1
+    assert f"lacks {missing}" in " ".join(done.stderr.split())
+    (line,) = re.findall(r"apt-get update && .*", done.stderr)
+    assert {"g++", "pkg-config", "libspdlog-dev", "capnproto", "python3-dev"} <= set(line.split())
 
 
 @pytest.fixture

@@ -24,6 +24,7 @@ class System:
         (folder / ".ci").mkdir()
         for name in ("setup", "venv.sh"):
             shutil.copy(HERE / name, folder / ".ci")
+        shutil.copytree(HERE.parent / ".cmake", folder / ".cmake")
         for name in TOOLS:
             (folder / "bin" / name).symlink_to(shutil.which(name))
         self.write({"installed": "", "not-offered": ""})

@@ -1,5 +1,4 @@
-# The libraries that the modules and their tests link. Those that are missing are all named at once, as Debian names them: who
-# has pip compile Ottla has not read CONTRIBUTING.md.
+# The libraries that the modules and their tests link. Missing ones are reported by their names in Debian.
 
 # A conda environment and the system each have their own C++ library, so the compiler decides whose libraries are taken.
 if(OTTLA_CONDA)
@@ -84,15 +83,7 @@ if(OTTLA_TESTS)
 endif()
 
 if(missing)
-  set(where "")
-  if(OTTLA_CONDA)
-    set(where "The compiler belongs to the conda environment ${OTTLA_CONDA}, so the system's libraries do not count.\n")
-  endif()
-  message(FATAL_ERROR "Ottla is compiled here and needs libraries that are not installed.\n${where}"
-                      "  On Debian and Ubuntu:        apt-get install g++${missing}\n"
-                      "  On any Linux, without root:  conda env create -f environment.yml && conda activate ottla\n"
-                      "  On macOS:                    brew bundle --file ${PROJECT_SOURCE_DIR}/Brewfile\n"
-                      "A build folder keeps its compiler, so remove ${PROJECT_BINARY_DIR} when you change the environment.")
+  ottla_stop_for_missing("these packages:${missing}")
 endif()
 
 # In a release build, the program takes static libraries if there are any: with the shared ones the loader looks up twice as many

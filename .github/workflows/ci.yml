@@ -31,7 +31,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [asan, tsan, stress WHAT=fuzz]
+        target: [asan, tsan, fuzz]
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends git make ca-certificates
       - uses: actions/checkout@v4

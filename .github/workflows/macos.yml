@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [package WHAT=macos, stress WHAT=portable]
+        target: [wheels-macos, stress-portable]
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends git make bzip2 ca-certificates
       - uses: actions/checkout@v4
@@ -24,7 +24,7 @@ jobs:
         with:
           init-shell: none
       - run: VERSIONS=3.13 make ${{ matrix.target }}
-      - if: matrix.target == 'package WHAT=macos'
+      - if: matrix.target == 'wheels-macos'
         uses: actions/upload-artifact@v4
         with:
           name: wheel

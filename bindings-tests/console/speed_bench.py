@@ -1,4 +1,4 @@
-"""How fast the console is, and what it costs the brokers: `make bench SUITE=console`, on an idle machine."""
+"""How fast the console is, and what it costs the brokers: `make bench-console`, on an idle machine."""
 
 import signal
 import subprocess

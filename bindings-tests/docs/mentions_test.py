@@ -15,8 +15,8 @@ COMMAND = re.compile(rf"(\w+=\S+ )*({PROGRAMS}) .*|--[a-z].*")
 # Commands that no block runs, by pattern, and why.
 NOT_RUN = {
     r"make .*": "it builds for minutes, or runs this test; test_a_target_of_make_exists checks the name",
-    r"cmake --(preset|build) .*|\.ci/setup .*|build/(python-env|release/(microbench|test))/.*": (
-        "it is a step of make test or make bench SUITE=micro"
+    r"cmake --(preset|build) .*|build/(python-env|release/(microbench|test))/.*": (
+        "it is a step of make test or make bench-micro"
     ),
     r"pytest -n .*|--(stress|count|update|nodes)": "it is this run of the tests, or one of its options",
     r"cmake --install .*": "runner.py runs it, with the build under test",
@@ -67,5 +67,5 @@ def make_commands():
 @pytest.mark.parametrize("command", sorted(set(make_commands())))
 def test_a_target_of_make_exists(command):
     arguments = [*shlex.split(command, comments=True), "--dry-run"]
-    path_only = {"PATH": os.environ["PATH"]}  # make would take SUITE and WHAT from the environment
+    path_only = {"PATH": os.environ["PATH"]}  # make would take variables from the environment
     subprocess.run(arguments, cwd=ROOT, env=path_only, capture_output=True, check=True)

@@ -1,4 +1,4 @@
-"""The pages of docs/reference agree with their sources. `make docs WHAT=update` regenerates them.
+"""The pages of docs/reference agree with their sources. `make docs-update` regenerates them.
 
 core/model/tests/pages_test.cc makes settings.md and errors.md, and ../kafka/authorization_test.py makes acls.md.
 The site fills the Python pages from the docstrings; site_test.py checks that they have the members of each class.
@@ -32,10 +32,10 @@ PUBLIC_MODULES = (
 
 def assert_current(name, source, generator, text):
     head = f"<!-- Generated from {source} by bindings-tests/docs/{generator.__name__}.py.\n"
-    page = f"{head}To update: make docs WHAT=update -->\n\n{text}"
+    page = f"{head}To update: make docs-update -->\n\n{text}"
     if suite.options.update:
         (REFERENCE / name).write_text(page)
-    assert (REFERENCE / name).read_text() == page, f"{name} is stale: run `make docs WHAT=update`"
+    assert (REFERENCE / name).read_text() == page, f"{name} is stale: run `make docs-update`"
 
 
 def headings(name):

@@ -18,7 +18,7 @@ KAFKA = read_recording()
 PAGE = CORE.parent / "docs/reference/acls.md"
 INTRODUCTION = """\
 <!-- Generated from Apache Kafka's recorded responses by bindings-tests/kafka/authorization_test.py.
-To update: make docs WHAT=update -->
+To update: make docs-update -->
 
 # ACLs for each request
 
@@ -151,4 +151,4 @@ def test_the_acl_page_says_what_each_request_needs():
     page = INTRODUCTION + "".join(rows)
     if suite.options.update:
         PAGE.write_text(page)
-    assert PAGE.read_text() == page, "acls.md is stale: run `make docs WHAT=update`"
+    assert PAGE.read_text() == page, "acls.md is stale: run `make docs-update`"

@@ -1,7 +1,7 @@
 """Measures failover time: the longest pause between acknowledged writes while three nodes have faults. Run it by hand,
 on an idle machine:
 
-    make bench SUITE=failover COUNT=20
+    make bench-failover COUNT=20
 
 One producer writes a record every 5 ms, with acks=all and idempotence. Its time-outs are short, because a client
 notices an unresponsive leader only by them. Each round has a new cluster. In the end every record must be there, once

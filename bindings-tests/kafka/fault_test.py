@@ -4,7 +4,7 @@ stored twice or reordered, and a group's offset never goes back.
 Kafka stores records twice here: librdkafka takes the errors that come back for a new start, and repeats what was
 stored.
 
-`make stress WHAT=faults` runs more rounds and longer faults, and limits the pauses in writes.
+`make stress-faults` runs more rounds and longer faults, and limits the pauses in writes.
 """
 
 import contextlib

@@ -1,6 +1,6 @@
 """Nodes that run and are half broken, as real processes (docs/internals/gray-failures.md).
 
-`make stress WHAT=gray` tries every node and every order of stopping, and checks how long clients wait.
+`make stress-gray` tries every node and every order of stopping, and checks how long clients wait.
 """
 
 import collections

@@ -1,6 +1,6 @@
 """One user attacks a node of a secure cluster that has a small memory budget, while another user writes to that node.
 
-`make stress WHAT=hostile` runs each attack by itself, and then all for ten minutes. It needs an idle machine.
+`make stress-hostile` runs each attack by itself, and then all for ten minutes. It needs an idle machine.
 """
 
 import base64

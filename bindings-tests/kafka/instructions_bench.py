@@ -1,4 +1,4 @@
-"""The instructions of a node for one request, counted by Valgrind: `make bench SUITE=quotas AGAINST=path/to/ottla`."""
+"""The instructions of a node for one request, counted by Valgrind: `make bench-quotas AGAINST=path/to/ottla`."""
 
 import contextlib
 import pathlib

@@ -1,4 +1,4 @@
-"""Clients write while Keycloak rotates its keys. `make stress WHAT=oauth` runs this."""
+"""Clients write while Keycloak rotates its keys. `make stress-oauth` runs this."""
 
 import suite
 from issuers import Keycloak

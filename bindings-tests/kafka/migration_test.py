@@ -1,4 +1,4 @@
-"""`ottla mirror` moves applications from Apache Kafka, and survives kills. `make stress WHAT=mirror` runs longer."""
+"""`ottla mirror` moves applications from Apache Kafka, and survives kills. `make stress-mirror` runs longer."""
 
 import collections
 import contextlib

@@ -1,4 +1,4 @@
-"""Quotas with Kafka's clients and kafka-configs. `make bench SUITE=quotas` measures for a minute."""
+"""Quotas with Kafka's clients and kafka-configs. `make bench-quotas` measures for a minute."""
 
 import contextlib
 import statistics

@@ -1,6 +1,6 @@
 """What an orchestrator does to a cluster under load, when it knows the nodes only by their probes.
 
-With --stress it repeats that, and checks the pauses of an idle machine: `make bench SUITE=failover`.
+With --stress it repeats that, and checks the pauses of an idle machine: `make bench-failover`.
 """
 
 import contextlib

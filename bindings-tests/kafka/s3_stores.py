@@ -1,4 +1,4 @@
-"""A cluster under load is destroyed, and restored from MinIO and from SeaweedFS. `make stress WHAT=s3` runs this."""
+"""A cluster under load is destroyed, and restored from MinIO and from SeaweedFS. `make stress-s3` runs this."""
 
 import contextlib
 import dataclasses

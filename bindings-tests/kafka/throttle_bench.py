@@ -1,4 +1,4 @@
-"""How closely a move keeps to its throttle, and what it costs a producer beside it: `make bench SUITE=failover`."""
+"""How closely a move keeps to its throttle, and what it costs a producer beside it: `make bench-failover`."""
 
 import contextlib
 import os

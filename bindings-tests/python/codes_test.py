@@ -1,7 +1,7 @@
 """Tests that ottla/_error_codes.py matches the library's table of codes. It is a file so that editors and type checkers
 can read it.
 
-To regenerate it:  make docs WHAT=update
+To regenerate it:  make docs-update
 """
 
 import pathlib

@@ -1,6 +1,6 @@
 """The recipes fail with their bugs and pass with their fixes, and chaos tells the two apart.
 
-`make stress WHAT=chaos` takes 50 runs and as many seeds.
+`make stress-chaos` takes 50 runs and as many seeds.
 """
 
 import concurrent.futures

@@ -1,4 +1,4 @@
-"""Each query of flink_cases.py writes the same records on a real Flink as on Ottla. `make stress WHAT=flink` runs this.
+"""Each query of flink_cases.py writes the same records on a real Flink as on Ottla. `make stress-flink` runs this.
 
 With OTTLA_FLINK_GATEWAY, the URL of a Flink on this machine, it starts none.
 """

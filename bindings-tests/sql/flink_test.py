@@ -40,7 +40,7 @@ def script(definition, settings=SETTINGS):
 
 @pytest.mark.parametrize("name", QUERIES)
 def test_a_script_is_the_one_that_ran_on_flink(declared, name, monkeypatch):
-    """After a change, run `make stress WHAT=flink`, and then this test with --update."""
+    """After a change, run `make stress-flink`, and then this test with --update."""
     used = set()
 
     class Watched(dict):

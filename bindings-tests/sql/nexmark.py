@@ -1,7 +1,7 @@
 """The Nexmark workload: an auction site's persons, auctions and bids, and the queries about them.
 
 The proportions and the questions are Nexmark's. The generator and the texts are ours, and the records are smaller: a
-bid has about 120 bytes of JSON. The tests and `make bench SUITE=sql` share this file.
+bid has about 120 bytes of JSON. The tests and `make bench-sql` share this file.
 """
 
 import dataclasses

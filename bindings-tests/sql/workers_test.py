@@ -1,6 +1,6 @@
 """Workers as processes, which are killed, paused and ended while records flow.
 
-`make stress WHAT=sql-faults` kills more workers and leaders, and limits a take-over as an idle machine allows.
+`make stress-sql-faults` kills more workers and leaders, and limits a take-over as an idle machine allows.
 """
 
 import contextlib

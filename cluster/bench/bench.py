@@ -218,7 +218,7 @@ def program(text):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--suite", choices=SUITES, default="main")
-    parser.add_argument("--out", type=pathlib.Path, required=True, help="the directory for the report")
+    parser.add_argument("--out", type=pathlib.Path, help="the directory for the report (build/bench/SUITE)")
     parser.add_argument("--against", type=program, help="the program of another build, in place of Apache Kafka")
     parser.add_argument("--only", type=re.compile, default="", help="a regular expression for the scenarios' names")
     parser.add_argument("--brief", action="store_true", help="one tiny window of each scenario, to test the benchmark")
@@ -227,6 +227,7 @@ def main():
     suite = importlib.import_module(f"{options.suite}_suite")
     if options.against and not suite.COMPARES_BUILDS:
         parser.error(f"the suite {options.suite} compares no builds; run it in each checkout")
+    options.out = options.out or peers.ROOT / "build/bench" / options.suite
     options.out.mkdir(parents=True, exist_ok=True)
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the brokers are stopped
 

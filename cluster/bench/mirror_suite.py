@@ -1,4 +1,4 @@
-"""The scenarios of `make bench SUITE=mirror`. mirror_report.py has their targets."""
+"""The scenarios of `make bench-mirror`. mirror_report.py has their targets."""
 
 import contextlib
 import signal

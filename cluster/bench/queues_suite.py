@@ -1,4 +1,4 @@
-"""The scenarios of `make bench SUITE=queues`. queues_report.py has their targets."""
+"""The scenarios of `make bench-queues`. queues_report.py has their targets."""
 
 import contextlib
 import functools

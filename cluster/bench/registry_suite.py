@@ -1,4 +1,4 @@
-"""The scenarios of `make bench SUITE=registry`. registry_report.py has their targets."""
+"""The scenarios of `make bench-registry`. registry_report.py has their targets."""
 
 import concurrent.futures
 import contextlib

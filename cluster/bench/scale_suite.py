@@ -1,4 +1,4 @@
-"""The scenarios of `make bench SUITE=scale`: how the costs of a cluster grow. scale_report.py has their targets."""
+"""The scenarios of `make bench-scale`: how the costs of a cluster grow. scale_report.py has their targets."""
 
 import collections
 import concurrent.futures

@@ -1,4 +1,4 @@
-"""The scenarios of `make bench SUITE=sql`. sql_report.py has their targets."""
+"""The scenarios of `make bench-sql`. sql_report.py has their targets."""
 
 import collections
 import concurrent.futures

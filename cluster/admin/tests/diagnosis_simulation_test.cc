@@ -4,7 +4,7 @@
 //              and of its partition's replicas
 //   diagnosis  while a client is stuck, inspect_cluster() fails or names a problem, whichever node it asks
 //
-// In the end no acknowledged record is lost, and the diagnosis names nothing. `make stress WHAT=sim-gray` runs more seeds.
+// In the end no acknowledged record is lost, and the diagnosis names nothing. `make sim-gray` runs more seeds.
 #include <gtest/gtest.h>
 
 #include <cstdio>

@@ -1,4 +1,4 @@
-"""The files in cluster/deploy and their pages agree with the sources. `make package WHAT=test` runs the real tools."""
+"""The files in cluster/deploy and their pages agree with the sources. `make test-packages` runs the real tools."""
 
 import json
 import pathlib

@@ -1,7 +1,7 @@
 """A long test to run by hand. For SECONDS, clients come and go, topics are created and deleted, and the node is
 stopped, killed and started again. Its memory and descriptors must not grow, and nothing acknowledged may be lost.
 
-    make stress WHAT=soak COUNT=180
+    make stress-soak COUNT=180
 """
 
 import random

@@ -1,4 +1,4 @@
-"""What goes wrong only on macOS. `make stress WHAT=portable` runs these tests on its code, too."""
+"""What goes wrong only on macOS. `make stress-portable` runs these tests on its code, too."""
 
 import os
 import socket

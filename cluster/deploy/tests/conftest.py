@@ -1,4 +1,4 @@
-"""`make package WHAT=test` runs these tests, as root. Each module has an isolated network of its own."""
+"""`make test-packages` runs these tests, as root. Each module has an isolated network of its own."""
 
 import os
 import pathlib

@@ -55,7 +55,6 @@ class Image:
             [self.manifest] = json.load(archive.extractfile("manifest.json"))
             self.config = json.load(archive.extractfile(self.manifest["Config"]))["config"]
             [layer] = self.manifest["Layers"]
-            self.size = archive.getmember(layer).size
             self.root.mkdir()
             subprocess.run(["tar", "-xpC", self.root], input=archive.extractfile(layer).read(), check=True)
         # An engine adds these mount points.

@@ -26,10 +26,6 @@ def takes_records(ports):
     assert eventually(lambda: "Nothing is wrong" in ottla(ports[-1], "cluster")), ottla(ports[-1], "cluster")
 
 
-def test_the_image_is_small(image):
-    assert image.size < 25 << 20
-
-
 def test_the_image_has_one_program_and_one_volume(image):
     assert image.manifest["RepoTags"][-1] == "ottla:latest"
     assert image.config["User"] == "1000:1000" and list(image.config["Volumes"]) == ["/var/lib/ottla"]

@@ -1,5 +1,5 @@
 // Mirrors and backups of a cluster under load, while copiers are killed and paused, nodes of both clusters lose power, and
-// the bucket fails. `make stress WHAT=sim-mirror` runs more seeds. The invariants:
+// the bucket fails. `make sim-mirror` runs more seeds. The invariants:
 //
 //   promotion   the target has the source's records and group offsets, and a fenced copier changes nothing afterwards
 //   failover    each partition is a prefix of the source's, and no transaction is open or wrongly visible
@@ -414,7 +414,7 @@ TEST(CopySimulation, violates_no_invariant_in_any_seed) {
       seed % 2 == 0 ? run.back_up_and_restore() : seed % 8 == 1 ? run.mirror_and_fail_over() : run.mirror_and_promote();
       removed_count += run.removed_count();
     } catch (const std::runtime_error& violation) {
-      ADD_FAILURE() << "make stress WHAT=sim-mirror COUNT=1 SEED=" << seed << ": " << violation.what();
+      ADD_FAILURE() << "make sim-mirror COUNT=1 SEED=" << seed << ": " << violation.what();
     }
   }
   EXPECT_TRUE(count < 40 || removed_count > 0) << "nothing was ever pruned";

@@ -1,4 +1,4 @@
-// Code generated from the table of faults by `make docs WHAT=update`. DO NOT EDIT.
+// Code generated from the table of faults by `make docs-update`. DO NOT EDIT.
 
 export interface Injection {
   /** Answers with this error, such as NOT_LEADER_OR_FOLLOWER, or 503 for the API SchemaRegistry. */ error?: string;

@@ -1,4 +1,4 @@
-// Code generated from the table of faults by `make docs WHAT=update`. DO NOT EDIT.
+// Code generated from the table of faults by `make docs-update`. DO NOT EDIT.
 
 package ottlatest
 

@@ -1,4 +1,4 @@
-"""The kits, as packages, in their languages' own test runners. `make stress WHAT=kits` adds the comparisons."""
+"""The kits, as packages, in their languages' own test runners. `make stress-kits` adds the comparisons."""
 
 import json
 import pathlib

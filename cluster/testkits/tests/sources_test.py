@@ -1,4 +1,4 @@
-"""The kits stay small, and their types follow the table of faults. `make docs WHAT=update` regenerates those."""
+"""The kits stay small, and their types follow the table of faults. `make docs-update` regenerates those."""
 
 import json
 import pathlib
@@ -8,7 +8,7 @@ import pytest
 import suite
 
 KITS = pathlib.Path(__file__).parents[1]
-GENERATED = "Code generated from the table of faults by `make docs WHAT=update`. DO NOT EDIT."
+GENERATED = "Code generated from the table of faults by `make docs-update`. DO NOT EDIT."
 
 
 @pytest.fixture(scope="module")
@@ -72,7 +72,7 @@ def test_the_types_are_current(operations, path, generate):
     text = f"// {GENERATED}\n\n{generate(operations)}"
     if suite.options.update:
         (KITS / path).write_text(text)
-    assert (KITS / path).read_text() == text, f"{path} is stale: run `make docs WHAT=update`"
+    assert (KITS / path).read_text() == text, f"{path} is stale: run `make docs-update`"
 
 
 def test_the_reference_names_every_operation_and_argument(operations):

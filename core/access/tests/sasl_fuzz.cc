@@ -9,7 +9,7 @@
 
 namespace ottla {
 
-// The linker puts this in the place of pbkdf2(), which would take nearly all of the time (CMakeLists.txt).
+// The linker replaces pbkdf2() with this, because it would take nearly all of the time (.cmake/test_programs.cmake).
 Digest hash_once(Sha2 kind, BytesView password, BytesView salt,
                  int32_t) __asm__("__wrap__ZN5ottla6pbkdf2ENS_4Sha2ENS_9BytesViewES1_i");
 Digest hash_once(Sha2 kind, BytesView password, BytesView salt, int32_t) { return hmac(kind, password, salt); }

@@ -1,4 +1,4 @@
-// The environment variables that tests read. `make stress` and the mutants set them.
+// The environment variables that tests read. `make sim` and the mutants set them.
 #pragma once
 
 #include <cstdint>

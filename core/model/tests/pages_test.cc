@@ -19,7 +19,7 @@ void expect_current(const std::string& name, const std::string& rendered) {
   }
   std::ostringstream committed;
   committed << std::ifstream(path, std::ios::binary).rdbuf();
-  EXPECT_TRUE(committed.str() == rendered) << path << " is stale: run `make docs WHAT=update`";
+  EXPECT_TRUE(committed.str() == rendered) << path << " is stale: run `make docs-update`";
 }
 
 TEST(Pages, errors_page_is_up_to_date) { expect_current("errors.md", render_errors_page()); }

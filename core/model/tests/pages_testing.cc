@@ -76,7 +76,7 @@ This page lists every error code, with its meaning and the right reaction to it.
 
 std::string generated_from(std::string_view source) {
   return "<!-- Generated from " + std::string(source) +
-         " by core/model/tests/pages_testing.cc.\nTo update: make docs WHAT=update -->\n";
+         " by core/model/tests/pages_testing.cc.\nTo update: make docs-update -->\n";
 }
 
 std::string code(std::string_view text) { return "`" + std::string(text) + "`"; }

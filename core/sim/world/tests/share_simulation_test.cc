@@ -1,4 +1,4 @@
-// The share workload has seeds of its own. `make stress WHAT=sim-queues` runs more.
+// The share workload has seeds of its own. `make sim-queues` runs more.
 #include <gtest/gtest.h>
 
 #include <cstdio>

@@ -63,7 +63,7 @@ constexpr const char* kRequiredEvents[] = {
     "quorum recoveries with all nodes",
 };
 
-// `make stress WHAT=sim` runs other seeds. OTTLA_TRACE=1 prints all that happens.
+// `make sim` runs other seeds. OTTLA_TRACE=1 prints all that happens.
 // OTTLA_DISKS=1 takes only the seeds in which disks are replaced in turn.
 TEST(Simulation, violates_no_invariant_in_any_seed) {
   const uint64_t first = first_seed();
