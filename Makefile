@@ -46,15 +46,21 @@ help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ { printf "\n%s\n", substr($$0, 5) } /^[a-z].*## / { printf "  %-19s %s\n", $$1, $$2 }' Makefile
 
 ##@ Test and check
-.PHONY: test test-ci test-all asan tsan debug format lint
+.PHONY: test test-thorough test-ci test-all asan tsan debug format lint
 
-test: test-build ## Test every module and binding, and librdkafka as a foreign client
+test: test-env ## Check a checkout: tests of every module and binding, and librdkafka as a foreign client
+	@.ci/build test smoke_tests
+	@.ci/test smoke
+
+test-thorough: test-build ## Add the rest of the modules' tests, the exhaustive tables and the long waits
 	@.ci/test test
 
-test-ci: full-test-build all-clients ## Add the slow tests: exhaustive tables, all clients, Apache Kafka, faults, a browser
+test-ci: test-build all-clients ## Add the slow tests: all clients, Apache Kafka, faults, a browser
+	@.ci/build test microbench
 	@.ci/test test-ci
 
-test-all: full-test-build all-clients ## Add the long tests: the large model checks, 1,000 seeds, Apache Kafka 3.9
+test-all: test-build all-clients ## Add the long tests: the large model checks, 1,000 seeds, Apache Kafka 3.9
+	@.ci/build test microbench
 	@.ci/test test-all
 
 asan: ## Run tests under the address and undefined behaviour sanitizers
@@ -113,7 +119,7 @@ sim-log: ## Random histories of one log (100,000)
 STRESS = ulimit -n "$$(ulimit -Hn)"; $(PYTEST) -s -rs -o faulthandler_timeout=0 --stress $(if $(COUNT),--count $(COUNT))
 KAFKA_TESTS = bindings-tests/kafka
 
-mutants: full-test-build ## Check that the tests catch (all) mutants; ONLY=name,name picks some
+mutants: test-build ## Check that the tests catch (all) mutants; ONLY=name,name picks some
 	@.ci/mutants build/release $(if $(ONLY),--only '$(ONLY)') $(if $(COUNT),--sample $(COUNT))
 
 fuzz: ## Run every fuzzer for (60) seconds
@@ -235,7 +241,7 @@ release: ## All files of a release, each tried on a bare Debian
 	@.ci/setup build package
 	@.ci/release all
 
-test-packages: full-test-build java-clients ## Test the image, the chart, the .deb and the alerts; needs root and micromamba
+test-packages: test-build java-clients ## Test the image, the chart, the .deb and the alerts; needs root and micromamba
 	@.ci/setup package deploy
 	@$(PYTEST) cluster/deploy/tests
 
@@ -262,7 +268,7 @@ docs-screenshots: test-env all-clients ## Take a screenshot of each page of the 
 	@$(PYTHON) bindings-tests/console/screenshots.py build/screenshots
 
 ##@ Prepare. The targets above run these when they need them
-.PHONY: program test-env test-build full-test-build bench-build java-clients all-clients
+.PHONY: program test-env test-build bench-build java-clients all-clients
 
 program: ## Build only the program
 	@.ci/setup build
@@ -273,11 +279,8 @@ test-env: build ## Install the package and the test tools in build/python-env
 	@.ci/build test test_helpers
 	@.ci/wheel --of build/release --for-tests build/python-env $(PYTHONS)
 
-test-build: test-env ## Add the C++ tests
+test-build: test-env ## Add all C++ tests
 	@.ci/build test
-
-full-test-build: test-build ## Add what only the slow tests need
-	@.ci/build test microbench
 
 bench-build: test-env java-clients ## Build the load generator and the floor
 	@.ci/build test bench_load bench_floor

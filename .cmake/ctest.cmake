@@ -1,7 +1,7 @@
 # The labels and time limits of the C++ tests. CTest reads this file after it has asked the programs for their tests.
 # A test is named PROGRAM.Suite.name, and has its module as a label: `ctest --preset test -L core_log`.
 
-# `make test` leaves out the slow tests. Each takes many seconds, and what it tests has quicker tests, too.
+# `make test-thorough` leaves out the slow tests. Each takes many seconds, and what it tests has quicker tests, too.
 set(slow
     "cluster_admin_test.DiagnosisSimulation.*"
     "cluster_mirror_test.CopySimulation.*"

@@ -18,9 +18,8 @@ set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
 # No object has the path of the checkout in it, so that all checkouts of a machine share the compiler's cache.
 add_compile_options("-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=")
 find_program(OTTLA_CCACHE ccache)
-if(OTTLA_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER AND NOT OTTLA_INCREMENTAL)
-  set(CMAKE_C_COMPILER_LAUNCHER env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_SLOPPINESS=pch_defines,time_macros
-                                "${OTTLA_CCACHE}")
+if(OTTLA_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER AND NOT OTTLA_INCREMENTAL)  # it skips precompiled headers
+  set(CMAKE_C_COMPILER_LAUNCHER env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" "${OTTLA_CCACHE}")
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_C_COMPILER_LAUNCHER})
 endif()
 

@@ -20,20 +20,6 @@ if(OTTLA_TESTS)
   target_link_libraries(ottla_test_main PRIVATE ottla_flags INTERFACE GTest::gmock_main GTest::gtest rapidcheck nlohmann_json::nlohmann_json Threads::Threads)
 endif()
 
-# GoogleTest's headers take a quarter of a small test program's compile time, so all programs share them precompiled.
-# This is for GCC only: Clang rejects a precompiled header from ccache when a file's time has changed.
-if(OTTLA_TESTS AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT OTTLA_INCREMENTAL)
-  file(CONFIGURE OUTPUT "${PROJECT_BINARY_DIR}/test_headers.cc" CONTENT "")
-  add_executable(ottla_test_headers EXCLUDE_FROM_ALL "${PROJECT_BINARY_DIR}/test_headers.cc")  # to get a program's flags
-  target_link_libraries(ottla_test_headers PRIVATE ottla_test_main ottla_flags)
-  target_compile_options(ottla_test_headers PRIVATE ${OTTLA_TEST_OPTIMISATION})
-  target_precompile_headers(ottla_test_headers PRIVATE <gmock/gmock.h> <gtest/gtest.h> <deque> <filesystem> <list> <span>)
-endif()
-
-# No other module uses the test support of these, and it need not be optimised. So it is compiled in one batch with their
-# tests, which include the same headers.
-set(OTTLA_PRIVATE_TEST_SUPPORT core/model core/group core/transaction core/client cluster/mirror cluster/node capi)
-
 function(ottla_target_name out folder)
   string(REPLACE "/" "_" name "${folder}")
   set(${out} "${name}" PARENT_SCOPE)
@@ -97,11 +83,7 @@ function(ottla_test_program name)
   ottla_precompile_headers(${name})
   target_link_libraries(${name} PRIVATE ottla_test_main ottla_flags)
   target_compile_options(${name} PRIVATE ${OTTLA_TEST_OPTIMISATION})
-  if(TARGET ottla_test_headers)
-    target_precompile_headers(${name} REUSE_FROM ottla_test_headers)
-    target_compile_options(${name} PRIVATE -fpch-preprocess -Wno-error=invalid-pch)
-  endif()
-  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test")
+  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test" UNITY_BUILD_BATCH_SIZE 32)
   gtest_discover_tests(${name} TEST_PREFIX "${name}." NO_PRETTY_VALUES WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}"
                                DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60)
   set_property(GLOBAL APPEND PROPERTY OTTLA_TEST_PROGRAMS ${name})
@@ -168,10 +150,7 @@ function(ottla_module_tests folder target)
   endforeach()
 
   ottla_test_sources(support "${folder}" testing)
-  set(own_support "")
-  if(folder IN_LIST OTTLA_PRIVATE_TEST_SUPPORT)
-    set(own_support ${support})
-  elseif(support)
+  if(support)
     add_library(${target}_testing STATIC EXCLUDE_FROM_ALL ${support})
     ottla_precompile_headers(${target}_testing)
     # Test support may use GoogleTest's assertions, and benchmarks may use test support.
@@ -181,15 +160,16 @@ function(ottla_module_tests folder target)
 
   ottla_test_sources(tests "${folder}" test)
   if(tests AND folder MATCHES "^(${OTTLA_TESTED})$")
-    ottla_test_program(${target}_test ${own_support} ${tests})
+    set_property(GLOBAL APPEND PROPERTY OTTLA_TESTED_MODULES ${folder})
+    ottla_test_program(${target}_test ${tests})
     target_link_libraries(${target}_test PRIVATE ${libraries})
   endif()
 
   ottla_test_sources(benchmarks "${folder}" bench)
   foreach(file IN LISTS benchmarks)
     get_filename_component(name "${file}" NAME_WE)
-    add_executable(${name} EXCLUDE_FROM_ALL ${own_support} "${file}")
-    target_link_libraries(${name} PRIVATE ${libraries} GTest::gtest ottla_flags)
+    add_executable(${name} EXCLUDE_FROM_ALL "${file}")
+    target_link_libraries(${name} PRIVATE ${libraries} ottla_flags)
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/microbench")
     add_dependencies(microbench ${name})
   endforeach()

@@ -1,5 +1,9 @@
 # The test programs that do not follow the pattern of modules.cmake.
 
+if(OTTLA_TESTS AND OTTLA_LIBRARY AND CMAKE_BUILD_TYPE STREQUAL Release)
+  include(.cmake/smoke_tests.cmake)
+endif()
+
 # The programs of the Python tests. The first is Ottla as a later release would be, for the tests of upgrades.
 add_executable(ottla_next cluster/cli/tests/next_release_testing.cc $<TARGET_OBJECTS:cluster_cli>)
 target_link_libraries(ottla_next PRIVATE $<TARGET_PROPERTY:cluster_cli,LINK_LIBRARIES> ottla_flags)

@@ -26,7 +26,6 @@ ottla_second_batch(core_broker api "/(api|audit)/")
 foreach(program core_sim_world_test core_share_test cluster_mirror_test)
   if(TARGET ${program} AND NOT CMAKE_BUILD_TYPE STREQUAL Debug)
     target_compile_options(${program} PRIVATE -O1)
-    set_target_properties(${program} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # those are for -O0
   endif()
 endforeach()
 
