@@ -11,6 +11,7 @@ import ast
 import base64
 import io
 import pathlib
+import re
 
 import pytest
 import suite
@@ -139,6 +140,11 @@ def test_the_notebooks_are_small_and_complete():
         counts = [cell.execution_count for cell in cells if cell.cell_type == "code"]
         assert counts == list(range(1, len(counts) + 1)), f"{path.name} was not run from top to end"
         assert "## Three questions" in cells[-1].source and "**Answers**" in cells[-1].source, path.name
+
+
+def test_the_notebooks_sort_in_order_and_the_readme_lists_them():
+    assert [number_of(path) for path in NOTEBOOKS] == list(range(1, len(NOTEBOOKS) + 1))
+    assert re.findall(r"\((\S+\.ipynb)\)", (FOLDER / "README.md").read_text()) == [path.name for path in NOTEBOOKS]
 
 
 def distractions(source):

@@ -35,7 +35,7 @@ log = logging.getLogger("mkdocs.hooks")
 
 
 def notebooks():
-    paths = sorted(ROOT.glob("notebooks/*.ipynb"), key=lambda path: int(path.name.partition("-")[0]))
+    paths = [*ROOT.glob("notebooks/README.md"), *sorted(ROOT.glob("notebooks/*.ipynb"))]
     return {f"notebooks/{path.stem}.md": path for path in paths}
 
 

@@ -119,7 +119,7 @@ nav:
       - guides/from-confluent-kafka.md
       - guides/streams-and-connect.md
       - guides/flink.md
-  - Notebooks: []  # hooks.py lists notebooks/*.ipynb here
+  - Notebooks: []  # hooks.py lists the files of notebooks/ here
   - Operating:
       - operating/clusters.md
       - operating/containers.md
