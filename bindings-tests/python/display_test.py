@@ -1,7 +1,9 @@
 """Clusters, topics and groups show themselves as HTML and as text."""
 
+import asyncio
 import html.parser
 import re
+import time
 
 import ottla
 import pytest
@@ -57,6 +59,38 @@ def test_a_group_shows_how_far_it_has_read(cluster):
                 break
     assert str(cluster.group("billing")).startswith("Group billing: 2 offsets behind")
     assert [row for row in rows(cluster.group("billing")) if "8" in row][0][2:] == ["6", "8", "2", "█████████░░░"]
+
+
+def test_a_range_shows_its_first_records():
+    async def awaited(servers):
+        async with ottla.aio.connect(servers) as connection:
+            found = connection.topic("numbers", value="json").read()
+            return str(found), str(await found)
+
+    with ottla.Cluster(topics=["numbers"]) as kafka:
+        numbers = kafka.topic("numbers", value="json")
+        assert str(numbers.read(follow=True)) == "0 records of numbers; a loop waits for more"
+        numbers.send_many(range(1000))
+        kafka.topic("numbers").send(b"<script>" * 100, key="eu")
+        every, header = numbers.read(), ["partition", "offset", "key", "value"]
+        first = [["0", str(number), "None", str(number)] for number in range(10)]
+        assert rows(every) == [["The first 10 records of numbers"], [""], header, *first]
+        assert every._kept is None and len(every) == 1001 and kafka.groups() == []
+        assert asyncio.run(awaited(kafka.bootstrap_servers)) == ("<ottla.aio.Range, not awaited yet>", str(every))
+        last = numbers.read(last=1)
+        assert rows(last)[3:] == [["0", "1000", "'eu'", "b'" + "<script>" * 9 + "<sc..."]]
+        assert "script" not in Tags(last._repr_html_()).found
+    assert str(last) == repr(last)
+
+
+@pytest.mark.slow
+def test_a_range_does_not_wait_for_a_cluster_that_is_down():
+    with ottla.Cluster() as kafka:
+        kafka.topic("orders").send(b"tea")
+        orders = kafka.topic("orders").read()
+        kafka.nodes[0].kill()
+        started = time.monotonic()
+        assert orders._repr_html_() is None and time.monotonic() - started < 15
 
 
 def test_the_html_has_nothing_that_forges_remove(cluster):

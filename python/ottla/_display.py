@@ -16,6 +16,7 @@ from ottla.errors import Error
 Cell = Union[str, int, float, None]
 
 ROWS_MAX = 20
+CELL_MAX = 80  # characters of a value that a display shows
 _HEIGHTS = "▁▂▃▄▅▆▇█"
 _LENGTHS = " ▏▎▍▌▋▊▉█"
 

@@ -13,11 +13,14 @@ from collections.abc import Awaitable, Callable, Iterator
 from typing import Any, Generic, TypeVar, Union, overload
 
 from ottla import _native
-from ottla._base_connection import BaseConnection, Disconnected
+from ottla._base_connection import BaseConnection, Disconnected, no_response
 from ottla._clock import monotonic
+from ottla._display import CELL_MAX, Displayable, Grid, Page, count, printable
 from ottla._hints import AttributeHints
 from ottla._record import Record, TopicSerdes
+from ottla._summaries import TIMEOUT_SECONDS
 from ottla._sync import run_blocking
+from ottla.errors import DecodeError, error_with
 
 K = TypeVar("K")
 V = TypeVar("V")
@@ -25,6 +28,7 @@ V = TypeVar("V")
 Position = Union[int, str, datetime.datetime, datetime.timedelta, None]
 """An offset or a time. A timedelta counts back from now. `ottla.Topic.read` lists the texts."""
 
+_SHOWN_MAX = 10  # records in a display
 _UNITS = {"s": "seconds", "m": "minutes", "h": "hours", "d": "days", "w": "weeks"}
 
 
@@ -69,13 +73,30 @@ def _library(name: str, method: str) -> Any:
         raise ModuleNotFoundError(f"{method}() needs {name}: pip install {name}", name=name) from error
 
 
-class Range(Generic[K, V], AttributeHints):
+def pandas_frame(table: Any) -> Any:
+    _library("pandas", "to_pandas")
+    # By default, integers beside a null would become floats, and lose digits.
+    return _library("pyarrow", "to_pandas").table(table).to_pandas(integer_object_nulls=True)
+
+
+def record_grid(records: list[Record[Any, Any]], cell_max: int) -> Grid:
+    def shown(record: Record[Any, Any], part: str) -> str:
+        try:
+            return printable(repr(getattr(record, part)), cell_max)
+        except DecodeError:
+            return printable(repr(getattr(record, f"{part}_bytes")), cell_max)
+
+    rows = [(record.partition, record.offset, shown(record, "key"), shown(record, "value")) for record in records]
+    return Grid(("partition", "offset", "key", "value"), rows)
+
+
+class Range(Generic[K, V], AttributeHints, Displayable):
     """The records of a topic between fixed start and end offsets; `Topic.read` creates it.
 
     Each loop reads the same records. With `follow` there is no end, and the loop waits for new records.
 
     A range with an end is true if it has a record, and has a length and an index like a list. Those two fetch all its
-    records and keep them, while a loop keeps none.
+    records and keep them, while a loop keeps none. A notebook and `print()` show its first ten records.
 
     A range is also a table for every tool that reads Arrow: polars.DataFrame(recent), or
     duckdb.sql("select key, count(*) from recent group by key"). Its columns are partition, offset, timestamp, key,
@@ -163,9 +184,7 @@ class Range(Generic[K, V], AttributeHints):
 
     def to_pandas(self) -> Any:
         """Fetches the records as a `pandas.DataFrame`. It needs pyarrow, too."""
-        _library("pandas", "to_pandas")
-        # By default, integers beside a null would become floats, and lose digits.
-        return _library("pyarrow", "to_pandas").table(self).to_pandas(integer_object_nulls=True)
+        return pandas_frame(self)
 
     def to_polars(self) -> Any:
         """Fetches the records as a `polars.DataFrame`.
@@ -269,6 +288,34 @@ class Range(Generic[K, V], AttributeHints):
         self._ends = {**self._starts, **{record.partition: record.offset + 1 for record in self._kept}}
         await self._connection._load_schemas(self._kept)
         return self._kept
+
+    async def _first(self, count: int) -> list[Record[K, V]]:
+        """Keeps nothing, waits for no new record, and gives up soon if the cluster does not respond."""
+        deadline = monotonic() + TIMEOUT_SECONDS
+
+        async def poll(reader: Any, topic: TopicSerdes) -> list[Record[K, V]] | None:
+            if reader.at_end():
+                return None
+            if (left := deadline - monotonic()) <= 0:
+                raise error_with(*no_response(TIMEOUT_SECONDS))
+            fetch = functools.partial(reader.poll, Record, topic)
+            return await BaseConnection._poll_once(self._connection, reader, fetch, left)
+
+        if self._kept is not None:
+            return self._kept[:count]
+        if self._last is not None:
+            return (await self._newest(self._last, poll))[:count]
+        found: list[Record[K, V]] = []
+        reader = self._open_reader(self._starts, False)
+        while len(found) < count and (records := await poll(reader, self._topic)) is not None:
+            found += records
+        return found[:count]
+
+    def _page(self) -> Page:
+        found = run_blocking(self._first(_SHOWN_MAX + 1))
+        rows = self._with_schemas(found[:_SHOWN_MAX])
+        title = f"{'The first ' * (len(found) > len(rows))}{count(len(rows), 'record')} of {self._topic.name}"
+        return Page(title + "; a loop waits for more" * self._follow, [record_grid(rows, CELL_MAX)] if rows else [])
 
     def __reduce__(self) -> tuple[Any, ...]:
         return Range, (

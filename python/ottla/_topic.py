@@ -16,18 +16,18 @@ from ottla._base_connection import BaseConnection, Disconnected, OffsetBounds
 from ottla._clock import monotonic
 from ottla._columns import INTEGER_FORMATS, TEXT_FORMATS, columns_of, names_of
 from ottla._consumer import Consumption
-from ottla._display import Displayable, Grid, Page, printable
+from ottla._display import Displayable, Page
 from ottla._error_codes import ErrorCode
 from ottla._hints import keyword_hints
 from ottla._producer import Delivery, Producer, with_reason
 from ottla._queue import Queue, QueueOptions
-from ottla._range import Position, Range, timestamp_of
-from ottla._record import Record, TopicSerdes
+from ottla._range import Position, Range, record_grid, timestamp_of
+from ottla._record import TopicSerdes
 from ottla._serdes import Serde, SerdeSpec
 from ottla._summaries import topic_page
 from ottla._sync import blocking, run_blocking
 from ottla._validation import TopicOrName, check_int, check_key, check_name, check_values, header_list, milliseconds
-from ottla.errors import DecodeError, DeliveryError, Error, TimedOutError, UnknownTopicError
+from ottla.errors import DeliveryError, Error, TimedOutError, UnknownTopicError
 
 if TYPE_CHECKING:
     from ottla._typed import TypedSerde
@@ -188,17 +188,6 @@ def _constant(result: Any) -> Callable[[Any], Any]:
 
 def _identity(encoded: Any) -> Any:
     return encoded
-
-
-def _record_table(records: list[Record[Any, Any]]) -> str:
-    def shown(record: Record[Any, Any], part: str) -> str:
-        try:
-            return printable(repr(getattr(record, part)), 200)
-        except DecodeError:
-            return printable(repr(getattr(record, f"{part}_bytes")), 200)
-
-    rows = [(record.partition, record.offset, shown(record, "key"), shown(record, "value")) for record in records]
-    return Grid(("partition", "offset", "key", "value"), rows).text()
 
 
 class Topic(TopicSerdes, Generic[K, V], Displayable):
@@ -522,7 +511,8 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
             return first
         text = f"no record has come within {timeout} s"
         if found:
-            text = f"only {len(found)} of {count} records have come within {timeout} s:\n{_record_table(found)}"
+            table = record_grid(found, 200).text()
+            text = f"only {len(found)} of {count} records have come within {timeout} s:\n{table}"
         raise TimedOutError(ErrorCode.TIMED_OUT, f"topic {self.name}: {text}", retriable=True)
 
     @keyword_hints

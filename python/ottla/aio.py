@@ -25,6 +25,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, overload
 
 from ottla import _admin, _consumer, _group, _producer, _queue, _range, _sql, _subject, _topic, _transactions
+from ottla._display import Displayable, Page
 from ottla._error_codes import ErrorCode
 from ottla._event_loop import LoopConnection, LoopTransactionalProducer
 from ottla._hints import AttributeHints, keyword_hints
@@ -205,11 +206,11 @@ class Delivery:
         return self.result().__await__()
 
 
-class Range(_Openable[_range.Range[K, V]], Generic[K, V]):
+class Range(_Openable[_range.Range[K, V]], Generic[K, V], Displayable):
     """Records of a topic. `await` or the first loop fixes their start and end; then each loop reads the same records.
 
     Once it is awaited, it is also a table like `ottla.Range`: polars.DataFrame(await orders.read()). That blocks the
-    event loop, and `await orders.read().to_polars()` does not. Its length, its index and its truth block the event
+    event loop, and `await orders.read().to_polars()` does not. Its length, index, truth and display block the event
     loop, too, unless it was read with `count`.
 
     >>> numbers = kafka.topic("numbers", value="int")
@@ -266,6 +267,14 @@ class Range(_Openable[_range.Range[K, V]], Generic[K, V]):
     async def _convert(self, convert: Callable[[_range.Range[K, V]], Any]) -> Any:
         inner = (await self)._inner
         return await inner._connection._call(lambda: convert(inner))
+
+    def _page(self) -> Page:
+        return self._inner._page()
+
+    def __repr__(self) -> str:
+        if self._opened is None:
+            return "<ottla.aio.Range, not awaited yet>"
+        return repr(self._opened).replace("ottla.", "ottla.aio.", 1)
 
 
 class _RangeCursor(Generic[K, V]):
