@@ -36,6 +36,20 @@ def test_a_range_converts_itself(kafka, servers, name, method, kind):
         assert table.shape == (2, 6) and [str(value) for value in table["value"]] == ["1", "2"]
 
 
+def test_rows_of_sql_keep_the_names_of_their_columns(kafka):
+    rows = kafka.sql("SELECT 'ann' AS customer, count(*)")
+    for frame in (pandas.DataFrame(rows), pandas.DataFrame(list(rows)), rows.to_pandas()):
+        assert frame.to_dict("records") == [{"customer": "ann", "count_star()": 1}]
+    assert rows.to_polars().columns == rows.to_arrow().column_names == rows.columns
+    assert list(kafka.sql("SELECT 1 AS id WHERE false").to_pandas().columns) == ["id"]
+    assert list(kafka.sql("SELECT unnest(?) AS id", [[2**60 + 1, None]]).to_pandas()["id"]) == [2**60 + 1, None]
+
+
+def test_cells_of_a_frame_are_parameters_of_sql(kafka):
+    cells = [pandas.Series([value])[0] for value in (7, 0.1, pandas.Timestamp(1, tz="Asia/Tokyo"))]
+    assert list(kafka.sql("SELECT ?, ?, epoch_ns(?)", cells)) == [(7, 0.1, 1)]
+
+
 def test_the_request_log_converts_itself():
     with ottla.Cluster() as cluster:
         cluster.create_topic("orders")

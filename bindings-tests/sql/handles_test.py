@@ -158,7 +158,8 @@ for cell in [
     """%%ottla_sql\\n{ORDERS}""",
     """%%ottla_sql spent = cluster\\nCREATE TABLE spent AS {SUMS}""",
     "spent.wait(); spent.watch()",
-    "%%ottla_sql\\nINSERT INTO orders VALUES (4, 'bob', 2)",
+    "who = 'bob'",
+    "%%ottla_sql\\nINSERT INTO orders VALUES (4, $who, 2)",
     "spent.wait()",
 ]:
     shell.run_cell(cell).raise_error()

@@ -90,7 +90,7 @@ def test_the_first_rule_that_fits_is_taken(sql, how, rules, kind, key):
         ("SELECT x FROM a, (SELECT unnest(l) AS x)", {}, "write unnest(...) in FROM", ""),
         ("FROM a, read_csv('/etc/passwd')", {}, "it works in a pull query", "read_csv"),
         ("FROM 'https://example.com/x.parquet'", {}, "a file or a URL", "'https"),
-        ("SELECT 1 FROM a\nWHERE nope > 1", {}, '"nope" not found', "nope"),
+        ("SELECT 1 FROM a\nWHERE nope > 1", {}, "no column nope; there is id, k", "nope"),
         ("SELECT * FROM orders", {}, "there is no stream, table or topic orders", "orders"),
         ("SELECT id, k AS id FROM a", {}, "2 columns named id", "SELECT"),
         ("SELECT unnest({'x': {'y': v, 'z': 1}}, recursive := true) FROM a", {}, "use unnest only on lists", "SELECT"),

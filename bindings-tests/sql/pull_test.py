@@ -165,3 +165,28 @@ def test_a_column_of_a_table_that_is_not_used_makes_no_record_bad(kafka):
     assert list(kafka.sql("SELECT country FROM u")) == [("it",)]
     with pytest.warns(RuntimeWarning, match="1 bad record"):
         assert list(kafka.sql("SELECT country, n FROM u")) == [("de", 1)]
+
+
+def test_a_misspelled_column_gets_the_nearest_name(kafka):
+    kafka.sql("CREATE STREAM orders (customer VARCHAR, amount INT); INSERT INTO orders VALUES ('ann', 7)")
+    kafka.sql("CREATE STREAM visits (id INT, page VARCHAR, customer VARCHAR)")
+    rows = kafka.sql("FROM orders")
+    with pytest.raises(KeyError, match="did you mean customer"):
+        rows["custmer"]
+    with pytest.raises(AttributeError, match="did you mean customer"):
+        _ = next(iter(rows)).custmer
+    with pytest.raises(ottla.SqlError, match="there is no column xyz; there is id, page, customer, "):
+        kafka.sql("SELECT xyz FROM visits")
+    for text in [
+        "SELECT custmer FROM visits",
+        "SELECT custmer, sum(amount) FROM orders GROUP BY custmer",
+        "SELECT id FROM visits v WHERE v.CUSTMER = 'ann'",
+        "SELECT id FROM visits ORDER BY custmer",
+        "SELECT id FROM visits JOIN orders USING (custmer)",
+        "SELECT * EXCLUDE (custmer) FROM visits",
+        "SELECT custmer FROM visits EMIT CHANGES",
+        "CREATE STREAM names AS SELECT v.custmer FROM visits v",
+        "SET dialect = 'ksqldb'; SELECT v.custmer FROM visits v",
+    ]:
+        with pytest.raises(ottla.SqlError, match=r"; did you mean customer\?"):
+            kafka.sql(text)

@@ -218,6 +218,9 @@ def test_the_environment_names_the_cluster_unless_the_command_line_does(servers,
     [
         (["--serve", "SELECT 1"], 2, "not allowed with"),
         (["--flink-gateway", "http://localhost"], 2, "needs --flink"),
+        (["--read-only", "--serve"], 2, "not to --serve"),
+        (["--param", "who"], 2, "expects NAME=TEXT"),
+        (["--param", "who:=ann"], 2, "ann is not JSON"),
         (["--set", "tea"], 2, "expects NAME=VALUE"),
         (["--set", "no.such=1", "SELECT 1"], 1, "no.such"),
         (["-f", "missing.sql"], 1, "missing.sql"),
@@ -291,3 +294,19 @@ except KeyboardInterrupt:
 """
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=SECONDS)
     assert (done.stdout, done.stderr) == ("interrupted\n", "")
+
+
+@pytest.mark.slow
+def test_parameters_are_texts_or_json(servers, orders):
+    given = ["--bootstrap", servers, "--json", "--param", "who='; --=", "--param", "1:=12"]
+    script = "INSERT INTO orders VALUES ($who, $1);\nFROM orders WHERE customer = $who;\nSELECT $what"
+    code, out, error = run(*given, input=script)
+    assert json.loads(out.splitlines()[1]) == {"customer": "'; --=", "amount": 12}
+    assert code == 1 and "no value is given for the parameter $what\nline 3: " in error
+
+
+@pytest.mark.slow
+def test_a_read_only_shell_reads_in_its_dialect_and_changes_nothing(servers, orders):
+    script = "SELECT amount / 2 AS half FROM orders LIMIT 1;\nDROP STREAM orders DELETE TOPIC;"
+    code, out, error = run("--bootstrap", servers, "--read-only", "--dialect", "ksqldb", "--json", input=script)
+    assert (code, out, len(orders.read())) == (1, '{"HALF":3}\n', 2) and "may only read topics" in error

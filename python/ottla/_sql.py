@@ -5,8 +5,10 @@ from __future__ import annotations
 import collections
 import importlib
 import sys
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Mapping, Sequence
+from typing import Any, Union
+
+Parameters = Union[Sequence[Any], Mapping[str, Any]]
 
 _DUCKDB_MAJOR = "2"
 
@@ -44,6 +46,7 @@ def register_magic() -> None:
 
         `connection` is the variable of a connection or a cluster. It may be left out if there is only one, or if it is
         called kafka. The variable `result` gets the result. A push query shows its rows until it is interrupted.
+        `$name` in the SQL is a parameter with the value of that variable, unless the connection is read-only.
         """
         variables = shell.user_ns
         target, _, name = (part.strip() for part in line.rpartition("="))
@@ -56,7 +59,8 @@ def register_magic() -> None:
         if name not in found:
             known = f"there is {', '.join(found)}" if found else "first say kafka = ottla.connect(...)"
             raise ValueError(f"%%ottla_sql expects the variable of a connection or a cluster, not {name!r}; {known}")
-        result = found[name]._sql_session().execute(cell, True, variables)
+        session = found[name]._sql_session()
+        result = session.execute(cell, {} if session.is_read_only else variables, variables=variables)
         if target:
             variables[target] = result
         elif isinstance(result, module("query").Changes):

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import argparse
+import decimal
+import json
 import logging
 import os
 import pathlib
@@ -23,6 +25,16 @@ _BOOTSTRAP = "127.0.0.1:9092"
 _ADMIN_FILES = ("ottla-data/node-1/ottla.secure/admin.properties", "ottla-data/ottla.secure/admin.properties")
 
 
+def _parameter(argument: str) -> tuple[str, object]:
+    name, equals, value = argument.partition("=")
+    if not equals or not name.rstrip(":"):
+        raise argparse.ArgumentTypeError(f"expects NAME=TEXT or NAME:=JSON, not {argument}")
+    try:
+        return (name[:-1], json.loads(value, parse_float=decimal.Decimal)) if name[-1] == ":" else (name, value)
+    except ValueError:
+        raise argparse.ArgumentTypeError(f"{value} is not JSON; {name[:-1]}=... passes a text") from None
+
+
 def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="ottla sql",
@@ -38,6 +50,15 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     add = parser.add_argument
     add("--flink-gateway", metavar="URL", help="submit that script to Flink's SQL Gateway, and print the job")
     add("--dialect", choices=("duckdb", "ksqldb"), help="whose meaning the statements have; by default DuckDB's")
+    add(
+        "--param",
+        action="append",
+        default=[],
+        type=_parameter,
+        metavar="NAME=TEXT",
+        help="the value of the parameter $NAME; NAME:=JSON passes a number, a list or another value",
+    )
+    add("--read-only", action="store_true", help="let the statements only read topics: no writes, files or settings")
     add("--json", action="store_true", help="print JSON, for programs: an object on each line")
     add("--schema-registry", metavar="URL", help="the schema registry; by default the cluster's own")
     add("--set", action="append", default=[], metavar="NAME=VALUE", help="a setting of Kafka's producers or consumers")
@@ -56,6 +77,8 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     options = parser.parse_args(arguments)
     if options.flink_gateway is not None and options.flink is None:
         parser.error("--flink-gateway needs --flink NAME")
+    if (options.read_only or options.param) and (options.serve or options.flink is not None):
+        parser.error("--read-only and --param apply to statements, not to --serve or --flink")
     for setting in options.set:
         if "=" not in setting:
             parser.error(f"--set: expects NAME=VALUE, not {setting}")
@@ -73,7 +96,13 @@ def _connect(options: argparse.Namespace) -> Connection:
         config = config or next(filter(os.path.exists, _ADMIN_FILES), None)
         servers = (read_properties(config) if config else {}).get("bootstrap.servers", _BOOTSTRAP)
     try:
-        return connect(servers, config=config, schema_registry=options.schema_registry, settings=settings)
+        return connect(
+            servers,
+            config=config,
+            schema_registry=options.schema_registry,
+            sql_read_only=options.read_only,
+            settings=settings,
+        )
     except NotConnectedError as error:
         hint = "`ottla node` starts a node, and --bootstrap-server names its address"
         raise NotConnectedError(error.code, f"{error.message.rstrip('.')}. {hint}") from None
@@ -119,7 +148,9 @@ def main(arguments: Sequence[str]) -> int:
         if options.file not in (None, "-"):
             text = pathlib.Path(options.file).read_text(encoding="utf-8")
         with _connect(options) as connection:
-            shell = module.Shell(connection, as_json=options.json, dialect=options.dialect)
+            shell = module.Shell(
+                connection, as_json=options.json, dialect=options.dialect, parameters=dict(options.param)
+            )
             if options.serve:
                 _sql.module("worker").Worker(connection).run()
             elif options.flink is not None:

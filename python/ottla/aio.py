@@ -859,7 +859,9 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
         """The calls of an operator: nodes, replicas, settings, users, ACLs, quotas and transactions."""
         return Admin(self._inner.admin)
 
-    def sql(self, text: str, *, run: bool = True) -> Coroutine[Any, Any, Any]:
+    def sql(
+        self, text: str, parameters: _sql.Parameters | None = None, *, run: bool = True
+    ) -> Coroutine[Any, Any, Any]:
         """Executes statements of SQL when it is awaited, as `ottla.Connection.sql` does, but on a thread.
 
         If the wait is cancelled, a pull query is interrupted, and the statements after it are left out. Any other
@@ -873,7 +875,7 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
 
         async def execute() -> Any:
             session = await connection._call(lambda: connection._sql_session(flushes=False))
-            return await _sql.module("aio").execute(connection, session, text, run, variables)
+            return await _sql.module("aio").execute(connection, session, text, parameters, run, variables)
 
         return execute()
 
@@ -933,6 +935,7 @@ def connect(
     config: str | os.PathLike[str] | None = None,
     schema_registry: str | list[str] | None = None,
     timeout: float = 10,
+    sql_read_only: bool = False,
     settings: Mapping[str, SettingValue] | None = None,
     **keywords: SettingValue,
 ) -> Connection:
@@ -947,6 +950,7 @@ def connect(
 
     async def open() -> LoopConnection:
         connection = LoopConnection(pairs)
+        connection._sql_read_only = sql_read_only
         try:
             if timeout:
                 await connection.connect(timeout)

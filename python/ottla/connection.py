@@ -279,15 +279,16 @@ class ClientApi(AttributeHints):
             raise
         return producer
 
-    def sql(self, text: str, *, run: bool = True) -> Any:
+    def sql(self, text: str, parameters: _sql.Parameters | None = None, *, run: bool = True) -> Any:
         """Executes statements of SQL, and returns the result of the last. It needs `pip install 'ottla[sql]'`.
 
         A pull query, SHOW, DESCRIBE and EXPLAIN return `Rows`. A persistent query returns its `Query`, and a push query
         its `Changes`. Other statements return a `Message`. Each statement sees all that this connection has sent
         before. A pull query may also name files, and data frames in the caller's variables.
 
-        run   True: a persistent query runs on a thread of this process until the connection is closed. False: it is
-              left to workers
+        parameters   a list of values for `?` or `$1`, or a dict for `$name`. Never format a value into the text
+        run          True: a persistent query runs on a thread of this process until the connection is closed. False:
+                     it is left to workers
 
         Raises a SqlError with the place in the text. The statements before the wrong one stay executed, unless the
         text cannot be parsed.
@@ -296,8 +297,10 @@ class ClientApi(AttributeHints):
         2
         >>> list(kafka.sql("SELECT sum(amount) AS total FROM orders"))
         [Row(total=7)]
+        >>> list(kafka.sql("SELECT amount FROM orders WHERE amount > ?", [3]))
+        [Row(amount=4)]
         """
-        return self._sql_session().execute(text, run, _sql.variables_of_caller())
+        return self._sql_session().execute(text, parameters, run=run, variables=_sql.variables_of_caller())
 
     @property
     def admin(self) -> Admin:
@@ -328,6 +331,7 @@ class Connection(ClientApi, BaseConnection, Displayable):
         super().__init__(settings)
         self._sql_sessions: dict[int, Any] = {}  # by process, because a forked child has no threads of its parent
         self._sql_lock = threading.Lock()
+        self._sql_read_only = False
 
     def _connect(self) -> BaseConnection:
         return self
@@ -337,7 +341,7 @@ class Connection(ClientApi, BaseConnection, Displayable):
         with self._sql_lock:
             _ = self._client  # raises if it is closed
             if os.getpid() not in self._sql_sessions:
-                self._sql_sessions[os.getpid()] = session(self, flushes=flushes)
+                self._sql_sessions[os.getpid()] = session(self, flushes=flushes, is_read_only=self._sql_read_only)
             return self._sql_sessions[os.getpid()]
 
     def _close_sql(self) -> None:
@@ -380,6 +384,7 @@ def connect(
     config: str | os.PathLike[str] | None = None,
     schema_registry: str | list[str] | None = None,
     timeout: float = 10,
+    sql_read_only: bool = False,
     settings: Mapping[str, SettingValue] | None = None,
     **keywords: SettingValue,
 ) -> Connection:
@@ -394,6 +399,8 @@ def connect(
     schema_registry   the URL of the schema registry for typed topics, or several; by default the cluster's own
     timeout           how many seconds to try; a NotConnectedError then names the step that failed. 0 connects in the
                       background. Refused credentials raise an Error with the code SASL_AUTHENTICATION_FAILED at once
+    sql_read_only     True: `sql()` may only read topics. It changes nothing, and reaches no files, URLs, extensions,
+                      settings or Python variables. The connection's other methods are not restricted
     settings          producer and consumer settings by Kafka's names: {"linger.ms": 0}
     keywords          more settings, with underscores in place of dots
 
@@ -402,6 +409,7 @@ def connect(
     0
     """
     connection = Connection(client_settings(bootstrap_servers, config, schema_registry, settings, keywords))
+    connection._sql_read_only = sql_read_only
     if timeout:
         try:
             connection._client.connect(milliseconds(timeout))

@@ -11,6 +11,7 @@ from collections.abc import AsyncIterator, Callable, Mapping
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ottla._base_connection import BaseConnection
+from ottla._sql import Parameters
 from ottla.sql import pull, query
 from ottla.sql.feed import POLL_SECONDS
 from ottla.sql.query import Row, Rows, Status
@@ -41,9 +42,16 @@ async def _cancellable(connection: BaseConnection, session: Session, function: C
 
 
 async def execute(
-    connection: BaseConnection, session: Session, text: str, run: bool, variables: Mapping[str, Any]
+    connection: BaseConnection,
+    session: Session,
+    text: str,
+    parameters: Parameters | None,
+    run: bool,
+    variables: Mapping[str, Any],
 ) -> Any:
-    result = await _cancellable(connection, session, lambda: session.execute(text, run, variables))
+    result = await _cancellable(
+        connection, session, lambda: session.execute(text, parameters, run=run, variables=variables)
+    )
     if isinstance(result, query.Query):
         return Query(connection, result)
     return Changes(connection, result) if isinstance(result, query.Changes) else result

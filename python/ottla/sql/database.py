@@ -35,8 +35,9 @@ CREATE MACRO session(source, ts, k, gap) AS TABLE
 def connect(*, directory: str | None = None, memory_limit: int | None = None, sql: str | None = None) -> Connection:
     """An empty database in memory, in UTC, with the windows and ksqlDB's functions.
 
-    With a `directory` it is for a continuous query. It then has one thread, spills into that directory, and can reach
-    no other file and no URL. With `sql` it has only those of ksqlDB's functions that this text mentions.
+    With a `directory` it is for a continuous query or a read-only connection. It then has one thread, spills into that
+    directory, and can reach no other file and no URL. With `sql` it has only those of ksqlDB's functions that this text
+    mentions.
     """
     config: dict[str, str | bool | int | float | list[str]] = {}
     if directory is not None:
@@ -62,7 +63,7 @@ def connect(*, directory: str | None = None, memory_limit: int | None = None, sq
 
 @functools.cache
 def for_types() -> Connection:
-    """A database that only parses types. Each thread needs a cursor of its own."""
+    """A database that only parses, mostly types. Each thread needs a cursor of its own."""
     return duckdb.connect(":memory:", config={"threads": 1, "enable_external_access": False})
 
 

@@ -47,13 +47,17 @@ class Query(Statement):
 
     def select(self, lookup: Callable[[str], Relation | None]) -> Select:
         """The SELECT in DuckDB's dialect. For a statement in that dialect, only ksqlDB's forms call `lookup`."""
-        body = ksql.clauses(self.text, self.body, lookup, self.dialect)
-        sql, origins, rewritten = render(body), tokens.origins(self.text, body), self.rewritten or body != self.body
-        by_offset = self.dialect == "ksqldb" or any(it.word.endswith("EST_BY_OFFSET") for it in tokens.scan(self.text))
-        select = Select(sql, self.text, origins, self.emit, self.partition_by, rewritten, self.dialect, by_offset)
+        select = self.untranslated(lookup)
         if self.dialect == "ksqldb":
             return ksql_select.translate(select, lookup, is_persistent=self.is_persistent)
         return select
+
+    def untranslated(self, lookup: Callable[[str], Relation | None]) -> Select:
+        """The SELECT in DuckDB's syntax, but with the meaning of its own dialect. DuckDB has not seen it yet."""
+        body = ksql.clauses(self.text, self.body, lookup, self.dialect)
+        sql, origins, rewritten = render(body), tokens.origins(self.text, body), self.rewritten or body != self.body
+        by_offset = self.dialect == "ksqldb" or any(it.word.endswith("EST_BY_OFFSET") for it in tokens.scan(self.text))
+        return Select(sql, self.text, origins, self.emit, self.partition_by, rewritten, self.dialect, by_offset)
 
     def options(self, defaults: Options | None = None) -> Options:
         return dataclasses.replace(defaults or Options(), **self.given)
@@ -207,7 +211,7 @@ def parse(text: str, dialect: Dialect = "duckdb") -> list[Statement]:
     return statements
 
 
-_QUERY = ("SELECT", "WITH", "FROM", "VALUES", "PIVOT", "UNPIVOT", "(")
+QUERY_STARTS = ("SELECT", "WITH", "FROM", "VALUES", "PIVOT", "UNPIVOT", "(")
 _KINDS = ("STREAM", "TABLE")
 _NO_CHANGE = "records cannot be changed; INSERT a newer row of the same key, or send a tombstone"
 _INSTEAD = {
@@ -225,7 +229,7 @@ _TUNING = re.compile(
 
 def _statement(reader: Reader, dialect: Dialect) -> Statement:
     text = reader.text
-    if reader.sees(*_QUERY):
+    if reader.sees(*QUERY_STARTS):
         return _query(reader, {}, dialect, alone=True)
     if reader.sees(*_INSTEAD):
         raise reader.error(_INSTEAD[reader.next.word])
@@ -287,7 +291,7 @@ def _explain(reader: Reader, dialect: Dialect) -> Explain:
     if len(reader.rest) <= 1 and not reader.sees("("):
         return Explain(reader.text, reader.name())
     first = reader.next
-    target = _statement(reader, dialect) if reader.sees("CREATE", "INSERT", *_QUERY) else None
+    target = _statement(reader, dialect) if reader.sees("CREATE", "INSERT", *QUERY_STARTS) else None
     if isinstance(target, (Query, InsertSelect)) or (isinstance(target, Create) and target.query):
         return Explain(reader.text, target)
     raise reader.error("EXPLAIN takes the name of a query, or a statement with a SELECT", first)
@@ -418,7 +422,7 @@ def _query(reader: Reader, given: dict[str, Any], dialect: Dialect, *, alone: bo
     """Reads the rest of the statement, and takes off what DuckDB does not know."""
     while len(reader.rest) == 1 and reader.sees("("):
         reader = reader.group()
-    if not reader.sees(*_QUERY):
+    if not reader.sees(*QUERY_STARTS):
         reader.expect("SELECT")
     written = reader.until("EMIT CHANGES", "EMIT FINAL")
     emit = reader.expect("CHANGES", "FINAL").lower() if reader.take("EMIT") else None

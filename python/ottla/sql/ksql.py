@@ -57,6 +57,9 @@ REWRITTEN = ("transform", "filter", "reduce", *{name.lower().split("/")[0] for n
 REWRITTEN += tuple(type + verb for type in ("timestamp", "date", "time") for verb in ("add", "sub"))
 """The functions of ksqlDB that no macro can stand for."""
 
+TAKES_CONSTANTS = {*_FORMATS_TIME, *_CHOICES, "EARLIEST_BY_OFFSET", "LATEST_BY_OFFSET", "HEADER"}
+"""The calls with an argument that is read from its token."""
+
 _KNOWN = {*REWRITTEN, *MACROS.keys() - INTERNAL, *(key.split("/")[0].split()[0] for key in DIFFERENT)} | {
     *"abs acos asin atan atan2 cbrt cos cosh cot degrees exp greatest least ln pi power radians random sin sinh sqrt "
     "tan tanh map map_keys map_values concat concat_ws lcase ucase md5 replace coalesce ifnull nullif count min max "

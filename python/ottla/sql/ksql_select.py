@@ -92,6 +92,9 @@ class _Translation:
             return None, path[-1], []
         if len(having) != 1:
             problem = f"may be of {' or '.join(having)}; write {having[0]}.{path[0]}" if having else "is no column"
+            columns = [name for source in self._sources.values() for name, _ in source.columns]
+            if columns and not having:
+                problem += syntax.column_advice(path[:2][-1] if path[0].upper() in aliases else path[0], columns)
             raise self._binder.refuse(f"{'.'.join(path[:2])} {problem}", node)
         return having[0], path[0], path[1:]
 

@@ -58,7 +58,10 @@ def _bind(binder: Binder, tree: syntax.Node, lookup: Lookup) -> list[Column]:
         types = dict((*relation.columns, *relation.pseudocolumns))
         types = {name: type for name, type in types.items() if name in names or name in dict(relation.columns)}
         binder.db.execute(f"CREATE TEMP VIEW {quote(relation.name)} AS FROM {syntax.typed_nulls(types)}")
-    return [Column(*column) for column in binder.describe(sql)]
+    try:
+        return [Column(*column) for column in binder.describe(sql)]
+    except duckdb.Error as error:
+        raise syntax.sql_error(error, binder.select, [relation for relation, _ in reads]) from None
 
 
 class Plan:

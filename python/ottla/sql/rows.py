@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import itertools
 import operator
 import os
@@ -14,11 +15,12 @@ from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
 from typing import Any, ClassVar
 
 from ottla import _native
-from ottla._display import ROWS_MAX, Displayable, Grid, Page, count, printable
+from ottla._display import CELL_MAX, ROWS_MAX, Displayable, Grid, Page, count, printable
+from ottla._range import _library, pandas_frame
 from ottla.sql import database
 from ottla.sql.database import literal, quote
+from ottla.sql.syntax import column_advice
 
-_CELL_MAX = 80  # characters of a value that a display shows
 _FETCH_ROWS = 2048
 _NUMBERS = ("INT", "INTEGER", "FLOAT", "DOUBLE")
 
@@ -35,6 +37,10 @@ class Row(tuple[Any, ...]):
 
     __slots__ = ()
     _places: ClassVar[dict[str, int]] = {}
+    _fields: ClassVar[tuple[str, ...]] = ()  # by this, pandas and others recognize a named tuple
+
+    def __new__(cls, *values: Any) -> Row:
+        return super().__new__(cls, values)
 
     def keys(self) -> list[str]:
         """The names of the columns."""
@@ -44,7 +50,7 @@ class Row(tuple[Any, ...]):
         return super().__getitem__(self._places[at] if isinstance(at, str) else at)
 
     def __getattr__(self, name: str) -> Any:
-        raise AttributeError(f"there is no column {name}; there is {', '.join(self._places)}")
+        raise AttributeError(f"there is no column {name}{column_advice(name, self._places)}")
 
     def __reduce__(self) -> tuple[Any, ...]:
         return _row, (list(self._places), tuple(self))
@@ -56,11 +62,11 @@ class Row(tuple[Any, ...]):
 def _row_class(names: Sequence[str]) -> type[Row]:
     places = {name: at for at, name in enumerate(names)}
     columns = {name: property(operator.itemgetter(at)) for name, at in places.items() if not name.startswith("__")}
-    return type("Row", (Row,), {**columns, "__slots__": (), "_places": places})
+    return type("Row", (Row,), {**columns, "__slots__": (), "_places": places, "_fields": tuple(names)})
 
 
 def _row(names: Sequence[str], values: tuple[Any, ...]) -> Row:
-    return _row_class(names)(values)
+    return _row_class(names)(*values)
 
 
 class Rows(Displayable):
@@ -110,7 +116,7 @@ class Rows(Displayable):
         return self._count
 
     def __iter__(self) -> Iterator[Row]:
-        return map(_row_class(self.columns), self._fetch("*"))
+        return map(functools.partial(tuple.__new__, _row_class(self.columns)), self._fetch("*"))
 
     async def __aiter__(self) -> AsyncIterator[Row]:
         for row in self:
@@ -120,8 +126,24 @@ class Rows(Displayable):
         if not isinstance(column, str):
             raise TypeError(f"expects the name of a column, not {column!r}; list(rows) has the rows")
         if column.lower() not in map(str.lower, self.columns):
-            raise KeyError(f"there is no column {column!r}; there is {', '.join(self.columns)}")
+            raise KeyError(f"there is no column {column!r}{column_advice(column, self.columns)}")
         return [value for (value,) in self._fetch(quote(column))]
+
+    def to_arrow(self) -> Any:
+        """Returns the rows as a `pyarrow.Table`."""
+        return _library("pyarrow", "to_arrow").table(self)
+
+    def to_pandas(self) -> Any:
+        """Returns the rows as a `pandas.DataFrame`. It needs pyarrow, too.
+
+        `pandas.DataFrame(rows)` works without pyarrow. But then pandas makes floats of integers beside a NULL, and an
+        empty result has no columns.
+        """
+        return pandas_frame(self)
+
+    def to_polars(self) -> Any:
+        """Returns the rows as a `polars.DataFrame`."""
+        return _library("polars", "to_polars").DataFrame(self)
 
     def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
         return self._store.connect().table(self._table).__arrow_c_stream__()
@@ -140,7 +162,7 @@ class Rows(Displayable):
         else:  # the grid leaves out the row after the first half
             shown = [*self._fetch(texts, f"LIMIT {half + 1}")]
             shown += self._fetch(texts, f"OFFSET {max(half + 1, self._count - half)}")
-            rows = [["NULL" if cell is None else printable(cell, _CELL_MAX) for cell in row] for row in shown]
+            rows = [["NULL" if cell is None else printable(cell, CELL_MAX) for cell in row] for row in shown]
         rows_max = ROWS_MAX if self._title is None else len(rows)
         grid = Grid([printable(name) for name in self.columns], rows, numeric=self._numeric, rows_max=rows_max)
         return Page(printable(self._title or count(self._count, "row")), [grid])
@@ -179,9 +201,13 @@ class Arrow:
 
 
 class Store:
-    """A database in memory, which is opened at its first use. It is thread-safe."""
+    """A database in memory, which is opened at its first use. It is thread-safe.
 
-    def __init__(self) -> None:
+    is_locked   it reaches no file, URL or extension, and its settings cannot be changed
+    """
+
+    def __init__(self, *, is_locked: bool = False) -> None:
+        self._is_locked = is_locked
         self.unused: list[str] = []  # tables to drop
         self._db: database.Connection | None = None
         self._lock = threading.Lock()
@@ -193,9 +219,13 @@ class Store:
             if self._db is None:
                 directory = tempfile.mkdtemp(prefix="ottla-sql-")
                 weakref.finalize(self, _remove, directory, os.getpid())
-                # With several threads, first() and list() would not follow the order of the rows.
-                self._db = database.connect().execute(f"SET threads = 1; SET temp_directory = {literal(directory)}")
-            db = self._db.cursor().execute("SET python_enable_replacements = false")  # it would find our variables
+                if self._is_locked:
+                    self._db = database.connect(directory=directory)
+                else:  # with several threads, first() and list() would not follow the order of the rows
+                    self._db = database.connect().execute(f"SET threads = 1; SET temp_directory = {literal(directory)}")
+            db = self._db.cursor()
+            if not self._is_locked:
+                db.execute("SET python_enable_replacements = false")  # it would find our variables
             while self.unused:
                 db.execute(f"DROP TABLE IF EXISTS {self.unused.pop()}")
             return db

@@ -19,15 +19,29 @@ import duckdb
 
 from ottla._base_connection import BaseConnection
 from ottla._error_codes import ErrorCode
+from ottla._sql import Parameters
 from ottla._sync import run_blocking
 from ottla.errors import ClosedError, SqlError
-from ottla.sql import database, dialect, formats, insert, json_values, options, replacing, syntax, tokens, worker
+from ottla.sql import (
+    database,
+    dialect,
+    formats,
+    insert,
+    json_values,
+    options,
+    read_only,
+    replacing,
+    syntax,
+    tokens,
+    worker,
+)
 from ottla.sql.batch import batch_query
 from ottla.sql.builder import backlog_note
 from ottla.sql.catalog import TASKS_MAX, TOPIC, Catalog, Definition
 from ottla.sql.discovery import discover, latest_schema
 from ottla.sql.feed import ANY_TIMESTAMP, Link, first_offsets
 from ottla.sql.model import REGISTRY_FORMATS, Column, Dialect, Options, Relation, Select
+from ottla.sql.parameters import bind
 from ottla.sql.plan import Plan, plan_query
 from ottla.sql.pull import Puller, warn
 from ottla.sql.query import Changes, Message, Pump, Query, Rows, Watch, dead_letters_text, status_of
@@ -43,10 +57,12 @@ _ATTEMPTS_MAX = 10  # of a CREATE while others change the same name
 class Session:
     """The SQL of one connection. It is thread-safe, and has a connection of its own with the settings that it needs.
 
-    flushes   False: the caller flushes the connection, because it belongs to an event loop
+    flushes        False: the caller flushes the connection, because it belongs to an event loop
+    is_read_only   its statements may only read topics
     """
 
-    def __init__(self, connection: BaseConnection, *, flushes: bool = True) -> None:
+    def __init__(self, connection: BaseConnection, *, flushes: bool = True, is_read_only: bool = False) -> None:
+        self.is_read_only = is_read_only
         self.pid = os.getpid()
         self._flush: Callable[[], None] = connection.flush if flushes else lambda: None
         self._closing = threading.Event()
@@ -55,7 +71,7 @@ class Session:
         partitioner = "consistent_random" if has_crc32 else "murmur2_random"
         self.link = Link(connection, self._closing, auto_offset_reset="earliest", partitioner_class=partitioner)
         self.catalog = Catalog(self.link)
-        self.store = Store()
+        self.store = Store(is_locked=is_read_only)
         self.puller = Puller(self.link, self.store)
         self.local: worker.LocalWorker | None = None
         self.watches: dict[str, Watch] = {}
@@ -90,6 +106,10 @@ class Session:
         found: Dialect = self._settings.get("dialect") or "duckdb"
         return found
 
+    def choose_dialect(self, name: str) -> None:
+        """As SET does, but also if the session is read-only."""
+        self._settings["dialect"] = name
+
     @property
     def _defaults(self) -> Options:
         start = self._settings.get("auto.offset.reset") or ("latest" if self.chosen_dialect == "ksqldb" else "earliest")
@@ -101,23 +121,37 @@ class Session:
         self._flush()
 
     @contextlib.contextmanager
-    def errors(self, select: Select | None = None) -> Iterator[None]:
+    def errors(self, select: Select | None = None, sources: Iterable[Relation] = ()) -> Iterator[None]:
         """Turns DuckDB's errors into SqlErrors."""
         try:
             yield
         except duckdb.Error as error:
             if isinstance(error.__context__, KeyboardInterrupt):
                 raise error.__context__ from None
-            raise syntax.sql_error(error, select or Select("")) from None
+            raise syntax.sql_error(error, select or Select(""), sources) from None
 
-    def execute(self, text: str, run: bool = True, variables: Mapping[str, Any] | None = None) -> Result:
+    def parse(self, text: str) -> list[dialect.Statement]:
+        """The statements of a text whose parameters are bound."""
+        if self.is_read_only:
+            read_only.check_verbs(text)
+        return dialect.parse(text, self.chosen_dialect)
+
+    def execute(
+        self,
+        text: str,
+        parameters: Parameters | None = None,
+        *,
+        run: bool = True,
+        variables: Mapping[str, Any] | None = None,
+    ) -> Result:
         """Executes the statements of a text in turn, and returns the result of the last. See `Connection.sql`.
 
         variables   the data frames that a pull query may read by name
         """
         if not isinstance(text, str):
             raise TypeError(f"text: expects statements of SQL, not {type(text).__name__}")
-        statements = dialect.parse(text, self.chosen_dialect)
+        text = bind(text, parameters)
+        statements = self.parse(text)
         for statement in statements[:-1]:
             if isinstance(statement, dialect.Print) or (isinstance(statement, dialect.Query) and statement.emit):
                 raise SqlError("a push query must be the last statement", text, text.find(statement.text))
@@ -130,10 +164,13 @@ class Session:
                     f"this statement has ksqlDB's syntax, but DuckDB's meaning: {meaning}. "
                     "SET dialect = 'ksqldb' gives ksqlDB's meaning, and SET dialect = 'duckdb' ends this warning"
                 )
-            result = self._execute(statement, run, _Names(self, variables or {}))
+            result = self._execute(statement, run, _Names(self, {} if self.is_read_only else variables or {}))
         return result
 
     def _execute(self, statement: dialect.Statement, run: bool, names: _Names) -> Result:
+        query = statement.target if isinstance(statement, dialect.Explain) else statement
+        if self.is_read_only and isinstance(query, dialect.Query):
+            read_only.check_query(query, names)
         if isinstance(statement, dialect.Query):
             return self._push(statement, names) if statement.emit else self._pull(statement.select(names), names)
         if isinstance(statement, dialect.Create):
@@ -200,8 +237,12 @@ class Session:
         try:
             with self.errors(select), self.store.cursor() as db:
                 sql, reads = names.batch_query(db, select)
-                self.warn_of_gaps(relation for relation, _ in reads)
-                return self.puller.run(db, sql, reads, by_offset=select.by_offset)
+                if self.is_read_only:  # again, in case DuckDB has lost quotes in writing this text from its tree
+                    read_only.check_select(Select(sql), names)
+                sources = [relation for relation, _ in reads]
+                self.warn_of_gaps(sources)
+                with self.errors(select, sources):
+                    return self.puller.run(db, sql, reads, by_offset=select.by_offset)
         except SqlError as error:
             if not (unknown := re.match("Table with name (.+) does not exist", error.reason)):
                 raise

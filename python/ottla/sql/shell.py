@@ -11,7 +11,7 @@ import re
 import shutil
 import sys
 import unicodedata
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 
 from ottla import _sql
 from ottla._display import count, printable
@@ -19,8 +19,9 @@ from ottla._sql_command import complain
 from ottla.connection import Connection
 from ottla.errors import Error, SqlError
 from ottla.sql import dialect, json_values, options, tokens, worker
-from ottla.sql.database import concrete, literal, quote
+from ottla.sql.database import concrete, quote
 from ottla.sql.model import PSEUDOCOLUMNS
+from ottla.sql.parameters import bind
 from ottla.sql.query import Changes, Query, Rows
 from ottla.sql.session import Session, _Names
 
@@ -42,23 +43,32 @@ End each statement with a semicolon. Tab completes, Ctrl-C ends a query, and Ctr
 
 
 class Shell:
-    def __init__(self, connection: Connection, *, as_json: bool, dialect: str | None = None) -> None:
+    def __init__(
+        self,
+        connection: Connection,
+        *,
+        as_json: bool,
+        dialect: str | None = None,
+        parameters: Mapping[str, object] | None = None,
+    ) -> None:
+        self._parameters = parameters or {}
         self._connection = connection
         self._session: Session = connection._sql_session()
         self._as_json = as_json
         self._has_prompt = False
         if dialect is not None:
-            self._session.execute(f"SET dialect = {literal(dialect)}")
+            self._session.choose_dialect(dialect)
 
     def execute(self, text: str, line: int = 1) -> None:
         """Executes statements until one fails. The text begins in this line of its script."""
         try:
-            statements = dialect.parse(text, self._session.chosen_dialect)
+            text = bind(text, self._parameters)
+            statements = self._session.parse(text)
         except SqlError as error:
             raise _moved(error, text, 0, line) from None
         for statement, (start, _) in zip(statements, tokens.statements(text)):
             try:
-                self._print(self._session.execute(statement.text, self._has_prompt))
+                self._print(self._session.execute(statement.text, run=self._has_prompt))
             except SqlError as error:
                 is_placed = error.position is not None and error.args[1] == statement.text
                 raise (_moved(error, text, start, line) if is_placed else error) from None

@@ -2,21 +2,29 @@
 
 from __future__ import annotations
 
+import difflib
 import json
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, TypeVar, cast
 
 import duckdb
 
 from ottla.errors import SqlError
 from ottla.sql.database import Connection, quote
-from ottla.sql.model import Select
+from ottla.sql.model import Relation, Select
 
 T = TypeVar("T")
 Node = dict[str, Any]
 """A query, a table reference or an expression. Only expressions have a "class"."""
 
+NO_SELECT = "expects one SELECT"
+
+_UNKNOWN_COLUMN = re.compile(
+    r'(?:Referenced column|Column|.* does not have a column named) "?(.+?)"?'
+    r"(?: (?:was |in \w+ list )?not found| does not exist|$)",
+    re.MULTILINE,
+)
 _INCIDENTAL = ("alias", "query_location", "query_location_length", "written")
 
 
@@ -26,11 +34,15 @@ def parse(db: Connection, sql: str) -> Node:
     if tree["error"]:
         db.extract_statements(sql)  # raises a syntax error with its place
     if tree["error"] or len(tree["statements"]) != 1:
-        raise duckdb.ParserException("expects one SELECT")
+        raise duckdb.ParserException(NO_SELECT)
     node: Node = tree["statements"][0]["node"]
     for part in walk(node):
         if part["type"] == "TABLE_FUNCTION":
             part["function"]["query_location"] = part["query_location"]
+        elif part.get("class") == "WINDOW":  # `render` would write this name without quotes, and so as any SQL
+            name = ".".join(part["qualified_name"]["path"])
+            if not re.fullmatch(r"[\w.]+", name):
+                raise duckdb.ParserException(f"there is no window function {name}")
     return node
 
 
@@ -133,8 +145,18 @@ def reason_of(error: duckdb.Error) -> str:
     return re.sub(r"Candidate (functions|macros):", "It takes these arguments:", reason)
 
 
-def sql_error(error: duckdb.Error, select: Select) -> SqlError:
-    """DuckDB's error with its place in the user's text. DuckDB may have run a text that was derived from that."""
+def column_advice(wrong: str, columns: Iterable[str]) -> str:
+    """The end of a message: the column that was probably meant, or all columns."""
+    names = {name.lower(): name for name in columns}
+    close = difflib.get_close_matches(wrong.lower(), names, 1)
+    return f"; did you mean {names[close[0]]}?" if close else f"; there is {', '.join(names.values())}"
+
+
+def sql_error(error: duckdb.Error, select: Select, sources: Iterable[Relation] = ()) -> SqlError:
+    """DuckDB's error with its place in the user's text. DuckDB may have run a text that was derived from that.
+
+    sources   what the SELECT reads. DuckDB cannot suggest their columns, because it gets only those that are named
+    """
     at = None
     if excerpt := re.search(r"\n(LINE \d+: .*)\n( *)\^+\s*$", str(error)):
         line, caret = excerpt[1], len(excerpt[2])
@@ -144,6 +166,11 @@ def sql_error(error: duckdb.Error, select: Select) -> SqlError:
                 at = found + caret - start
                 break
     reason = reason_of(error)
+    columns = [name for source in sources for name, _ in (*source.columns, *source.pseudocolumns)]
+    if columns and (unknown := _UNKNOWN_COLUMN.match(reason)):
+        columns += re.findall(r'"([^"]+)"(?!\.)', reason.partition("Candidate bindings:")[2])  # as those of a subquery
+        if unknown[1].lower() not in map(str.lower, columns):  # otherwise it is only out of scope
+            reason = f"there is no column {unknown[1]}{column_advice(unknown[1], columns)}"
     if select.dialect == "ksqldb":
         reason = reason.replace("ANY_VALUE", "LATEST_BY_OFFSET")
     return SqlError(reason, *select.place(at))

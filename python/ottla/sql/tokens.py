@@ -68,6 +68,11 @@ def _kind(type: str, text: str) -> str:
     return {"string_const": "string", "numeric_const": "number", "comment": "comment"}.get(type, "operator")
 
 
+def is_quotable(text: str) -> bool:
+    """Whether a literal keeps it. After a comment with a quote, DuckDB replaces Unicode's spaces even in literals."""
+    return not (_INVALID.search(text) or _SPACES.search(text))
+
+
 def statements(text: str) -> list[tuple[int, int]]:
     """Where each statement of a script begins and ends."""
     parts = separate(tuple(scan(text)), ";")
