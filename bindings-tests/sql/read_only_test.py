@@ -5,6 +5,7 @@ import asyncio
 import duckdb
 import ottla
 import pytest
+from ottla.sql import database, syntax
 
 REFUSED = "this connection may only read topics"
 CHANGES = """
@@ -65,6 +66,7 @@ PROCESS = """
     FROM (DESCRIBE _ottla_0)
     FROM information_schema.columns
     SELECT pg_get_viewdef(1)
+    SELECT index_key({'table': '_ottla_0'}, 'a', 1)
     FROM tumble('_ottla' || '_0', now(), INTERVAL 1 DAY)
     FROM tumble(ts := orders, source := '_ottla_0', size := INTERVAL 1 DAY)
     WITH RECURSIVE _ottla_0 AS (FROM _ottla_0 UNION FROM _ottla_0) FROM _ottla_0
@@ -119,10 +121,29 @@ def test_everything_else_is_refused(kafka, reader, tmp_path):
 
 
 def test_a_quoted_name_does_not_become_sql(reader):
-    name = "current_setting('secret_directory'), row_number"
-    for function in (f'"{name}"', f'"{name}() OVER (), main".row_number'):
-        with pytest.raises(ottla.SqlError, match="there is no window function"):
-            reader.sql(f"SELECT {function}() OVER () FROM tumble(orders, rowtime, INTERVAL 1 DAY) EMIT CHANGES")
+    secret = "current_setting('secret_directory')"
+    for attack, what in [
+        (f'"{secret}, row_number"() OVER ()', "window function"),
+        (f'"{secret}, row_number() OVER (), main".row_number() OVER ()', "window function"),
+        (f'OPERATOR("{secret} || 1".+) 2', "operator"),
+        ('OPERATOR("1); CREATE MACRO planted() AS 1; SELECT (1".+) 2', "operator"),
+        (f'$ "$$$ || {secret}"', "parameter"),
+    ]:
+        with pytest.raises(ottla.SqlError, match=f"there is no {what}"):
+            reader.sql(f"SELECT {attack} FROM tumble(orders, rowtime, INTERVAL 1 DAY) EMIT CHANGES")
+
+
+def test_duckdb_keeps_the_quotes_of_all_other_names():
+    """A query is checked as a tree, and runs as a text that DuckDB writes from that tree."""
+    places = """@.@ AS @; @.@(@ := 1); (a).@; (a).@(); f(@ := 1) OVER (); {@: 1}; 1::@.@; 1::STRUCT(@ UNION(@ INT));
+        a COLLATE @; f(lambda @: 1); @.* EXCLUDE (@.@); * REPLACE (1 AS @); * RENAME (@ AS @); extract(@ FROM a);
+        1 FROM @.@ @(@) JOIN @.@() @(@) USING (@); 1 FROM (DESCRIBE @); 1 FROM a UNPIVOT (@ FOR @ IN (@));
+        1 FROM a PIVOT (sum(a) AS @ FOR @ IN (1 AS @) GROUP BY @) @(@);
+        (WITH RECURSIVE @(@) USING KEY (@) AS (SELECT 1 UNION SELECT 2) SELECT 1)"""
+    with database.for_types().cursor() as db:
+        for place in places.split(";"):
+            tree = syntax.parse(db, "SELECT " + place.replace("@", database.quote("a'b\" ) \\")))
+            assert syntax.signature(syntax.parse(db, syntax.render(db, tree))) == syntax.signature(tree), place
 
 
 def test_its_database_is_locked_in_case_a_statement_gets_through(reader):

@@ -23,7 +23,7 @@ _VERBS = (*dialect.QUERY_STARTS, "SHOW", "LIST", "DESCRIBE", "PRINT")
 _QUERY_NODES = ("SELECT_NODE", "SET_OPERATION_NODE", "RECURSIVE_CTE_NODE")  # WITH also takes DELETE, COPY and others
 _LIMITS = ("memory_limit", "state_max")
 _SYSTEM_FUNCTIONS = re.compile(
-    "current_setting|current_query|getvariable|get_block_size|format_type|pg_get_.*"  # read DuckDB's own state
+    "current_setting|current_query|getvariable|get_block_size|format_type|index_key|pg_get_.*"  # read DuckDB's state
     "|setseed|write_log|nextval|currval|setval|sleep_ms|pg_sleep"  # have side effects
     "|json_(de)?serialize_.*"  # take a statement as a text
     "|__.*|combine|finalize|to_aggregate_state"  # trust their arguments to be DuckDB's internal data

@@ -39,11 +39,24 @@ def parse(db: Connection, sql: str) -> Node:
     for part in walk(node):
         if part["type"] == "TABLE_FUNCTION":
             part["function"]["query_location"] = part["query_location"]
-        elif part.get("class") == "WINDOW":  # `render` would write this name without quotes, and so as any SQL
-            name = ".".join(part["qualified_name"]["path"])
-            if not re.fullmatch(r"[\w.]+", name):
-                raise duckdb.ParserException(f"there is no window function {name}")
+        elif part["type"] == "STRUCT_EXTRACT" and "'" in part["children"][1]["literal"]["text"]:
+            part["type"] = "ARRAY_EXTRACT"  # after a dot, `render` would double the apostrophe
+        _check_unquoted_name(part)
     return node
+
+
+def _check_unquoted_name(node: Node) -> None:
+    """`render` writes these names without their quotes, so they could hold any SQL, even further statements."""
+    if node.get("class") == "WINDOW":
+        what, name, pattern = "window function", ".".join(node["qualified_name"]["path"]), r"[\w.]+"
+    elif node.get("class") == "PARAMETER":
+        what, name, pattern = "parameter", node["identifier"], r"\w+"
+    elif node.get("is_operator"):  # OPERATOR(schema.+) has its schema in its name
+        what, name, pattern = "operator", node["function_name"], r"[-+*/<>=~!@#%^&|\w]+"
+    else:
+        return
+    if not re.fullmatch(pattern, name):
+        raise duckdb.ParserException(f"there is no {what} {name}")
 
 
 def render(db: Connection, node: Node) -> str:
