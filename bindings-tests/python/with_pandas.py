@@ -48,6 +48,8 @@ def test_rows_of_sql_keep_the_names_of_their_columns(kafka):
 def test_cells_of_a_frame_are_parameters_of_sql(kafka):
     cells = [pandas.Series([value])[0] for value in (7, 0.1, pandas.Timestamp(1, tz="Asia/Tokyo"))]
     assert list(kafka.sql("SELECT ?, ?, epoch_ns(?)", cells)) == [(7, 0.1, 1)]
+    with pytest.raises(ottla.SqlError, match="would lose its unit"):
+        kafka.sql("SELECT ?", [pandas.Timedelta(5).to_numpy()])
 
 
 def test_the_request_log_converts_itself():

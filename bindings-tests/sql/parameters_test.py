@@ -56,6 +56,17 @@ def test_a_time_becomes_utc_and_a_subclass_its_value(kafka):
     assert list(kafka.sql("SELECT ?, ?, ?", (zoned, tea, Markup("'")))) == [(NOON, "green", "'")]
 
 
+def test_a_duration_keeps_its_days_and_a_list_its_numbers(kafka):
+    values = [datetime.timedelta(days=3), datetime.timedelta.max, [1, 0.5], [2**127 - 1, 0]]
+    assert list(kafka.sql("SELECT day(?), ?, ?, ?", values)) == [(3, *values[1:])]
+
+
+def test_a_field_keeps_the_apostrophe_in_its_name(kafka):
+    kafka.sql(f"{ORDERS}; INSERT INTO orders VALUES ('ann', 1)")
+    select = """SELECT unnest($1), ($1::JSON)."it's" FROM orders EMIT CHANGES LIMIT 1"""
+    assert list(kafka.sql(select, [{"it's": 1, "it''s": 2}])) == [(1, 2, "1")]
+
+
 def test_placeholders_are_found_outside_quotes_and_comments(kafka):
     for text, parameters, row in [
         ("SELECT $2, $1, ?2", [1, 2], (2, 1, 2)),
@@ -140,6 +151,10 @@ def test_nothing_is_executed_if_the_parameters_do_not_fit(kafka):
         ("?", [decimal.Decimal("1e38")], "38 digits"),
         ("?", [decimal.Decimal("nan")], "is finite"),
         ("?", [[1, "2"]], "one type"),
+        ("?", [[2**60 + 1, 0.5]], "all digits"),
+        ("?", [[{"a": [2**60 + 1]}, {"a": [0.5]}]], "all digits"),
+        ("?", [[decimal.Decimal("1e30"), decimal.Decimal("1e-30")]], "all digits"),
+        ("1; CREATE STREAM s (a INT) WITH (kafka_topic = ?)", [None], "but found NULL"),
         ("?", [{1: 2}], "keys are names"),
         ("?", ["\ud800"], "surrogates"),
         ("?", [datetime.time(tzinfo=datetime.timezone.utc)], "no time zone"),

@@ -170,7 +170,7 @@ def read(reader: Reader, *, topic: bool = False, query: bool = False) -> dict[st
         if given.keys() & set(OPTIONS[name].fields):
             raise item.error(f"{name} sets what an earlier option has set", first)
         item.expect("=")
-        if not item.next.text.startswith("'") and item.next.kind not in ("word", "number"):
+        if item.sees("NULL") or not (item.next.text.startswith("'") or item.next.kind in ("word", "number")):
             raise item.unexpected("a value in single quotes, or a number")
         token = item.pop()
         try:

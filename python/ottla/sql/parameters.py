@@ -115,14 +115,38 @@ def _constant(value: Any, depth: int = 0) -> str:
     if depth >= tokens.DEPTH_MAX:
         raise ValueError(f"lists and dicts nest at most {tokens.DEPTH_MAX} deep")
     if isinstance(value, (list, tuple)):
-        if len({isinstance(item, str) for item in value if item is not None}) > 1:
-            raise ValueError("the items of a list have one type, and this one has texts and other values")
-        return f"[{', '.join(_constant(item, depth + 1) for item in value)}]"
+        items = [_constant(item, depth + 1) for item in value]
+        _check_items(value)
+        return f"[{', '.join(items)}]"
     if isinstance(value, Mapping):
         if not all(isinstance(name, str) and name and tokens.is_quotable(name) for name in value):
             raise ValueError("a dict is a STRUCT, whose keys are names; map(?, ?) makes a MAP of two lists")
         return f"{{{', '.join(f'{_constant(name)}: {_constant(item, depth + 1)}' for name, item in value.items())}}}"
     raise ValueError(f"it must be {_TYPES}, not {type(value).__module__}.{type(value).__name__}")
+
+
+def _check_items(items: Sequence[Any]) -> None:
+    """DuckDB casts the items of a list to one type, and also the items and fields within them."""
+    if len({isinstance(item, str) for item in items if item is not None}) > 1:
+        raise ValueError("the items of a list have one type, and this one has texts and other values")
+    exact = [decimal.Decimal(int(item)) for item in items if isinstance(item, numbers.Integral)]
+    exact += [item for item in items if isinstance(item, decimal.Decimal)]
+    if any(isinstance(item, numbers.Real) and not isinstance(item, numbers.Integral) for item in items):
+        is_rounded = any(decimal.Decimal(repr(float(item))) != item for item in exact)
+    else:
+        scale = max((-int(item.as_tuple().exponent) for item in exact), default=0)
+        is_rounded = scale > 0 and any(item.adjusted() + 1 + scale > _DIGITS_MAX for item in exact)
+    if is_rounded:
+        raise ValueError("the items of a list have one type, and none has all digits of these numbers")
+    inner: dict[str, list[Any]] = {}
+    for item in items:
+        if isinstance(item, (list, tuple)):
+            inner.setdefault("", []).extend(item)
+        elif isinstance(item, Mapping):
+            for name, field in item.items():
+                inner.setdefault(name.lower(), []).append(field)
+    for values in inner.values():
+        _check_items(values)
 
 
 def _number(value: Any) -> str:
@@ -132,6 +156,8 @@ def _number(value: Any) -> str:
             raise ValueError(f"a DECIMAL is finite, and has at most {_DIGITS_MAX} digits")
         return _cast(f"{value:f}", f"DECIMAL({digits}, {scale})")
     if isinstance(value, numbers.Integral):
+        if not hasattr(value, "__index__"):  # NumPy counts its durations as integers
+            raise ValueError(f"a {type(value).__name__} would lose its unit; pass a timedelta")
         if not -(2**127) <= int(value) < 2**128:
             raise ValueError("an integer has at most 128 bits")
         text = str(int(value))
@@ -147,7 +173,7 @@ def _time(value: datetime.date | datetime.time | datetime.timedelta) -> str:
     if isinstance(value, datetime.timedelta):
         if getattr(value, "nanoseconds", 0):  # pandas has them
             raise ValueError("an INTERVAL has no nanoseconds")
-        return _cast(f"{value // datetime.timedelta(microseconds=1)} microseconds", "INTERVAL")
+        return _cast(f"{value.days} days {value.seconds} seconds {value.microseconds} microseconds", "INTERVAL")
     if isinstance(value, datetime.datetime):
         utc = value.replace(tzinfo=None) - (value.utcoffset() or datetime.timedelta())
         return _cast(utc.isoformat(), "TIMESTAMP_NS" if getattr(value, "nanosecond", 0) else "TIMESTAMP")
