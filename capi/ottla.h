@@ -275,11 +275,12 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_open(const ottla_options* o
                                                           ottla_cluster** cluster) OTTLA_NOEXCEPT;
 
 /* The value for the clients' setting bootstrap.servers: "127.0.0.1:40123" or "[::1]:40123". The addresses of several
- * nodes are separated by commas. (since 0.1) */
+ * nodes are separated by commas. After a node was added, the next call has its address too. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_bootstrap_servers(const ottla_cluster* cluster,
                                                                        const char** servers) OTTLA_NOEXCEPT;
 
-/* The directory that holds the data of all nodes; the first one if there are several directories. (since 0.1) */
+/* The directory that holds the data of all nodes; the first one if there are several directories. In a cluster that
+ * was opened with one node, it holds only that node's data. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_data_directory(const ottla_cluster* cluster,
                                                                     const char** directory) OTTLA_NOEXCEPT;
 
@@ -299,9 +300,30 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_console_url(ottla_cluster* 
  * with INVALID_STATE if the node does not run. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_kill_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
 
-/* Restarts a node that was killed, with its data and at its port. Returns when it serves clients, or at once if most
- * nodes are down or a link is cut. (since 0.1) */
+/* Shuts one node down cleanly, as SIGTERM does: it hands its partitions over to other leaders, answers the requests that
+ * it has begun, and syncs its files. Fails with INVALID_STATE if the node does not run or is paused, and with TIMED_OUT
+ * if it had to be killed after 30 seconds. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_stop_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
+
+/* Restarts a node that was stopped or killed, with its data and at its port. Returns when it serves clients, or at once
+ * if most nodes are down or a link is cut. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_start_node(ottla_cluster* cluster, int32_t number) OTTLA_NOEXCEPT;
+
+/* Stops and restarts each node in turn, the controller last. Before and after each, it waits until all replicas are in
+ * sync. Fails with INVALID_STATE if a node does not run or is paused, or a link is cut. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_rolling_restart(ottla_cluster* cluster,
+                                                                     int64_t wait_ms) OTTLA_NOEXCEPT;
+
+/* Starts a further node, and returns its number when it serves clients. After TIMED_OUT the node stays, and continues to
+ * join. The only node of a temporary cluster restarts for this. Fails with INVALID_STATE if most voters are down, or if
+ * a single node has its data in log.dirs. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_add_node(ottla_cluster* cluster, int64_t wait_ms,
+                                                              int32_t* number) OTTLA_NOEXCEPT;
+
+/* The id of the active controller, which the functions for nodes take as a number. It waits for an election. Fails with
+ * INVALID_STATE if most voters are down. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_controller(ottla_cluster* cluster, int64_t wait_ms,
+                                                                int32_t* number) OTTLA_NOEXCEPT;
 
 /* Pauses one node, as SIGSTOP pauses a process: it keeps its ports and its connections, and does nothing. It can be
  * killed, too. Closing the cluster resumes it. Fails with INVALID_STATE if the node does not run or is paused already.
@@ -314,6 +336,7 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_resume_node(ottla_cluster* 
 #define OTTLA_NODE_RUNNING 1
 #define OTTLA_NODE_PAUSED  2
 #define OTTLA_NODE_KILLED  3
+#define OTTLA_NODE_STOPPED 4
 
 /* The state of one node: one of OTTLA_NODE_... (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_cluster_node_state(ottla_cluster* cluster, int32_t number,

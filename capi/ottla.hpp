@@ -161,6 +161,7 @@ class Cluster {
 
   // One node of the cluster, by its number from 1 on (ottla_cluster_kill_node, ottla_cluster_start_node).
   void kill_node(int32_t number) const { throw_if(ottla_cluster_kill_node(handle_.get(), number)); }
+  void stop_node(int32_t number) const { throw_if(ottla_cluster_stop_node(handle_.get(), number)); }
   void start_node(int32_t number) const { throw_if(ottla_cluster_start_node(handle_.get(), number)); }
   void pause_node(int32_t number) const { throw_if(ottla_cluster_pause_node(handle_.get(), number)); }
   void resume_node(int32_t number) const { throw_if(ottla_cluster_resume_node(handle_.get(), number)); }
@@ -169,6 +170,22 @@ class Cluster {
     int32_t state = 0;
     throw_if(ottla_cluster_node_state(handle_.get(), number, &state));
     return state;
+  }
+
+  // Both return a node's number (ottla_cluster_add_node, ottla_cluster_controller).
+  int32_t add_node(int64_t wait_ms = 60'000) const {
+    int32_t number = 0;
+    throw_if(ottla_cluster_add_node(handle_.get(), wait_ms, &number));
+    return number;
+  }
+  [[nodiscard]] int32_t controller(int64_t wait_ms = 60'000) const {
+    int32_t number = 0;
+    throw_if(ottla_cluster_controller(handle_.get(), wait_ms, &number));
+    return number;
+  }
+  // Stops and restarts each node in turn (ottla_cluster_rolling_restart).
+  void rolling_restart(int64_t wait_ms = 60'000) const {
+    throw_if(ottla_cluster_rolling_restart(handle_.get(), wait_ms));
   }
 
   // The link between two nodes.

@@ -68,6 +68,10 @@ SIGNATURE(ottla_cluster_data_directory, ottla_error*, const ottla_cluster*, cons
 SIGNATURE(ottla_cluster_schema_registry_url, ottla_error*, ottla_cluster*, const char**);
 SIGNATURE(ottla_cluster_kill_node, ottla_error*, ottla_cluster*, int32_t);
 SIGNATURE(ottla_cluster_start_node, ottla_error*, ottla_cluster*, int32_t);
+SIGNATURE(ottla_cluster_stop_node, ottla_error*, ottla_cluster*, int32_t);
+SIGNATURE(ottla_cluster_rolling_restart, ottla_error*, ottla_cluster*, int64_t);
+SIGNATURE(ottla_cluster_add_node, ottla_error*, ottla_cluster*, int64_t, int32_t*);
+SIGNATURE(ottla_cluster_controller, ottla_error*, ottla_cluster*, int64_t, int32_t*);
 SIGNATURE(ottla_cluster_pause_node, ottla_error*, ottla_cluster*, int32_t);
 SIGNATURE(ottla_cluster_resume_node, ottla_error*, ottla_cluster*, int32_t);
 SIGNATURE(ottla_cluster_node_state, ottla_error*, ottla_cluster*, int32_t, int32_t*);
@@ -265,6 +269,7 @@ CONSTANT(OTTLA_LOG_ERROR, 3);
 CONSTANT(OTTLA_NODE_RUNNING, 1);
 CONSTANT(OTTLA_NODE_PAUSED, 2);
 CONSTANT(OTTLA_NODE_KILLED, 3);
+CONSTANT(OTTLA_NODE_STOPPED, 4);
 CONSTANT(OTTLA_PARTITION_ASSIGNED, 1);
 CONSTANT(OTTLA_PARTITION_REVOKED, 2);
 CONSTANT(OTTLA_PARTITION_LOST, 3);

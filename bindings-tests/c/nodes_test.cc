@@ -53,6 +53,31 @@ TEST_F(CNodes, are_paused_killed_and_started_again) {
   EXPECT_EQ(state(2), OTTLA_NODE_RUNNING);
 }
 
+TEST_F(CNodes, elect_another_controller_when_it_is_stopped) {
+  int32_t first = 0;
+  int32_t second = 0;
+  ASSERT_FALSE(ErrorPtr(ottla_cluster_controller(cluster.get(), kNodeTimeoutMs, &first)));
+  ASSERT_FALSE(ErrorPtr(ottla_cluster_stop_node(cluster.get(), first)));
+  EXPECT_EQ(state(first), OTTLA_NODE_STOPPED);
+  ASSERT_FALSE(ErrorPtr(ottla_cluster_controller(cluster.get(), kNodeTimeoutMs, &second)));
+  EXPECT_EQ(state(second), OTTLA_NODE_RUNNING);
+  EXPECT_THAT(message_of(ErrorPtr(ottla_cluster_rolling_restart(cluster.get(), kNodeTimeoutMs))),
+              HasSubstr("does not run"));
+  EXPECT_FALSE(ErrorPtr(ottla_cluster_start_node(cluster.get(), first)));
+  EXPECT_FALSE(ErrorPtr(ottla_cluster_rolling_restart(cluster.get(), kNodeTimeoutMs)));
+}
+
+TEST_F(CNodes, are_added_while_the_earlier_bootstrap_servers_stay_valid) {
+  const char* before = nullptr;
+  ASSERT_FALSE(ErrorPtr(ottla_cluster_bootstrap_servers(cluster.get(), &before)));
+  EXPECT_THAT(message_of(ErrorPtr(ottla_cluster_add_node(cluster.get(), kNodeTimeoutMs, nullptr))),
+              HasSubstr("the output pointer"));
+  int32_t added = 0;
+  ASSERT_FALSE(ErrorPtr(ottla_cluster_add_node(cluster.get(), kNodeTimeoutMs, &added)));
+  EXPECT_EQ(added, 4);
+  EXPECT_THAT(servers_of(cluster), testing::StartsWith(std::string(before) + ",127.0.0.1:"));
+}
+
 TEST_F(CNodes, have_links_that_are_cut_and_heal) {
   EXPECT_FALSE(ErrorPtr(ottla_cluster_cut_link(cluster.get(), 1, 3)));
   EXPECT_THAT(message_of(ErrorPtr(ottla_cluster_cut_link(cluster.get(), 3, 1))), HasSubstr("is cut already"));

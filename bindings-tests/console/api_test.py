@@ -442,3 +442,12 @@ def test_the_files_are_small_and_all_served(api):
     assert {name: api.request("GET", f"/{name}")[2] for name in files} == files
     assert sum(map(len, files.values())) < 300_000
     assert api.request("GET", "/../console.cc")[0] == 404
+
+
+def test_the_console_reaches_the_cluster_through_the_nodes_that_it_has_added():
+    with ottla.Cluster(topics=["orders"]) as cluster:
+        api = Api(cluster.console().url)
+        added = [api.call("fault/add_node", {})["address"] for _ in range(2)]
+        assert cluster.bootstrap_servers.split(",")[1:] == added
+        cluster.nodes[0].stop()
+        assert "orders" in str(api.list_topics())

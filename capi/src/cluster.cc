@@ -70,6 +70,17 @@ ottla_error* run_fault(ottla_cluster* handle, const char* function, const char* 
   return nullptr;
 }
 
+// Runs an operation whose result names a node.
+ottla_error* run_for_node(ottla_cluster* handle, const char* function, const char* operation, int64_t wait_ms,
+                          int32_t* number) {
+  if (number == nullptr) return null_argument_error(function, "the output pointer for the number");
+  *number = 0;
+  std::string result;
+  if (ottla_error* error = run_fault(handle, function, operation, "{}", wait_ms, &result)) return error;
+  *number = static_cast<int32_t>(ottla::parse_json(result).value().find("node")->integer().value_or(0));
+  return nullptr;
+}
+
 std::string node_arguments(int32_t number) { return R"({"node":)" + std::to_string(number) + "}"; }
 
 std::string link_arguments(int32_t node, int32_t other) {
@@ -136,6 +147,22 @@ ottla_error* ottla_cluster_start_node(ottla_cluster* cluster, int32_t number) no
   return run_fault(cluster, __func__, "restart", node_arguments(number));
 }
 
+ottla_error* ottla_cluster_stop_node(ottla_cluster* cluster, int32_t number) noexcept {
+  return run_fault(cluster, __func__, "stop", node_arguments(number));
+}
+
+ottla_error* ottla_cluster_rolling_restart(ottla_cluster* cluster, int64_t wait_ms) noexcept {
+  return run_fault(cluster, __func__, "rolling_restart", "{}", wait_ms);
+}
+
+ottla_error* ottla_cluster_add_node(ottla_cluster* cluster, int64_t wait_ms, int32_t* number) noexcept {
+  return run_for_node(cluster, __func__, "add_node", wait_ms, number);
+}
+
+ottla_error* ottla_cluster_controller(ottla_cluster* cluster, int64_t wait_ms, int32_t* number) noexcept {
+  return run_for_node(cluster, __func__, "controller", wait_ms, number);
+}
+
 ottla_error* ottla_cluster_pause_node(ottla_cluster* cluster, int32_t number) noexcept {
   return run_fault(cluster, __func__, "pause", node_arguments(number));
 }
@@ -150,7 +177,10 @@ ottla_error* ottla_cluster_node_state(ottla_cluster* cluster, int32_t number, in
   std::string nodes;
   if (ottla_error* error = run_fault(cluster, __func__, "nodes", node_arguments(number), -1, &nodes)) return error;
   const std::string name = ottla::parse_json(nodes).value().elements().at(0).find("state")->text();
-  *state = name == "killed" ? OTTLA_NODE_KILLED : name == "paused" ? OTTLA_NODE_PAUSED : OTTLA_NODE_RUNNING;
+  *state = name == "killed"    ? OTTLA_NODE_KILLED
+           : name == "stopped" ? OTTLA_NODE_STOPPED
+           : name == "paused"  ? OTTLA_NODE_PAUSED
+                               : OTTLA_NODE_RUNNING;
   return nullptr;
 }
 

@@ -15,13 +15,15 @@ constexpr std::string_view kApiPath = "/api/v1";
 constexpr std::string_view kBearer = "Bearer ";
 constexpr Duration kSweepInterval = Duration::from_s(10);
 
-// Nothing is loaded from elsewhere, and no text can become markup or code.
+// Nothing is loaded from elsewhere, and no text can become markup or code. Behind Jupyter's proxy, the notebook has the
+// console's own origin.
 std::string content_policy(bool may_be_framed) {
   return std::string(
              "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
              "base-uri 'none'; form-action 'none'; require-trusted-types-for 'script'; trusted-types 'none'; "
              "frame-ancestors ") +
-         (may_be_framed ? "http://localhost:* http://127.0.0.1:* https://localhost:* https://127.0.0.1:*" : "'none'");
+         (may_be_framed ? "'self' http://localhost:* http://127.0.0.1:* https://localhost:* https://127.0.0.1:*"
+                        : "'none'");
 }
 
 HttpResponse json_response(std::string body) { return {.content_type = "application/json", .body = std::move(body)}; }
@@ -216,7 +218,8 @@ void Console::start(const RequestPtr& request, const ApiOperation& operation,
     throw admin::Error(ErrorCode::out_of_resources,
                        "this user has " + std::to_string(count) + " requests in progress; try again");
   }
-  const auto parse_and_work = [this, &given = *request, operation, work = std::move(work)] {
+  const auto parse_and_work = [this, &given = *request, operation, faults = faults_, work = std::move(work)] {
+    if (faults != nullptr) given.session->set_added_nodes(faults->added_nodes());
     const JsonValue arguments = parse_arguments(std::exchange(given.body, {}), limits::kRegistryBodyValuesMax);
     const JsonValue* dry_run = arguments.find("dryRun");
     {
@@ -358,6 +361,7 @@ void Console::log_in(const RequestPtr& request) {
   const auto session =
       std::make_shared<Session>(client_settings_for(options_, credentials), credentials.name(), options_.budget);
   const auto work = [request, session, credentials, faults = faults_] {
+    if (faults != nullptr) session->set_added_nodes(faults->added_nodes());
     session->authenticate(request->is_cancelled,
                           faults != nullptr && faults->is_admin(credentials.user, credentials.password));
     if (faults != nullptr) session->check_fault_permission(request->is_cancelled);

@@ -27,6 +27,8 @@ class Faults {
   [[nodiscard]] virtual bool changes(std::string_view operation) const = 0;
   // Whether these are the credentials in the admin.properties of a secure cluster. It needs no node.
   [[nodiscard]] virtual bool is_admin(const std::string& user, const std::string& password) const = 0;
+  // The advertised addresses of the nodes that were added after the start.
+  [[nodiscard]] virtual std::vector<ClientEndpoint> added_nodes() const = 0;
 };
 
 // Returns the result of the operation "simulate", or throws an admin::Error. It is called on any thread, and must give up
@@ -54,7 +56,7 @@ struct Options {
   enum class Link : uint8_t {
     open,      // whoever reaches the port may use it
     one_time,  // the URL has a token, which admits one browser
-    framed,    // the same for any number of browsers, and pages on loopback may show it in a frame
+    framed,    // the same for any number of browsers, and pages on loopback or of its origin may frame it
   };
   Link link = Link::open;
   std::function<void(const std::string& url)> on_new_link = nullptr;  // when a one-time link has been used

@@ -40,6 +40,7 @@ std::shared_ptr<Session::Clients> Session::clients() {
   const std::lock_guard lock(mutex_);
   if (clients_ != nullptr) return clients_;
   Client::Options options = settings_->client();
+  for (const ClientEndpoint& node : added_nodes_) options.network.bootstrap.push_back(node);
   options.network.backoff_max =
       std::min(options.network.backoff_max, Duration::from_ms(250));  // a page shows a restart soon
   const auto made = std::make_shared<Clients>();
@@ -74,6 +75,14 @@ void Session::check_fault_permission(const std::atomic<bool>& is_cancelled) {
   } catch (const admin::Error& error) {
     if (!admin::should_retry(error)) throw;
   }
+}
+
+void Session::set_added_nodes(std::vector<ClientEndpoint> nodes) {
+  std::shared_ptr<Clients> outdated;  // destroyed without the lock
+  const std::lock_guard lock(mutex_);
+  if (nodes.size() <= added_nodes_.size()) return;
+  added_nodes_ = std::move(nodes);
+  outdated.swap(clients_);
 }
 
 std::shared_ptr<Session::Clients> Session::disconnect() {

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <type_traits>
+#include <vector>
 
 #include "cluster/admin/admin.h"
 #include "cluster/client/registry_client.h"
@@ -45,6 +46,8 @@ class Session {
   void check_fault_permission(const std::atomic<bool>& is_cancelled);
   [[nodiscard]] bool may_inject_faults() const { return may_inject_faults_; }
 
+  // Bootstrap servers beside those of the settings (Faults::added_nodes). It disconnects if there are new ones.
+  void set_added_nodes(std::vector<ClientEndpoint> nodes);
   // Returns the clients, whose destruction blocks for a moment. Operations that run keep using them.
   std::shared_ptr<Clients> disconnect();
   // About the most that the clients hold between operations. Any response may have left something in their caches.
@@ -55,7 +58,8 @@ class Session {
   const std::string user_;
   const Budget budget_;
   std::atomic<bool> may_inject_faults_ = true;
-  std::mutex mutex_;  // guards clients_
+  std::mutex mutex_;  // guards everything below
+  std::vector<ClientEndpoint> added_nodes_;
   std::shared_ptr<Clients> clients_;
 };
 using SessionPtr = std::shared_ptr<Session>;

@@ -96,7 +96,7 @@ struct EmbeddedCluster::Components {
 
   Result<void, ClusterError> choose_directory();
   Result<void, ClusterError> make_secure();
-  Result<void, ClusterError> start_nodes();
+  Result<void, ClusterError> start_nodes(const std::function<void(const Node&)>& on_added);
   Result<void, ClusterError> open_console(Loop& loop, const console::Simulate& simulate);
   Result<void, ClusterError> stop_nodes();
   Result<void, ClusterError> close();
@@ -130,7 +130,7 @@ Result<void, ClusterError> EmbeddedCluster::Components::make_secure() {
   return Failure(ClusterError{ErrorCode::kafka_storage_error, made.error()});
 }
 
-Result<void, ClusterError> EmbeddedCluster::Components::start_nodes() {
+Result<void, ClusterError> EmbeddedCluster::Components::start_nodes(const std::function<void(const Node&)>& on_added) {
   std::optional<ClusterError> failure;
   thread->run_until([&](Loop& loop) {
     if (nodes == nullptr) {
@@ -145,7 +145,7 @@ Result<void, ClusterError> EmbeddedCluster::Components::start_nodes() {
         options.open_disk = open_without_syncs;
       }
       if (secure) secure->apply_to(options);
-      auto started = faults.emplace(loop).start_nodes(options, node_count);
+      auto started = faults.emplace(loop, on_added).start_nodes(options, node_count);
       if (!started.ok()) {
         if (secure) secure->undo();
         failure.emplace(ClusterError{started.error().code, started.error().text});
@@ -250,11 +250,20 @@ Result<void, ClusterError> EmbeddedCluster::start() {
   auto thread = LoopThread::start();
   if (!thread.ok()) return Failure(ClusterError{ErrorCode::out_of_resources, thread.error()});
   components_->thread = std::move(*thread);
-  OTTLA_TRY_DONE(components_->start_nodes());
-  for (const Node* node : components_->nodes->nodes()) {
-    bootstrap_servers_ += (bootstrap_servers_.empty() ? "" : ",") + node->bootstrap();
-  }
+  const auto on_added = [this](const Node& node) { add_bootstrap_server(node.bootstrap()); };
+  OTTLA_TRY_DONE(components_->start_nodes(on_added));
+  for (const Node* node : components_->nodes->nodes()) on_added(*node);
   return {};
+}
+
+void EmbeddedCluster::add_bootstrap_server(const std::string& address) {
+  const std::lock_guard lock(servers_mutex_);
+  bootstrap_servers_.push_back(bootstrap_servers_.empty() ? address : bootstrap_servers_.back() + "," + address);
+}
+
+const std::string& EmbeddedCluster::bootstrap_servers() const {
+  const std::lock_guard lock(servers_mutex_);
+  return bootstrap_servers_.back();
 }
 
 EmbeddedCluster::EmbeddedCluster(SettingValues settings, const ClusterOptions& options)

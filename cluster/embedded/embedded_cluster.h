@@ -2,8 +2,10 @@
 // permanent one. It changes nothing in the process, and leaves no signal handler, file, thread or port behind.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <shared_mutex>
 #include <string>
 #include <string_view>
@@ -42,8 +44,9 @@ class EmbeddedCluster {
   EmbeddedCluster(const EmbeddedCluster&) = delete;
   EmbeddedCluster& operator=(const EmbeddedCluster&) = delete;
 
-  // Both are also valid after the cluster is closed. The servers are one of each node, separated by commas.
-  [[nodiscard]] const std::string& bootstrap_servers() const { return bootstrap_servers_; }
+  // Both are also valid after the cluster is closed. The servers are one of each node, separated by commas. A node
+  // that is added makes a new text, and the earlier ones stay valid.
+  [[nodiscard]] const std::string& bootstrap_servers() const;
   [[nodiscard]] const std::string& data_directory() const { return data_directory_; }
 
   // Opens the port of the schema registry at the first call. The text is valid also after the cluster is closed. Only
@@ -73,11 +76,13 @@ class EmbeddedCluster {
   struct Components;
   EmbeddedCluster(SettingValues settings, const ClusterOptions& options);
   Result<void, ClusterError> start();
+  void add_bootstrap_server(const std::string& address);
 
   CallbackSink sink_;        // outlives the parts, because they log until they are destroyed
   std::shared_mutex mutex_;  // fault() shares it, and close() takes the components under it
   std::unique_ptr<Components> components_;
-  std::string bootstrap_servers_;
+  mutable std::mutex servers_mutex_;
+  std::deque<std::string> bootstrap_servers_;  // the last is the current one
   std::string data_directory_;
   std::string schema_registry_url_;
   std::string console_url_;

@@ -9,7 +9,8 @@
 
 namespace ottla::faults {
 
-Control::Control(Loop& loop) : loop_(loop), calls_(loop) {
+Control::Control(Loop& loop, std::function<void(const Node&)> on_added)
+    : loop_(loop), on_added_(std::move(on_added)), calls_(loop) {
   for (const Subject& subject : all_subjects()) {
     if (subject.make_state != nullptr) states_.push_back(subject.make_state(loop));
   }
@@ -25,6 +26,21 @@ Result<std::unique_ptr<LocalNodes>, StartError> Control::start_nodes(const NodeO
   access_ = console_options_for(nodes->nodes(), *options.settings);
   directory_ = first_directory(*options.settings);
   return nodes;
+}
+
+size_t Control::add_node() {
+  if (const auto added = nodes_->add(); !added.ok()) throw Error(added.error().code, added.error().text);
+  const Node& node = *nodes_->node(++node_count_);
+  if (on_added_) on_added_(node);
+  const Endpoint& endpoint = node.first_client_listener()->endpoint;
+  const std::lock_guard lock(mutex_);
+  added_nodes_.push_back({endpoint.advertised_host, endpoint.advertised_port});
+  return node_count_;
+}
+
+std::vector<ClientEndpoint> Control::added_nodes() const {
+  const std::lock_guard lock(mutex_);
+  return added_nodes_;
 }
 
 void Control::close() {
@@ -70,6 +86,7 @@ ClientSettings Control::admin_settings() const {
 console::Session& Control::admin_session() {
   const std::lock_guard lock(mutex_);
   if (!session_) session_.emplace(admin_settings(), "");
+  session_->set_added_nodes(added_nodes_);
   return *session_;
 }
 

@@ -2,9 +2,11 @@
 //
 //   Control -> start_nodes() -> run() on other threads -> close() -> the nodes are destroyed -> ~Control
 //
-// Everything but run() belongs to the nodes' loop. All calls of run() must have returned before it is destroyed.
+// Everything but console::Faults belongs to the nodes' loop. All calls of run() must have returned before it is destroyed.
 #pragma once
 
+#include <atomic>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -34,7 +36,10 @@ class State : public LocalNodes::Observer {
 
 class Control final : public DevFaults {
  public:
-  explicit Control(Loop& loop);
+  explicit Control(Loop& loop, std::function<void(const Node&)> on_added = nullptr);
+
+  // As LocalNodes::add(), and returns the node's number. It throws an Error.
+  size_t add_node();
 
   // --- DevFaults
   Result<std::unique_ptr<LocalNodes>, StartError> start_nodes(const NodeOptions& options, size_t count) override;
@@ -44,6 +49,7 @@ class Control final : public DevFaults {
   std::string run(std::string_view operation, const JsonValue& arguments, Duration timeout) override;
   [[nodiscard]] bool changes(std::string_view operation) const override;
   [[nodiscard]] bool is_admin(const std::string& user, const std::string& password) const override;
+  [[nodiscard]] std::vector<ClientEndpoint> added_nodes() const override;
 
  private:
   friend class Context;
@@ -51,14 +57,16 @@ class Control final : public DevFaults {
   console::Session& admin_session();
 
   Loop& loop_;
+  const std::function<void(const Node&)> on_added_;
   LoopCalls calls_;
   Registry registry_;
   LocalNodes* nodes_ = nullptr;
-  size_t node_count_ = 0;
+  std::atomic<size_t> node_count_ = 0;
   BrokerId first_id_ = BrokerId(1);         // the only node of a cluster may have any id
   std::optional<console::Options> access_;  // how clients reach the nodes
   std::string directory_;
-  std::mutex mutex_;  // guards session_
+  mutable std::mutex mutex_;  // guards added_nodes_ and session_
+  std::vector<ClientEndpoint> added_nodes_;
   std::optional<console::Session> session_;
   std::vector<std::unique_ptr<State>> states_;  // their threads use the members above
 };

@@ -47,14 +47,6 @@ std::vector<Fault> undo_all(Context& context, FaultId after) {
   return ended;
 }
 
-std::string find_unhealed(const LocalNodes& nodes) {
-  const ImagePtr newest = newest_image(nodes);
-  for (const Node* node : nodes.nodes()) {
-    if (node->broker().image()->end() < newest->end()) return "not all nodes have the newest metadata";
-  }
-  return nodes.ready() ? find_under_replicated_partition(nodes) : "not all nodes serve clients";
-}
-
 // A node that starts contacts the others at once. One that was fenced returns only after its heartbeats and back-offs.
 void kill_fenced_nodes(const Context& context, LocalNodes& nodes) {
   const ImagePtr newest = newest_image(nodes);

@@ -5,7 +5,7 @@
 
 #include "cluster/admin/groups.h"
 #include "cluster/admin/transactions.h"
-#include "cluster/faults/context.h"
+#include "cluster/faults/node_faults.h"
 #include "core/broker/coordinators/coordinator_shards.h"
 #include "core/model/topic_name.h"
 #include "core/os/posix_clock.h"
@@ -16,19 +16,6 @@ namespace {
 
 // An election waits so long for a replica to load or to join the ISR, because its node may just have started.
 constexpr Duration kIsrWait = Duration::from_s(5);
-
-// Null during an election. A former controller that is cut off has an older epoch.
-Node* find_controller(const Context& context, const LocalNodes& nodes) {
-  if (!nodes.has_majority())
-    throw Error(ErrorCode::invalid_state, "no leader can be elected, because too few nodes run to have a controller");
-  QuorumView newest;
-  for (const Node* node : nodes.nodes()) {
-    const QuorumView view = node->broker().quorum();
-    if (view.leader != kNoBroker && view.epoch > newest.epoch) newest = view;
-  }
-  Node* found = newest.leader == kNoBroker ? nullptr : nodes.node(context.number_of(newest.leader.value()));
-  return found != nullptr && !found->paused() && found->ready() ? found : nullptr;
-}
 
 // A partition as the controller knows it, with its replicas on the nodes. It is valid for one step on the loop.
 class ReplicaSurvey {

@@ -20,15 +20,16 @@ async def cluster_page(connection: BaseConnection, title: str, states: Mapping[i
     bounds = await _bounds(
         connection, [topic["topic"] for topic in metadata["topics"] if not topic["internal"]], **asked
     )
-    killed = {node for node, state in (states or {}).items() if state == "killed"}  # the metadata lag behind
+    # The metadata lag behind.
+    down = {node for node, state in (states or {}).items() if state in ("stopped", "killed")}
     partitions = [
         partition for topic in metadata["topics"] if not topic["internal"] for partition in topic["partitions"]
     ]
     for partition in partitions:
-        partition["isr"] = [node for node in partition["isr"] if node not in killed]
+        partition["isr"] = [node for node in partition["isr"] if node not in down]
     addresses = {node["id"]: node["address"] for node in metadata["nodes"]}
     nodes: list[list[Cell]] = []
-    leads = Counter(partition["leader"] for partition in partitions if partition["leader"] not in killed)
+    leads = Counter(partition["leader"] for partition in partitions if partition["leader"] not in down)
     in_sync = Counter(node for partition in partitions for node in partition["isr"])
     for node in sorted(states or addresses):
         nodes.append([node, (states or {}).get(node, "running"), addresses.get(node, ""), leads[node], in_sync[node]])

@@ -28,7 +28,7 @@ from ottla._sync import run_blocking
 from ottla._validation import NamedTopic, TopicOrName, check_int, milliseconds, topic_name
 from ottla.connection import ClientApi, Connection, connect
 from ottla.errors import Error, InUseError
-from ottla.faults._base import Fault, Node
+from ottla.faults._base import Fault, Node, Seconds
 from ottla.faults._chaos import ChaosFaults
 from ottla.faults._cluster import ClusterFaults
 from ottla.faults._disks import DiskFaults
@@ -148,7 +148,6 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         self._pid = os.getpid()
         # The library keeps a reference to the callable. A weak reference to the cluster lets it be collected all the
         # same.
-        self._node_count = nodes
         try:
             self._native = _native.Cluster(
                 pairs, None if log is None else functools.partial(_forward_log, weakref.ref(self)), nodes
@@ -199,7 +198,10 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
 
     @property
     def data_directory(self) -> pathlib.Path:
-        """The directory that holds the data; the first one if there are several."""
+        """The directory that holds the data; the first one if there are several.
+
+        In a cluster that was opened with one node, it holds only that node's data.
+        """
         return pathlib.Path(self._native.data_directory())
 
     @property
@@ -215,8 +217,54 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
 
     @property
     def nodes(self) -> list[Node]:
-        """The nodes, including those that were killed."""
+        """The nodes, including those that were stopped or killed."""
         return [Node(self, number) for number in range(1, self._node_count + 1)]
+
+    @property
+    def controller(self) -> Node:
+        """The active controller. It waits for an election, and raises an Error if most voters are down.
+
+        >>> with ottla.Cluster(nodes=3) as cluster:
+        ...     first = cluster.controller
+        ...     first.stop()
+        ...     cluster.controller == first
+        False
+        """
+        return self._node_of(self._fault("controller")["node"])
+
+    def add_node(self, timeout: Seconds = 60) -> Node:
+        """Starts a further node, and returns it when it serves clients. `bootstrap_servers` has its address then.
+
+        New topics use it at once, and `admin.balance()` moves existing replicas to it. It stays until the cluster
+        closes, also after a timeout. A cluster with a `path` must be opened with the new number of nodes from then on.
+
+        The only node of a temporary cluster restarts for this. With a `path`, a cluster needs two nodes to grow.
+
+        >>> with ottla.Cluster(nodes=3) as cluster:
+        ...     cluster.add_node()
+        <ottla.Node 4>
+        """
+        if self._node_count >= _FEW_NODES:
+            _raise_descriptor_limit()
+        node = Node(self, self._fault("add_node", timeout=timeout)["node"])
+        if self._connection is not None:
+            # This connects the cluster's client to every node. Those that it knows so far may stop next.
+            run_blocking(self._connection._admin("describe_activity"))
+        return node
+
+    def rolling_restart(self, timeout: Seconds = 60) -> None:
+        """Stops and restarts each node in turn, the controller last.
+
+        Before and after each node, it waits until all replicas are in sync. The timeout is for all nodes together.
+        Raises an Error if a node does not run or is paused, or a link is cut.
+
+        >>> with ottla.Cluster(nodes=3) as cluster:
+        ...     sent = cluster.topic("orders").send_many([b"tea", b"milk"])
+        ...     cluster.rolling_restart()
+        ...     len(cluster.topic("orders").read())
+        2
+        """
+        self._fault("rolling_restart", timeout=timeout)
 
     def console(self, *, height: int = 720) -> Console:
         """The web console, which a notebook shows in a frame of this height. The first call opens its port.
@@ -235,7 +283,7 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         0
         """
         leaders = run_blocking(self._connect()._offset_bounds(topic_name(topic), partition)).leaders
-        return Node(self, leaders[partition] if self._node_count > 1 else 1)
+        return self._node_of(leaders[partition])
 
     def cut(self, node: Node | int, *others: Node | int) -> NetworkPartition:
         """Creates a network partition between a node and others, or all others. Clients still reach it.
@@ -281,8 +329,8 @@ class Cluster(ClientApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, C
         """Makes the cluster empty for the next test, at the same addresses.
 
         It heals all faults, aborts open transactions, and deletes all topics, groups and subjects. Then it creates the
-        topics of the arguments `restore` and `topics` again, and empties the request log. Users, ACLs, quotas and the
-        settings of the nodes stay. So does a group that still has members, but without its offsets.
+        topics of the arguments `restore` and `topics` again, and empties the request log. Users, ACLs, quotas, added
+        nodes and the settings of the nodes stay. So does a group that still has members, but without its offsets.
 
         keep_schemas   True: the subjects stay. That suits serializers of other clients that remember the ids of schemas
 

@@ -1,6 +1,7 @@
 #include "cluster/node/local/local_nodes.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <utility>
 
 #include "cluster/node/config/divide_settings.h"
@@ -53,11 +54,12 @@ Result<void, StartError> check_descriptor_limit(size_t node_count, size_t for_ea
 // What a node needs, in the order of its use: each may use those above it, and is destroyed before them.
 struct LocalNodes::Member {
   NodeOptions options;
-  // Null for a single node.
+  // Null for a single node. It keeps the settings of its options when others join.
   std::unique_ptr<SettingValues> settings;
   std::unique_ptr<LogSink> sink;
   std::unique_ptr<LocalLinks> links;
   std::unique_ptr<Node> node;  // null while it does not run
+  bool has_stopped_cleanly = false;
 
   void end() {
     node.reset();
@@ -65,7 +67,8 @@ struct LocalNodes::Member {
   }
 };
 
-LocalNodes::LocalNodes(Loop& loop) : loop_(loop) {}
+LocalNodes::LocalNodes(Loop& loop, const NodeOptions& options)
+    : loop_(loop), options_(options), settings_(*options.settings) {}
 
 // All nodes stop at once, without notifying each other.
 LocalNodes::~LocalNodes() {
@@ -74,15 +77,18 @@ LocalNodes::~LocalNodes() {
 
 Result<std::unique_ptr<LocalNodes>, StartError> LocalNodes::start(Loop& loop, const NodeOptions& options, size_t count,
                                                                   std::vector<Observer*> observers) {
-  std::unique_ptr<LocalNodes> nodes(new LocalNodes(loop));
+  std::unique_ptr<LocalNodes> nodes(new LocalNodes(loop, options));
   if (!options.registry_elsewhere.has_value()) nodes->registry_ = std::make_unique<RegistryPort>(loop, options);
   if (count == 1) {
     nodes->members_.push_back(std::make_unique<Member>());
     nodes->members_.back()->options = options;
   } else {
-    OTTLA_TRY_DONE(nodes->divide(options, count));
+    OTTLA_TRY_DONE(nodes->add_members(count));
+    for (size_t number = 1; number <= limits::process_voter_count(count); ++number)
+      nodes->cluster_.voters.emplace_back(static_cast<int32_t>(number));
     OTTLA_TRY_DONE(nodes->find_cluster_id(*options.entropy));
   }
+  nodes->options_.admin.reset();  // or a node that is added would bring the first password back
   nodes->observers_ = std::move(observers);
   for (size_t number = 1; number <= count; ++number) {
     for (Observer* observer : nodes->observers_) observer->configure(number, nodes->members_[number - 1]->options);
@@ -91,25 +97,59 @@ Result<std::unique_ptr<LocalNodes>, StartError> LocalNodes::start(Loop& loop, co
   return nodes;
 }
 
-Result<void, StartError> LocalNodes::divide(const NodeOptions& options, size_t count) {
-  auto divided = divide_settings(*options.settings, count);
+// Adds members until there are `count`.
+Result<void, StartError> LocalNodes::add_members(size_t count) {
+  auto divided = divide_settings(settings_, count);
   if (!divided.ok()) return Failure(StartError{divided.error().text, divided.error().code});
   OTTLA_TRY_DONE(check_descriptor_limit(count, limits::kProcessNodeDescriptorsMin));
-  OTTLA_TRY_DONE(check_node_directories(*options.settings, options.open_disk, count));
-  for (SettingValues& settings : *divided) {
+  OTTLA_TRY_DONE(check_node_directories(settings_, options_.open_disk, count));
+  for (size_t number = members_.size() + 1; number <= count; ++number) {
     Member& member = *members_.emplace_back(std::make_unique<Member>());
-    member.settings = std::make_unique<SettingValues>(std::move(settings));
-    const BrokerId id(static_cast<int32_t>(members_.size()));
-    member.sink = std::make_unique<NodeSink>(*options.sink, node_directory_name(members_.size()), id);
-    member.options = options;
+    member.settings = std::make_unique<SettingValues>(std::move((*divided)[number - 1]));
+    member.options = options_;
     member.options.settings = member.settings.get();
-    member.options.sink = member.sink.get();
-    member.options.cluster = &cluster_;
-    member.options.nodes_in_process = count;
-    if (members_.size() > 1) member.options.renew_certificate = nullptr;  // all have the same one
-    if (members_.size() <= limits::process_voter_count(count)) cluster_.voters.push_back(id);
+    if (number > 1) member.options.renew_certificate = nullptr;  // all have the same one
   }
   return {};
+}
+
+Result<void, StartError> LocalNodes::add() {
+  if (count() == limits::kProcessNodesMax) {
+    return Failure(StartError{"a cluster in one process has at most " + std::to_string(count()) + " nodes",
+                              ErrorCode::invalid_state});
+  }
+  if (count() == 1) {
+    const std::string own(options_.settings->get(settings::kLogDirs).next().value_or(""));
+    if (!options_.ephemeral) {
+      return Failure(StartError{own +
+                                    ": has the data of one node, and several need a folder each. Close the cluster, " +
+                                    "move all but ottla.secure into a new folder " + node_directory_name(1) +
+                                    " there, and open it with 2 nodes",
+                                ErrorCode::invalid_state});
+    }
+    // In a temporary directory, even a single node has its folder.
+    const std::string all = std::filesystem::path(own).parent_path().string();
+    OTTLA_ASSERT(settings_.set(settings::kLogDirs.name, all, ConfigSource::static_broker).ok(), all);
+    cluster_ = {node(1)->broker().cluster_id(), {BrokerId(1)}};
+  }
+  cluster_.voters = voters();  // which the new node asks for the controller
+  OTTLA_TRY_DONE(add_members(count() + 1));
+  for (Observer* observer : observers_) observer->configure(count(), members_.back()->options);
+  auto started = start(count());
+  if (!started.ok()) members_.pop_back();
+  return started;
+}
+
+// Prepares a start of one of several nodes.
+void LocalNodes::share_process(size_t number) {
+  Member& member = *members_[number - 1];
+  const BrokerId id(static_cast<int32_t>(number));
+  if (member.sink == nullptr) member.sink = std::make_unique<NodeSink>(*options_.sink, node_directory_name(number), id);
+  member.links = std::make_unique<LocalLinks>(network_, *member.sink);
+  member.options.sink = member.sink.get();
+  member.options.links = member.links.get();
+  member.options.cluster = &cluster_;
+  member.options.nodes_in_process = count();
 }
 
 // One of the nodes may have lost its directories, or be new.
@@ -130,10 +170,7 @@ Result<void, StartError> LocalNodes::find_cluster_id(Entropy& entropy) {
 Result<void, StartError> LocalNodes::start(size_t number) {
   Member& member = *members_.at(number - 1);
   OTTLA_ASSERT(member.node == nullptr, number);
-  if (members_.size() > 1) {
-    member.links = std::make_unique<LocalLinks>(network_, *member.sink);
-    member.options.links = member.links.get();
-  }
+  if (members_.size() > 1) share_process(number);
   member.options.registry = registry_.get();
   OTTLA_TRY(member.node, Node::start(loop_, member.options));
   member.options.admin.reset();  // or a restart would bring the first password back
@@ -151,7 +188,11 @@ Node* LocalNodes::node(size_t number) const { return members_.at(number - 1)->no
 void LocalNodes::kill(size_t number) {
   Member& member = *members_.at(number - 1);
   if (member.node == nullptr) return;
-  for (Observer* observer : observers_) observer->on_kill(number, *member.node);
+  cluster_.voters = voters();  // no other node may be left to ask
+  member.has_stopped_cleanly = member.node->stopped();
+  if (!member.has_stopped_cleanly) {
+    for (Observer* observer : observers_) observer->on_kill(number, *member.node);
+  }
   // When it starts again, clients expect it at the same ports.
   std::string listeners;
   for (const std::string& listener : member.node->listeners()) listeners += (listeners.empty() ? "" : ",") + listener;
@@ -159,6 +200,8 @@ void LocalNodes::kill(size_t number) {
   const auto set = member.options.settings->set(settings::kListeners.name, listeners, ConfigSource::static_broker);
   OTTLA_ASSERT(set.ok(), listeners);
 }
+
+bool LocalNodes::has_stopped_cleanly(size_t number) const { return members_.at(number - 1)->has_stopped_cleanly; }
 
 std::vector<Node*> LocalNodes::nodes() const {
   std::vector<Node*> nodes;
@@ -188,11 +231,25 @@ bool LocalNodes::ready() const {
   return true;
 }
 
+// A node that is not ready may still be reading older voters from its log.
+std::vector<BrokerId> LocalNodes::voters() const {
+  const Broker* newest = nullptr;
+  for (const Node* node : nodes()) {
+    const Broker& broker = node->broker();
+    if (broker.ready() && (newest == nullptr || broker.image()->end() > newest->image()->end())) newest = &broker;
+  }
+  return newest == nullptr ? cluster_.voters : newest->voters();
+}
+
 bool LocalNodes::has_majority() const {
-  const size_t voter_count = limits::process_voter_count(count());
+  if (count() == 1) return is_active(1);  // it may have any id
+  const std::vector<BrokerId> all = voters();
   size_t active_count = 0;
-  for (size_t number = 1; number <= voter_count; ++number) active_count += is_active(number) ? 1 : 0;
-  return active_count * 2 > voter_count;
+  for (const BrokerId id : all) {
+    const auto number = static_cast<size_t>(id.value());
+    active_count += number <= count() && is_active(number) ? 1 : 0;
+  }
+  return active_count * 2 > all.size();
 }
 
 std::optional<StartError> LocalNodes::failed() const {

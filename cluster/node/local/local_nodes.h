@@ -1,5 +1,5 @@
 // The nodes of one process, which share its loop and its job threads. Usually that is one. Several form a cluster of
-// their own, and each can be killed and restarted separately.
+// their own, and each can be ended and restarted separately.
 //
 //   start() -> ready() -> stop() -> stopped(), all while the loop runs
 #pragma once
@@ -45,7 +45,7 @@ class LocalNodes {
   // Whether the nodes that run serve clients, and each has all the others in its metadata. Those that are paused do not
   // count.
   [[nodiscard]] bool ready() const;
-  // Whether most of the nodes that bootstrap the cluster run, and are not paused (limits::process_voter_count).
+  // Whether most of the voters run, and are not paused.
   [[nodiscard]] bool has_majority() const;
   // Set when a node has failed.
   [[nodiscard]] std::optional<StartError> failed() const;
@@ -60,10 +60,15 @@ class LocalNodes {
   // --- One of several. `number` counts from 1.
   // Null if it does not run.
   [[nodiscard]] Node* node(size_t number) const;
-  // Kills the node, like kill -9.
+  // Kills the node, like kill -9. This also removes one that has completed Node::stop().
   void kill(size_t number);
+  // Of a node that does not run: whether it had completed Node::stop().
+  [[nodiscard]] bool has_stopped_cleanly(size_t number) const;
   // Starts a node that has ended. It takes the same ports and directories as before.
   Result<void, StartError> start(size_t number);
+  // Starts a further node with the next number, which joins the others. Most voters must run. A node that was alone
+  // has no links, and gets them at its next start.
+  Result<void, StartError> add();
 
   // The URL of the schema registry, whose port this opens if it is not open yet. Empty if it is off.
   Result<std::string, StartError> open_registry();
@@ -76,12 +81,16 @@ class LocalNodes {
 
  private:
   struct Member;
-  explicit LocalNodes(Loop& loop);
+  LocalNodes(Loop& loop, const NodeOptions& options);
   [[nodiscard]] bool is_active(size_t number) const;
-  Result<void, StartError> divide(const NodeOptions& options, size_t count);
+  [[nodiscard]] std::vector<BrokerId> voters() const;
+  Result<void, StartError> add_members(size_t count);
+  void share_process(size_t number);
   Result<void, StartError> find_cluster_id(Entropy& entropy);
 
   Loop& loop_;
+  NodeOptions options_;
+  SettingValues settings_;  // as they were given: a single node changes those of the options
   std::vector<Observer*> observers_;
   std::unique_ptr<RegistryPort> registry_;  // null if a node on another thread has it
   // Used only with several nodes:

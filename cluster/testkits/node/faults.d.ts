@@ -24,7 +24,11 @@ export interface FaultArguments {
   /** Shows the request log. */ requests: { error?: string; failed?: boolean; last?: number; api?: string; node?: number; topic?: string; partition?: number; group?: string; clientId?: string };
   /** Shows the last errors that clients were given since its first call. */ client_errors: { clear?: boolean };
   /** Ends a node, as kill -9 ends a process. */ kill: { node: number };
-  /** Starts a killed node, with its data and at its port. */ restart: { node: number };
+  /** Shuts a node down cleanly, as SIGTERM does. */ stop: { node: number };
+  /** Starts a stopped or killed node, with its data and at its port. */ restart: { node: number };
+  /** Stops and restarts each node in turn, and waits for the ISRs in between. */ rolling_restart: Record<string, never>;
+  /** Starts a further node, which joins the cluster. */ add_node: Record<string, never>;
+  /** Shows the active controller. It waits for an election. */ controller: Record<string, never>;
   /** Pauses a node, as SIGSTOP pauses a process. */ pause: { node: number };
   /** Resumes a paused node. */ resume: { node: number };
   /** Cuts the links between a node and others. Clients still reach it. */ cut: { node: number; others?: number[] };

@@ -142,8 +142,16 @@ class Node:
         """Ends the node as `kill -9` ends a process."""
         self._cluster._fault("kill", node=self.number)
 
+    def stop(self) -> None:
+        """Shuts the node down cleanly, as SIGTERM does.
+
+        It hands its partitions over to other leaders, answers the requests that it has begun, and syncs its files.
+        """
+        self._cluster._await_unhindered_sends()
+        self._cluster._fault("stop", node=self.number)
+
     def restart(self) -> None:
-        """Starts the node again after it was killed, with its data and at its port."""
+        """Starts the node again after it was stopped or killed, with its data and at its port."""
         self._cluster._fault("restart", node=self.number, timeout=None)
 
     def pause(self) -> None:
@@ -156,13 +164,13 @@ class Node:
 
     @property
     def state(self) -> str:
-        """One of "running", "paused" and "killed"."""
+        """One of "running", "paused", "stopped" and "killed"."""
         return str(self._cluster._fault("nodes", node=self.number)[0]["state"])
 
     @property
     def alive(self) -> bool:
-        """Whether it was not killed."""
-        return self.state != "killed"
+        """Whether it is running or paused."""
+        return self.state in ("running", "paused")
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Node) and (self._cluster, self.number) == (other._cluster, other.number)
@@ -178,8 +186,14 @@ class FaultApi:
     """The methods of a `Cluster` that list and end faults."""
 
     _native: _native.Cluster
-    _node_count: int
     _known_fault_id = 0
+
+    @property
+    def _node_count(self) -> int:
+        return self._native.bootstrap_servers().count(",") + 1  # the console can add nodes, too
+
+    def _node_of(self, node_id: int) -> Node:
+        return Node(self, node_id if self._node_count > 1 else 1)  # the only node of a cluster may have any id
 
     def _fault(self, operation: str, /, *, timeout: Seconds | None = 60, **arguments: Any) -> Any:
         """Runs an operation of docs/reference/faults.md. `client_id` is clientId there, and None is a missing value."""
@@ -226,7 +240,7 @@ class FaultApi:
         return self._known_fault_id
 
     def faults(self) -> list[Fault]:
-        """The active faults, the oldest first. Killed and paused nodes and cut links are among them."""
+        """The active faults, the oldest first. Stopped, killed and paused nodes and cut links are among them."""
         return [Fault(self, state) for state in self._fault("list")]
 
     def heal(self, timeout: Seconds = 60) -> None:

@@ -15,8 +15,7 @@ class ClusterFaults(FaultApi):
     """The methods of a `Cluster` for faults of leaders, coordinators, groups and producers."""
 
     def _move(self, operation: str, **arguments: Any) -> Node:
-        number: int = self._fault(operation, **arguments)["to"]
-        return Node(self, number if self._node_count > 1 else 1)  # the only node of a cluster may have any id
+        return self._node_of(self._fault(operation, **arguments)["to"])
 
     def move_leader(self, topic: TopicOrName, partition: int = 0, to: Node | int | None = None) -> Node:
         """Makes another in-sync replica the leader and the preferred leader of a partition, and returns its node.
