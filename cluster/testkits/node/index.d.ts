@@ -32,9 +32,17 @@ export interface Cluster extends AsyncDisposable {
   /** For a browser, while a test is stopped at a breakpoint. */
   readonly consoleUrl: string;
   kill(node: number): Promise<unknown>;
+  /** Shuts a node down cleanly, as SIGTERM would. */
+  stop(node: number): Promise<unknown>;
   restart(node: number): Promise<unknown>;
   pause(node: number): Promise<unknown>;
   resume(node: number): Promise<unknown>;
+  /** Stops and restarts each node in turn, and waits for the ISRs in between. */
+  rollingRestart(): Promise<unknown>;
+  /** Starts a further node, adds it to `brokers`, and returns it. It stays until the cluster closes. */
+  addNode(): Promise<number>;
+  /** The node that is the active controller. */
+  controller(): Promise<number>;
   /** Ends all faults, and waits until all replicas are in sync. */
   heal(): Promise<unknown>;
   /** Ages records, offsets and transactions, and waits until retention has caught up. */

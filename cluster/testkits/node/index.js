@@ -118,12 +118,22 @@ class Cluster {
   }
 
   kill = (node) => this.fault("kill", { node });
+  stop = (node) => this.fault("stop", { node });
   restart = (node) => this.fault("restart", { node });
   pause = (node) => this.fault("pause", { node });
   resume = (node) => this.fault("resume", { node });
+  rollingRestart = () => this.fault("rolling_restart");
   heal = () => this.fault("heal");
   advanceTime = (byMs) => this.fault("advance_time", { byMs });
   leader = async (topic, partition = 0) => (await this.fault("leader", { topic, partition })).node;
+  controller = async () => (await this.fault("controller")).node;
+
+  addNode = async () => {
+    const { node, address } = await this.fault("add_node");
+    this.brokers = [...this.brokers, address];
+    this.bootstrapServers = this.brokers.join();
+    return node;
+  };
 
   async inject(injection) {
     const { id } = await this.fault("inject", injection);

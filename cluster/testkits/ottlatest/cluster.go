@@ -61,14 +61,41 @@ func (s *Server) Use(t testing.TB) *Cluster {
 // Kill ends a node as SIGKILL would.
 func (c *Cluster) Kill(node int) { c.t.Helper(); c.Fault("kill", Arguments{"node": node}) }
 
-// Restart starts a node that was killed.
+// Stop shuts a node down cleanly, as SIGTERM would.
+func (c *Cluster) Stop(node int) { c.t.Helper(); c.Fault("stop", Arguments{"node": node}) }
+
+// Restart starts a node that was stopped or killed.
 func (c *Cluster) Restart(node int) { c.t.Helper(); c.Fault("restart", Arguments{"node": node}) }
 
-// Pause stops a node as SIGSTOP would.
+// Pause freezes a node as SIGSTOP would.
 func (c *Cluster) Pause(node int) { c.t.Helper(); c.Fault("pause", Arguments{"node": node}) }
 
 // Resume lets a paused node go on.
 func (c *Cluster) Resume(node int) { c.t.Helper(); c.Fault("resume", Arguments{"node": node}) }
+
+// RollingRestart stops and restarts each node in turn, and waits for the ISRs in between.
+func (c *Cluster) RollingRestart() { c.t.Helper(); c.Fault("rolling_restart", nil) }
+
+// AddNode starts a further node, and returns it. It stays until the cluster closes. This changes BootstrapServers, so
+// no other goroutine may read that or call Brokers meanwhile.
+func (c *Cluster) AddNode() int {
+	c.t.Helper()
+	var added struct {
+		Node    int
+		Address string
+	}
+	c.must("fault/add_node", nil, &added)
+	c.BootstrapServers += "," + added.Address
+	return added.Node
+}
+
+// Controller returns the node that is the active controller.
+func (c *Cluster) Controller() int {
+	c.t.Helper()
+	var controller struct{ Node int }
+	c.must("fault/controller", nil, &controller)
+	return controller.Node
+}
 
 // Heal ends all faults, and waits until all replicas are in sync.
 func (c *Cluster) Heal() { c.t.Helper(); c.Fault("heal", nil) }

@@ -140,7 +140,7 @@ def test_python_runs_the_scenarios():
             state["container"] = container.with_env("KAFKA_" + setting.upper().replace(".", "_"), value).start()
             return ""
         cluster, arguments = state["container"].cluster, dict(zip(words[1::2], words[2::2]))
-        if name in ("kill", "restart", "pause", "resume"):
+        if name in ("kill", "stop", "restart", "pause", "resume"):
             return str(getattr(ottla.Node(cluster, words[0]), name)())
         if name == "inject":
             state["fault"] = cluster.inject(words[0], error=words[1], times=words[2])
@@ -150,6 +150,9 @@ def test_python_runs_the_scenarios():
             "registry": lambda: cluster.schema_registry_url,
             "leader": lambda: cluster.leader(words[0]).number,
             "client": lambda: subprocess.call([suite.PROGRAM, *words, "--bootstrap", cluster.bootstrap_servers]),
+            "controller": lambda: cluster.controller.number,
+            "addNode": lambda: cluster.add_node().number,
+            "rollingRestart": cluster.rolling_restart,
             "hits": lambda: state["fault"].hits,
             "remove": lambda: cluster.fault("remove", id=cluster.fault("list")[0]["id"]),
             "heal": lambda: str(cluster.heal()),

@@ -53,6 +53,12 @@ func TestScenarios(t *testing.T) {
 			return fault.Hits()
 		case "remove":
 			fault.Remove()
+		case "controller":
+			return cluster.Controller()
+		case "addNode":
+			return cluster.AddNode()
+		case "rollingRestart":
+			cluster.RollingRestart()
 		case "heal":
 			cluster.Heal()
 		case "advance":
@@ -62,7 +68,7 @@ func TestScenarios(t *testing.T) {
 		case "admin":
 			return string(cluster.Admin(words[1], arguments))
 		default:
-			map[string]func(int){"kill": cluster.Kill, "restart": cluster.Restart, "pause": cluster.Pause, "resume": cluster.Resume}[words[0]](number(1))
+			map[string]func(int){"kill": cluster.Kill, "stop": cluster.Stop, "restart": cluster.Restart, "pause": cluster.Pause, "resume": cluster.Resume}[words[0]](number(1))
 		}
 		return ""
 	}

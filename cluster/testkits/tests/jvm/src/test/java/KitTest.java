@@ -20,6 +20,8 @@ class KitTest {
     switch (words[0]) {
       case "start" -> cluster = OttlaCluster.builder().nodes(Integer.parseInt(words[1])).settings(words[2]).topics(words[3]).start();
       case "kill" -> cluster.kill(Integer.parseInt(words[1]));
+      case "stop" -> cluster.stop(Integer.parseInt(words[1]));
+      case "rollingRestart" -> cluster.rollingRestart();
       case "restart" -> cluster.restart(Integer.parseInt(words[1]));
       case "pause" -> cluster.pause(Integer.parseInt(words[1]));
       case "resume" -> cluster.resume(Integer.parseInt(words[1]));
@@ -29,6 +31,8 @@ class KitTest {
       case "client" -> {
         return new ProcessBuilder(System.getenv("OTTLA_PROGRAM"), words[1], words[2], words[3], "--bootstrap", cluster.bootstrapServers()).start().waitFor();
       }
+      case "controller" -> { return cluster.controller(); }
+      case "addNode" -> { return cluster.addNode(); }
       case "hits" -> { return fault.hits(); }
       case "servers" -> { return cluster.bootstrapServers(); }
       case "registry" -> { return cluster.schemaRegistryUrl(); }

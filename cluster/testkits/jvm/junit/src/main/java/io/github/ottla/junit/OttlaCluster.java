@@ -18,6 +18,7 @@ public final class OttlaCluster implements AutoCloseable {
 
   private final Process process;
   private final String line;
+  private volatile String addedServers = "";
   private volatile boolean isClosed;
 
   /** For a cluster without the annotation {@link Ottla}. */
@@ -68,7 +69,7 @@ public final class OttlaCluster implements AutoCloseable {
   }
 
   /** The value for the clients' setting {@code bootstrap.servers}. */
-  public String bootstrapServers() { return Json.text(line, "bootstrapServers"); }
+  public String bootstrapServers() { return Json.text(line, "bootstrapServers") + addedServers; }
 
   public String schemaRegistryUrl() { return Json.text(line, "schemaRegistryUrl"); }
 
@@ -77,11 +78,27 @@ public final class OttlaCluster implements AutoCloseable {
 
   public void kill(int node) { fault("kill", Map.of("node", node)); }
 
+  /** Shuts a node down cleanly, as SIGTERM would. */
+  public void stop(int node) { fault("stop", Map.of("node", node)); }
+
   public void restart(int node) { fault("restart", Map.of("node", node)); }
 
   public void pause(int node) { fault("pause", Map.of("node", node)); }
 
   public void resume(int node) { fault("resume", Map.of("node", node)); }
+
+  /** Stops and restarts each node in turn, and waits for the ISRs in between. */
+  public void rollingRestart() { fault("rolling_restart", Map.of()); }
+
+  /** Starts a further node, adds it to {@link #bootstrapServers}, and returns it. It stays until the cluster closes. */
+  public synchronized int addNode() {
+    String added = fault("add_node", Map.of());
+    addedServers += "," + Json.text(added, "address");
+    return (int) Json.number(added, "node");
+  }
+
+  /** The node that is the active controller. */
+  public int controller() { return (int) Json.number(fault("controller", Map.of()), "node"); }
 
   /** Ends all faults, and waits until all replicas are in sync. */
   public void heal() { fault("heal", Map.of()); }
