@@ -552,8 +552,54 @@ def test_only_a_notebook_s_console_may_be_framed_and_only_from_loopback(nodes, c
     inline = cluster.console()._repr_html_()
     assert frame_text("127.0.0.1", inline) == "Cluster"
     assert frame_text("127.0.0.1", re.sub(r"link=\w+", "link=wrong", inline)) == "Open the console by its link"
-    assert frame_text("notebook.example", inline) == "refused"
+    assert frame_text("notebook.example", inline.partition("<script>")[0]) == "refused"
     assert frame_text("127.0.0.1", f'<iframe src="{nodes[1].console}"></iframe>') == "refused"
+
+
+class JupyterProxy(http.server.BaseHTTPRequestHandler):
+    """Forwards /user/ann/proxy/PORT/ to loopback with the browser's headers, as jupyter-server-proxy does."""
+
+    def do_GET(self):
+        status, headers, body = 200, {"Content-Type": "text/html"}, b""
+        if found := re.fullmatch(r"/user/ann/proxy/(\d+)(/.*)", self.path):
+            sent = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            console = Api(f"http://127.0.0.1:{found[1]}")
+            status, headers, body = console.request(self.command, found[2], sent, **self.headers)
+        self.send_response(status)
+        for name in ("Content-Type", "Content-Security-Policy"):
+            self.send_header(name, headers.get(name, ""))
+        self.end_headers()
+        self.wfile.write(body)
+
+    do_POST = do_GET
+
+
+def test_a_remote_notebook_shows_the_console_through_its_proxy_or_says_how(cluster, browser, other_site):
+    def show(port, html):
+        page.goto(f"http://notebook.example:{port}")
+        config = '<script id="jupyter-config-data" type="application/json">{"baseUrl": "/user/ann/"}</script>'
+        page.set_content(config + html)
+
+    with (
+        http.server.ThreadingHTTPServer(("127.0.0.1", 0), JupyterProxy) as jupyter,
+        ottla.Cluster(ottla_http_host_names="notebook.example") as named,
+        browser.new_context() as context,
+    ):
+        threading.Thread(target=jupyter.serve_forever, daemon=True).start()
+        page = context.new_page()
+        for console, title in ((named.console(), "Cluster"), (ottla.Simulation().console(), "Simulation")):
+            show(jupyter.server_port, console._repr_html_())
+            page.frame_locator("iframe[src*=proxy]").get_by_role("heading", name=title, level=1).wait_for()
+
+        for port, owner in ((other_site, named), (jupyter.server_port, cluster)):  # no proxy; an unknown host name
+            show(port, owner.console()._repr_html_())
+            assert 'ottla_http_host_names="notebook.example"' in page.locator("details[open]").inner_text()
+
+        saved_long_ago = re.sub(r"\d+\)</script>", "0)</script>", named.console()._repr_html_())
+        show(jupyter.server_port, saved_long_ago)
+        page.locator("a[href*=proxy]").wait_for()
+        assert page.locator("iframe").count() == 0
+        jupyter.shutdown()
 
 
 # --- Apache Kafka

@@ -164,8 +164,11 @@ ottla_error* ottla_simulation_console_url(ottla_simulation* simulation, const ch
   if (ottla_error* error = check(simulation, __func__)) return error;
   const std::lock_guard lock(simulation->mutex);
   if (simulation->console == nullptr) {
-    auto opened = ottla::StandaloneConsole::open(
-        {.port = 0, .link = ottla::console::Options::Link::framed, .simulate = ottla::capi::simulate});
+    // A simulation has no setting that could name a proxy. Its console reaches no data, and needs the token.
+    auto opened = ottla::StandaloneConsole::open({.port = 0,
+                                                  .host_names = {"*"},
+                                                  .link = ottla::console::Options::Link::framed,
+                                                  .simulate = ottla::capi::simulate});
     if (!opened.ok()) return fail(opened.error().code, opened.error().text);
     simulation->console = std::move(opened).value();
   }

@@ -3,13 +3,36 @@
 from __future__ import annotations
 
 import html
+import os
+import time
+
+# Only the browser knows by which address it reaches Jupyter. An old output loads no page through the proxy by itself:
+# another user's program may have the port by now, and its page would run with Jupyter's origin.
+_USE_PROXY = """async (id, shownMs) => {
+  const [frame, link, help] = document.getElementById(id).children;
+  const direct = new URL(link.href);
+  const base = JSON.parse(document.getElementById("jupyter-config-data")?.textContent ?? "{}").baseUrl ?? "/";
+  const proxied = `${base}proxy/${direct.port}/`;
+  const status = await fetch(`${proxied}icon.svg`).then((response) => response.status, () => 0);
+  if (status === 200) {
+    link.href = proxied + direct.hash;
+    frame.remove();  // Chromium ignores a new address in a frame that it has blocked
+    frame.src = link.href;
+    if (Math.abs(Date.now() - shownMs) < 300000) link.before(frame);
+  } else if (!["localhost", "127.0.0.1"].includes(location.hostname)) {
+    frame.remove();
+    help.open = true;
+    for (const host of help.querySelectorAll("var")) host.textContent = location.hostname;
+  }
+}"""
 
 
 class Console:
     """The web console of a `Cluster` or a `Simulation`. A notebook shows it in its cell, and a browser opens its `url`.
 
-    It is on loopback, so the browser must run on this machine. It serves until its cluster closes, or as long as its
-    simulation or this object exists.
+    It listens on loopback only. A Jupyter on another machine shows it through jupyter-server-proxy, behind Jupyter's
+    login; without that, the cell says what to do. It serves until its cluster closes, or as long as its simulation or
+    this object exists.
 
     url      its address. It has a token: whoever knows it can do what a client can, and kill nodes
     height   of its frame in a notebook, in pixels
@@ -34,10 +57,22 @@ class Console:
 
     def _repr_html_(self) -> str:
         url = html.escape(self.url)
+        address = url.split("/")[2]
+        port = address.rpartition(":")[2]
+        element = f"ottla-console-{os.urandom(8).hex()}"
         return (
+            f'<div id="{element}">'
             f'<iframe src="{url}" title="Ottla\'s console" width="100%" height="{self.height}" allow="clipboard-write" '
             f'style="border: 1px solid #8884; border-radius: 8px"></iframe>'
             f'<a href="{url}" target="_blank" rel="noopener">Open the console in a tab of its own</a>'
+            "<details><summary>If Jupyter runs on another machine</summary>"
+            "The console listens only on that machine's loopback. Either:<ul>"
+            "<li>Run <code>pip install jupyter-server-proxy</code> in Jupyter's environment, and restart Jupyter. "
+            'Open the cluster with the name in your address bar: <code>ottla.Cluster(ottla_http_host_names="'
+            '<var>HOST</var>")</code>. The console then appears here, and needs your login to Jupyter.</li>'
+            f"<li>Or run <code>ssh -N -L {port}:{address} <var>HOST</var></code> on your machine, "
+            "and open the link above.</li></ul></details></div>"
+            f'<script>({_USE_PROXY})("{element}", {time.time() * 1000:.0f})</script>'
         )
 
     def __repr__(self) -> str:

@@ -26,22 +26,25 @@ export const session = {
   onToken: () => {},
 };
 
+// Behind a proxy, several consoles share an origin.
+const SESSION = `session ${location.pathname}`;
+
 // A frame may be denied its storage. Then the token lasts until the frame is loaded again.
 let token = "";
 try {
-  token = sessionStorage.getItem("session") ?? "";
+  token = sessionStorage.getItem(SESSION) ?? "";
 } catch {}
 
 /** @param {string} value */
 export function setToken(value) {
   token = value;
   try {
-    sessionStorage.setItem("session", value);
+    sessionStorage.setItem(SESSION, value);
   } catch {}
 }
 
 // A new tab has a storage of its own, so it asks the other tabs of this origin.
-const tabs = new BroadcastChannel("session");
+const tabs = new BroadcastChannel(SESSION);
 tabs.onmessage = (/** @type {MessageEvent} */ { data }) => {
   if (data === "?" && token && session.info) tabs.postMessage(token);
   if (data === "?" || session.info || data === token) return;

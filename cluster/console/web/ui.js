@@ -168,7 +168,7 @@ export function toast(text, command) {
 /** @param {string} text */
 export function commandLine(text, label = "Copy") {
   const copy = (/** @type {any} */ event) =>
-    navigator.clipboard?.writeText(text).then(
+    (navigator.clipboard?.writeText(text) ?? Promise.reject()).then(
       () => (event.target.firstChild.data = "Copied"),
       () => toast("The browser does not allow copying here."),
     );
