@@ -75,7 +75,8 @@ std::optional<Timestamp> parse_moment(const std::string& text) {
 OffsetSpec parse_offset_spec(const std::string& option, const std::string& text) {
   if (text == "earliest") return kOffsetEarliest;
   if (text == "latest") return kOffsetLatest;
-  if (const auto offset = read_integer(text); offset && *offset >= 0) return Offset(*offset);
+  // A number with a sign is meant as a distance, and must not be taken for an offset.
+  if (const auto offset = read_integer(text); offset && text.find_first_of("+-") == text.npos) return Offset(*offset);
   if (const auto moment = parse_moment(text)) return *moment;
   throw Error(ErrorCode::invalid_argument, option + " " + text + ": expects " + kOffsetSpecHelp);
 }

@@ -16,6 +16,11 @@ TEST(OffsetSpec, a_time_may_have_its_zone_in_each_usual_form) {
     EXPECT_THROW((void)parse_offset_spec("--to", std::string("2026-01-31T12:00") + zone), Error) << zone;
 }
 
+TEST(OffsetSpec, a_number_with_a_sign_is_no_offset) {
+  for (const char* text : {"+10", " +10", "-10", "-0"})
+    EXPECT_THROW((void)parse_offset_spec("--to", text), Error) << text;
+}
+
 TEST(OffsetSpec, a_day_must_exist) {
   EXPECT_NO_THROW((void)parse_offset_spec("--to", "2028-02-29"));
   for (const char* day : {"2026-02-29", "2026-04-31T12:00Z"})
