@@ -15,6 +15,10 @@ ROOT = pathlib.Path(__file__).parents[1]
 PROGRAM = pathlib.Path(os.environ.setdefault("OTTLA_PROGRAM", str(ROOT / "build/release/bin/ottla"))).resolve()
 BUILD = PROGRAM.parents[1]
 
+# No test may reach the cluster of a developer's profile.
+os.environ["XDG_CONFIG_HOME"] = str(BUILD / "config")
+os.environ.pop("OTTLA_PROFILE", None)
+
 options = None  # those of pytest_addoption(), from the time when pytest collects tests
 
 

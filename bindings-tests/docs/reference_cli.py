@@ -14,7 +14,7 @@ This page lists every command of the program `ottla`, with its arguments and opt
 commands at work.
 """
 COLUMN = 30  # where --help begins a description
-CONNECTION = ("--bootstrap-server", "--command-config")
+CONNECTION = ("-b`", "--command-config", "--profile")
 
 
 @dataclasses.dataclass
@@ -51,7 +51,7 @@ def entries(text, heading):
 
 
 def argument(left, description):
-    """One line for a left column like `-n,--last UINT:INT in [1 - 9]=4 ... REQUIRED Excludes: --start`."""
+    """One line for a left column like `-n,--max-messages UINT:INT in [1 - 9]=4 ... REQUIRED Excludes: --start`."""
     found = re.fullmatch(
         r"(?P<names>\S+)(?: (?P<value>[A-Z-]+(?:[:=](?:VALUE|PORT))?)(?::(?P<check>[^=]*?))?(?:=(?P<default>\S+))?)?"
         r"(?P<repeated> \.\.\.)?(?P<required> REQUIRED)?(?: Needs: (?P<needs>.*?))?(?: Excludes: (?P<excludes>.*))?",
@@ -108,7 +108,7 @@ def link(name):
 
 
 def section(described, level):
-    connects = any(line.startswith(f"* `{CONNECTION[1]}") for line in described.arguments)
+    connects = any(line.startswith(f"* `{CONNECTION[-1]}") for line in described.arguments)
     lines = [line for line in described.arguments if not (connects and line[3:].startswith(CONNECTION))]
     lines += ["* The [connection options](#connection-options)."] * connects
     if described.inherited:

@@ -105,6 +105,7 @@ def make_environment(page, folder):
         "PATH": ":".join(map(str, path)),
         "CHECKOUT": str(ROOT),
         "TMPDIR": str(folder),
+        "XDG_CONFIG_HOME": str(folder / "config"),
         "PYTHONUTF8": "1",
     }
 

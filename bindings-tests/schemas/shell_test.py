@@ -148,7 +148,7 @@ def test_lines_are_stored_in_confluents_wire_format(shell, name, schema, payload
     id = shell.add("orders-value", schema, name=name)
     shell("produce", "orders", input='{"id": 7}\n')
     assert shell.stored("orders") == [(None, framed(id, payload))]
-    assert shell("consume", "orders") == shell("consume", "orders", "-n", 1) == '{"id":7}\n'
+    assert shell("consume", "orders") == shell("consume", "orders", "--last", 1) == '{"id":7}\n'
     assert shell("consume", "orders", "--group", "billing") == '{"id":7}\n'
     assert shell("consume", "orders", "--raw").encode("latin-1") == framed(id, payload) + b"\n"
     error = shell.fails("produce", "orders", input='{"id": 8}\n{"id": "x"}\n{"id": 9}\n')

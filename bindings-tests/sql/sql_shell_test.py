@@ -202,6 +202,19 @@ def test_the_file_of_a_secure_nodes_admin_is_found(servers, tmp_path, monkeypatc
     assert run("SHOW STREAMS") == (0, "Streams: 0\n", "")
 
 
+def test_the_profiles_of_the_program_name_the_cluster(servers, tmp_path, monkeypatch):
+    monkeypatch.delenv("OTTLA_BOOTSTRAP", raising=False)
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    subprocess.run([sys.executable, "-m", "ottla", "profile", "create", "here", "-b", servers], check=True)
+    assert run("SHOW STREAMS") == (0, "Streams: 0\n", "")
+    assert "nowhere" in run("-b", "nowhere", "SHOW STREAMS")[2]
+    monkeypatch.setenv("OTTLA_PROFILE", "gone")
+    assert 'there is no profile "gone"' in run("SHOW STREAMS")[2]
+    monkeypatch.setenv("OTTLA_BOOTSTRAP", "nowhere")
+    assert "are both set" in run("SHOW STREAMS")[2]
+    assert run("--profile", "here", "SHOW STREAMS") == (0, "Streams: 0\n", "")
+
+
 def test_the_environment_names_the_cluster_unless_the_command_line_does(servers, tmp_path, monkeypatch):
     file = tmp_path / "client.properties"
     file.write_text(f"bootstrap.servers={servers}\n")

@@ -36,7 +36,7 @@ bool is_repeatable(const CLI::Option& option) {
 }
 
 std::string option_entry(const CLI::Option& option, const std::vector<const CLI::Option*>& all) {
-  std::string left = option.get_positional() ? option.get_name(true, false) : option.get_name(false, true);
+  std::string left = option.get_name(true, true);
   if (option.get_type_size() != 0) {
     if (!option.get_type_name().empty()) left += " " + option.get_type_name();
     if (!option.get_default_str().empty()) left += "=" + option.get_default_str();

@@ -5,10 +5,10 @@
 #include <CLI/Formatter.hpp>
 #include <cstdio>
 #include <exception>
-#include <stdexcept>
 #include <string>
+#include <vector>
 
-#include "cluster/cli/child_process.h"
+#include "cluster/cli/command_line.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/help.h"
 #include "cluster/cli/output.h"
@@ -19,40 +19,6 @@ namespace {
 constexpr int kDone = 0;
 constexpr int kFailed = 1;
 constexpr int kUsageError = 2;  // the command line is wrong
-
-struct UsageError : std::runtime_error {
-  using std::runtime_error::runtime_error;
-};
-
-// Names the commands there are when one is missing or misspelt. The parser would only report that it did not expect the
-// word.
-void check_commands(const CLI::App& program, int argc, char** argv) {
-  const CLI::App* at = &program;
-  std::string path = "ottla";
-  for (int i = 1; i == argc || argv[i][0] != '-'; ++i) {
-    const CLI::App* next = nullptr;
-    std::string there;
-    for (const CLI::App* command : at->get_subcommands([](const CLI::App*) { return true; })) {
-      if (i < argc && command->get_name() == argv[i]) next = command;
-      if (command->get_group().empty()) continue;  // hidden
-      there += (there.empty() ? "" : ", ") + command->get_name();
-    }
-    if (there.empty() || (i == argc && at->get_require_subcommand_min() == 0)) return;
-    if (i == argc) throw UsageError(path.append(" needs a command: ").append(there).append("; --help says more"));
-    if (const std::string name = argv[i]; i == 1 && (name == "sim" || name == "sql")) {
-      throw UsageError(
-          std::string(name)
-              .append(" comes with the Python package; after `make test` it is build/python-env/bin/ottla ")
-              .append(name));
-    }
-    if (next == nullptr && at->get_name() == "backup") return;  // the word is its archive
-    if (next == nullptr) {
-      throw UsageError(path.append(" has no command \"").append(argv[i]).append("\", only ").append(there));
-    }
-    at = next;
-    path += " " + at->get_name();
-  }
-}
 
 // `ottla group list` takes the options of `ottla group`, too. Its own help would not say so.
 void name_outer_options(CLI::App& program) {
@@ -70,16 +36,16 @@ void name_outer_options(CLI::App& program) {
   }
 }
 
-// After an unknown option, CLI11 takes its value for the command to run, and would complain of the real command.
-void parse(CLI::App& program, int argc, char** argv) {
-  try {
-    program.parse(argc, argv);
-  } catch (const CLI::ExtrasError&) {
-    for (const CLI::App* command : program.get_subcommands()) {
-      if (command->get_allow_extras()) (void)ottla::cli::command_after_dashes(*command, "");
-    }
-    throw;
-  }
+void parse(CLI::App& program, std::vector<std::string> words) {
+  words = ottla::cli::normalize_command_line(program, std::move(words));
+  program.parse(std::vector<std::string>(words.rbegin(), words.rend()));  // it takes them from the back
+}
+
+// The parent of `ottla node --test` reads only the output.
+int fail_usage(const std::vector<std::string>& words, const char* text) {
+  if (!words.empty() && words[0] == "node" && std::ranges::count(words, "--test") > 0)
+    ottla::cli::write_test_error(STDOUT_FILENO, text);
+  return kUsageError;
 }
 
 int run(int argc, char** argv) {
@@ -121,23 +87,19 @@ int run(int argc, char** argv) {
   ottla::cli::add_demo_command(program);
   ottla::cli::add_log_command(program);
   ottla::cli::add_wire_command(program);
+  ottla::cli::add_profile_command(program);
   ottla::cli::add_completion_command(program);
   name_outer_options(program);
   // A command that is added later would inherit the footer.
   program.footer("The Python package adds `ottla sql` (SQL over topics) and `ottla sim` (a simulated cluster).");
+  const std::vector<std::string> words(argv + 1, argv + argc);
   try {
-    check_commands(program, argc, argv);
-    parse(program, argc, argv);
-  } catch (const UsageError& usage_error) {
-    std::fprintf(stderr, "ottla: %s\n", usage_error.what());
-    return kUsageError;
+    parse(program, words);
+  } catch (const ottla::cli::UsageError& error) {
+    std::fprintf(stderr, "ottla: %s\n", error.what());
+    return fail_usage(words, error.what());
   } catch (const CLI::ParseError& error) {
-    if (program.exit(error) == 0) return kDone;
-    // Its parent reads only the output.
-    const std::vector<std::string_view> words(argv, argv + argc);
-    if (argc > 1 && words[1] == "node" && std::ranges::count(words, "--test") > 0)
-      ottla::cli::write_test_error(STDOUT_FILENO, error.what());
-    return kUsageError;
+    return program.exit(error) == 0 ? kDone : fail_usage(words, error.what());
   }
   if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
     std::fputs("ottla: cannot write the output\n", stderr);

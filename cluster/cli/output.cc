@@ -1,11 +1,14 @@
 #include "cluster/cli/output.h"
 
+#include <poll.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstdio>
 #include <mutex>
 
+#include "cluster/cli/commands/commands.h"
 #include "core/base/assert.h"
 
 namespace ottla::cli {
@@ -63,6 +66,23 @@ void escape_output() {
 void keep_piped_output_exact() {
   if (stdout != escaped_output.original && ::isatty(STDOUT_FILENO) == 0 && std::fflush(stdout) == 0)
     stdout = escaped_output.original;
+}
+
+bool is_output_closed(Duration wait) {
+  struct stat status{};
+  if (::fstat(STDOUT_FILENO, &status) != 0 || !S_ISFIFO(status.st_mode)) return false;
+  pollfd output{STDOUT_FILENO, POLLHUP, 0};
+  return ::poll(&output, 1, static_cast<int>(wait.ms())) > 0 && (output.revents & (POLLERR | POLLHUP)) != 0;
+}
+
+void ask_for_confirmation() {
+  (void)std::fflush(stdout);
+  if (::isatty(STDIN_FILENO) == 0)
+    throw CommandError("there is no terminal to ask for confirmation; expects --yes. Nothing was changed");
+  (void)std::fputs("Type yes to continue: ", stderr);
+  char answer[8] = {};
+  if (std::fgets(answer, sizeof answer, stdin) == nullptr || std::string_view(answer) != "yes\n")
+    throw CommandError("nothing was changed");
 }
 
 }  // namespace ottla::cli

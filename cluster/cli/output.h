@@ -2,6 +2,7 @@
 #pragma once
 
 #include "core/base/printable.h"
+#include "core/base/time.h"
 
 namespace ottla::cli {
 
@@ -10,5 +11,10 @@ namespace ottla::cli {
 void escape_output();
 // For a command whose output is data: stdout gets the exact bytes, unless it is a terminal.
 void keep_piped_output_exact();
+// Whether stdout is a pipe whose reader has closed it, or does so within `wait`.
+bool is_output_closed(Duration wait = Duration());
+
+// For a command without --yes. Throws a CommandError unless the user agrees at the terminal.
+void ask_for_confirmation();
 
 }  // namespace ottla::cli

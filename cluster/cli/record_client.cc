@@ -28,12 +28,18 @@ void check(const Result<void, SettingError>& result) {
 void add_client_options(CLI::App& command, RecordClientOptions& options) {
   add_connection_options(command, options.bootstrap, options.config);
   add_registry_option(command, options.registry);
-  command.add_option("--set", options.settings, "a setting of Kafka's producers or consumers, as name=value")
+  command.add_option("-X,--set", options.settings, "a setting of Kafka's producers or consumers, as name=value")
       ->allow_extra_args(false);
 }
 
 ClientSettings read_client_settings(const RecordClientOptions& options) {
-  const ClientConfig config = find_client_config(options.bootstrap, options.config);
+  // Addresses in --set name a cluster, too, which must not get the credentials of the current profile.
+  std::string bootstrap = options.bootstrap;
+  for (const std::string& setting : options.settings) {
+    const auto [name, value] = expect_ok(split_assignment(setting));
+    if (name == "bootstrap.servers") bootstrap = value;
+  }
+  const ClientConfig config = find_client_config(bootstrap, options.config);
   ClientSettings settings = config.settings();
   check(settings.set("bootstrap.servers", config.bootstrap));
   for (const std::string& setting : options.settings) {

@@ -17,7 +17,7 @@ struct RecordClientOptions {
   std::vector<std::string> settings{};  // name=value
   std::string registry{};               // its URL
 };
-// The options --bootstrap-server, --command-config, --schema-registry and --set.
+// The options --bootstrap-server, --command-config, --profile, --schema-registry and --set.
 void add_client_options(CLI::App& command, RecordClientOptions& options);
 
 // Both throw a CommandError that says what is wrong.

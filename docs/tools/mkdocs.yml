@@ -117,6 +117,7 @@ nav:
       - guides/simulation.md
       - guides/from-apache-kafka.md
       - guides/from-confluent-kafka.md
+      - guides/from-kcat-and-rpk.md
       - guides/streams-and-connect.md
       - guides/flink.md
   - Notebooks: []  # hooks.py lists the files of notebooks/ here

@@ -61,19 +61,29 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     add("--read-only", action="store_true", help="let the statements only read topics: no writes, files or settings")
     add("--json", action="store_true", help="print JSON, for programs: an object on each line")
     add("--schema-registry", metavar="URL", help="the schema registry; by default the cluster's own")
-    add("--set", action="append", default=[], metavar="NAME=VALUE", help="a setting of Kafka's producers or consumers")
     add(
+        "-X",
+        "--set",
+        action="append",
+        default=[],
+        metavar="NAME=VALUE",
+        help="a setting of Kafka's producers or consumers",
+    )
+    add(
+        "-b",
         "--bootstrap-server",
         "--bootstrap",
         metavar="TEXT",
         help=f"the addresses of some nodes; by default those in OTTLA_BOOTSTRAP, or {_BOOTSTRAP}",
     )
-    add(
+    config = parser.add_mutually_exclusive_group()
+    config.add_argument(
         "--command-config",
         metavar="FILE",
         help="a client configuration file, with TLS and SASL settings; by default the one in OTTLA_COMMAND_CONFIG, "
         "or the admin's in ./ottla-data",
     )
+    config.add_argument("--profile", help="a named configuration of `ottla profile`")
     options = parser.parse_args(arguments)
     if options.flink_gateway is not None and options.flink is None:
         parser.error("--flink-gateway needs --flink NAME")
@@ -85,14 +95,35 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     return options
 
 
+def _profile_file(name: str | None) -> str | None:
+    """The file of this profile, or of the default one. cluster/cli/profiles.h has the layout."""
+    folder = pathlib.Path(os.environ.get("XDG_CONFIG_HOME") or os.path.expanduser("~/.config"), "ottla", "profiles")
+    if name is None:
+        name = os.environ.get("OTTLA_PROFILE")
+        other = next(filter(os.environ.get, ("OTTLA_BOOTSTRAP", "OTTLA_COMMAND_CONFIG")), None)
+        if name and other:
+            raise ValueError(f"OTTLA_PROFILE and {other} are both set; unset one, or use --profile")
+        if not name and not other and os.path.exists(folder / "current"):
+            name = (folder / "current").read_text(encoding="utf-8").strip()
+        if not name:
+            return None
+    file = folder / f"{name}.properties"
+    if "/" in name or not file.exists():
+        raise ValueError(f'there is no profile "{name}"; `ottla profile list` lists them all')
+    return str(file)
+
+
 def _connect(options: argparse.Namespace) -> Connection:
     """The same rules as those of the program's other commands."""
     settings = dict(setting.split("=", 1) for setting in options.set)
     servers, config = settings.pop("bootstrap.servers", options.bootstrap_server), options.command_config
+    if options.profile is not None or not (servers or config):
+        config = _profile_file(options.profile)
     if servers is None and not (config and "bootstrap.servers" in read_properties(config)):
         servers = os.environ.get("OTTLA_BOOTSTRAP") or None
+    is_default = servers is None or (servers == _BOOTSTRAP and not config)
     config = config or os.environ.get("OTTLA_COMMAND_CONFIG")
-    if servers in (None, _BOOTSTRAP):
+    if is_default:
         config = config or next(filter(os.path.exists, _ADMIN_FILES), None)
         servers = (read_properties(config) if config else {}).get("bootstrap.servers", _BOOTSTRAP)
     try:

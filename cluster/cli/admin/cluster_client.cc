@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "cluster/cli/profiles.h"
 #include "cluster/http/token_client.h"
 #include "cluster/node/config/references.h"
 #include "cluster/node/security/secrets_directory.h"
@@ -45,6 +46,15 @@ std::string environment_variable(const char* name) {
   return value == nullptr ? "" : value;
 }
 
+// For a command line that names no cluster. Empty if no profile applies.
+std::string default_profile() {
+  const char* variable = find_cluster_variable();
+  if (variable == nullptr) return current_profile();
+  std::string name = environment_variable("OTTLA_PROFILE");
+  if (name.empty() || std::string_view(variable) == "OTTLA_PROFILE") return name;
+  throw CommandError(std::string("OTTLA_PROFILE and ") + variable + " are both set; unset one, or use --profile");
+}
+
 }  // namespace
 
 std::string secret_of(const ClientRegistryOptions::Credentials& credentials) {
@@ -74,12 +84,19 @@ void add_connection_options(CLI::App& command, std::string& bootstrap, std::stri
                      std::string("The addresses of some nodes, as host:port,... By default those of the file of "
                                  "--command-config, those in the variable OTTLA_BOOTSTRAP, or ") +
                          kDefaultBootstrap + ".");
+  CLI::Option* file = command.add_option(
+      "--command-config", config,
+      "A client configuration file in Kafka's properties syntax, with TLS and SASL settings. By default "
+      "the one in the variable OTTLA_COMMAND_CONFIG, or the admin's if a secure node has its data in "
+      "./ottla-data.");
+  file->type_name("FILE");
   command
-      .add_option("--command-config", config,
-                  "A client configuration file in Kafka's properties syntax, with TLS and SASL settings. By default "
-                  "the one in the variable OTTLA_COMMAND_CONFIG, or the admin's if a secure node has its data in "
-                  "./ottla-data.")
-      ->type_name("FILE");
+      .add_option_function<std::string>(
+          "--profile", [&config](const std::string& name) { config = find_profile(name); },
+          "A named configuration of `ottla profile`. If nothing else names a cluster, by default the one in the "
+          "variable OTTLA_PROFILE, or the current one.")
+      ->type_name("PROFILE")
+      ->excludes(file);
 }
 
 ClientSettings ClientConfig::settings() const {
@@ -91,7 +108,7 @@ ClientSettings ClientConfig::settings() const {
   return all;
 }
 
-ClientConfig read_client_config(const std::string& file, const std::string& option) {
+std::vector<Property> read_client_properties(const std::string& file, const std::string& option) {
   if (file.empty()) return {};
   const auto text = read_user_file(file, limits::kPropertiesSizeMax);
   if (!text.ok()) throw CommandError(option + ": " + text.error());
@@ -99,9 +116,13 @@ ClientConfig read_client_config(const std::string& file, const std::string& opti
   if (!properties.ok()) {
     throw CommandError(file + ": line " + std::to_string(properties.error().line) + ": " + properties.error().text);
   }
-  ClientConfig config{{}, file, std::move(*properties)};
-  std::erase_if(config.properties,
+  std::erase_if(*properties,
                 [](const Property& property) { return declares_built_in_provider(property.name, property.value); });
+  return std::move(*properties);
+}
+
+ClientConfig read_client_config(const std::string& file, const std::string& option) {
+  ClientConfig config{{}, file, read_client_properties(file, option)};
   for (Property& property : config.properties) {
     auto resolved = resolve_references(property.value);
     if (!resolved.ok()) throw CommandError(file + ": line " + std::to_string(property.line) + ": " + resolved.error());
@@ -111,11 +132,21 @@ ClientConfig read_client_config(const std::string& file, const std::string& opti
   return config;
 }
 
+const char* find_cluster_variable() {
+  for (const char* name : {"OTTLA_BOOTSTRAP", "OTTLA_COMMAND_CONFIG", "OTTLA_PROFILE"}) {
+    if (!environment_variable(name).empty()) return name;
+  }
+  return nullptr;
+}
+
 ClientConfig find_client_config(const std::string& bootstrap, const std::string& config) {
+  if (bootstrap.empty() && config.empty()) {
+    if (const std::string name = default_profile(); !name.empty()) return find_client_config("", find_profile(name));
+  }
   ClientConfig found = read_client_config(config.empty() ? environment_variable("OTTLA_COMMAND_CONFIG") : config);
   const bool has_addresses = !bootstrap.empty() || (!config.empty() && !found.bootstrap.empty());
   const std::string named = has_addresses ? bootstrap : environment_variable("OTTLA_BOOTSTRAP");
-  if (!named.empty() && named != kDefaultBootstrap) {
+  if (!named.empty() && (named != kDefaultBootstrap || !config.empty())) {
     found.bootstrap = named;
     return found;
   }

@@ -23,12 +23,12 @@ namespace ottla::cli {
 // Where `ottla node` listens by default.
 inline constexpr const char* kDefaultBootstrap = "127.0.0.1:9092";
 inline constexpr const char* kDefaultData = "ottla-data";
-inline constexpr const char* kBootstrapOption = "--bootstrap-server,--bootstrap";
+inline constexpr const char* kBootstrapOption = "-b,--bootstrap-server,--bootstrap";
 
 // Reads the addresses that an option has, with commas between them. Throws a CommandError if one is wrong.
 std::vector<ClientEndpoint> read_addresses(const std::string& text, const char* option = "--bootstrap-server");
 
-// The options --bootstrap-server, --command-config and --json.
+// The options --bootstrap-server, --command-config, --profile and --json.
 struct ConnectionOptions {
   std::string bootstrap;  // empty: not named; find_client_config() has the default
   std::string config;     // a client configuration file, with TLS and SASL settings
@@ -40,7 +40,7 @@ void add_cluster_options(CLI::App& command, ConnectionOptions& connection_option
 void add_all_option(CLI::App& command, ConnectionOptions& connection_options);
 // Prints what a command has done. With --json the text is the member "message" of an object.
 void print_message(const ConnectionOptions& connection_options, const std::string& text);
-// Only --bootstrap-server and --command-config, for commands that have other options.
+// The same options without --json. --profile sets `config` to the file of its profile.
 void add_connection_options(CLI::App& command, std::string& bootstrap, std::string& config);
 
 // Prints a result of cluster/admin on one line, or a line for each in a list.
@@ -63,13 +63,20 @@ struct ClientConfig {
   // Those of the file. Throws a CommandError that names the line of a wrong one.
   [[nodiscard]] ClientSettings settings() const;
 };
+// The first leaves references such as ${env:NAME} as they are, and the second resolves them.
+std::vector<Property> read_client_properties(const std::string& file, const std::string& option = "--command-config");
 ClientConfig read_client_config(const std::string& file, const std::string& option = "--command-config");
 // Applies the defaults to the options --bootstrap-server and --command-config, which are empty if they were not given.
 //
 // The file is that of --command-config, or of OTTLA_COMMAND_CONFIG. At the default address it may also be the admin's
 // file of a secure node in ./ottla-data. The command line comes before the environment: the addresses are those of
 // --bootstrap-server, of the file of --command-config, of OTTLA_BOOTSTRAP, of another file, or the default.
+//
+// The profile of OTTLA_PROFILE, or else the current one, counts only if nothing else names a cluster. So its credentials
+// never go to another one.
 ClientConfig find_client_config(const std::string& bootstrap, const std::string& config);
+// The name of a variable that is set and chooses the cluster; null if there is none.
+const char* find_cluster_variable();
 
 // An operation of cluster/admin has failed.
 struct OperationError : CommandError {

@@ -17,11 +17,21 @@ class CommandError : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
+// The same for a wrong command line, with exit code 2.
+class UsageError : public std::runtime_error {
+ public:
+  using std::runtime_error::runtime_error;
+};
+
 template <class T>
 T expect_ok(Result<T, std::string> result) {
   if (!result.ok()) throw CommandError(result.error());
   return std::move(*result);
 }
+
+// Arguments that may be given as options, too.
+inline constexpr const char* kTopicArgument = "TOPIC,-t,--topic";
+inline constexpr const char* kGroupArgument = "GROUP,-g,--group";
 
 void add_wire_command(CLI::App& program);
 void add_log_command(CLI::App& program);
@@ -55,6 +65,7 @@ void add_ca_command(CLI::App& program);
 void add_user_command(CLI::App& program);
 void add_acl_command(CLI::App& program);
 void add_quota_command(CLI::App& program);
+void add_profile_command(CLI::App& program);
 void add_completion_command(CLI::App& program);
 // It passes on the exit code of its command.
 void add_run_command(CLI::App& program, int& exit_code);

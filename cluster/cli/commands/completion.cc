@@ -16,9 +16,11 @@
 
 #include "cluster/admin/groups.h"
 #include "cluster/cli/admin/registry_requests.h"
+#include "cluster/cli/command_line.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/help.h"
 #include "cluster/cli/output.h"
+#include "cluster/cli/profiles.h"
 #include "core/model/settings.h"
 
 namespace ottla::cli {
@@ -77,19 +79,12 @@ struct CommandLine {
   std::string bootstrap{};              // the cluster that is meant
   std::string config{};
   std::string registry{};
-};
+  std::string profile{};
 
-// The outer command whose options are also valid here; null if there is none.
-const CLI::App* outer(const CLI::App* command) { return command->get_fallthrough() ? command->get_parent() : nullptr; }
-
-const CLI::Option* find_option(const CLI::App* command, const std::string& name) {
-  for (; command != nullptr; command = outer(command)) {
-    for (const CLI::Option* option : command->get_options()) {
-      if (!option->get_positional() && option->check_name(name)) return option;
-    }
+  [[nodiscard]] ConnectionOptions connection() const {
+    return {.bootstrap = bootstrap, .config = profile.empty() ? config : find_profile(profile)};
   }
-  return nullptr;
-}
+};
 
 CommandLine read_line(const CLI::App& program, const std::vector<std::string>& words) {
   CommandLine line{.command = &program, .given = {}, .used = {}};
@@ -102,6 +97,7 @@ CommandLine read_line(const CLI::App& program, const std::vector<std::string>& w
       ++i;
       if (option->check_name("--bootstrap-server")) line.bootstrap = words[i];
       if (option->check_name("--command-config")) line.config = words[i];
+      if (option->check_name("--profile")) line.profile = words[i];
       if (option->check_name(kRegistryOption)) line.registry = words[i];
       continue;
     }
@@ -131,7 +127,7 @@ void add_settings(SettingScope scope, Candidates& candidates) {
 // The names of the cluster's topics or groups. Without a cluster there is nothing to choose from.
 void add_names(const CommandLine& line, bool of_groups, Candidates& candidates) {
   try {
-    ClusterClient client({.bootstrap = line.bootstrap, .config = line.config});
+    ClusterClient client(line.connection());
     if (of_groups) {
       const admin::GroupList list = client.call(admin::fetch_groups);
       for (const admin::GroupListing& group : list.groups) candidates.push_back({group.name, group.state});
@@ -145,7 +141,7 @@ void add_names(const CommandLine& line, bool of_groups, Candidates& candidates) 
 
 void add_subjects(const CommandLine& line, Candidates& candidates) {
   try {
-    const ConnectionOptions options{.bootstrap = line.bootstrap, .config = line.config};
+    const ConnectionOptions options = line.connection();
     if (line.registry.empty()) ClusterClient probe(options);  // gives up at once if no node is there
     for (const std::string& subject : fetch_subjects(*connect_to_registry(options, line.registry), false)) {
       candidates.push_back({subject, ""});
@@ -156,7 +152,7 @@ void add_subjects(const CommandLine& line, Candidates& candidates) {
 
 SettingScope scope_of(const CommandLine& line) {
   const std::string& command = line.command->get_name();
-  if (command == "produce") return SettingScope::producer;
+  if (command == "produce" || line.command->get_parent()->get_name() == "profile") return SettingScope::producer;
   if (command == "consume" || command == "work") return SettingScope::consumer;
   if (command == "create") return SettingScope::topic;
   if (line.given.empty() || line.given[0] == "node") return SettingScope::node;
@@ -166,7 +162,7 @@ SettingScope scope_of(const CommandLine& line) {
 // What an option or an argument may be, by its name in the help.
 void add_values(const CommandLine& line, const CLI::Option& option, Candidates& candidates) {
   const std::string type = option.get_type_name();
-  const std::string name = option.get_positional() ? option.get_name() : type;
+  const std::string name = option.get_positional() ? option.get_name(true) : type;
   if (const size_t open = type.find('{'); open != type.npos) {  // "TEXT:{topic,node,group}"
     for (size_t begin = open + 1; begin < type.size();) {
       const size_t end = type.find_first_of(",}", begin);
@@ -182,6 +178,8 @@ void add_values(const CommandLine& line, const CLI::Option& option, Candidates& 
     add_settings(scope_of(line), candidates);
   } else if (name == "TOPIC" || name == "GROUP") {
     add_names(line, name == "GROUP", candidates);
+  } else if (name == "PROFILE") {
+    for (const std::string& profile : profile_names()) candidates.push_back({profile, ""});
   } else if (name == "SUBJECT") {
     add_subjects(line, candidates);
   } else if (name == "NAME" && !line.given.empty() && (line.given[0] == "topic" || line.given[0] == "group")) {
@@ -196,9 +194,9 @@ Candidates find_candidates(const CommandLine& line, const std::string& last) {
     return candidates;
   }
   if (last.starts_with('-')) {
-    for (const CLI::App* command = line.command; command != nullptr; command = outer(command)) {
+    for (const CLI::App* command = line.command; command != nullptr; command = outer_command(command)) {
       for (const CLI::Option* option : own_options(*command)) {
-        if (option->get_positional() || line.used.contains(option)) continue;
+        if (line.used.contains(option)) continue;
         if (command != line.command && option->check_name("--help")) continue;
         for (const std::string& name : option->get_lnames())
           candidates.push_back({"--" + name, option->get_description()});
@@ -213,6 +211,7 @@ Candidates find_candidates(const CommandLine& line, const std::string& last) {
   size_t left = line.given.size();
   for (const CLI::Option* option :
        line.command->get_options([](const CLI::Option* each) { return each->get_positional(); })) {
+    if (line.used.contains(option)) continue;
     const auto most = static_cast<size_t>(option->get_items_expected_max());
     if (left < most) {
       add_values(line, *option, candidates);

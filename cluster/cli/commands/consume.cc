@@ -2,7 +2,8 @@
 //
 //   ottla consume orders              all that are there now, a line for each
 //   ottla consume orders -f           and new ones as they arrive
-//   ottla consume orders -n 10        the last ten
+//   ottla consume orders -n 10        the first ten
+//   ottla consume orders --last 10    the last ten
 //   ottla consume orders --start -1h  those of the last hour
 //   ottla consume orders --group g    from the committed offsets of group g, and commits
 //
@@ -13,6 +14,7 @@
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
 #include <algorithm>
+#include <csignal>
 #include <cstdio>
 #include <map>
 #include <memory>
@@ -20,10 +22,11 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/admin/offset_spec.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/output.h"
+#include "cluster/cli/positions.h"
 #include "cluster/cli/record_client.h"
+#include "cluster/cli/record_format.h"
 #include "cluster/cli/text_table.h"
 #include "cluster/cli/topic_schemas.h"
 #include "cluster/client/group_reader.h"
@@ -40,19 +43,32 @@ namespace {
 constexpr Duration kRequestTimeout = Duration::from_s(30);
 constexpr Duration kElectionMax = Duration::from_s(5);
 constexpr Duration kPollInterval = Duration::from_ms(100);  // how long it may take until an interruption is noticed
+// A pipe takes records that its reader may never use, as with `head`. So a group acknowledges them only if the reader
+// is still there a while later.
+constexpr Duration kAckInterval = Duration::from_s(1);
+constexpr Duration kLastAckDelay = Duration::from_ms(250);
 
 struct ConsumeOptions {
   RecordClientOptions client;
   std::string topic;
   std::string group;
-  std::optional<int32_t> partition;
+  std::vector<int32_t> partitions;  // empty: all
+  size_t count_max = SIZE_MAX;
   size_t last = 0;
   std::string start = "earliest";
   std::string end = "latest";
+  std::vector<std::string> offsets;
+  std::optional<RecordFormat> format;
+  std::string key_separator = "\t";
+  bool from_beginning = false;
   bool follow = false;
   bool keys = false;
   bool json = false;
   bool raw = false;
+};
+
+struct OutputError : CommandError {
+  OutputError() : CommandError("cannot write the output") {}
 };
 
 // Text as text, and other bytes in base64 under another name.
@@ -70,11 +86,12 @@ class RecordPrinter {
  public:
   RecordPrinter(const ConsumeOptions& options, const ClientSettings& settings,
                 const std::shared_ptr<SharedClient>& client)
-      : options_(options) {
+      : options_(options), left_(options.count_max) {
     keep_piped_output_exact();
     if (options.raw) return;
     values_.emplace(settings, client, options.topic, false);
-    if (options.keys || options.json) keys_.emplace(settings, client, options.topic, true);
+    if (options.keys || options.json || (options.format && options.format->has_key()))
+      keys_.emplace(settings, client, options.topic, true);
   }
 
   struct Line {
@@ -92,18 +109,27 @@ class RecordPrinter {
                             std::to_string(records.offsets[index]) + ": the " + (cell == &key ? "key" : "value") +
                             " does not decode: " + cell->error);
     }
-    if (options_.json) {
-      write_object(records, index, key, value, line.text);
+    if (options_.format) {
+      line.text = options_.format->text_of(records, index, key.bytes.value_or(""), value.bytes.value_or(""));
       return line;
     }
-    if (options_.keys) line.text.append(key.bytes.value_or("")).append("\t");
-    line.text.append(value.bytes.value_or(""));
+    if (options_.json) {
+      write_object(records, index, key, value, line.text);
+    } else {
+      if (options_.keys) line.text.append(key.bytes.value_or("")).append(options_.key_separator);
+      line.text.append(value.bytes.value_or(""));
+    }
+    line.text += '\n';
     return line;
   }
 
+  // How many more records it prints.
+  [[nodiscard]] size_t left() const { return left_; }
+
   void print(const Line& line) {
     (void)std::fwrite(line.text.data(), 1, line.text.size(), stdout);
-    (void)std::fputc('\n', stdout);
+    check_output();
+    --left_;
     if (line.errors.empty()) return;
     ++bad_count_;
     (void)std::fflush(stdout);
@@ -116,8 +142,9 @@ class RecordPrinter {
       if (keys_) keys_->forget_misses();
       if (values_) values_->forget_misses();
     }
-    for (size_t i = first; i < first + count; ++i) print(line_of(records, i));
-    if (std::fflush(stdout) != 0) throw CommandError("cannot write the output");
+    for (size_t i = first; i < first + count && left_ > 0; ++i) print(line_of(records, i));
+    (void)std::fflush(stdout);
+    check_output();
   }
 
   void throw_if_any_was_bad() const {
@@ -126,6 +153,10 @@ class RecordPrinter {
 
  private:
   using Cell = TopicDecoder::Cell;
+
+  static void check_output() {
+    if (std::ferror(stdout) != 0) throw OutputError();
+  }
 
   static void write_object(const RecordColumns& records, size_t index, const Cell& key, const Cell& value,
                            std::string& text) {
@@ -154,6 +185,7 @@ class RecordPrinter {
   }
 
   const ConsumeOptions& options_;
+  size_t left_;
   std::optional<TopicDecoder> keys_;
   std::optional<TopicDecoder> values_;
   size_t bad_count_ = 0;
@@ -214,41 +246,54 @@ void await_leader(SharedClient& shared, const TopicPartition& partition) {
   }
 }
 
+PositionRange wanted_range(const ConsumeOptions& options) {
+  if (options.offsets.empty()) return {read_position("--start", options.start), read_position("--end", options.end)};
+  const PositionRange range = read_offset_options(options.offsets);
+  if (range.end && options.follow) throw UsageError("--offset names an end, but --follow has none");
+  // kcat and rpk wait for new records by default.
+  if (range.start == admin::OffsetSpec(kOffsetLatest) && range.shift == 0 && !options.follow)
+    throw UsageError("--offset begins at the end, where there are no records yet; add --follow to wait for them");
+  return range;
+}
+
 Partitions find_partitions(SharedClient& client, const ConsumeOptions& options) {
   const size_t count = count_partitions(client, options.topic);
-  if (options.partition && (*options.partition < 0 || static_cast<size_t>(*options.partition) >= count)) {
-    throw CommandError("topic " + options.topic + " has no partition " + std::to_string(*options.partition) +
-                       "; it has " + std::to_string(count) + ", counted from 0");
+  for (const int32_t index : options.partitions) {
+    if (index >= 0 && static_cast<size_t>(index) < count) continue;
+    throw CommandError("topic " + options.topic + " has no partition " + std::to_string(index) + "; it has " +
+                       std::to_string(count) + ", counted from 0");
   }
-  const admin::OffsetSpec start = admin::parse_offset_spec("--start", options.start);
-  const admin::OffsetSpec end = admin::parse_offset_spec("--end", options.end);
+  const PositionRange range = wanted_range(options);
   Partitions found;
   for (size_t i = 0; i < count; ++i) {
     const TopicPartition partition{options.topic, PartitionIndex(static_cast<int32_t>(i))};
-    if (options.partition && *options.partition != partition.partition.value()) continue;
+    if (!options.partitions.empty() && std::ranges::count(options.partitions, partition.partition.value()) == 0)
+      continue;
     await_leader(client, partition);
     Bounds& bounds = found[partition];
     bounds = {find_offset(client, partition, kOffsetEarliest), find_offset(client, partition, kOffsetLatest)};
-    bounds.end = resolve_offset(client, partition, end, bounds);
-    bounds.first = resolve_offset(client, partition, start, bounds);
+    if (range.end) bounds.end = resolve_offset(client, partition, *range.end, bounds);
+    if (!range.start) continue;
+    const Offset start = resolve_offset(client, partition, *range.start, bounds);
+    bounds.first = start + std::clamp(range.shift, bounds.first - start, bounds.end - start);
   }
   return found;
 }
 
-template <class Reader, class Poll, class Take>
-void poll_until_end(Reader& reader, Poll poll, Take take) {
-  while (!is_interrupted()) {
-    const auto outcome = await_records(reader, kPollInterval, poll);
-    if (!outcome.ok()) throw CommandError(outcome.error().text);
-    if (*outcome == PollOutcome::end) return;
-    if (*outcome == PollOutcome::records) take();
-  }
+template <class Reader, class Poll>
+PollOutcome poll_briefly(Reader& reader, Poll poll) {
+  if (is_interrupted()) return PollOutcome::end;
+  const auto outcome = await_records(reader, kPollInterval, poll);
+  if (!outcome.ok()) throw CommandError(outcome.error().text);
+  return *outcome;
 }
 
-template <class Take>
-void read_all(RecordReader& reader, Take take) {
-  RecordColumns records;
-  poll_until_end(reader, [&] { return reader.poll(records); }, [&] { take(records); });
+// Returns false at the end.
+bool read_next(RecordReader& reader, RecordColumns& records) {
+  while (true) {
+    const PollOutcome outcome = poll_briefly(reader, [&] { return reader.poll(records); });
+    if (outcome != PollOutcome::none_yet) return outcome == PollOutcome::records;
+  }
 }
 
 struct OutputLine {
@@ -275,15 +320,38 @@ void print_last(const std::shared_ptr<SharedClient>& client, const ClientSetting
       is_all &= start == bounds.first;
       reader.add(partition, start, bounds.end);
     }
-    read_all(reader, [&](const RecordColumns& records) {
+    for (RecordColumns records; read_next(reader, records);) {
       for (size_t i = 0; i < records.size(); ++i) {
         lines.push_back({records.timestamps[i], records.partition, records.offsets[i], printer.line_of(records, i)});
       }
-    });
+    }
   }
   std::sort(lines.begin(), lines.end());
   const size_t skipped = lines.size() - std::min(lines.size(), options.last);
   for (size_t i = skipped; i < lines.size(); ++i) printer.print(lines[i].line);
+  (void)std::fflush(stdout);
+}
+
+void print_and_acknowledge(GroupReader& reader, RecordPrinter& printer) {
+  RecordSlice records;
+  Instant ack_at = Instant::never();
+  while (printer.left() > 0) {
+    const PollOutcome outcome = poll_briefly(reader, [&] { return reader.poll(printer.left(), records); });
+    if (outcome == PollOutcome::end) {
+      if (reader.has_processed() && is_output_closed(kLastAckDelay)) throw OutputError();
+      break;
+    }
+    if (outcome == PollOutcome::records) {
+      printer.print(*records.columns, records.first, records.count);
+      reader.advance();
+      ack_at = std::min(ack_at, monotonic_now() + kAckInterval);
+    }
+    if (printer.left() > 0 && is_output_closed()) throw OutputError();
+    if (monotonic_now() < ack_at) continue;
+    reader.ack_processed();
+    ack_at = Instant::never();
+  }
+  reader.ack_processed();
 }
 
 void consume_as_group(const std::shared_ptr<SharedClient>& client, const ClientSettings& settings,
@@ -297,13 +365,14 @@ void consume_as_group(const std::shared_ptr<SharedClient>& client, const ClientS
                       .topics = {options.topic},
                       .is_unbounded = options.follow,
                       .log = std::make_shared<CallbackSink>(warn, LogLevel::warn)});
-  RecordSlice records;
-  const auto print = [&] {
-    printer.print(*records.columns, records.first, records.count);
-    reader.advance();
-    reader.ack_processed();
-  };
-  poll_until_end(reader, [&] { return reader.poll(SIZE_MAX, records); }, print);
+  (void)std::signal(SIGPIPE, SIG_IGN);
+  try {
+    print_and_acknowledge(reader, printer);
+  } catch (const CommandError&) {
+    if (!is_output_closed()) reader.ack_processed();
+    (void)await_close(reader, kRequestTimeout);  // otherwise it keeps its partitions until its session times out
+    throw;
+  }
   const auto closed = await_close(reader, kRequestTimeout);
   if (!closed.ok()) throw CommandError(closed.error().text);
 }
@@ -320,14 +389,21 @@ void consume_ranges(const std::shared_ptr<SharedClient>& client, const ClientSet
     reader.add(partition, options.last > 0 ? bounds.end : bounds.first,
                options.follow ? std::nullopt : std::optional(bounds.end));
   }
-  read_all(reader, [&](const RecordColumns& records) { printer.print(records, 0, records.size()); });
+  RecordColumns records;
+  while (printer.left() > 0 && read_next(reader, records)) printer.print(records, 0, records.size());
 }
 
 void consume(const ConsumeOptions& options) {
   const ClientSettings settings = read_client_settings(options.client);
   const std::shared_ptr<SharedClient> client = connect_to_cluster(settings);
   RecordPrinter printer(options, settings, client);
-  (options.group.empty() ? consume_ranges : consume_as_group)(client, settings, options, printer);
+  try {
+    (options.group.empty() ? consume_ranges : consume_as_group)(client, settings, options, printer);
+  } catch (const OutputError&) {
+    // A closed pipe ends it quietly, like any program in a pipeline.
+    if (is_output_closed() && std::signal(SIGPIPE, SIG_DFL) != SIG_ERR) (void)std::raise(SIGPIPE);
+    throw;
+  }
   (void)std::fflush(stdout);
   printer.throw_if_any_was_bad();
 }
@@ -337,25 +413,47 @@ void consume(const ConsumeOptions& options) {
 void add_consume_command(CLI::App& program) {
   CLI::App* command = program.add_subcommand("consume", "Print the records of a topic, a line for each.");
   const auto options = std::make_shared<ConsumeOptions>();
-  command->add_option("TOPIC", options->topic, "the topic")->required();
+  command->add_option(kTopicArgument, options->topic, "the topic")->required();
   CLI::Option* follow = command->add_flag("-f,--follow", options->follow, "keep printing new records");
-  CLI::Option* last = command->add_option("-n,--last", options->last, "only this number of records, the newest ones");
-  CLI::Option* partition = command->add_option("--partition", options->partition, "only this partition");
+  CLI::Option* last = command->add_option("--last", options->last, "only this number of records, the newest ones");
+  command->add_option("-n,--max-messages", options->count_max, "stop after this number of records")
+      ->check(CLI::Range(1, INT32_MAX))
+      ->excludes(last);
+  CLI::Option* partition = command->add_option("-p,--partition", options->partitions, "only these partitions, as 0,1");
+  partition->delimiter(',')->allow_extra_args(false);
   CLI::Option* start =
       command->add_option("--start", options->start, std::string("where to begin: ") + admin::kOffsetSpecHelp)
           ->excludes(last);
   CLI::Option* end = command->add_option("--end", options->end, "where to stop, in the same format")->excludes(follow);
-  command->add_option("--group", options->group, "read as a member of this group, and commit its offsets")
+  CLI::Option* offset = command->add_option("-o,--offset", options->offsets,
+                                            std::string("where to read in each partition: ") + kOffsetOptionHelp);
+  offset->allow_extra_args(false)->excludes(last)->excludes(start)->excludes(end);
+  command
+      ->add_flag("--from-beginning", options->from_beginning,
+                 "begin at the earliest record, unless the group has an offset; this is the default")
       ->excludes(last)
-      ->excludes(partition)
       ->excludes(start)
-      ->excludes(end);
-  command->add_flag("--keys", options->keys, "print the key and a tab before each value");
-  command->add_flag("--json", options->json,
-                    "print an object for each record, with partition, offset, key and the rest");
+      ->excludes(offset);
+  CLI::Option* group =
+      command->add_option("-g,--group", options->group, "read as a member of this group, and commit its offsets");
+  for (CLI::Option* other : {last, partition, start, end, offset}) group->excludes(other);
+  CLI::Option* keys = command->add_flag("--keys", options->keys, "print the key and a tab before each value");
+  CLI::Option* separator =
+      command->add_option("-K,--key-separator", options->key_separator, "print the key and this before each value");
+  CLI::Option* json = command->add_flag("--json", options->json,
+                                        "print an object for each record, with partition, offset, key and the rest");
+  CLI::Option* format = command->add_option_function<std::string>(
+      "--format", [options](const std::string& text) { options->format.emplace(text); },
+      std::string("print each record as in `%o %k %s\\n`: ") + kFormatHelp);
+  format->excludes(keys)->excludes(separator)->excludes(json);
   command->add_flag("--raw", options->raw, "print the bytes, also of records that the topic's schema would decode");
   add_client_options(*command, options->client);
-  command->callback([options] { consume(*options); });
+  command->callback([options, separator] {
+    options->keys |= separator->count() > 0;
+    options->key_separator = unescape("--key-separator", options->key_separator);
+    if (options->from_beginning) options->client.settings.emplace_back("auto.offset.reset=earliest");
+    consume(*options);
+  });
 }
 
 void add_audit_command(CLI::App& program) {
@@ -365,12 +463,12 @@ void add_audit_command(CLI::App& program) {
   options->topic = kAuditTopic;
   options->last = 1000;
   options->raw = true;
-  command->add_option("-n,--last", options->last, "the number of entries, the newest ones; 1000 by default, 0 for all");
+  command->add_option("--last", options->last, "the number of entries, the newest ones; 1000 by default, 0 for all");
   CLI::Option* follow = command->add_flag("-f,--follow", options->follow, "keep printing new entries");
   command->add_option("--start", options->start, "where to begin, such as -2h or a date");
   command->add_option("--end", options->end, "where to stop, in the same format")->excludes(follow);
   command->add_flag_callback(
-      "--changes", [options] { options->partition = 0; }, "only changes that have or may have taken effect");
+      "--changes", [options] { options->partitions.push_back(0); }, "only changes that have or may have taken effect");
   add_client_options(*command, options->client);
   command->callback([options] { consume(*options); });
 }

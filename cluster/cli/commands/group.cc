@@ -12,9 +12,11 @@
 #include <memory>
 
 #include "cluster/admin/groups.h"
+#include "cluster/admin/share_offsets.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/output.h"
+#include "cluster/cli/positions.h"
 #include "cluster/cli/text_table.h"
 
 namespace ottla::cli {
@@ -29,6 +31,8 @@ struct GroupOptions : ConnectionOptions {
   std::string topic;
   std::optional<int32_t> partition;
   std::string to;
+  std::string shift;
+  bool execute = false;  // normalize_command_line() knows which spellings need it
   bool dry_run = false;
   bool share = false;
 };
@@ -131,12 +135,47 @@ void describe_group(const GroupOptions& options) {
 
 // ---- reset
 
+// As in Kafka's tool, a shift stops at the beginning and at the end of a partition.
+std::vector<admin::PartitionReset> shift_offsets(const GroupOptions& options) {
+  const auto shift = read_integer(options.shift);
+  if (!shift) throw UsageError("--shift-by " + options.shift + ": expects a number of offsets, such as 10 or -10");
+  ClusterClient client(options);
+  // A dry run to the beginning checks the group, and returns the bounds.
+  auto resets = client.call(admin::reset_offsets,
+                            {options.group, options.topic, options.partition, kOffsetEarliest, true, options.share});
+  std::map<TopicPartition, Offset> offsets;
+  for (admin::PartitionReset& change : resets) {
+    if (!change.previous) {
+      throw CommandError("group " + options.group + " has committed no offset for " + change.partition.text() +
+                         "; --partition chooses another one, and --to sets an offset");
+    }
+    const int64_t ahead = std::max<int64_t>(0, change.end - *change.previous);
+    change.offset = *change.previous + std::max(change.offset - *change.previous, std::min(*shift, ahead));
+    offsets[change.partition] = change.offset;
+  }
+  if (options.dry_run) return resets;
+  const bool is_share = client.call(admin::fetch_existing_members, options.group).is_share();
+  client.call(is_share ? admin::alter_share_offsets : admin::commit_offsets, options.group, std::move(offsets), {});
+  return resets;
+}
+
+std::vector<admin::PartitionReset> move_offsets(const GroupOptions& options) {
+  if (options.to.empty()) throw UsageError("ottla group reset needs --to or --shift-by");
+  if (read_integer(options.to) && options.to.find_first_of("+-") != options.to.npos) {
+    throw UsageError("--to " + options.to + ": an offset has no sign; --shift-by " + options.to +
+                     " --execute moves from the committed offsets");
+  }
+  const admin::OffsetSpec to = read_position("--to", options.to);
+  return ClusterClient(options).call(
+      admin::reset_offsets, {options.group, options.topic, options.partition, to, options.dry_run, options.share});
+}
+
 void reset(const GroupOptions& options) {
   if (options.partition.has_value() && options.topic.empty())
     throw CommandError("--partition needs the name of the topic, too");
-  const auto resets = ClusterClient(options).call(
-      admin::reset_offsets, {options.group, options.topic, options.partition,
-                             admin::parse_offset_spec("--to", options.to), options.dry_run, options.share});
+  if (options.topic.find_first_of(":,") != options.topic.npos)
+    throw UsageError(options.topic + ": expects one topic; --partition chooses one of its partitions");
+  const auto resets = options.shift.empty() ? move_offsets(options) : shift_offsets(options);
   if (options.json) return print_json(resets);
   const std::string before = options.dry_run ? "CURRENT" : "PREVIOUS";
   const bool has_lags = std::ranges::any_of(resets, [](const auto& change) { return change.previous_lag.has_value(); });
@@ -178,17 +217,24 @@ void add_group_command(CLI::App& program) {
   add_all_option(*add("list", "Lists all groups.", list_groups), *options);
   CLI::App* describe_command =
       add("describe", "Shows the members of a group, its offsets and its lag.", describe_group);
-  describe_command->add_option("GROUP", options->group, "The group.")->required();
+  describe_command->add_option(kGroupArgument, options->group, "The group.")->required();
   add_all_option(*describe_command, *options);
   CLI::App* reset_command = add("reset", "Resets the offsets of a group that has no members.", reset);
-  reset_command->add_option("GROUP", options->group, "The group. It need not exist yet.")->required();
-  reset_command->add_option("TOPIC", options->topic, "The topic. Without it: all that the group has read.");
-  reset_command->add_option("--partition", options->partition, "Only this partition of the topic.");
-  reset_command->add_option("--to", options->to, admin::kOffsetSpecHelp)->required();
-  reset_command->add_flag("--dry-run", options->dry_run, "Only show what would change.");
+  reset_command->add_option(kGroupArgument, options->group, "The group. It need not exist yet.")->required();
+  reset_command->add_option(kTopicArgument, options->topic, "The topic. Without it: all that the group has read.");
+  reset_command->add_option("-p,--partition", options->partition, "Only this partition of the topic.");
+  CLI::Option* to = reset_command->add_option("--to", options->to, admin::kOffsetSpecHelp);
+  reset_command
+      ->add_option("--shift-by", options->shift,
+                   "Move the committed offsets forward by this number, or back if it is negative.")
+      ->type_name("INT")
+      ->excludes(to);
+  CLI::Option* dry_run = reset_command->add_flag("--dry-run", options->dry_run, "Only show what would change.");
+  reset_command->add_flag("--execute", options->execute, "Apply --shift-by, as in Kafka's tool. --to does not need it.")
+      ->excludes(dry_run);
   reset_command->add_flag("--share", options->share, "If the group does not exist yet, create it as a share group.");
   add("delete", "Deletes groups that have no members, with their offsets.", delete_groups)
-      ->add_option("GROUP", options->groups, "The groups.")
+      ->add_option(kGroupArgument, options->groups, "The groups.")
       ->required();
 }
 

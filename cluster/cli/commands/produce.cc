@@ -2,6 +2,7 @@
 //
 //   echo hello | ottla produce greetings
 //   ottla produce orders --key-separator ';' orders.csv
+//   echo tea | ottla produce orders -p 2 -k ann -H source=shell
 //   ottla consume orders --json | ottla produce copy --json
 //
 // If the topic has a subject, keys or values are JSON, and are encoded by its latest version.
@@ -24,6 +25,7 @@
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/progress_bar.h"
 #include "cluster/cli/record_client.h"
+#include "cluster/cli/record_format.h"
 #include "cluster/cli/topic_schemas.h"
 #include "cluster/client/message_json.h"
 #include "cluster/client/record_writer.h"
@@ -43,9 +45,13 @@ struct ProduceOptions {
   std::string topic;
   std::string file;
   std::string key_separator;
+  std::optional<std::string> key;
+  std::vector<std::string> headers;
+  int32_t partition = -1;  // -1: the key chooses it
   std::string message;
   bool json = false;
   bool raw = false;
+  bool tombstones = false;
 };
 
 struct InputRecord {
@@ -126,7 +132,7 @@ class CellEncoder {
         header_(of_keys ? kKeySchemaHeader : kValueSchemaHeader),
         subject_(options.topic + "-" + name_),
         message_(of_keys ? "" : options.message) {
-    const bool is_needed = !options.raw && (!of_keys || options.json || !options.key_separator.empty());
+    const bool is_needed = !options.raw && (!of_keys || options.json || options.key || !options.key_separator.empty());
     if (is_needed) schema_ = TopicSubject(settings, client, options.topic, of_keys).latest();
     if (message_.empty()) return;
     if (schema_ == nullptr || schema_->definition.type != SchemaType::protobuf) {
@@ -194,15 +200,26 @@ InputRecord read_record(const ProduceOptions& options, CellEncoder& keys, CellEn
     }
     return record;
   }
-  if (options.key_separator.empty()) {
-    record.value = values.from_text(std::move(line));
-    return record;
+  if (options.key) record.key = keys.from_text(*options.key);
+  if (!options.key_separator.empty()) {
+    const size_t end = line.find(options.key_separator);
+    if (end == line.npos) throw BadJson("has no \"" + options.key_separator + "\" between key and value");
+    if (end > 0 || !options.tombstones) record.key = keys.from_text(line.substr(0, end));
+    line.erase(0, end + options.key_separator.size());
   }
-  const size_t end = line.find(options.key_separator);
-  if (end == line.npos) throw BadJson("has no \"" + options.key_separator + "\" between key and value");
-  record.key = keys.from_text(line.substr(0, end));
-  record.value = values.from_text(line.substr(end + options.key_separator.size()));
+  if (!line.empty() || !options.tombstones) record.value = values.from_text(std::move(line));
   return record;
+}
+
+// kcat has name=value, or only a name for a null value. rpk has name:value.
+HeaderView read_header_option(std::string_view text) {
+  const size_t end = text.find_first_of("=:");
+  if (end == text.npos) return {BytesView::of(text), std::nullopt};
+  if (text[end] == ':' && text.find('=') != text.npos) {
+    throw UsageError("--header " + std::string(text.substr(0, end)) +
+                     ":...: the name could end at : or at =; write name=value, or use --json for a name with a colon");
+  }
+  return {BytesView::of(text.substr(0, end)), BytesView::of(text.substr(end + 1))};
 }
 
 // Takes the results that are there, and throws for the first record that failed. Returns their number.
@@ -255,6 +272,9 @@ uint64_t watched_size(FILE* file) {
 }
 
 void produce(const ProduceOptions& options) {
+  std::vector<HeaderView> common_headers;
+  for (const std::string& header : options.headers) common_headers.push_back(read_header_option(header));
+  const auto partition = options.partition < 0 ? std::nullopt : std::optional(PartitionIndex(options.partition));
   const ClientSettings settings = read_client_settings(options.client);
   const std::unique_ptr<FILE, int (*)(FILE*)> file(
       options.file.empty() ? stdin : std::fopen(options.file.c_str(), "re"), std::fclose);
@@ -287,11 +307,12 @@ void produce(const ProduceOptions& options) {
       };
       std::vector<HeaderView> headers;
       for (const auto& [name, value] : record.headers) headers.push_back({BytesView::of(name), view(value)});
+      headers.insert(headers.end(), common_headers.begin(), common_headers.end());
       const RecordToAppend made{.timestamp = record.timestamp.value_or(wall_now()),
                                 .key = view(record.key),
                                 .value = view(record.value),
                                 .headers = headers};
-      const auto sent = writer.send(options.topic, std::nullopt, made, number, settings.block_max());
+      const auto sent = writer.send(options.topic, partition, made, number, settings.block_max());
       if (!sent.ok()) throw BadJson(sent.error().text);
     } catch (const BadJson& error) {
       finish(writer, *queue, in_flight, options.topic);  // the lines before it are good
@@ -311,21 +332,35 @@ void produce(const ProduceOptions& options) {
 void add_produce_command(CLI::App& program) {
   CLI::App* command = program.add_subcommand("produce", "Write the lines of a file, or of standard input, to a topic.");
   const auto options = std::make_shared<ProduceOptions>();
-  command->add_option("TOPIC", options->topic, "the topic")->required();
+  command->add_option(kTopicArgument, options->topic, "the topic")->required();
   command->add_option("FILE", options->file, "the file; without it, standard input");
   CLI::Option* json = command->add_flag(
       "--json", options->json,
       "each line is an object as `ottla consume --json` prints it; partition and offset are chosen anew");
+  CLI::Option* separator =
+      command->add_option("-K,--key-separator", options->key_separator,
+                          "the separator between the key and the value of a line, such as : or `\\t`");
+  separator->excludes(json);
   command
-      ->add_option("--key-separator", options->key_separator, "the separator between the key and the value of a line")
-      ->excludes(json);
+      ->add_option_function<std::string>(
+          "-k,--key", [options](const std::string& key) { options->key = key; }, "the key of all records")
+      ->excludes(json)
+      ->excludes(separator);
+  command->add_option("-H,--header", options->headers, "a header for all records, as name=value or name:value")
+      ->allow_extra_args(false);
+  command->add_option("-p,--partition", options->partition, "the partition; by default, or with -1, the key chooses it")
+      ->check(CLI::Range(-1, INT32_MAX));
+  command->add_flag("-Z,--tombstone", options->tombstones, "store a line's empty value or key as null")->excludes(json);
   CLI::Option* raw =
       command->add_flag("--raw", options->raw, "store the bytes as they are, also if the topic has a schema");
   command
       ->add_option("--message", options->message, "the full name of the values' Protobuf message; by default the first")
       ->excludes(raw);
   add_client_options(*command, options->client);
-  command->callback([options] { produce(*options); });
+  command->callback([options] {
+    options->key_separator = unescape("--key-separator", options->key_separator);
+    produce(*options);
+  });
 }
 
 }  // namespace ottla::cli

@@ -4,8 +4,6 @@
 //   ottla quorum add 3           makes node 3 a voter
 //   ottla quorum remove 3        removes it from the voters
 //   ottla quorum recover         makes a stopped node the only voter, after a majority was lost for good
-#include <unistd.h>
-
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -17,6 +15,7 @@
 #include "cluster/admin/diagnosis.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/output.h"
 #include "cluster/cli/text_table.h"
 #include "cluster/net/tcp_probe.h"
 #include "cluster/node/security/secrets_directory.h"
@@ -104,15 +103,7 @@ T recovery_result(Result<T, std::string> result) {  // NOLINT(performance-unnece
 bool confirm_recovery(const RecoverOptions& options) {
   std::puts("");
   if (options.dry_run) return print_wrapped("This was a dry run. Nothing was changed."), false;
-  if (options.yes) return true;
-  const bool can_ask = ::isatty(STDIN_FILENO) != 0;
-  if (can_ask) std::fputs("Type yes to continue: ", stdout);
-  std::fflush(stdout);
-  if (!can_ask) throw CommandError("there is no terminal to ask for confirmation; expects --yes. Nothing was changed");
-  char answer[8] = {};
-  if (std::fgets(answer, sizeof answer, stdin) == nullptr || std::string_view(answer) != "yes\n") {
-    throw CommandError("nothing was changed");
-  }
+  if (!options.yes) ask_for_confirmation();
   return true;
 }
 

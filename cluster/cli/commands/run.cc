@@ -87,6 +87,7 @@ class ClusterProcess {
 
 std::vector<std::string> environment_with(const JsonValue& line) {
   std::map<std::string, std::string> variables = environment_of_process();
+  variables.erase("OTTLA_PROFILE");
   for (const auto& [name, member] : kRunVariables) {
     variables.erase(name);  // it would name another cluster
     if (const JsonValue* value = line.find(member)) variables[name] = value->text();

@@ -4,6 +4,7 @@
 //   ottla topic alter orders --partitions 6 --replication-factor 3
 //   ottla topic reassign orders --partition 0 --replicas 2,3,4
 //   ottla topic delete orders
+//   ottla topic delete-records orders --before -7d
 //   ottla topic list
 //   ottla topic describe               every partition
 //   ottla topic describe orders        those of one topic
@@ -17,8 +18,11 @@
 #include "cluster/admin/diagnosis.h"
 #include "cluster/cli/admin/moves.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/cli/output.h"
+#include "cluster/cli/positions.h"
 #include "cluster/cli/text_table.h"
 #include "cluster/node/config/load_settings.h"
+#include "core/model/topic_name.h"
 
 namespace ottla::cli {
 namespace {
@@ -34,6 +38,10 @@ struct TopicOptions : MoveOptions {
   int32_t partitions = -1;  // -1: the cluster's default
   int16_t replication_factor = -1;
   std::vector<std::string> settings;
+  std::vector<int32_t> chosen_partitions;
+  std::string before;
+  bool if_needed = false;  // --if-not-exists or --if-exists
+  bool yes = false;
 };
 
 void print_topic_diagnoses(ClusterDescription& info) {
@@ -136,14 +144,102 @@ void create_topics(const TopicOptions& options) {
   ClusterClient client(options);
   for (const std::string& name : options.topics) {
     topic.name = name;
-    print_change(options, client.call(admin::create_topic, topic, false), "created");
+    print_change(options, client.call(admin::create_topic, topic, options.if_needed),
+                 options.if_needed ? "present" : "created");
   }
 }
 
 void delete_topics(const TopicOptions& options) {
+  for (const std::string& name : options.topics) {
+    if (options.yes || !is_internal_topic(name) || is_protected_topic(name)) continue;  // the cluster refuses the last
+    (void)std::fprintf(stderr, "ottla: %s is internal; deleting it loses the state of all %s\n", name.c_str(),
+                       name == kTransactionStateTopic ? "transactions"
+                       : name == kOffsetsTopic        ? "groups"
+                                                      : "share groups");
+    ask_for_confirmation();
+  }
   ClusterClient client(options);
   for (const std::string& name : options.topics)
-    print_change(options, client.call(admin::delete_topic, name, false), "deleted");
+    print_change(options, client.call(admin::delete_topic, name, options.if_needed),
+                 options.if_needed ? "absent" : "deleted");
+}
+
+// ---- delete-records
+
+// The partition's offsets are its first one, its end, and for a time the offset of that.
+Offset new_log_start(const PartitionInfo& partition, const admin::OffsetSpec& before) {
+  admin::check_leader(partition);
+  const Offset end = partition.offsets[1].value();
+  const auto* offset = std::get_if<Offset>(&before);
+  if (offset != nullptr && *offset > end) {
+    throw CommandError("partition " + partition.name() + " ends at offset " + std::to_string(end.value()) +
+                       "; --partition chooses others. Nothing was changed");
+  }
+  const Offset found = offset != nullptr ? *offset : partition.offsets[2].value();
+  return found < Offset(0) ? end : std::max(found, partition.offsets[0].value());  // -1: all records are older
+}
+
+void print_log_start(const PartitionInfo& partition, Offset start) {
+  std::string text;
+  JsonWriter json(text);
+  json.begin_object();
+  json.key("topic"), json.string(partition.topic);
+  json.key("partition"), json.number(partition.index);
+  json.key("previousLogStartOffset"), admin::write_offset(partition.offsets[0], json);
+  json.key("logStartOffset"), json.number(start.value());
+  json.key("logEndOffset"), admin::write_offset(partition.offsets[1], json);
+  json.end_object();
+  std::puts(text.c_str());
+}
+
+void delete_topic_records(const TopicOptions& options) {
+  const admin::OffsetSpec before = read_position("--before", options.before);
+  admin::OffsetQuery query{.topics = {options.topic},
+                           .timestamps = {kOffsetEarliest, kOffsetLatest},
+                           .reads_committed = false,
+                           .required = admin::OffsetQuery::Required::online};
+  if (const auto* time = std::get_if<Timestamp>(&before)) query.timestamps.push_back(*time);
+  const admin::Metadata metadata = ClusterClient(options).call(admin::fetch_offsets, query);
+  const std::vector<int32_t>& chosen = options.chosen_partitions;
+  for (const int32_t index : chosen) admin::check_partition(metadata, options.topic, index);
+  std::map<int32_t, Offset> starts;
+  TextTable table({"PARTITION", "START-OFFSET", "NEW-START-OFFSET", "LOG-END-OFFSET"});
+  for (const PartitionInfo& partition : metadata.partitions) {
+    if (!chosen.empty() && std::ranges::count(chosen, partition.index) == 0) continue;
+    const Offset start = starts[partition.index] = new_log_start(partition, before);
+    table.add({partition.name(), std::to_string(partition.offsets[0]->value()), std::to_string(start.value()),
+               std::to_string(partition.offsets[1]->value())});
+  }
+  const bool asks = !options.only_plans && !options.yes;
+  if (asks || !options.json) (void)std::fputs(table.text().c_str(), asks ? stderr : stdout);
+  if (asks) ask_for_confirmation();
+  if (!options.only_plans) ClusterClient(options).call(admin::delete_records, options.topic, starts);
+  if (options.json) {
+    for (const auto& [index, start] : starts) print_log_start(metadata.partitions[static_cast<size_t>(index)], start);
+  } else {
+    std::puts(options.only_plans ? "This was a dry run. Nothing was changed."
+                                 : "The records before the new start offsets are deleted.");
+  }
+}
+
+void add_delete_commands(CLI::App& command, const std::shared_ptr<TopicOptions>& options) {
+  CLI::App* topics = command.add_subcommand("delete", "Deletes topics with all their records.");
+  topics->fallthrough();
+  topics->add_option(kTopicArgument, options->topics, "The topics.")->required();
+  topics->add_flag("--if-exists", options->if_needed, "A topic that does not exist is no error.");
+  topics->add_flag("--yes", options->yes, "Do not ask for confirmation before deleting an internal topic.");
+  topics->callback([options] { delete_topics(*options); });
+  CLI::App* records = command.add_subcommand("delete-records", "Deletes the records before an offset or a time.");
+  records->fallthrough();
+  records->add_option(kTopicArgument, options->topic, "The topic.")->required();
+  records->add_option("--before", options->before, admin::kOffsetSpecHelp)->required();
+  records->add_option("-p,--partition", options->chosen_partitions, "Only these partitions, as 0,1.")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->check(CLI::Range(0, INT32_MAX));
+  records->add_flag("--dry-run", options->only_plans, "Only show what would change.");
+  records->add_flag("--yes", options->yes, "Do not ask for confirmation.");
+  records->callback([options] { delete_topic_records(*options); });
 }
 
 // ---- alter and reassign
@@ -180,22 +276,22 @@ void add_alter_commands(CLI::App& command, const std::shared_ptr<TopicOptions>& 
   const auto add = [&](const char* name, const char* help) {
     CLI::App* added = command.add_subcommand(name, help);
     added->fallthrough();
-    added->add_option("TOPIC", options->topic, "The topic.")->required();
+    added->add_option(kTopicArgument, options->topic, "The topic.")->required();
     add_all_option(*added, *options);
     return added;
   };
   CLI::App* alter = add("alter", "Gives a topic more partitions, or another replication factor.");
   alter
-      ->add_option("--partitions", options->partitions,
+      ->add_option("-p,--partitions", options->partitions,
                    "How many it has in all. Records stay where they are, and new ones of a key may go elsewhere.")
       ->check(CLI::Range(1, INT32_MAX));
-  alter->add_option("--replication-factor", options->replication_factor, "The number of replicas of each partition.")
+  alter->add_option("-r,--replication-factor", options->replication_factor, "The number of replicas of each partition.")
       ->check(CLI::Range(1, int{INT16_MAX}));
   alter->add_flag("--plan", options->only_plans, "Only show what would change.");
   alter->callback([options] { alter_topic(*options); });
   CLI::App* reassign = add("reassign", "Moves a partition's replicas to the nodes that you name.");
   CLI::Option* partition =
-      reassign->add_option("--partition", options->partition, "Its number.")->check(CLI::Range(0, INT32_MAX));
+      reassign->add_option("-p,--partition", options->partition, "Its number.")->check(CLI::Range(0, INT32_MAX));
   CLI::Option* replicas =
       reassign->add_option("--replicas", options->replicas, "The nodes, as 2,3,4. The first is the preferred leader.")
           ->delimiter(',')
@@ -206,8 +302,8 @@ void add_alter_commands(CLI::App& command, const std::shared_ptr<TopicOptions>& 
   reassign->callback([options] { reassign_partition(*options); });
   CLI::App* elect = command.add_subcommand("elect", "Makes the first replica of each partition its leader.");
   elect->fallthrough();
-  elect->add_option("TOPIC", options->topic, "The topic.")->required();
-  elect->add_option("--partition", options->partition, "Only this partition.")->check(CLI::Range(0, INT32_MAX));
+  elect->add_option(kTopicArgument, options->topic, "The topic.")->required();
+  elect->add_option("-p,--partition", options->partition, "Only this partition.")->check(CLI::Range(0, INT32_MAX));
   elect->callback([options] { elect_leaders(*options); });
 }
 
@@ -226,24 +322,23 @@ void add_topic_command(CLI::App& program) {
       command->add_subcommand("describe", "Shows the leader, replicas, ISR and replica lag of each partition.");
   describe_command->fallthrough();
   add_all_option(*describe_command, *options);
-  describe_command->add_option("TOPIC", options->topics, "The topics to describe. Without any: all.");
+  describe_command->add_option(kTopicArgument, options->topics, "The topics to describe. Without any: all.");
   describe_command->callback([options] { describe_topics(*options); });
   CLI::App* create_command = command->add_subcommand("create", "Creates topics.");
   create_command->fallthrough();
-  create_command->add_option("NAME", options->topics, "The topics.")->required();
-  create_command->add_option("--partitions", options->partitions, "How many partitions each has.")
+  create_command->add_option("NAME,-t,--topic", options->topics, "The topics.")->required();
+  create_command->add_option("-p,--partitions", options->partitions, "How many partitions each has.")
       ->check(CLI::Range(1, INT32_MAX));
   create_command
-      ->add_option("--replication-factor", options->replication_factor, "The number of replicas of each partition.")
+      ->add_option("-r,--replication-factor", options->replication_factor, "The number of replicas of each partition.")
       ->check(CLI::Range(1, INT32_MAX));
   create_command->add_option("--set", options->settings, "A setting of the topics, as name=value. May be repeated.")
       ->allow_extra_args(false);
+  create_command->add_flag("--if-not-exists", options->if_needed,
+                           "A topic that exists is no error, and stays as it is.");
   create_command->callback([options] { create_topics(*options); });
   add_alter_commands(*command, options);
-  CLI::App* delete_command = command->add_subcommand("delete", "Deletes topics with all their records.");
-  delete_command->fallthrough();
-  delete_command->add_option("TOPIC", options->topics, "The topics.")->required();
-  delete_command->callback([options] { delete_topics(*options); });
+  add_delete_commands(*command, options);
 }
 
 }  // namespace ottla::cli

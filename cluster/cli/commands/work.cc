@@ -186,10 +186,10 @@ void work(const WorkOptions& options) {
 void add_work_command(CLI::App& program) {
   CLI::App* command = program.add_subcommand("work", "Run a command for each job of a queue.");
   const auto options = std::make_shared<WorkOptions>();
-  command->add_option("TOPIC", options->topic, "the topic with the jobs")->required();
+  command->add_option(kTopicArgument, options->topic, "the topic with the jobs")->required();
   command->add_option("COMMAND", options->program, "the command, after --; its arguments follow it")->required();
   command->allow_extras();
-  command->add_option("--group", options->group, "the share group, whose workers share the jobs")->required();
+  command->add_option("-g,--group", options->group, "the share group, whose workers share the jobs")->required();
   command->add_option("--attempts", options->queue.attempts, "set how often the group tries a job");
   const auto set_backoff = [options](double seconds) {
     if (!(seconds >= 0 && seconds * 1000 <= INT32_MAX))

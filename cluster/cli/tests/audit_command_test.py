@@ -329,4 +329,4 @@ def test_the_command_says_how_to_turn_the_log_on_and_selects_entries(node):
     changes = [("IncrementalAlterConfigs", "success"), ("CreateTopics", "success")]
     assert eventually(lambda: outcomes() == [*changes, ("DeleteTopics", "failure")])
     assert outcomes("--changes") == changes
-    assert outcomes("--changes", "-n", "1") == changes[1:]
+    assert outcomes("--changes", "--last", "1") == changes[1:]

@@ -9,7 +9,8 @@ from node_program import OTTLA, ottla
 COMMANDS = (
     "node, run, produce, consume, work, cluster, console, balance, scrub, mirror, backup, restore,"
     " quorum, upgrade, topic, schema, group,"
-    " config, transaction, health, invite, ca, user, acl, audit, quota, report, fault, demo, log, wire, completion"
+    " config, transaction, health, invite, ca, user, acl, audit, quota, report, fault, demo, log, wire,"
+    " profile, completion"
 )
 
 
@@ -23,13 +24,41 @@ COMMANDS = (
         ),
         (["sql"], "sql comes with the Python package; after `make test` it is build/python-env/bin/ottla sql"),
         (["wire"], "ottla wire needs a command: decode, encode, list; --help says more"),
-        (["nodes", "--config", "x"], f'ottla has no command "nodes", only {COMMANDS}'),
-        (["wire", "decod", "00"], 'ottla wire has no command "decod", only decode, encode, list'),
+        (["broker", "--config", "x"], f'ottla has no command "broker", only {COMMANDS}'),
+        (["wire", "parse", "00"], 'ottla wire has no command "parse", only decode, encode, list'),
     ],
 )
 def test_a_wrong_command_line_gets_a_list_of_commands(words, message):
     done = subprocess.run([OTTLA, *words], capture_output=True, text=True, timeout=20)
     assert (done.returncode, done.stdout, done.stderr) == (2, "", f"ottla: {message}\n")
+
+
+@pytest.mark.parametrize(
+    "line, hint",
+    [
+        ("nodes --config x", "did you mean `ottla node`?"),
+        ("wire decod 00", "did you mean `ottla wire decode`?"),
+        ("topic -b a:1 craete t", "did you mean `ottla topic create`?"),
+        ("topic consume t", "did you mean `ottla consume`?"),
+        ("topic --topic t --describe", "did you mean `ottla topic describe`?"),
+        ("topic create --create t", "leave it out"),
+        ("topic trim-prefix t", "use `ottla topic delete-records`"),
+        ("group --group g --reset-offsets", "use `ottla group reset`"),
+        ("version", "did you mean `ottla --version`?"),
+        ("-b a:1 -C -t t", "use `ottla consume`"),
+        ("-b a:1 topic list", "options follow the command topic"),
+        ("consume t --form-beginning", "did you mean --from-beginning?"),
+        ("consume -topic t", "did you mean --topic?"),
+        ("topic list --bootstrap-servers=a:1", "did you mean --bootstrap-server?"),
+        ("topic create t --replication 3", "did you mean --replication-factor?"),
+        ("topic list --colour", "--help lists its options"),
+        ("audit -n 1", "use --last"),
+        ("run pytest -x", "the command follows after --"),
+    ],
+)
+def test_an_unknown_command_or_option_gets_the_nearest_right_one(line, hint):
+    done = ottla(*line.split())
+    assert done.returncode == 2 and done.stderr.endswith(f"; {hint}\n"), done.stderr
 
 
 def test_only_the_help_of_the_program_names_the_commands_of_the_python_package():
@@ -80,7 +109,7 @@ def test_both_names_reach_the_node(node, option):
 
 
 @pytest.mark.parametrize("command", [command for command in CLIENT_COMMANDS if command != "demo"])
-@pytest.mark.parametrize("variable", ["OTTLA_BOOTSTRAP", "OTTLA_COMMAND_CONFIG"])
+@pytest.mark.parametrize("variable", ["OTTLA_BOOTSTRAP", "OTTLA_COMMAND_CONFIG", "OTTLA_PROFILE"])
 def test_the_environment_has_the_defaults_of_every_client_command(command, variable, monkeypatch):
     monkeypatch.setenv(variable, "nowhere")
     done = ottla(*command.split())

@@ -38,7 +38,7 @@ def ottla(node):
 def test_lines_come_back(ottla):
     assert ottla("produce", "greetings", lines=["hello", "", "wörld"]) == []
     assert ottla("consume", "greetings") == ["hello", "", "wörld"]
-    assert ottla("consume", "greetings", "-n", "1") == ["wörld"]
+    assert ottla("consume", "greetings", "--last", "1") == ["wörld"]
 
 
 def test_a_long_file_has_a_progress_bar_on_a_terminal_only(node, tmp_path):

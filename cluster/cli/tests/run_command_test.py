@@ -68,7 +68,7 @@ def test_a_wrong_option_is_named():
     done = ottla("node", "--test", "--nodes", "0")
     assert done.returncode == 2 and "--nodes" in json.loads(done.stdout)["error"]
     done = ottla("run", "--node", "3", "--", "true")
-    assert done.returncode == 2 and "--node: is no option of ottla run" in done.stderr
+    assert done.returncode == 2 and "ottla run has no option --node; did you mean --nodes?" in done.stderr
 
 
 def test_run_names_a_missing_command():

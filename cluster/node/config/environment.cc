@@ -15,8 +15,9 @@ namespace {
 
 constexpr std::string_view kKafkaPrefix = "KAFKA_";
 constexpr std::string_view kOttlaPrefix = "OTTLA_";
-constexpr std::string_view kVariablesOfCommands[] = {"OTTLA_TOKEN",   "OTTLA_BOOTSTRAP",   "OTTLA_COMMAND_CONFIG",
-                                                     "OTTLA_PROGRAM", "OTTLA_CONSOLE_URL", "KAFKA_BOOTSTRAP_SERVERS"};
+constexpr std::string_view kVariablesOfCommands[] = {
+    "OTTLA_TOKEN",   "OTTLA_BOOTSTRAP",   "OTTLA_COMMAND_CONFIG",   "OTTLA_PROFILE",
+    "OTTLA_PROGRAM", "OTTLA_CONSOLE_URL", "KAFKA_BOOTSTRAP_SERVERS"};
 
 bool has_part(std::string_view text, std::string_view part) { return text.find(part) != std::string_view::npos; }
 

@@ -1,0 +1,103 @@
+// ottla profile: keeps the addresses and credentials of clusters under names.
+//
+//   ottla profile create staging -b kafka:9092 --command-config alice.properties
+//   ottla topic list --profile staging
+//   ottla profile use staging          for all commands that name no cluster
+#include <CLI/App.hpp>
+#include <CLI/Config.hpp>
+#include <CLI/Formatter.hpp>
+#include <cstdio>
+#include <filesystem>
+#include <memory>
+
+#include "cluster/cli/admin/cluster_client.h"
+#include "cluster/cli/profiles.h"
+#include "cluster/cli/record_client.h"
+#include "cluster/cli/text_table.h"
+#include "cluster/node/config/load_settings.h"
+#include "cluster/node/config/references.h"
+
+namespace ottla::cli {
+namespace {
+
+struct ProfileOptions : RecordClientOptions {
+  std::string name;
+};
+
+void use_profile(const ProfileOptions& options) {
+  (void)find_profile(options.name);
+  set_current_profile(options.name);
+  std::printf("Commands use the profile %s now.\n", options.name.c_str());
+  if (const char* variable = find_cluster_variable())
+    (void)std::fprintf(stderr, "ottla: %s is set, and comes before the profile\n", variable);
+}
+
+// References such as ${env:NAME} stay as they are, so that their secrets are not copied.
+void create_profile(const ProfileOptions& options) {
+  std::vector<Property> properties = read_client_properties(options.config);
+  const auto put = [&](const std::pair<std::string, std::string>& setting) {
+    std::erase_if(properties, [&](const Property& property) { return property.name == setting.first; });
+    properties.push_back({setting.first, setting.second, 0});
+  };
+  if (!options.bootstrap.empty()) put({"bootstrap.servers", options.bootstrap});
+  for (const std::string& setting : options.settings) put(expect_ok(split_assignment(setting)));
+  ClientSettings settings;
+  for (Property& property : properties) {
+    // The profile must work in any directory.
+    if (property.name.ends_with(".location") && !property.value.empty() && !property.value.starts_with('$'))
+      property.value = std::filesystem::absolute(property.value).string();
+    const auto set = settings.set(property.name, expect_ok(resolve_references(property.value)));
+    if (!set.ok()) throw CommandError(set.error().text);
+  }
+  if (const auto checked = settings.check(); !checked.ok()) throw CommandError(checked.error().text);
+  add_profile(options.name, properties);
+  use_profile(options);
+}
+
+void list_profiles(const ProfileOptions&) {
+  const std::vector<std::string> names = profile_names();
+  if (names.empty()) return void(std::puts("There are no profiles."));
+  TextTable table({"PROFILE", "CURRENT", "BOOTSTRAP-SERVERS"});
+  for (const std::string& name : names) {
+    std::string servers;
+    for (const Property& property : read_client_properties(find_profile(name), "profile " + name)) {
+      if (property.name == "bootstrap.servers") servers = property.value;
+    }
+    table.add({name, name == current_profile() ? "yes" : "no", servers});
+  }
+  std::printf("%s", table.text().c_str());
+}
+
+void clear_profile(const ProfileOptions&) {
+  set_current_profile("");
+  std::puts("Commands use no profile now.");
+}
+
+void delete_profile(const ProfileOptions& options) {
+  remove_profile(options.name);
+  std::printf("Profile %s is deleted.\n", options.name.c_str());
+}
+
+}  // namespace
+
+void add_profile_command(CLI::App& program) {
+  CLI::App* command = program.add_subcommand("profile", "Keeps the addresses and credentials of clusters under names.");
+  const auto options = std::make_shared<ProfileOptions>();
+  command->require_subcommand(1);
+  const auto add = [&](const char* name, const char* what, void (*run)(const ProfileOptions&)) {
+    return command->add_subcommand(name, what)->callback([options, run] { run(*options); });
+  };
+  add("list", "Lists all profiles.", list_profiles);
+  CLI::App* create = add("create", "Creates a profile in ~/.config/ottla/profiles, and uses it.", create_profile);
+  create->add_option("NAME", options->name, "Its name.")->required();
+  create->add_option(kBootstrapOption, options->bootstrap, "The addresses of some nodes, as host:port,...");
+  create->add_option("--command-config", options->config, "A client configuration file to copy.")->type_name("FILE");
+  create->add_option("-X,--set", options->settings, "A client setting, as name=value.")->allow_extra_args(false);
+  add("use", "Uses a profile for all commands that name no cluster.", use_profile)
+      ->add_option("PROFILE", options->name, "The profile.")
+      ->required();
+  add("clear", "Stops using the current profile, but keeps it.", clear_profile);
+  add("delete", "Deletes a profile.", delete_profile)->add_option("PROFILE", options->name, "The profile.")->required();
+}
+
+}  // namespace ottla::cli
