@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/admin/admin.h"
+#include "cluster/client/group_end.h"
 #include "core/base/uuid.h"
 #include "core/model/limits.h"
 #include "core/os/posix_clock.h"
@@ -45,13 +46,23 @@ std::function<void(ErrorCode)> report_commit(Waiter waiter, std::string group) {
 GroupReader::GroupReader(std::shared_ptr<SharedClient> client, const ClientSettings& settings, Options options)
     : client_(std::move(client)),
       group_(options.group),
-      is_unbounded_(options.is_unbounded),
       auto_commit_(consumer_options(options, settings).auto_commit),
       log_(std::move(options.log)),
       poll_records_max_(settings.poll_records_max()),
       takeover_id_(options.takeover_id) {
   SharedClient::Locked locked = client_->lock();
-  consumer_ = &locked->add_consumer(consumer_options(options, settings));
+  const GroupConsumerOptions chosen = consumer_options(options, settings);
+  consumer_ = &locked->add_consumer(chosen);
+  if (!options.is_unbounded) {
+    const auto warn = [this](std::string_view what, const TopicPartition& partition) {
+      if (log_ == nullptr) return;
+      client_->call_later([log = log_, group = group_, text = std::string(what), partition] {
+        log->warn(text, {{"group", group}, {"topic", partition.topic}, {"partition", partition.partition.value()}});
+      });
+    };
+    locked->update_time(monotonic_now());
+    end_ = std::make_shared<GroupEnd>(locked.scheduler(), *consumer_, chosen, warn);
+  }
   locked.add_observer(*this);
   options.is_manual ? (void)locked.await_turn(monotonic_now() + kCommitMin) : locked.wake();  // needs the first tick
 }
@@ -59,6 +70,7 @@ GroupReader::GroupReader(std::shared_ptr<SharedClient> client, const ClientSetti
 GroupReader::~GroupReader() {
   const SharedClient::Locked client = client_->lock();
   client.remove_observer(*this);
+  end_.reset();
   waiting_.notify(ErrorCode::closed);
   close_waiters_.notify(ErrorCode::closed);
   for (const auto& [partition, waiter] : position_waiters_) waiter.first->add(waiter.second, ErrorCode::closed, {});
@@ -123,7 +135,8 @@ Result<PollOutcome, ClientError> GroupReader::take_fetch(SharedClient::Locked& c
     return Failure(ClientError{ErrorCode::closed, "group " + group_ + ": this member has left"});
   }
   if (consumer_->has_changes()) return PollOutcome::rebalance;
-  return !is_unbounded_ && consumer_->reached_all_end_offsets() ? PollOutcome::end : PollOutcome::none_yet;
+  if (end_ != nullptr && end_->has_error()) return Failure(end_->take_error());
+  return is_at_end({}) ? PollOutcome::end : PollOutcome::none_yet;
 }
 
 Result<PollOutcome, ClientError> GroupReader::poll_many(size_t count_max, const Ends& ends, Polled& polled) {
@@ -197,7 +210,7 @@ std::optional<Offset> GroupReader::deliver_part(const GroupConsumer::PollResult&
 }
 
 bool GroupReader::is_at_end(const Ends& ends) const {
-  if (!is_unbounded_ && consumer_->reached_all_end_offsets()) return true;
+  if (end_ != nullptr && end_->is_reached()) return true;
   if (ends.empty()) return false;
   const auto all = consumer_->progress();
   return !all.empty() && std::ranges::all_of(all, [&](const GroupConsumer::Progress& progress) {
@@ -312,6 +325,7 @@ void GroupReader::log_warnings() {
 
 void GroupReader::on_turn() {
   if (log_ != nullptr) log_warnings();
+  if (end_ != nullptr) end_->tick();
   update_waiting();
   report_positions();
   if (!close_waiters_.empty() && (consumer_->has_left() || monotonic_now() >= close_deadline_)) {
@@ -322,7 +336,9 @@ void GroupReader::on_turn() {
 
 void GroupReader::update_waiting() {
   waiting_.forget_abandoned();
-  if (!waiting_.empty() && (error_ || consumer_->is_readable() || is_at_end(ends_))) waiting_.notify(ErrorCode::none);
+  const bool has_error = error_ || (end_ != nullptr && end_->has_error());
+  if (!waiting_.empty() && (has_error || consumer_->is_readable() || is_at_end(ends_)))
+    waiting_.notify(ErrorCode::none);
   const bool waits = !waiting_.empty();
   if (std::exchange(is_waiting_, waits) != waits) consumer_->set_waiting(waits);
 }

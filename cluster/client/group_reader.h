@@ -22,13 +22,15 @@
 
 namespace ottla {
 
+class GroupEnd;
+
 class GroupReader final : SharedClient::Observer {
  public:
   struct Options {
     std::string group;
     std::vector<std::string> topics;
-    bool is_unbounded = true;  // false: it stops at the end offsets that its partitions had when they were assigned
-    // Gets a warning, on the client's thread, when max.poll.interval.ms has expired or a log was truncated.
+    bool is_unbounded = true;  // false: it ends when the group has read what is there; see group_end.h
+    // Gets warnings on the client's thread: max.poll.interval.ms has expired, a log was truncated, the end is delayed.
     std::shared_ptr<LogSink> log{};
     // The caller subscribes or assigns partitions later, and handles rebalances. Without a group it cannot commit.
     bool is_manual = false;
@@ -125,7 +127,6 @@ class GroupReader final : SharedClient::Observer {
 
   const std::shared_ptr<SharedClient> client_;
   const std::string group_;
-  const bool is_unbounded_;
   const bool auto_commit_;
   const std::shared_ptr<LogSink> log_;
   const size_t poll_records_max_;
@@ -140,6 +141,7 @@ class GroupReader final : SharedClient::Observer {
   std::optional<Decoded> decoded_;
   // Guarded by the lock of client_:
   GroupConsumer* consumer_;
+  std::shared_ptr<GroupEnd> end_;     // null if it is unbounded
   TakeoverIds::Held takeover_id_;     // until it is closed
   std::optional<ClientError> error_;  // for the next poll
   Ends ends_;                         // of the last poll

@@ -140,8 +140,7 @@ bool GroupConsumer::is_readable() const {
   const bool awaits_poll = has_fatal_error_ || member_state_ == MemberState::left ||
                            (member_state_ == MemberState::joined && !unconfirmed_changes_.empty());
   return has_records || awaits_poll || has_changes() || error_.code != ErrorCode::none ||
-         member_.fatal_error() != ErrorCode::none || is_closing_ ||
-         (!options_.is_unbounded && reached_all_end_offsets());
+         member_.fatal_error() != ErrorCode::none || is_closing_;
 }
 
 bool GroupConsumer::may_deliver() const {
