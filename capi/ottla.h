@@ -10,7 +10,8 @@
  * function follows the conventions below.
  *
  * 1. NAMES. A function is called ottla_<noun>_<verb>, and the noun is a handle. Units and kinds come last: _ms, _count
- *    (of things), _size (bytes), _end (exclusive). Settings and errors have the names that Kafka gives them.
+ *    (of things), _size (bytes), _end (exclusive). Settings and errors have the names that Kafka gives them. A verb
+ *    that waits in Kafka's clients (flush, commit, close) waits here too. With _async it reports by an event instead.
  *
  * 2. HANDLES are opaque. Each has one owner, who ends it with ottla_<noun>_destroy. Destroying NULL does nothing. A
  *    handle that has work to finish also has a _close, which finishes it and may fail. Closing twice is allowed. After
@@ -559,9 +560,14 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_table(ottla_producer*
 /* Frees the table. (since 0.1) */
 OTTLA_API void ottla_table_destroy(ottla_table* table) OTTLA_NOEXCEPT;
 
-/* Sends all records without waiting for linger.ms. Returns at once: the events report when they are stored.
+/* Sends all records without waiting for linger.ms, and waits up to `wait_ms` until each is stored or has failed. Their
+ * events are in the queue then, and only those tell which records have failed. Fails with TIMED_OUT if records are
+ * still in flight. As in librdkafka, that includes records that other threads send meanwhile. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_flush(ottla_producer* producer, int64_t wait_ms) OTTLA_NOEXCEPT;
+
+/* For event loops, which must not wait: sends all records without waiting for linger.ms, and returns at once.
  * (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_flush(ottla_producer* producer) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_start_flush(ottla_producer* producer) OTTLA_NOEXCEPT;
 
 /* Creates a transactional producer and initializes it. An event with the tag reports when older producers with the same
  * id are fenced and their open transaction is aborted. The setting transaction.timeout.ms limits a transaction.
@@ -577,8 +583,8 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_begin_transaction(ottla_pr
  * ottla_consumer_mark_committed after the commit, or ottla_consumer_rewind after an abort. It fails with
  * UNKNOWN_MEMBER_ID if the consumer has lost some of these records to another member; then abort.
  *
- * Call ottla_consumer_commit between this call and the commit of the transaction. It waits for a commit of the consumer
- * that is under way, which could replace the transaction's offsets with older ones. (since 0.1) */
+ * Call ottla_consumer_commit_acked between this call and the commit of the transaction. It waits for a commit of the
+ * consumer that is under way, which could replace the transaction's offsets with older ones. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_offsets_to_transaction(
     ottla_producer* producer, ottla_consumer* consumer) OTTLA_NOEXCEPT;
 
@@ -588,18 +594,25 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_send_group_offset_to_trans
     ottla_producer* producer, const char* group, const char* topic, int32_t partition,
     int64_t next_offset) OTTLA_NOEXCEPT;
 
-/* Commits the transaction, once all its records are stored. An event with the tag reports the result. After an error
- * the transaction is still open, and must be aborted. (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_commit_transaction(ottla_producer* producer,
-                                                                         uint64_t tag) OTTLA_NOEXCEPT;
+/* Waits until the transaction's records are stored, commits it, and waits for the result. delivery.timeout.ms limits
+ * the first wait, and max.block.ms the second. After an error the transaction must be aborted. After TIMED_OUT it may
+ * be committed all the same. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_commit_transaction(ottla_producer* producer) OTTLA_NOEXCEPT;
 
-/* Aborts the transaction, so that read_committed consumers see none of its records. An event with the tag reports the
+/* Aborts the transaction, so that read_committed consumers see none of its records. It waits up to max.block.ms for the
  * result. (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_abort_transaction(ottla_producer* producer,
-                                                                        uint64_t tag) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_abort_transaction(ottla_producer* producer) OTTLA_NOEXCEPT;
 
-/* Frees the producer. Records in flight get an event with OTTLA_ERROR_CLOSED, and may be stored anyway. So flush and
- * poll all events first. (since 0.1) */
+/* Commits without waiting. An event with the tag reports the result. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_commit_transaction_async(ottla_producer* producer,
+                                                                               uint64_t tag) OTTLA_NOEXCEPT;
+
+/* Aborts without waiting. An event with the tag reports the result. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_producer_abort_transaction_async(ottla_producer* producer,
+                                                                              uint64_t tag) OTTLA_NOEXCEPT;
+
+/* Frees the producer without waiting, as rd_kafka_destroy does, so call ottla_producer_flush first. Records in flight
+ * get an event with OTTLA_ERROR_CLOSED, and may be stored anyway. (since 0.1) */
 OTTLA_API void ottla_producer_destroy(ottla_producer* producer) OTTLA_NOEXCEPT;
 
 /* ---- Consuming --------------------------------------------------------------------------------------------------- */
@@ -640,7 +653,8 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_reader_export(ottla_reader* reader,
 OTTLA_API void ottla_reader_destroy(ottla_reader* reader) OTTLA_NOEXCEPT;
 
 /* Creates a consumer that subscribes to the topics and handles rebalances by itself. With `follow` it never ends;
- * otherwise it ends at the end offsets that its partitions had when they were assigned. A group without committed
+ * otherwise it ends when the group has read the records that are there now. So it also waits for the partitions of
+ * other members, and takes over those of a member that was killed when its session times out. A group without committed
  * offsets starts at the earliest offset (auto.offset.reset).
  *
  * Open the client's transactional producer first. After a crash, a consumer with the same transactional id and topics
@@ -697,11 +711,13 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_ack(ottla_consumer* consum
  * acknowledges their records. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_mark_committed(ottla_consumer* consumer) OTTLA_NOEXCEPT;
 
-/* Commits the stored offsets now, and waits up to `wait_ms` for the response. (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_commit(ottla_consumer* consumer, int64_t wait_ms) OTTLA_NOEXCEPT;
+/* Commits the acknowledged records now, and waits up to `wait_ms` for the response. Unlike in Kafka's clients, a poll
+ * acknowledges nothing. (since 0.1) */
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_commit_acked(ottla_consumer* consumer,
+                                                                   int64_t wait_ms) OTTLA_NOEXCEPT;
 
-/* Commits and leaves the group. A poll that waits in another thread fails with CLOSED. Closing twice is allowed.
- * (since 0.1) */
+/* Commits the acknowledged records, and leaves the group. A poll that waits in another thread fails with CLOSED.
+ * Closing twice is allowed. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_close(ottla_consumer* consumer) OTTLA_NOEXCEPT;
 
 /* For event loops, which must not wait. Adds one event with the tag to the queue as soon as ottla_consumer_poll should
@@ -711,8 +727,9 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_notify_readable(ottla_cons
 
 /* Commits without waiting, and retries for `timeout_ms`, or at least 5 s. An event with the tag reports the result.
  * (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_commit_async(ottla_consumer* consumer, int64_t timeout_ms,
-                                                                   ottla_queue* queue, uint64_t tag) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_commit_acked_async(ottla_consumer* consumer, int64_t timeout_ms,
+                                                                         ottla_queue* queue,
+                                                                         uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Commits and leaves the group without waiting. An event with the tag reports the result of the commit, once the member
  * has left. The consumer counts as closed at once. (since 0.1) */
@@ -720,9 +737,9 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_close_async(ottla_consumer
                                                                   uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Creates a consumer like Kafka's, which reads nothing until ottla_consumer_subscribe or ottla_consumer_assign. `group`
- * may be NULL: then it can neither commit nor subscribe. With `auto_commit` it commits the stored offsets by itself, as
- * one of ottla_consumer_open does; otherwise only ottla_consumer_commit and ottla_consumer_commit_offset do.
- * (since 0.1) */
+ * may be NULL: then it can neither commit nor subscribe. With `auto_commit` it commits the acknowledged records by
+ * itself, as librdkafka does with enable.auto.offset.store=false. Otherwise only ottla_consumer_commit_acked and
+ * ottla_consumer_commit_offset_async commit. (since 0.1) */
 OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_create(ottla_client* client, const char* group, bool auto_commit,
                                                              ottla_consumer** consumer) OTTLA_NOEXCEPT;
 
@@ -776,15 +793,16 @@ OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_resume(ottla_consumer* con
                                                              int32_t partition) OTTLA_NOEXCEPT;
 
 /* An event with the tag reports the offset of the next record, as soon as it is known. (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_position(ottla_consumer* consumer, const char* topic,
-                                                               int32_t partition, ottla_queue* queue,
-                                                               uint64_t tag) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_position_async(ottla_consumer* consumer, const char* topic,
+                                                                     int32_t partition, ottla_queue* queue,
+                                                                     uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Commits `next_offset` for the partition, regardless of the stored offset. An event with the tag reports the result.
  * (since 0.1) */
-OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_commit_offset(ottla_consumer* consumer, const char* topic,
-                                                                    int32_t partition, int64_t next_offset,
-                                                                    ottla_queue* queue, uint64_t tag) OTTLA_NOEXCEPT;
+OTTLA_API OTTLA_NODISCARD ottla_error* ottla_consumer_commit_offset_async(ottla_consumer* consumer, const char* topic,
+                                                                          int32_t partition, int64_t next_offset,
+                                                                          ottla_queue* queue,
+                                                                          uint64_t tag) OTTLA_NOEXCEPT;
 
 /* Closes the consumer if it is open, and frees it. (since 0.1) */
 OTTLA_API void ottla_consumer_destroy(ottla_consumer* consumer) OTTLA_NOEXCEPT;

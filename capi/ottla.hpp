@@ -384,8 +384,15 @@ class Producer {
     throw_if(ottla_producer_send_group_offset_to_transaction(handle_.get(), group.c_str(), topic.c_str(), partition,
                                                              next_offset));
   }
-  void commit_transaction(uint64_t tag) const { throw_if(ottla_producer_commit_transaction(handle_.get(), tag)); }
-  void abort_transaction(uint64_t tag) const { throw_if(ottla_producer_abort_transaction(handle_.get(), tag)); }
+  void commit_transaction() const { throw_if(ottla_producer_commit_transaction(handle_.get())); }
+  void abort_transaction() const { throw_if(ottla_producer_abort_transaction(handle_.get())); }
+  // The same without waiting: an event with the tag reports the result.
+  void commit_transaction_async(uint64_t tag) const {
+    throw_if(ottla_producer_commit_transaction_async(handle_.get(), tag));
+  }
+  void abort_transaction_async(uint64_t tag) const {
+    throw_if(ottla_producer_abort_transaction_async(handle_.get(), tag));
+  }
   void send(const std::string& topic, const Record& record, uint64_t tag, int64_t wait_ms = -1) const {
     std::vector<const char*> names;
     std::vector<const void*> values;
@@ -424,7 +431,9 @@ class Producer {
   void notify_writable(const Queue& queue, uint64_t tag) const {
     throw_if(ottla_producer_notify_writable(handle_.get(), queue.handle(), tag));
   }
-  void flush() const { throw_if(ottla_producer_flush(handle_.get())); }
+  // Waits until each record is stored or has failed; its event tells which (ottla_producer_flush).
+  void flush(int64_t wait_ms = -1) const { throw_if(ottla_producer_flush(handle_.get(), wait_ms)); }
+  void start_flush() const { throw_if(ottla_producer_start_flush(handle_.get())); }
   [[nodiscard]] ottla_producer* handle() const noexcept { return handle_.get(); }
 
  private:
@@ -633,14 +642,14 @@ class Consumer {
   void rewind(bool processed_too) const { throw_if(ottla_consumer_rewind(handle_.get(), processed_too)); }
   // The transaction has committed the offsets of send_offsets_to_transaction().
   void mark_committed() const { throw_if(ottla_consumer_mark_committed(handle_.get())); }
-  void commit(int64_t wait_ms) const { throw_if(ottla_consumer_commit(handle_.get(), wait_ms)); }
+  void commit_acked(int64_t wait_ms) const { throw_if(ottla_consumer_commit_acked(handle_.get(), wait_ms)); }
   void close() const { throw_if(ottla_consumer_close(handle_.get())); }
   // The same without waiting: an event with the tag reports the result.
   void notify_readable(const Queue& queue, uint64_t tag) const {
     throw_if(ottla_consumer_notify_readable(handle_.get(), queue.handle(), tag));
   }
-  void commit_async(int64_t timeout_ms, const Queue& queue, uint64_t tag) const {
-    throw_if(ottla_consumer_commit_async(handle_.get(), timeout_ms, queue.handle(), tag));
+  void commit_acked_async(int64_t timeout_ms, const Queue& queue, uint64_t tag) const {
+    throw_if(ottla_consumer_commit_acked_async(handle_.get(), timeout_ms, queue.handle(), tag));
   }
   void close_async(const Queue& queue, uint64_t tag) const {
     throw_if(ottla_consumer_close_async(handle_.get(), queue.handle(), tag));
@@ -679,12 +688,13 @@ class Consumer {
   void resume(const std::string& topic, int32_t partition) const {
     throw_if(ottla_consumer_resume(handle_.get(), topic.c_str(), partition));
   }
-  void position(const std::string& topic, int32_t partition, const Queue& queue, uint64_t tag) const {
-    throw_if(ottla_consumer_position(handle_.get(), topic.c_str(), partition, queue.handle(), tag));
+  void position_async(const std::string& topic, int32_t partition, const Queue& queue, uint64_t tag) const {
+    throw_if(ottla_consumer_position_async(handle_.get(), topic.c_str(), partition, queue.handle(), tag));
   }
-  void commit_offset(const std::string& topic, int32_t partition, int64_t next_offset, const Queue& queue,
-                     uint64_t tag) const {
-    throw_if(ottla_consumer_commit_offset(handle_.get(), topic.c_str(), partition, next_offset, queue.handle(), tag));
+  void commit_offset_async(const std::string& topic, int32_t partition, int64_t next_offset, const Queue& queue,
+                           uint64_t tag) const {
+    throw_if(
+        ottla_consumer_commit_offset_async(handle_.get(), topic.c_str(), partition, next_offset, queue.handle(), tag));
   }
   [[nodiscard]] ottla_consumer* handle() const noexcept { return handle_.get(); }
 

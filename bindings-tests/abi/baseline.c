@@ -109,8 +109,10 @@ SIGNATURE(ottla_producer_begin_transaction, ottla_error*, ottla_producer*);
 SIGNATURE(ottla_client_notify_connected, ottla_error*, ottla_client*, ottla_queue*, uint64_t);
 SIGNATURE(ottla_producer_notify_writable, ottla_error*, ottla_producer*, ottla_queue*, uint64_t);
 SIGNATURE(ottla_producer_send_offsets_to_transaction, ottla_error*, ottla_producer*, ottla_consumer*);
-SIGNATURE(ottla_producer_commit_transaction, ottla_error*, ottla_producer*, uint64_t);
-SIGNATURE(ottla_producer_abort_transaction, ottla_error*, ottla_producer*, uint64_t);
+SIGNATURE(ottla_producer_commit_transaction, ottla_error*, ottla_producer*);
+SIGNATURE(ottla_producer_abort_transaction, ottla_error*, ottla_producer*);
+SIGNATURE(ottla_producer_commit_transaction_async, ottla_error*, ottla_producer*, uint64_t);
+SIGNATURE(ottla_producer_abort_transaction_async, ottla_error*, ottla_producer*, uint64_t);
 SIGNATURE(ottla_producer_send, ottla_error*, ottla_producer*, const char*, int32_t, int64_t, const void*, size_t,
           const void*, size_t, int64_t, uint64_t);
 SIGNATURE(ottla_producer_send_many, ottla_error*, ottla_producer*, const char*, int32_t, size_t, const void* const*,
@@ -122,7 +124,8 @@ SIGNATURE(ottla_table_open, ottla_error*, struct ArrowArrayStream*, const char*,
 SIGNATURE(ottla_producer_send_table, ottla_error*, ottla_producer*, const char*, ottla_table*, int64_t, uint64_t,
           size_t*);
 SIGNATURE(ottla_table_destroy, void, ottla_table*);
-SIGNATURE(ottla_producer_flush, ottla_error*, ottla_producer*);
+SIGNATURE(ottla_producer_flush, ottla_error*, ottla_producer*, int64_t);
+SIGNATURE(ottla_producer_start_flush, ottla_error*, ottla_producer*);
 SIGNATURE(ottla_producer_destroy, void, ottla_producer*);
 SIGNATURE(ottla_table_open_records, ottla_error*, struct ArrowArrayStream*, const ottla_schema*, const char*,
           const ottla_schema*, const char*, ottla_table**);
@@ -179,9 +182,9 @@ SIGNATURE(ottla_consumer_is_assignment_valid, ottla_error*, ottla_consumer*, boo
 SIGNATURE(ottla_consumer_store_offset, ottla_error*, ottla_consumer*, const char*, int32_t, int64_t);
 SIGNATURE(ottla_consumer_mark_committed, ottla_error*, ottla_consumer*);
 SIGNATURE(ottla_consumer_ack, ottla_error*, ottla_consumer*, const char*, int32_t, int64_t);
-SIGNATURE(ottla_consumer_commit, ottla_error*, ottla_consumer*, int64_t);
+SIGNATURE(ottla_consumer_commit_acked, ottla_error*, ottla_consumer*, int64_t);
 SIGNATURE(ottla_consumer_notify_readable, ottla_error*, ottla_consumer*, ottla_queue*, uint64_t);
-SIGNATURE(ottla_consumer_commit_async, ottla_error*, ottla_consumer*, int64_t, ottla_queue*, uint64_t);
+SIGNATURE(ottla_consumer_commit_acked_async, ottla_error*, ottla_consumer*, int64_t, ottla_queue*, uint64_t);
 SIGNATURE(ottla_consumer_close_async, ottla_error*, ottla_consumer*, ottla_queue*, uint64_t);
 SIGNATURE(ottla_consumer_close, ottla_error*, ottla_consumer*);
 SIGNATURE(ottla_consumer_create, ottla_error*, ottla_client*, const char*, bool, ottla_consumer**);
@@ -193,9 +196,9 @@ SIGNATURE(ottla_consumer_seek, ottla_error*, ottla_consumer*, const char*, int32
 SIGNATURE(ottla_consumer_seek_to_timestamp, ottla_error*, ottla_consumer*, const char*, int32_t, int64_t);
 SIGNATURE(ottla_consumer_pause, ottla_error*, ottla_consumer*, const char*, int32_t);
 SIGNATURE(ottla_consumer_resume, ottla_error*, ottla_consumer*, const char*, int32_t);
-SIGNATURE(ottla_consumer_position, ottla_error*, ottla_consumer*, const char*, int32_t, ottla_queue*, uint64_t);
-SIGNATURE(ottla_consumer_commit_offset, ottla_error*, ottla_consumer*, const char*, int32_t, int64_t, ottla_queue*,
-          uint64_t);
+SIGNATURE(ottla_consumer_position_async, ottla_error*, ottla_consumer*, const char*, int32_t, ottla_queue*, uint64_t);
+SIGNATURE(ottla_consumer_commit_offset_async, ottla_error*, ottla_consumer*, const char*, int32_t, int64_t,
+          ottla_queue*, uint64_t);
 SIGNATURE(ottla_consumer_destroy, void, ottla_consumer*);
 
 SIGNATURE(ottla_batch_count, size_t, const ottla_batch*);

@@ -92,6 +92,65 @@ TEST_F(CClient, reads_what_it_has_written) {
   EXPECT_EQ(empty.timestamp(0), 77);
 }
 
+TEST_F(CClient, loses_nothing_if_it_is_destroyed_after_a_flush) {
+  const ottla::Client lingering{{"bootstrap.servers", cluster.bootstrap_servers()}, {"linger.ms", "60000"}};
+  {
+    const ottla::Producer producer(lingering, queue);
+    for (uint64_t i = 0; i < 500; ++i) producer.send("t", {.value = "x"}, i);
+    producer.flush();
+  }
+  const ottla::Events events = queue.poll(0);
+  size_t stored_count = 0;
+  for (size_t i = 0; i < events.size(); ++i) stored_count += events.code(i) == OTTLA_ERROR_NONE ? 1U : 0U;
+  EXPECT_EQ(stored_count, 500U);
+}
+
+TEST_F(CClient, reports_a_flush_that_times_out) {
+  const ottla::Producer producer(client, queue);
+  producer.send("t", {.value = "x"}, 1);
+  producer.flush(kTimeoutMs);
+  cluster.pause_node(1);
+  producer.send("t", {.value = "y"}, 2);
+  producer.start_flush();
+  EXPECT_THAT([&] { producer.flush(20); }, testing::ThrowsMessage<ottla::Error>(HasSubstr("within 20 ms")));
+  cluster.resume_node(1);
+  producer.flush(kTimeoutMs);
+  EXPECT_EQ(queue.poll(0).size(), 2U);
+}
+
+TEST_F(CClient, waits_for_the_end_of_a_transaction) {
+  {
+    const ottla::Producer producer(client, queue, "once", 1);
+    producer.begin_transaction();
+    producer.send("t", {.value = "aborted", .partition = 0}, 2);
+    producer.flush();
+    producer.abort_transaction();
+    producer.begin_transaction();
+    producer.send("t", {.value = "committed", .partition = 0}, 3);
+    producer.commit_transaction();
+    EXPECT_THROW(producer.commit_transaction(), ottla::Error) << "none is open";
+  }
+  ottla::Consumer consumer(client, "g", {"t"});
+  const ottla::Batch batch = consumer.poll(kTimeoutMs);
+  ASSERT_EQ(batch.size(), 1U);
+  EXPECT_EQ(batch.value(0), "committed");
+}
+
+TEST_F(CClient, does_not_end_while_another_member_holds_unread_records) {
+  const ottla::Producer producer(client, queue);
+  producer.send("single", {.value = "x"}, 1);
+  wait_for_results(1);
+  ottla::Consumer first(client, "g", {"single"}, false);
+  ASSERT_EQ(first.poll(kTimeoutMs).size(), 1U);
+  ottla::Consumer second(client, "g", {"single"}, false);
+  EXPECT_EQ(second.poll(700).size(), 0U);
+  ASSERT_FALSE(second.at_end());
+  first.store_offset("single", 0, 1);
+  first.commit_acked(kTimeoutMs);
+  EXPECT_EQ(second.poll(kTimeoutMs).size(), 0U);
+  EXPECT_TRUE(second.at_end());
+}
+
 TEST_F(CClient, sends_many_records_with_one_call) {
   const ottla::Producer producer(client, queue);
   producer.send_many("t", {"a", "", "c"}, 10);
@@ -178,16 +237,16 @@ TEST_F(CClient, commits_and_aborts_transactions) {
     producer.send("t", {.value = value, .partition = 1}, ++tag);
     ++tag;
     if (std::string_view(value) == "aborted") {
-      producer.abort_transaction(tag);
+      producer.abort_transaction_async(tag);
     } else {
-      producer.commit_transaction(tag);
+      producer.commit_transaction_async(tag);
     }
     ASSERT_EQ(code_of(tag), OTTLA_ERROR_NONE) << value;
   }
   producer.begin_transaction();
-  producer.abort_transaction(4);  // an empty one
+  producer.abort_transaction_async(4);  // an empty one
   ASSERT_EQ(code_of(4), OTTLA_ERROR_NONE);
-  old.commit_transaction(5);
+  old.commit_transaction_async(5);
   EXPECT_EQ(code_of(5), OTTLA_ERROR_PRODUCER_FENCED);
 
   const ottla::Client committed{{"bootstrap.servers", cluster.bootstrap_servers()},
@@ -492,7 +551,7 @@ TEST_F(CClient, is_a_member_of_a_group_without_ever_waiting) {
     count += batch.size();
   }
   EXPECT_EQ(count, 6U);
-  consumer.commit_async(kTimeoutMs, queue, 8);
+  consumer.commit_acked_async(kTimeoutMs, queue, 8);
   EXPECT_EQ(wait_for_results(1).count(8), 1U);
   consumer.close_async(queue, 9);
   EXPECT_EQ(wait_for_results(1).count(9), 1U);
@@ -521,13 +580,13 @@ TEST_F(CClient, subscribes_assigns_seeks_and_pauses) {
   EXPECT_EQ(std::pair(changes.text(1), changes.partition(1)), std::pair(std::string_view("t"), 1));
   member.seek("t", 1, 4);
   EXPECT_EQ(member.poll(kTimeoutMs).offset(0), 4);
-  member.commit_offset("t", 1, 5, queue, 8);
+  member.commit_offset_async("t", 1, 5, queue, 8);
   EXPECT_EQ(wait_for_results(1).count(8), 1U);
   member.close();
 
   ottla::Consumer manual = ottla::Consumer::create(client, "g", true);
   manual.assign({{"t", 1}});
-  manual.position("t", 1, queue, 9);
+  manual.position_async("t", 1, queue, 9);
   EXPECT_EQ(wait_for_results(1).at(9).second, 5);
   manual.seek_to_timestamp("t", 1, OTTLA_TIMESTAMP_EARLIEST);
   manual.pause("t", 1);
@@ -563,7 +622,7 @@ TEST_F(CClient, copies_polled_batches_with_their_offsets_in_a_transaction) {
   EXPECT_EQ(copier.send("t", table, 0), 2U);
   EXPECT_EQ(copier.send("t", table, 2), 0U);
   copier.send_group_offset_to_transaction("g", "t", 1, 2);
-  copier.commit_transaction(2);
+  copier.commit_transaction_async(2);
   wait_for_results(3);
 
   auto next = ottla::Consumer::create(client, "g", false);

@@ -123,9 +123,9 @@ static void run_step(const char* step) {
     check(ottla_producer_begin_transaction(transactional));
     is_in_transaction = true;
   } else if (strcmp(step, "commit") == 0) {
-    is_in_transaction = !succeeds(ottla_producer_commit_transaction(transactional, 0));
+    is_in_transaction = !succeeds(ottla_producer_commit_transaction_async(transactional, 0));
   } else if (strcmp(step, "abort") == 0) {
-    is_in_transaction = !succeeds(ottla_producer_abort_transaction(transactional, 0));
+    is_in_transaction = !succeeds(ottla_producer_abort_transaction_async(transactional, 0));
   } else {
     fail("there is no such step");
   }

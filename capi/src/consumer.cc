@@ -115,7 +115,7 @@ ottla_error* ottla_consumer_mark_committed(ottla_consumer* consumer) noexcept {
   return nullptr;
 }
 
-ottla_error* ottla_consumer_commit(ottla_consumer* consumer, int64_t wait_ms) noexcept {
+ottla_error* ottla_consumer_commit_acked(ottla_consumer* consumer, int64_t wait_ms) noexcept {
   if (ottla_error* error = check_consumer(consumer, __func__)) return error;
   const auto committed = ottla::await_event(ottla::capi::deadline_after(wait_ms), [&](ottla::Waiter waiter) {
     consumer->reader.commit(wait_duration(wait_ms), std::move(waiter));
@@ -135,8 +135,8 @@ ottla_error* ottla_consumer_notify_readable(ottla_consumer* consumer, ottla_queu
                                   [&](auto waiter) { consumer->reader.notify_readable(std::move(waiter)); });
 }
 
-ottla_error* ottla_consumer_commit_async(ottla_consumer* consumer, int64_t timeout_ms, ottla_queue* queue,
-                                         uint64_t tag) noexcept {
+ottla_error* ottla_consumer_commit_acked_async(ottla_consumer* consumer, int64_t timeout_ms, ottla_queue* queue,
+                                               uint64_t tag) noexcept {
   return start_consumer_operation(consumer, queue, tag, __func__, [&](auto waiter) {
     consumer->reader.commit(wait_duration(timeout_ms), std::move(waiter));
   });

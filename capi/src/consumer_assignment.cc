@@ -146,16 +146,16 @@ ottla_error* ottla_consumer_resume(ottla_consumer* consumer, const char* topic, 
       [](GroupReader& reader, const TopicPartition& topic_partition) { return reader.pause(topic_partition, false); });
 }
 
-ottla_error* ottla_consumer_position(ottla_consumer* consumer, const char* topic, int32_t partition, ottla_queue* queue,
-                                     uint64_t tag) noexcept {
+ottla_error* ottla_consumer_position_async(ottla_consumer* consumer, const char* topic, int32_t partition,
+                                           ottla_queue* queue, uint64_t tag) noexcept {
   if (topic == nullptr) return null_argument_error(__func__, "the topic");
   return start_consumer_operation(consumer, queue, tag, __func__, [&](auto waiter) {
     consumer->reader.find_position({topic, PartitionIndex(partition)}, std::move(waiter));
   });
 }
 
-ottla_error* ottla_consumer_commit_offset(ottla_consumer* consumer, const char* topic, int32_t partition,
-                                          int64_t next_offset, ottla_queue* queue, uint64_t tag) noexcept {
+ottla_error* ottla_consumer_commit_offset_async(ottla_consumer* consumer, const char* topic, int32_t partition,
+                                                int64_t next_offset, ottla_queue* queue, uint64_t tag) noexcept {
   if (topic == nullptr) return null_argument_error(__func__, "the topic");
   if (next_offset < 0)
     return fail(ErrorCode::invalid_argument, std::string(__func__) + ": an offset must not be negative");

@@ -47,6 +47,18 @@ ottla_error* invalid_partition_error(const char* function, int32_t partition) {
                                                "; expects a partition, or -1 to let the key choose");
 }
 
+ottla_error* await_transaction_end(ottla_producer* producer, bool commit, const char* function) {
+  if (ottla_error* error = check(producer, function)) return error;
+  // The writer has its own time limits.
+  const auto ended = ottla::await_event(ottla::capi::deadline_after(-1), [&](ottla::Waiter waiter) {
+    producer->writer.end_transaction(commit, std::move(waiter));
+  });
+  if (ended.ok()) return nullptr;
+  const auto& [code, reason] = ended.error();
+  return fail(code,
+              std::string(function) + ": " + (reason.empty() ? std::string(error_info(code).description) : reason));
+}
+
 }  // namespace
 
 ottla_error* ottla_producer_open(ottla_client* client, ottla_queue* queue, ottla_producer** producer) noexcept {
@@ -102,13 +114,21 @@ ottla_error* ottla_producer_send_group_offset_to_transaction(ottla_producer* pro
   return added.ok() ? nullptr : fail(added.error());
 }
 
-ottla_error* ottla_producer_commit_transaction(ottla_producer* producer, uint64_t tag) noexcept {
+ottla_error* ottla_producer_commit_transaction(ottla_producer* producer) noexcept {
+  return await_transaction_end(producer, true, __func__);
+}
+
+ottla_error* ottla_producer_abort_transaction(ottla_producer* producer) noexcept {
+  return await_transaction_end(producer, false, __func__);
+}
+
+ottla_error* ottla_producer_commit_transaction_async(ottla_producer* producer, uint64_t tag) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
   const auto started = producer->writer.end_transaction(true, tag);
   return started.ok() ? nullptr : fail(started.error());
 }
 
-ottla_error* ottla_producer_abort_transaction(ottla_producer* producer, uint64_t tag) noexcept {
+ottla_error* ottla_producer_abort_transaction_async(ottla_producer* producer, uint64_t tag) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
   const auto started = producer->writer.end_transaction(false, tag);
   return started.ok() ? nullptr : fail(started.error());
@@ -266,7 +286,14 @@ ottla_error* ottla_producer_send_table(ottla_producer* producer, const char* top
 
 void ottla_table_destroy(ottla_table* table) noexcept { ottla::capi::destroy(table, __func__); }
 
-ottla_error* ottla_producer_flush(ottla_producer* producer) noexcept {
+ottla_error* ottla_producer_flush(ottla_producer* producer, int64_t wait_ms) noexcept {
+  if (ottla_error* error = check(producer, __func__)) return error;
+  if (producer->writer.await_flush(ottla::capi::deadline_after(wait_ms))) return nullptr;
+  return fail(ErrorCode::timed_out,
+              "not all records were acknowledged within " + std::to_string(wait_ms) + " ms; they may still be stored");
+}
+
+ottla_error* ottla_producer_start_flush(ottla_producer* producer) noexcept {
   if (ottla_error* error = check(producer, __func__)) return error;
   producer->writer.flush();
   return nullptr;

@@ -70,9 +70,9 @@ void RecordWriter::on_turn() {
     });
     if (failed != deliveries_.end()) failed_ = *failed;
   }
-  for (const auto& [tag, error] : std::exchange(ended_, {})) {
+  for (const auto& [waiter, error] : std::exchange(ended_, {})) {
     const bool has_reason = failed_ && failed_->error == error && failed_->reason != nullptr;
-    queue_->add(tag, error, has_reason ? *failed_->reason : std::string());
+    waiter.first->add(waiter.second, error, has_reason ? *failed_->reason : std::string());
   }
   if (init_tag_ && (producer_->is_ready() || producer_->fatal_error() != ErrorCode::none)) {
     queue_->add(*std::exchange(init_tag_, std::nullopt), producer_->fatal_error(), {});
@@ -146,11 +146,16 @@ Result<void, ClientError> RecordWriter::stage_offset(const std::string& group, c
 
 Result<void, ClientError> RecordWriter::end_transaction(bool commit, uint64_t tag) {
   if (queue_->reserve() == 0) return Failure(queue_full_error("too many results wait in the queue; take them first"));
-  const SharedClient::Locked client = client_->lock();
-  producer_->end_transaction(commit, std::exchange(offsets_, {}), monotonic_now() + block_max_,
-                             [this, tag](ErrorCode error) { ended_.emplace_back(tag, error); });
-  client.wake();
+  end_transaction(commit, Waiter(queue_, tag));
   return {};
+}
+
+void RecordWriter::end_transaction(bool commit, Waiter waiter) {
+  const SharedClient::Locked client = client_->lock();
+  producer_->end_transaction(
+      commit, std::exchange(offsets_, {}), monotonic_now() + block_max_,
+      [this, waiter = std::move(waiter)](ErrorCode error) { ended_.emplace_back(waiter, error); });
+  client.wake();
 }
 
 // --- Records
@@ -185,6 +190,7 @@ Result<void, ClientError> RecordWriter::send(std::string_view topic, std::option
   }
   queue_->release(granted - taken);
   if (!sent.ok() && sent.error().code == ErrorCode::queue_full) blocked_topic_ = topic;
+  if (flushing_count_ > 0) producer_->flush();
   if (producer_->wants_tick()) client.wake();
   if (taken == granted && granted < records.size()) {
     return Failure(queue_full_error("too many results wait in the queue; take them first"));
@@ -272,6 +278,17 @@ void RecordWriter::flush() {
   const SharedClient::Locked client = client_->lock();
   producer_->flush();
   client.wake();
+}
+
+bool RecordWriter::await_flush(Instant deadline) {
+  SharedClient::Locked client = client_->lock();
+  producer_->flush();
+  client.wake();
+  ++flushing_count_;
+  while (!producer_->idle() && monotonic_now() < deadline) (void)client.await_activity(deadline);
+  --flushing_count_;
+  on_turn();
+  return producer_->idle();
 }
 
 Result<const TopicPartition*, ClientError> RecordWriter::choose(TopicStates::value_type& topic,

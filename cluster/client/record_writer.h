@@ -42,6 +42,8 @@ class RecordWriter final : SharedClient::Observer {
   void notify_writable(Waiter waiter);
   // Sends everything without waiting for linger.ms.
   void flush();
+  // The same, and waits until every record has its delivery report in the queue. False if the deadline has passed.
+  bool await_flush(Instant deadline);
 
   // Adds an event with the tag when InitProducerId has fenced older producers of the same transactional id.
   Result<void, ClientError> notify_initialized(uint64_t tag);
@@ -55,6 +57,8 @@ class RecordWriter final : SharedClient::Observer {
   // Commits or aborts the open transaction. An event with the tag reports the result. After a failed commit, the
   // transaction must be aborted.
   Result<void, ClientError> end_transaction(bool commit, uint64_t tag);
+  // The same with an event in another queue.
+  void end_transaction(bool commit, Waiter waiter);
 
  private:
   // The progress of a topic's auto-creation.
@@ -123,8 +127,9 @@ class RecordWriter final : SharedClient::Observer {
   TransactionOffsets offsets_;        // that the open transaction commits
   std::optional<uint64_t> init_tag_;  // of the pending notify_initialized()
   std::optional<Delivery> failed_;    // the first record of the open transaction that has failed by itself
-  // The tags and results of end_transaction(). on_turn() reports them, when it knows why a record has failed.
-  std::vector<std::pair<uint64_t, ErrorCode>> ended_;
+  // The waiters and results of end_transaction(). on_turn() reports them, when it knows why a record has failed.
+  std::vector<std::pair<Waiter, ErrorCode>> ended_;
+  size_t flushing_count_ = 0;  // threads in await_flush()
   Prng prng_;
 };
 

@@ -30,7 +30,7 @@ static void send_orders(ottla_client* client, int64_t* first) {
   for (uint64_t i = 0; i < order_count; ++i) {
     check(ottla_producer_send(producer, "orders", 0, -1, "eu", 2, orders[i], strlen(orders[i]), WAIT_MS, i));
   }
-  check(ottla_producer_flush(producer));
+  check(ottla_producer_flush(producer, WAIT_MS));
 
   /* Each record has exactly one event. They come in any order, and several at a time. */
   for (size_t reported = 0; reported < order_count;) {

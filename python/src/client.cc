@@ -231,7 +231,7 @@ void add_client(py::module_& module) {
       .def("seek_to_timestamp", &Consumer::seek_to_timestamp)
       .def("pause", &Consumer::pause)
       .def("resume", &Consumer::resume)
-      .def("position", &Consumer::position)
+      .def("position", &Consumer::position_async)
       .def("advance", &Consumer::advance)
       .def("rewind", &Consumer::rewind)
       .def("ack", &Consumer::ack)
@@ -239,8 +239,8 @@ void add_client(py::module_& module) {
       .def("is_assignment_valid", &Consumer::is_assignment_valid)
       .def("ack_processed", &Consumer::ack_processed)
       .def("mark_committed", &Consumer::mark_committed)
-      .def("commit", &Consumer::commit_async)
-      .def("commit_offset", &Consumer::commit_offset)
+      .def("commit", &Consumer::commit_acked_async)
+      .def("commit_offset", &Consumer::commit_offset_async)
       .def("close", &Consumer::close_async);
 }
 

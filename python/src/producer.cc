@@ -90,7 +90,9 @@ class PythonProducer {
   }
   // Starts the commit or abort. wait_for_result() reports the result.
   void end_transaction(bool commit) {
-    start([&](uint64_t tag) { commit ? producer_->commit_transaction(tag) : producer_->abort_transaction(tag); });
+    start([&](uint64_t tag) {
+      commit ? producer_->commit_transaction_async(tag) : producer_->abort_transaction_async(tag);
+    });
   }
   // The code of what was started last; nothing if the time is over.
   std::optional<int32_t> wait_for_result(int64_t wait_ms) {
@@ -121,7 +123,7 @@ class PythonProducer {
     sent_since_poll_ = 0;
     poll_or_wait(std::chrono::milliseconds(wait_ms));
   }
-  void flush() const { producer_->flush(); }
+  void flush() const { producer_->start_flush(); }
   void notify_writable(const Queue& queue, uint64_t tag) const { producer_->notify_writable(queue, tag); }
   [[nodiscard]] int32_t fd() const { return queue_.fd(); }
 
