@@ -291,7 +291,7 @@ def test_ends_hold_a_partition_without_losing_its_records(topic, consumer, name)
     assert consumer.position((name, 0)) == 4
     rows, offsets = read(consumer, 10, ends={(name, 0): 4})
     assert offsets == {(name, 1): 10}
-    assert [record.offset for record in consumer.poll(SECONDS, size=2)] == [4, 5]
+    assert [record.offset for record in consumer.poll(SECONDS, max_records=2)] == [4, 5]
     rows, _ = read(consumer, 4)
     assert column(rows[name], "offset") == [6, 7, 8, 9], "poll() had fetched these"
 

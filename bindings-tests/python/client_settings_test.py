@@ -26,7 +26,7 @@ def test_max_poll_records(servers, kafka, name, setting, size, first):
         consumer.subscribe(name)
         polls = []
         while sum(map(len, polls)) < 1_000:
-            polls.append(consumer.poll(SECONDS, size=size))
+            polls.append(consumer.poll(SECONDS, max_records=size))
             assert polls[-1]
         assert len(polls[0]) == max(map(len, polls)) == first
         assert [(record.value, record.key, record.headers) for poll in polls for record in poll] == [

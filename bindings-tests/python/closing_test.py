@@ -14,7 +14,7 @@ def polled(topic):
     consumer = topic.connection.consumer("g")
     consumer.subscribe(topic.name)
     while True:
-        yield from consumer.poll(10**6, size=1)
+        yield from consumer.poll(10**6, max_records=1)
 
 
 LOOPS = {

@@ -107,7 +107,7 @@ def test_a_topic_serves_in_place_of_its_name(cluster):
     cluster.group("audit").wait_until_caught_up(numbers)
     with cluster.consumer("billing") as consumer:
         consumer.subscribe(numbers)
-        assert values(consumer.poll(SECONDS, size=1)) == [0]
+        assert values(consumer.poll(SECONDS, max_records=1)) == [0]
         consumer.seek((numbers, 0), 2)
         assert values(consumer.poll(SECONDS)) == [2]
     with cluster.consumer("billing", value="str") as consumer:
@@ -115,7 +115,7 @@ def test_a_topic_serves_in_place_of_its_name(cluster):
         consumer.commit({(numbers, 0): 1})
         consumer.seek((numbers, 0), 1)
         assert consumer.committed((numbers, 0)) == 1
-        assert values(consumer.poll(SECONDS, size=1)) == ["\0" * 7 + "\1"]
+        assert values(consumer.poll(SECONDS, max_records=1)) == ["\0" * 7 + "\1"]
     for job in numbers.queue("workers", follow=False, dead_letters=letters):
         job.reject()
     assert values(letters.read(count=3)) == [0, 1, 2]

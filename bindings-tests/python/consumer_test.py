@@ -48,7 +48,7 @@ def poll_until(consumer, count, seen=None):
 def test_the_last_records_are_committed_only_by_an_explicit_commit(kafka, numbers, name, how, committed):
     with contextlib.suppress(KeyError), kafka.consumer(name) as consumer:
         consumer.assign([(name, 0)])
-        for _ in consumer.poll(SECONDS, size=3):
+        for _ in consumer.poll(SECONDS, max_records=3):
             if how == "breaks":
                 break
             if how == "raises":
@@ -70,7 +70,7 @@ def test_partitions_are_assigned_manually(kafka, numbers):
         consumer.seek(even, 8)
         assert poll_until(consumer, 2) == [16, 18]
         consumer.seek(even, "earliest")
-        assert len(consumer.poll(size=3, timeout=SECONDS)) == 3
+        assert len(consumer.poll(max_records=3, timeout=SECONDS)) == 3
         assert consumer.position(even) == 3
         consumer.seek(even, "latest")
         assert consumer.position(even) == 10
@@ -101,7 +101,7 @@ def test_a_paused_partition_waits(kafka, numbers):
     even, odd = (numbers.name, 0), (numbers.name, 1)
     with kafka.consumer(value="int") as consumer:
         consumer.assign([even, odd])
-        first = consumer.poll(size=1, timeout=SECONDS)[0]
+        first = consumer.poll(max_records=1, timeout=SECONDS)[0]
         paused, other = (even, odd) if first.partition == 0 else (odd, even)
         consumer.pause(paused)
         assert poll_until(consumer, 10) == list(range(other[1], 20, 2))
@@ -230,11 +230,11 @@ def test_the_same_with_asyncio(servers, kafka, numbers):
                 assert await consumer.lag() == 0
                 await consumer.commit({even: 3}, wait=False)
                 consumer.seek(odd, "earliest")
-                assert [record.value for record in await consumer.poll(size=2, timeout=SECONDS)] == [1, 3]
+                assert [record.value for record in await consumer.poll(max_records=2, timeout=SECONDS)] == [1, 3]
                 consumer.pause(odd)
                 assert await consumer.poll(timeout=0.1) == []
                 consumer.resume(odd)
-                assert [record.value for record in await consumer.poll(size=1, timeout=SECONDS)] == [5]
+                assert [record.value for record in await consumer.poll(max_records=1, timeout=SECONDS)] == [5]
             async with mine.consumer(numbers.name) as consumer:
                 consumer.assign([even, odd])
                 assert (await consumer.committed(even), await consumer.committed(odd)) == (10, 2), (
@@ -257,10 +257,17 @@ def test_the_example_of_its_docstring_runs(kafka, name):
 def test_a_commit_after_a_seek_has_the_new_position(kafka, numbers, name):
     with kafka.consumer(name) as consumer:
         consumer.assign([(name, 0)])
-        assert len(consumer.poll(SECONDS, size=2)) == 2
+        assert len(consumer.poll(SECONDS, max_records=2)) == 2
         consumer.seek((name, 0), 8)
         consumer.commit()
         assert consumer.committed((name, 0)) == 8
         consumer.seek((name, 0), "latest")
         consumer.commit()
         assert consumer.committed((name, 0)) == 10
+
+
+def test_a_timeout_of_minus_one_waits_as_in_confluent_kafka(kafka, name):
+    kafka.topic(name).send_many([b"tea", b"milk"])
+    with kafka.consumer(name) as consumer:
+        consumer.subscribe(name)
+        assert consumer.poll(-1)[0].value == b"tea"

@@ -114,7 +114,7 @@ class Polling(Model):
             ]
         else:
             waits = has_more and len(self.positions) == PARTITIONS and not self.is_rebalancing
-            records = await done(self.consumer.poll(SECONDS if waits else 0.01, size=size))
+            records = await done(self.consumer.poll(SECONDS if waits else 0.01, max_records=size))
             assert len(records) <= size and (records or not waits)
             found = [(record.partition, int(record.value)) for record in records]
         for partition, offset in found:

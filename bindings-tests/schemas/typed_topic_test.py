@@ -171,7 +171,7 @@ def test_consumers_and_transactions_take_typed_topics(kafka, name):
         consumer.seek((other.name, 0), 0)
         found = {}
         while len(found) < 2:
-            [record] = consumer.poll(timeout=30, size=1)
+            [record] = consumer.poll(timeout=30, max_records=1)
             found[record.topic] = record.value
     assert found == {name: {"id": 1, "item": "tea"}, other.name: {"name": "a", "children": []}}
 

@@ -108,7 +108,7 @@ class Admin(AttributeHints):
         >>> [record.value for record in orders.read()]
         [b'milk']
         """
-        await self._connection._flush()
+        await self._connection._flush_topic(topic_name(topic))
         await self._connection._admin("delete_records", topic=topic_name(topic), offsets=dict(offsets))
 
     @blocking

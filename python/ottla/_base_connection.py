@@ -54,6 +54,14 @@ class _Member(Protocol):
     def _abandon(self) -> None: ...
 
 
+class Flushable(Protocol):
+    """The records that must be stored before a loop acknowledges its input: a connection's, or an `OwnSends`."""
+
+    async def _flush(self) -> None: ...
+    def _flush_failure(self) -> Error | None: ...
+    def _is_sending(self) -> bool: ...
+
+
 class OffsetBounds(NamedTuple):
     """By partition: the leader, the log start offset, and the last stable offset."""
 
@@ -187,6 +195,13 @@ class BaseConnection:
         with _lock:
             return list(self._members) if self._pid == os.getpid() else []
 
+    def _members_in_process(self) -> list[_Member]:
+        """Those of all connections to the same servers."""
+        servers = dict(self._settings).get("bootstrap.servers")
+        with _lock:
+            same = [other for other in list(_open) if dict(other._settings).get("bootstrap.servers") == servers]
+        return [member for other in same for member in other._own_members()]
+
     def _add_member(self, member: _Member) -> None:
         with _lock:
             self._members.add(member)
@@ -262,6 +277,10 @@ class BaseConnection:
         return producer is None or producer.drains_within(timeout)
 
     async def _flush(self) -> None:
+        self.flush()
+
+    async def _flush_topic(self, topic: str) -> None:
+        """Waits at least for the records that were sent to this topic."""
         self.flush()
 
     async def _call(self, function: Callable[[], T]) -> T:

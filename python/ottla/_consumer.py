@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from ottla import _native
 from ottla._arrow import RecordBatch
-from ottla._base_connection import BaseConnection, Readable
+from ottla._base_connection import BaseConnection, Flushable, Readable
 from ottla._clock import monotonic
 from ottla._error_codes import ErrorCode
 from ottla._group import Group
@@ -50,6 +50,7 @@ _log = logging.getLogger("ottla")
 
 _ASSIGNED, _REVOKED, _LOST = 1, 2, 3  # OTTLA_PARTITION_... in ottla.h
 _COMMIT_MS = 5000  # so long, a commit retries
+_INTERRUPTED_CLOSE_S = 1  # so long, a close waits for the cluster after Ctrl-C or a cancellation
 _UNAWAITED_MAX = 1_000_000  # commits
 _ACK_INTERVAL_MAX_S = 1  # a rebalance waits for the acknowledgements
 _YIELD_INTERVAL_S = 0.02  # so long, a loop over records keeps an event loop to itself
@@ -63,6 +64,7 @@ class BaseConsumer:
 
     def __init__(self, connection: BaseConnection, group: str | None) -> None:
         self._connection = connection
+        self._sends: Flushable = connection  # `ottla.aio` replaces it
         self._group = group
         self._name = "this consumer" if group is None else f"group {group}"
         self._closed = False
@@ -110,8 +112,12 @@ class BaseConsumer:
         self._closed = self._stopped = True
         try:
             await self._prepare_close()
-        finally:
-            await self._connection._result(self._native.close, timeout=timeout)
+        except BaseException as error:
+            # An error of the commit must not hide this one.
+            limit = timeout if isinstance(error, Exception) and not self._connection._closed else _INTERRUPTED_CLOSE_S
+            await self._connection._run(self._native.close, timeout=limit)
+            raise
+        await self._connection._result(self._native.close, timeout=timeout)
 
     def _abandon(self) -> None:
         """Leaves the group without acknowledging more, and without waiting."""
@@ -301,19 +307,22 @@ class Consumer(BaseConsumer, Generic[K, V]):
         return set(self._assigned)
 
     @blocking
-    async def poll(self, timeout: float = 1, *, size: int | None = None) -> list[Record[K, V]]:
-        """Returns up to `size` records (default: max.poll.records, or 500). Waits up to `timeout` seconds for one.
+    async def poll(self, timeout: float = 1, max_records: int | None = None) -> list[Record[K, V]]:
+        """Returns the next records.
+
+        timeout       how many seconds it waits for the first one; -1 waits without a limit
+        max_records   the most records that it returns; by default max.poll.records, or 500
 
         >>> kafka.topic("numbers", value="int").send_many(range(10))
         10
         >>> with kafka.consumer(value="int") as consumer:
         ...     consumer.assign([("numbers", 0)])
-        ...     [record.value for record in consumer.poll(timeout=30, size=1)]
+        ...     [record.value for record in consumer.poll(timeout=30, max_records=1)]
         [0]
         """
         self._check_usable()
-        check_int("size", size, 1)
-        poll = functools.partial(self._native.poll, Record, self._topics, size or self._max_poll_records)
+        check_int("max_records", max_records, 1)
+        poll = functools.partial(self._native.poll, Record, self._topics, max_records or self._max_poll_records)
         self._ack_polled()
         with _Polling(self):
             records: list[Record[K, V]] = await self._poll_and_rebalance(poll, timeout) or []
@@ -483,7 +492,7 @@ class Consumer(BaseConsumer, Generic[K, V]):
         return int(await self._connection._result(self._native.position, *partition))
 
     async def _poll_and_rebalance(self, poll: Callable[[int], Any], timeout: float) -> Any:
-        deadline = monotonic() + timeout
+        deadline = math.inf if timeout == -1 else monotonic() + timeout
         changes: list[tuple[int, TopicPartition]] = []
 
         def poll_either(wait_ms: int) -> Any:
@@ -577,6 +586,8 @@ class Consumption(BaseConsumer, Generic[K, V]):
         commit_interval_s = float(dict(connection._settings).get("auto.commit.interval.ms", 5000)) / 1000
         self._ack_interval_s = min(commit_interval_s, _ACK_INTERVAL_MAX_S)
         self._ack_at = monotonic() + self._ack_interval_s
+        self._loop_count = 0  # that are running
+        self._has_loop_ended: Callable[[], bool] | None = None  # `ottla.aio` has no generators that would count
         self._at_once_until = 0.0  # see _next_at_once()
         self._open(_native.Consumer(connection._client, group, [topic.name], follow))
         self._next_record: Callable[[], Record[K, V] | None] = self._native.next_record_function(Record, topic)
@@ -622,13 +633,13 @@ class Consumption(BaseConsumer, Generic[K, V]):
         await self._connection._result(self._native.commit, timeout_ms, timeout=timeout)
 
     def __iter__(self) -> Iterator[Record[K, V]]:
-        self._restart_loop()
         next_at_once, now = self._next_at_once if self._topic._typed else self._next_record, monotonic
-        while (record := run_blocking(self._next())) is not None:
-            yield record
-            until = self._at_once_until
-            while not self._stopped and now() < until and (record := next_at_once()) is not None:
+        with self._loop():
+            while (record := run_blocking(self._next())) is not None:
                 yield record
+                until = self._at_once_until
+                while not self._stopped and now() < until and (record := next_at_once()) is not None:
+                    yield record
 
     def batches(self, size: int, timeout: float = 1) -> Iterator[list[Record[K, V]]]:
         """Yields up to `size` records at once, and waits up to `timeout` seconds to fill a batch.
@@ -643,9 +654,23 @@ class Consumption(BaseConsumer, Generic[K, V]):
         [[0, 1], [2, 3], [4]]
         """
         check_int("size", size, 1)
+        with self._loop():
+            while batch := run_blocking(self._next_batch(size, timeout)):
+                yield batch
+
+    @contextlib.contextmanager
+    def _loop(self) -> Iterator[None]:
         self._restart_loop()
-        while batch := run_blocking(self._next_batch(size, timeout)):
-            yield batch
+        self._loop_count += 1
+        try:
+            yield
+        finally:
+            self._loop_count -= 1
+
+    def _is_idle(self) -> bool:
+        """Whether this thread has iterated it, and has left the loop."""
+        has_ended = self._loop_count == 0 if self._has_loop_ended is None else self._has_loop_ended()
+        return has_ended and not self._closed and self._thread == threading.get_ident()
 
     def _restart_loop(self) -> None:
         """A new loop starts with the records at which the last one has ended."""
@@ -699,12 +724,13 @@ class Consumption(BaseConsumer, Generic[K, V]):
         if not self._auto_ack or self._in_transaction or not self._native.has_processed():
             return
         try:
-            await self._connection._flush()
+            await self._sends._flush()
         except Error:
             self._auto_ack = False  # the next member gets these records
             await self._close()
             raise
-        self._native.ack_processed()
+        if self._auto_ack:  # a flush that ran at the same time may have got the failure
+            self._native.ack_processed()
 
     async def _prepare_close(self) -> None:
         await self._ack_processed()
@@ -740,3 +766,15 @@ class Consumption(BaseConsumer, Generic[K, V]):
 
     def __repr__(self) -> str:
         return f"<ottla.Consumption of {self._topic.name} by group {self._group}{', closed' if self._closed else ''}>"
+
+
+def close_idle_members(connection: BaseConnection, topic: str, group: str) -> None:
+    """An interrupted cell of a notebook leaves its member open. That would hold records for max.poll.interval.ms."""
+    for member in connection._members_in_process():
+        if (
+            isinstance(member, Consumption)
+            and (member._topic.name, member._group) == (topic, group)
+            and member._is_idle()
+        ):
+            _log.warning("group %s: closes a member that an earlier loop over topic %s has left open", group, topic)
+            member._abandon()

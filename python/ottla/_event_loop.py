@@ -18,6 +18,7 @@ from ottla import _native
 from ottla._base_connection import BaseConnection, Readable, no_response
 from ottla._clock import monotonic
 from ottla._error_codes import ErrorCode
+from ottla._own_sends import OwnSends, Sends, Sent
 from ottla._producer import Delivery, Producer, timed_out
 from ottla._transactions import QuietProducer, TransactionalProducer
 from ottla.connection import Connection
@@ -61,6 +62,18 @@ class _PendingSend(NamedTuple):
     preparations: Collection[concurrent.futures.Future[None]] = ()  # `send` needs their success
 
 
+class _BulkSend:
+    """A `send_many` or `send_arrow`, which raises its failures itself."""
+
+    is_running = True
+
+    def _is_pending(self) -> bool:
+        return self.is_running
+
+    def _unchecked_failure(self) -> None:
+        return None
+
+
 def _in_thread(function: Callable[[], T]) -> concurrent.futures.Future[T]:
     """The event loop's executor would not do: records are still sent when the loop has ended."""
     future: concurrent.futures.Future[T] = concurrent.futures.Future()
@@ -94,7 +107,7 @@ class LoopConnection(Connection):
         self._tags = itertools.count()
         self._backlog: collections.deque[_PendingSend] = collections.deque()
         self._preparations: dict[Callable[[], None], concurrent.futures.Future[None]] = {}  # in progress
-        self._unseen_errors: collections.deque[Error] = collections.deque(maxlen=1000)
+        self._sends_by_topic: collections.defaultdict[str, Sends] = collections.defaultdict(Sends)
         self._progress: asyncio.Future[None] | None = None
         self._is_flush_scheduled = False
         self._dequeued_count = 0  # records that have left the backlog
@@ -160,6 +173,14 @@ class LoopConnection(Connection):
     def notify_progress(self) -> None:
         if self._progress is not None and not self._progress.done():
             self._progress.set_result(None)
+
+    def track(self, producer: Producer, topic: str | None, sent: Sent) -> None:
+        """Lets the caller's loops and the topic's readers wait for it. A transaction waits for its records itself."""
+        if producer is self._created_producer:
+            if topic is not None:
+                self._sends_by_topic[topic].add(sent)
+            for sends in OwnSends.of_caller(self):
+                sends.add(sent)
 
     def send(
         self, producer: Producer, send: Callable[[], Delivery], on_sent: Callable[[Delivery | None, Error | None], None]
@@ -239,6 +260,14 @@ class LoopConnection(Connection):
         self.notify_progress()
 
     async def _send_all(self, producer: Producer, sending: _native.Sending, waits: bool) -> None:
+        bulk = _BulkSend()
+        self.track(producer, None, bulk)
+        try:
+            await self._send_in_steps(producer, sending, waits)
+        finally:
+            bulk.is_running = False
+
+    async def _send_in_steps(self, producer: Producer, sending: _native.Sending, waits: bool) -> None:
         """Sends a few thousand records at a time, after those in the backlog."""
         deadline, count = 0.0, -1
         while True:
@@ -256,11 +285,6 @@ class LoopConnection(Connection):
             if producer._closed:
                 raise ClosedError(ErrorCode.CLOSED, "the producer was closed; some records may be stored", fatal=True)
             await self.wait_for_progress(None)
-
-    def report_failure(self, error: Error) -> None:
-        """Logs a failure that nobody awaits. The next flush() raises it."""
-        _log.error("%s", error)
-        self._unseen_errors.append(error)
 
     def flush_soon(self) -> None:
         """Sends everything without waiting for linger.ms, with whatever else is sent in this iteration of the loop."""
@@ -290,8 +314,19 @@ class LoopConnection(Connection):
         timeout = _RECHECK_S if deadline is None else min(_RECHECK_S, max(0.0, deadline - self.loop.time()))
         await asyncio.wait({self._progress}, timeout=timeout)
 
+    async def wait_for_sends(self, sends: list[Sent]) -> None:
+        for sent in sends:
+            while sent._is_pending():
+                _ = self._client  # raises if it is closed
+                self.flush_soon()
+                await self.wait_for_progress(None)
+
+    async def _flush_topic(self, topic: str) -> None:
+        """A failure may be another task's, so it is left to the next flush."""
+        await self.wait_for_sends(list(self._sends_by_topic.get(topic, ())))
+
     async def _drains_within(self, timeout: float | None) -> bool:
-        deadline = None if timeout is None else self.loop.time() + timeout
+        deadline = None if timeout is None or timeout == -1 else self.loop.time() + timeout
         # It waits only for what was sent before. Other tasks may keep sending.
         backlog_end = self._dequeued_count + len(self._backlog)
         generation: int | None = None
@@ -310,13 +345,13 @@ class LoopConnection(Connection):
     async def _flush(self, timeout: float | None = None) -> None:
         if not await self._drains_within(timeout):
             raise timed_out("not all records were acknowledged", timeout)
-        if self._unseen_errors:
-            first = self._unseen_errors[0]
-            self._unseen_errors.clear()
+        try:
             if self._created_producer is not None:
-                self._created_producer.flush_failure = DeliveryError(first.code, str(first))
-            raise first
-        super().flush()
+                self._created_producer.raise_unseen()
+        except DeliveryError as error:
+            for sends in OwnSends.of_caller(self):
+                sends.on_flush_error(DeliveryError(error.code, error.message))  # a copy keeps no frames alive
+            raise
 
     def flush(self, timeout: float | None = None) -> None:
         """Sends the backlog when the interpreter exits. The event loop has ended by then."""
@@ -354,6 +389,7 @@ class LoopConnection(Connection):
 
     def _release(self) -> None:
         _with_backlog.discard(self)
+        self._sends_by_topic.clear()
         if not self.loop.is_closed():
             for producer in list(self._producer_fds):
                 self.unwatch_producer(producer)
@@ -396,8 +432,6 @@ class LoopTransactionalProducer(TransactionalProducer):
             return ErrorCode.CLOSED, interruption
         failure, producer.backlog_failure = producer.backlog_failure, None
         if commit and failure is not None:
-            with contextlib.suppress(ValueError):
-                self._connection._unseen_errors.remove(failure)  # the commit reports it, and not the next flush
             raise failure
         return await super()._end(commit, has_offsets)
 

@@ -7,7 +7,7 @@ import logging
 import threading
 import weakref
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, Union
 
 from ottla import _native
 from ottla._error_codes import ErrorCode
@@ -150,6 +150,38 @@ class Delivery(_native.Delivery, AttributeHints):
         return f"<ottla.Delivery to {self.topic}: {state}>"
 
 
+class Unsent:
+    """Takes the place of a delivery if an event loop could not pass its record to the library."""
+
+    def __init__(self, topic: str, error: Error) -> None:
+        self.topic = topic
+        self._error = error
+        self._code, self._reason = error.code, error.message.encode(errors="replace")
+        self._seen = False
+
+    def done(self) -> bool:
+        return True
+
+    def result(self, timeout: float) -> RecordMetadata:
+        raise self.exception(timeout)
+
+    def exception(self, timeout: float) -> Error:
+        self._seen = True
+        return self._error
+
+    def add_done_callback(self, callback: Callable[[Unsent], Any]) -> None:
+        callback(self)
+
+
+Report = Union[Delivery, Unsent]
+
+
+def delivery_error(failed: list[Report]) -> DeliveryError:
+    code = ErrorCode(failed[0]._code or 0)
+    first = with_reason(f"the first was for topic {failed[0].topic}: {code.name}", failed[0]._reason)
+    return DeliveryError(code, f"{len(failed)} records are not stored; {first}")
+
+
 class Producer:
     """Sends records, and completes their deliveries."""
 
@@ -157,7 +189,7 @@ class Producer:
         self._native = _native.Producer(client, Delivery, block_ms, transactional_id)
         self.send: Callable[..., Delivery] = self._native.send
         self.poll = self._native.poll
-        self._failed: collections.deque[Delivery] = collections.deque(maxlen=1000)
+        self._failed: collections.deque[Report] = collections.deque(maxlen=1000)
         self._failed_lock = threading.RLock()
         self.flush_failure: Error | None = None  # the last one that a flush has raised, on any thread
         self._closed = False
@@ -178,14 +210,15 @@ class Producer:
 
     def flush(self, timeout: float | None = None) -> None:
         self.wait(None, timeout, "not all records were acknowledged")
+        self.raise_unseen()
+
+    def raise_unseen(self) -> None:
+        """Raises the failures that nobody has checked, once."""
         with self._failed_lock:
-            failed = [self._failed.popleft() for _ in range(len(self._failed))]
+            failed = dict.fromkeys(self._failed.popleft() for _ in range(len(self._failed)))
             if unseen := [delivery for delivery in failed if not delivery._seen]:
-                code = ErrorCode(unseen[0]._code or 0)
-                first = with_reason(f"the first was for topic {unseen[0].topic}: {code.name}", unseen[0]._reason)
-                text = f"{len(unseen)} records are not stored; {first}"
-                self.flush_failure = DeliveryError(code, text)
-                raise DeliveryError(code, text)  # another one, because a traceback keeps its frames alive
+                self.flush_failure = delivery_error(unseen)
+                raise delivery_error(unseen)  # another one, because a traceback keeps its frames alive
 
     def flush_at_exit(self, timeout: float | None) -> None:
         """Waits for all records, because the process exits. Nobody could catch an error, so it is logged."""
@@ -196,7 +229,7 @@ class Producer:
             warn_of_slow_close()
             self._native.wait(None, -1)
 
-    def report_failure(self, delivery: Delivery) -> None:
+    def report_failure(self, delivery: Report) -> None:
         self._failed.append(delivery)
         why = with_reason(ErrorCode(delivery._code or 0).name, delivery._reason)
         _log.error("a record for topic %s is not stored: %s", delivery.topic, why)

@@ -15,7 +15,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeVar
 
 from ottla import _native
-from ottla._base_connection import BaseConnection
+from ottla._base_connection import BaseConnection, Flushable
 from ottla._clock import monotonic
 from ottla._consumer import BaseConsumer
 from ottla._error_codes import ErrorCode
@@ -81,19 +81,19 @@ class QueueOptions(NamedTuple):
             deadLetters=self.dead_letters,
         )
         if not self.follow:
-            await connection._flush()  # so the loop includes what this connection has sent
+            await connection._flush_topic(topic)  # so the loop includes what this connection has sent
 
 
 class BaseJob(Record[K, V], AttributeHints):
     """What the jobs of the blocking client and of `ottla.aio` share."""
 
-    __slots__ = ("__weakref__", "_earlier_failure", "_outcome", "_queue", "attempt")
+    __slots__ = ("__weakref__", "_earlier_failures", "_outcome", "_queue", "attempt")
     _own_hints = {
         **dict.fromkeys(("ack", "nack", "accept", "release"), "done(), retry() or reject() finishes a job"),
         "get": "the job's `value` has its content",
     }
     attempt: int
-    _earlier_failure: Error | None  # of the connection, when the job was delivered
+    _earlier_failures: tuple[Error | None, ...]  # of the connection and of the loop, when the job was delivered
     _outcome: Outcome | None
     _queue: weakref.ref[Queue[Any, Any]] | None  # weak, so that a queue that nobody uses releases its jobs
 
@@ -116,7 +116,11 @@ class BaseJob(Record[K, V], AttributeHints):
         queue = self._queue()
         if queue is None or queue._closed:
             raise ClosedError(ErrorCode.CLOSED, f"{self._position()} comes again: its queue was closed", fatal=True)
-        await queue._finish([self], outcome, reason)
+        await queue._finish([self], outcome, self._sends_of(queue), reason)
+
+    def _sends_of(self, queue: Queue[Any, Any]) -> Flushable:
+        """They include all that the caller has sent for this job."""
+        return queue._sends
 
     async def _end_block(self, error: BaseException | None) -> None:
         if self._outcome is None and error is None:
@@ -301,7 +305,7 @@ class Queue(BaseConsumer, Generic[K, V]):
         jobs: list[Any] = []
         try:
             self._is_waiting = True
-            if self._stopped or monotonic() >= self._flush_by or not self._connection._is_sending():
+            if self._stopped or monotonic() >= self._flush_by or not self._sends._is_sending():
                 await self._accept_processed()
             while not jobs and await self._fill_buffer(size, timeout):
                 jobs = self._deliver(size)
@@ -319,7 +323,7 @@ class Queue(BaseConsumer, Generic[K, V]):
             # Otherwise another worker may have it by now.
             if self._native.holds(self._topic.name, job.partition, job.offset):
                 job._outcome, job._queue = None, weakref.ref(self)
-                job._earlier_failure = self._connection._flush_failure()
+                job._earlier_failures = self._connection._flush_failure(), self._sends._flush_failure()
                 jobs.append(job)
         if self._options.auto_ack:
             self._delivered = jobs[:]
@@ -358,28 +362,27 @@ class Queue(BaseConsumer, Generic[K, V]):
 
     async def _accept_processed(self) -> None:
         if self._processed:
-            await self._finish(self._processed[:], Outcome.DONE)
+            await self._finish(self._processed[:], Outcome.DONE, self._sends)
             self._processed = [job for job in self._processed if job._outcome is None]
             self._flush_by = monotonic() + _FLUSH_INTERVAL_S
 
-    async def _finish(self, jobs: list[Any], outcome: Outcome, reason: str = "") -> None:
+    async def _finish(self, jobs: list[Any], outcome: Outcome, sends: Flushable, reason: str = "") -> None:
         try:
             if outcome is not Outcome.RETRIED:
-                await self._connection._flush()
-                self._check_stored(jobs)
+                await sends._flush()
+                self._check_stored(jobs, sends._flush_failure())
         except Error:
             self._report(jobs, Outcome.RETRIED)
             raise
         self._report(jobs, outcome, reason)
 
-    def _check_stored(self, jobs: list[Any]) -> None:
-        """A record that is not stored may belong to any job that was running on its connection."""
-        failure = self._connection._flush_failure()
+    def _check_stored(self, jobs: list[Any], failure: Error | None) -> None:
+        """A record that is not stored may belong to any job that was running then."""
         for job in jobs:
             if job._outcome is None and self._connection._closed:
                 text = f"{job._position()} comes again: its connection was closed"
                 raise ClosedError(ErrorCode.CLOSED, text, fatal=True)
-            if job._outcome is None and failure is not None and failure is not job._earlier_failure:
+            if job._outcome is None and failure is not None and failure not in job._earlier_failures:
                 raise DeliveryError(failure.code, f"{job._position()} comes again: {failure}")
 
     def _report(self, jobs: list[Any], outcome: Outcome, reason: str = "") -> None:

@@ -1,6 +1,6 @@
 """Lets the blocking client and the asyncio client share one implementation.
 
-Methods that send requests are coroutines. They wait only through six methods of their connection: `_run`,
+Methods that send requests are coroutines. They wait only through a few methods of their connection, such as `_run`,
 `_poll_once`, `_send_all`, `_sleep`, `_flush` and `_call`. Those of `ottla.Connection` block. So its coroutines never
 suspend, and `blocking` turns them into ordinary methods. The connection of `ottla.aio` yields to its event loop
 instead, and awaits the same coroutines.

@@ -15,7 +15,7 @@ from ottla import _native, _pandas
 from ottla._base_connection import BaseConnection, Disconnected, OffsetBounds
 from ottla._clock import monotonic
 from ottla._columns import INTEGER_FORMATS, TEXT_FORMATS, columns_of, names_of
-from ottla._consumer import Consumption
+from ottla._consumer import Consumption, close_idle_members
 from ottla._display import Displayable, Page
 from ottla._error_codes import ErrorCode
 from ottla._hints import keyword_hints
@@ -481,7 +481,7 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
             raise ValueError("follow: a range that has an end cannot follow")
         if bad_rows not in ("raise", "null") or (bad_rows == "null" and not self._typed):
             raise ValueError(f'bad_rows: expects "raise", or "null" for a typed topic, not {bad_rows!r}')
-        await self._connection._flush()
+        await self._connection._flush_topic(self.name)
         if count is not None:
             seconds = _COUNT_SECONDS if timeout is None else timeout
             return await self._read_first(count, seconds, start, partition, bad_rows == "null")
@@ -520,7 +520,9 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
     async def consume(self, group: str, *, follow: bool = True, auto_ack: bool = True) -> Consumption[K, V]:
         """Joins a consumer group, and returns the records of this member. A new group starts at the earliest offset.
 
-        follow     False: the loop ends at the end offsets that the partitions had when they were assigned
+        follow     False: the loop ends when the group has read the records that are there now. It waits for those
+                   that other members hold, which after a crash takes until the session timeout. It closes the members
+                   that earlier loops of this thread have left open
         auto_ack   False: only `ack(record)` acknowledges a record, from any thread; the loop's next iteration does not
 
         >>> orders = kafka.topic("orders", value="str")
@@ -531,9 +533,11 @@ class Topic(TopicSerdes, Generic[K, V], Displayable):
         ['tea', 'milk']
         """
         check_name("group", group)
+        if not follow:
+            close_idle_members(self._connection, self.name, group)
         await self._connection._admin("find_or_create_topic", topic=self.name)
         if not follow:
-            await self._connection._flush()  # so the loop includes what this connection has sent
+            await self._connection._flush_topic(self.name)  # so the loop includes what this connection has sent
         return Consumption(self._connection, self, group, follow, auto_ack)
 
     @keyword_hints

@@ -11,7 +11,7 @@ from typing import Any
 from ottla._base_connection import BaseConnection
 from ottla._consumer import Consumption, TopicPartition, checked_offsets
 from ottla._error_codes import ErrorCode
-from ottla._producer import Delivery, Producer, with_reason
+from ottla._producer import Delivery, Producer, Report, with_reason
 from ottla._registry import Registry
 from ottla._sync import run_blocking
 from ottla._topic import Topic
@@ -24,7 +24,7 @@ _GRACE_MS = 30  # how long to wait for the end of a transaction after Ctrl-C
 
 
 class QuietProducer(Producer):
-    def report_failure(self, delivery: Delivery) -> None:
+    def report_failure(self, delivery: Report) -> None:
         """The commit of the transaction reports it."""
 
 

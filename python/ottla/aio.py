@@ -25,11 +25,13 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, overload
 
 from ottla import _admin, _consumer, _group, _producer, _queue, _range, _sql, _subject, _topic, _transactions
+from ottla._base_connection import Flushable
 from ottla._display import Displayable, Page
 from ottla._error_codes import ErrorCode
 from ottla._event_loop import LoopConnection, LoopTransactionalProducer
 from ottla._hints import AttributeHints, keyword_hints
-from ottla._producer import SLOW_CLOSE_SECONDS, RecordMetadata, timed_out, warn_of_slow_close
+from ottla._own_sends import OwnSends
+from ottla._producer import SLOW_CLOSE_SECONDS, RecordMetadata, Report, Unsent, timed_out, warn_of_slow_close
 from ottla._queue import BaseJob, Outcome, QueueOptions
 from ottla._range import Position
 from ottla._record import Record
@@ -66,6 +68,10 @@ V = TypeVar("V")
 T = TypeVar("T")
 
 _log = logging.getLogger("ottla")
+
+_CANCELLED_CLOSE_S = 2  # so long, the end of an `async with` block delays a cancellation
+
+_closing: set[asyncio.Task[None]] = set()  # an event loop has only weak references to its tasks
 
 
 class _Openable(Generic[T]):
@@ -104,23 +110,38 @@ class _Closeable(_Openable[T]):
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         try:
-            await self.close()
+            await (self._close_cancelled() if isinstance(error, asyncio.CancelledError) else self.close())
         except Error as close_error:
             if error is None:
                 raise
             _log.error("%s", close_error)  # it must not hide the error that ends the block
 
+    async def _close_cancelled(self) -> None:
+        try:
+            await asyncio.wait_for(self.close(), _CANCELLED_CLOSE_S)
+        except asyncio.TimeoutError:
+            _log.warning("a cancelled task stops waiting for %r; what is not committed comes again", self._opened)
+
 
 class _Iterator(Generic[T]):
     """Calls `next` until it returns nothing. Unlike an async generator, it survives a wait that was cancelled."""
 
-    def __init__(self, next: Callable[[], Coroutine[Any, Any, T | None]]) -> None:
+    def __init__(self, next: Callable[[], Coroutine[Any, Any, T | None]], sends: OwnSends | None = None) -> None:
         self._next = next
+        self._sends = sends
+        if sends is not None:
+            sends.on_new_loop()
 
     def __aiter__(self) -> _Iterator[T]:
         return self
 
-    async def __anext__(self) -> T:
+    def __anext__(self) -> Coroutine[Any, Any, T]:
+        # This runs in the caller's task, while `asyncio.wait_for` may run the coroutine in another.
+        if self._sends is not None:
+            self._sends.on_next()
+        return self._next_or_stop()
+
+    async def _next_or_stop(self) -> T:
         item = await self._next()
         if not item:
             raise StopAsyncIteration
@@ -136,67 +157,75 @@ class Delivery:
     RecordMetadata(topic='orders', partition=0, offset=0)
     """
 
-    __slots__ = ("_callbacks", "_connection", "_inner", "_send_error", "topic")
+    __slots__ = ("_callbacks", "_connection", "_has_callback", "_inner", "_producer", "topic")
 
-    def __init__(self, connection: LoopConnection, topic: str) -> None:
+    def __init__(self, connection: LoopConnection, producer: _producer.Producer, topic: str) -> None:
         self._connection = connection
+        self._producer = producer
         self.topic = topic
-        self._inner: _producer.Delivery | None = None  # None while the record waits for buffer space
-        self._send_error: Error | None = None
+        self._inner: Report | None = None  # None while the record waits for buffer space
         self._callbacks: list[Callable[[Delivery], Any]] = []
+        self._has_callback = False  # of the program, which then handles a failure
 
     def _on_sent(self, inner: _producer.Delivery | None, error: Error | None) -> None:
-        self._inner, self._send_error = inner, error
+        self._inner = inner if error is None else Unsent(self.topic, error)
         if error is not None and not self._callbacks:
-            self._connection.report_failure(error)
+            self._report_failure()
         callbacks, self._callbacks = self._callbacks, []
         for callback in callbacks:
-            self.add_done_callback(callback)
+            self._when_done(callback)
             self._connection.flush_soon()
+
+    def _is_pending(self) -> bool:
+        return self._inner is None or self._inner._code is None
+
+    def _unchecked_failure(self) -> Report | None:
+        inner = self._inner
+        return inner if inner is not None and inner._code and not inner._seen and not self._has_callback else None
+
+    def _report_failure(self) -> None:
+        """Logs a failure that nobody awaits. The next flush raises it, unless it is checked by then."""
+        if (failure := self._unchecked_failure()) is not None:
+            self._producer.report_failure(failure)
 
     def done(self) -> bool:
         """Whether the record is stored or has failed."""
-        return self._send_error is not None or (self._inner is not None and self._inner.done())
+        return self._inner is not None and self._inner.done()
 
     async def result(self, timeout: float | None = None) -> RecordMetadata:
         """Waits until the record is stored, and returns where. It is sent at once, without waiting for linger.ms."""
-        error = await self.exception(timeout)
-        if error is not None or self._inner is None:
-            raise error or AssertionError
-        return self._inner.result(0)
-
-    def _error(self) -> Error | None:
-        return self._send_error if self._inner is None else self._inner.exception(0)
+        return (await self._wait(timeout)).result(0)
 
     async def exception(self, timeout: float | None = None) -> Error | None:
         """Waits like `result`, and returns the error; None if the record is stored."""
+        return (await self._wait(timeout)).exception(0)
+
+    async def _wait(self, timeout: float | None) -> Report:
         if not self.done():
             completed = self._connection.loop.create_future()
-
-            def complete(_: Delivery) -> None:
-                if not completed.done():
-                    completed.set_result(None)
-                elif (error := self._error()) is not None:  # the wait was cancelled or has timed out
-                    self._connection.report_failure(error)
-
-            self.add_done_callback(complete)
+            self._when_done(lambda _: None if completed.done() else completed.set_result(None))
             self._connection.flush_soon()
             try:
                 await asyncio.wait({completed}, timeout=timeout)
-            finally:
+                if not completed.done():
+                    raise timed_out("the record was not acknowledged", timeout)
+            except BaseException:
                 completed.cancel()
-            if completed.cancelled():
-                raise timed_out("the record was not acknowledged", timeout)
-        return self._error()
+                self._when_done(Delivery._report_failure)
+                raise
+        assert self._inner is not None
+        return self._inner
 
     def add_done_callback(self, callback: Callable[[Delivery], Any]) -> None:
         """The event loop calls callback(delivery) when it is done. If it is done already, this calls it at once."""
-        if self._inner is not None:
-            self._inner.add_done_callback(lambda _: callback(self))
-        elif self._send_error is not None:
-            callback(self)
-        else:
+        self._has_callback = True
+        self._when_done(callback)
+
+    def _when_done(self, callback: Callable[[Delivery], Any]) -> None:
+        if self._inner is None:
             self._callbacks.append(callback)
+        else:
+            self._inner.add_done_callback(lambda _: callback(self))
 
     def future(self) -> asyncio.Future[RecordMetadata]:
         """The delivery as a future of the event loop, for functions such as `asyncio.wait`."""
@@ -312,8 +341,16 @@ class _RangeCursor(Generic[K, V]):
         return newest
 
 
+def _own_sends(member: _consumer.BaseConsumer) -> OwnSends:
+    assert isinstance(member._sends, OwnSends)
+    return member._sends
+
+
 class Consumption(_Closeable[_consumer.Consumption[K, V]], Generic[K, V]):
     """The records of one member of a consumer group, like `ottla.Consumption`.
+
+    An acknowledgement waits only for the loop's own records: those that its task has sent on this connection, and the
+    tasks that it has started since the loop began.
 
     >>> orders = kafka.topic("orders", value="str")
     >>> await orders.send_many(["tea", "milk"])
@@ -326,7 +363,12 @@ class Consumption(_Closeable[_consumer.Consumption[K, V]], Generic[K, V]):
     """
 
     stop = delegated(_consumer.Consumption.stop)
-    commit = awaited(_consumer.Consumption.commit)
+    _commit = awaited(_consumer.Consumption.commit)
+
+    async def commit(self, timeout: float = 30) -> None:
+        """Commits now. This acknowledges the current record, unless `auto_ack` is False."""
+        _own_sends(self._inner).on_handled()
+        await self._commit(timeout)
 
     def ack(self, record: Record[K, V]) -> None:
         """Acknowledges a record, with `auto_ack=False`."""
@@ -334,11 +376,17 @@ class Consumption(_Closeable[_consumer.Consumption[K, V]], Generic[K, V]):
 
     def __aiter__(self) -> AsyncIterator[Record[K, V]]:
         self._inner._restart_loop()
-        return _Iterator(self._next)
+        sends = _own_sends(self._inner)
+        return _Iterator(functools.partial(self._next, sends), sends)
 
-    async def _next(self) -> Record[K, V] | None:
-        record = self._inner._next_at_once()
-        return await self._inner._next() if record is None else record
+    async def _next(self, sends: OwnSends) -> Record[K, V] | None:
+        record = None if sends.flush_count else self._inner._next_at_once()
+        return next(iter(await self._next_batch(1, 0)), None) if record is None else record
+
+    async def _next_batch(self, size: int, timeout: float) -> list[Record[K, V]]:
+        # Another task's commit acknowledges all processed records after its flush, so none may be added meanwhile.
+        await _own_sends(self._inner).wait_for_flushes()
+        return await self._inner._next_batch(size, timeout)
 
     def batches(self, size: int, timeout: float = 1) -> AsyncIterator[list[Record[K, V]]]:
         """Yields up to `size` records at once, and waits up to `timeout` seconds to fill a batch.
@@ -347,7 +395,7 @@ class Consumption(_Closeable[_consumer.Consumption[K, V]], Generic[K, V]):
         """
         check_int("size", size, 1)
         self._inner._restart_loop()
-        return _Iterator(functools.partial(self._inner._next_batch, size, timeout))
+        return _Iterator(functools.partial(self._next_batch, size, timeout), _own_sends(self._inner))
 
     async def close(self) -> None:
         """Commits the acknowledged records, and leaves the group."""
@@ -382,7 +430,13 @@ class Job(BaseJob[K, V]):
         """Gives the job up, as `ottla.Job.reject` does."""
         await self._reject(reason)
 
+    def _sends_of(self, queue: _queue.Queue[Any, Any]) -> Flushable:
+        # If the loop has not started the caller's task, any record of the connection may be this job's.
+        return queue._sends if _own_sends(queue).has_caller() else queue._connection
+
     async def __aenter__(self: Self) -> Self:
+        if self._queue is not None and (queue := self._queue()) is not None:
+            _own_sends(queue).add_caller()
         return self
 
     async def __aexit__(
@@ -393,6 +447,8 @@ class Job(BaseJob[K, V]):
 
 class Queue(_Closeable[_queue.Queue[K, V]], Generic[K, V]):
     """The jobs of one worker of a share group, like `ottla.Queue`.
+
+    A job waits only for the loop's own records, as in a `Consumption`, and for those sent in `async with job:`.
 
     >>> jobs = kafka.topic("jobs", value="str")
     >>> _ = await jobs.send("cat.png")
@@ -406,7 +462,7 @@ class Queue(_Closeable[_queue.Queue[K, V]], Generic[K, V]):
     commit = awaited(_queue.Queue.commit)
 
     def __aiter__(self) -> AsyncIterator[Job[K, V]]:
-        return _Iterator(functools.partial(self._next, self._inner._restart_loop()))
+        return _Iterator(functools.partial(self._next, self._inner._restart_loop()), _own_sends(self._inner))
 
     async def _next(self, loop: int) -> Job[K, V] | None:
         return next(iter(await self._inner._next_batch(loop, 1, 0)), None)
@@ -414,7 +470,8 @@ class Queue(_Closeable[_queue.Queue[K, V]], Generic[K, V]):
     def batches(self, size: int, timeout: float = 1) -> AsyncIterator[list[Job[K, V]]]:
         """Yields up to `size` jobs at once, as `ottla.Queue.batches` does."""
         check_int("size", size, 1)
-        return _Iterator(functools.partial(self._inner._next_batch, self._inner._restart_loop(), size, timeout))
+        next_batch = functools.partial(self._inner._next_batch, self._inner._restart_loop(), size, timeout)
+        return _Iterator(next_batch, _own_sends(self._inner))
 
     async def close(self) -> None:
         """Sends the outcomes, releases the jobs that are not finished, and leaves the group."""
@@ -485,8 +542,8 @@ class Topic(NamedTopic, Generic[K, V]):
         errors.
         """
         connection = self.connection._inner
-        delivery = Delivery(connection, self.name)
         producer = self._inner._connection._cached_producer or self._inner._connection._producer
+        delivery = Delivery(connection, producer, self.name)
         if self._inner._typed and (unprepared := self._inner._unprepared(value, key)):
             send = self._inner._prepare_later(value, key, headers, partition, timestamp)
             connection.send_after([typed.prepare_writes for typed in unprepared], producer, send, delivery._on_sent)
@@ -494,6 +551,7 @@ class Topic(NamedTopic, Generic[K, V]):
             connection.send(
                 producer, self._inner._prepare(value, key, headers, partition, timestamp), delivery._on_sent
             )
+        connection.track(producer, self.name, delivery)
         return delivery
 
     async def send_many(
@@ -540,7 +598,14 @@ class Topic(NamedTopic, Generic[K, V]):
     def consume(self, group: str, *, follow: bool = True, auto_ack: bool = True) -> Consumption[K, V]:
         """Joins a consumer group, and returns the records of this member, as `ottla.Topic.consume` does."""
         check_name("group", group)
-        return Consumption(lambda: _consume(self, group, follow=follow, auto_ack=auto_ack))
+
+        async def join() -> _consumer.Consumption[K, V]:
+            member: _consumer.Consumption[K, V] = await _consume(self, group, follow=follow, auto_ack=auto_ack)
+            member._sends = sends = OwnSends(self.connection._inner, is_flushed=auto_ack)
+            member._has_loop_ended = sends.has_loop_ended
+            return member
+
+        return Consumption(join)
 
     def queue(
         self,
@@ -559,7 +624,9 @@ class Topic(NamedTopic, Generic[K, V]):
 
         async def join() -> _queue.Queue[K, V]:
             await options.apply(self.connection._inner, self.name)
-            return _queue.Queue(self.connection._inner, self._inner, options, Job)
+            member: _queue.Queue[K, V] = _queue.Queue(self.connection._inner, self._inner, options, Job)
+            member._sends = OwnSends(self.connection._inner)
+            return member
 
         return Queue(join)
 
@@ -904,6 +971,21 @@ class Connection(_Closeable[LoopConnection], AttributeHints):
         finally:
             warning.cancel()
             self._opened._release()
+
+    async def _close_cancelled(self) -> None:
+        """Drops no record: the close continues in the background, or at the exit if the event loop ends first."""
+
+        async def close() -> None:
+            await self._inner._drains_within(None)
+            try:
+                await self.close()
+            except Error as error:
+                _log.error("%s", error)
+
+        task = self._inner.loop.create_task(close())
+        _closing.add(task)
+        task.add_done_callback(_closing.discard)
+        await asyncio.wait({task}, timeout=_CANCELLED_CLOSE_S)
 
     def __repr__(self) -> str:
         if self._opened is None:
