@@ -95,6 +95,8 @@ def deselect(config, items, is_unwanted):
 def pytest_itemcollected(item):
     if item.get_closest_marker("long"):
         item.add_marker(pytest.mark.slow)
+    if item.nodeid.startswith((".ci/", "cluster/bench/")):  # these test our own tools
+        item.add_marker(pytest.mark.thorough)
 
 
 def pytest_collection_modifyitems(config, items):

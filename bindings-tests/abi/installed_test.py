@@ -50,6 +50,7 @@ def test_the_header_compiles_as_strict_c(prefix, tmp_path, compiler, standard):
 @pytest.mark.parametrize("compiler", ["g++", pytest.param("clang++", marks=pytest.mark.slow)])
 @pytest.mark.parametrize("standard", ["c++17", "c++20"])
 @pytest.mark.parametrize("header", ["ottla.h", "ottla.hpp"])
+@pytest.mark.thorough
 def test_the_headers_compile_as_cxx(prefix, tmp_path, compiler, standard, header):
     source = tmp_path / "include.cpp"
     source.write_text(f"#include <ottla/{header}>\nint version() {{ return ottla_version_number(); }}\n")
@@ -174,6 +175,7 @@ def test_a_temporary_directory_is_not_synced(environment, tmp_path):
     )
 
 
+@pytest.mark.thorough
 def test_a_program_may_contain_its_own_kj(environment, tmp_path):
     """The program's KJ must have the same version. Two versions would be mixed up (docs/internals/decisions.md)."""
     flags = run("pkg-config", "--cflags", "--libs", "ottla", env=environment).split()

@@ -108,6 +108,7 @@ def test_bad_input_is_refused_with_what_would_be_right(cluster, api, topic, name
 
 
 @pytest.mark.parametrize("seed", range(4))
+@pytest.mark.thorough
 def test_pages_of_records_leave_none_out_and_repeat_none(cluster, api, topic, seed):
     """The partitions differ in length, and have the gaps of aborted transactions and of markers."""
     dice = random.Random(seed)

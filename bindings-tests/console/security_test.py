@@ -95,6 +95,7 @@ def operations(api):
     return set(caught.value.text.partition("only ")[2].split(", ")) | {"fault/kill"}
 
 
+@pytest.mark.thorough
 def test_every_route_as_nobody_as_a_viewer_and_as_admin(secure):
     admin, nobody = secure.admin, Api(secure[1].console)
     assert operations(admin) == {*ROUTES, *CHANGES, *IDLE_CHANGES, "login", "logout", "simulate"}

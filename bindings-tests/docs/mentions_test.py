@@ -49,6 +49,7 @@ def not_run(page):
 
 
 @pytest.mark.parametrize("page", all_pages(), ids=lambda page: page.name)
+@pytest.mark.thorough
 def test_the_commands_in_the_running_text_are_run(page):
     assert not_run(page) == []
 

@@ -6,9 +6,14 @@ import pytest
 from pages import Page, PageError, all_pages, matches
 from runner import run_page
 
-PAGES = [
-    pytest.param(page, id=page.name, marks=[pytest.mark.slow] * page.is_slow) for page in all_pages() if page.blocks()
-]
+
+def marks_of(page):
+    if page.is_slow:
+        return [pytest.mark.slow]
+    return [] if page.name.startswith(("README.md", "docs/start/")) else [pytest.mark.thorough]
+
+
+PAGES = [pytest.param(page, id=page.name, marks=marks_of(page)) for page in all_pages() if page.blocks()]
 
 
 @pytest.mark.parametrize("page", PAGES)

@@ -48,6 +48,7 @@ def test_the_c_page_is_current_and_has_every_exported_symbol():
     assert exported and exported <= headings("c.md")
 
 
+@pytest.mark.thorough
 def test_the_command_line_page_is_current():
     pytest.importorskip("ottla", reason="the Python package, which has `ottla sim`, is not installed")
     assert_current("cli.md", "each command's help", reference_cli, reference_cli.render(reference_kafka.PROGRAM))

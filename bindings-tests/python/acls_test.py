@@ -143,6 +143,7 @@ STEPS = {
 
 @pytest.mark.parametrize("steps", STEPS)
 @pytest.mark.parametrize("lacks", ["GROUP", "TOPIC"])
+@pytest.mark.thorough
 def test_a_consumer_that_subscribes_or_assigns(secure, user, name, steps, lacks):
     secure.allow(READ, *((TOPIC, "orders") if lacks == "GROUP" else (GROUP, name)))
     with user.consumer(name) as consumer:

@@ -296,6 +296,7 @@ def test_ends_hold_a_partition_without_losing_its_records(topic, consumer, name)
     assert column(rows[name], "offset") == [6, 7, 8, 9], "poll() had fetched these"
 
 
+@pytest.mark.thorough
 def test_a_held_partition_that_fills_the_buffer_does_not_block_the_others(topic, consumer, name):
     """The fetch buffer has 64 MiB."""
     topic.send_arrow(numbers(140, 0, size=500_000))

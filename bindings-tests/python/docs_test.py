@@ -70,6 +70,7 @@ def run_async_examples(test, servers):
 
 
 @pytest.mark.parametrize("test", list(docstrings_with_examples()))
+@pytest.mark.thorough
 def test_the_examples_of_a_docstring_run(test, request):
     if test.name.startswith("ottla.plot"):
         request.getfixturevalue("pyplot")

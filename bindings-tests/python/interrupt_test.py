@@ -62,6 +62,7 @@ WAITS = {
 
 
 @pytest.mark.parametrize("wait", WAITS)
+@pytest.mark.thorough
 def test_ctrl_c_ends_the_wait(script, wait):
     setup, call = WAITS[wait]
     program = script(PROGRAM.replace("SETUP", setup).replace("WAIT", call))

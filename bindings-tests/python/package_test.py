@@ -176,6 +176,7 @@ def test_mypy_accepts_correct_use(mypy):
     mypy(USE)
 
 
+@pytest.mark.thorough
 def test_a_topic_knows_the_types_of_its_records(mypy):
     mypy("""
         import dataclasses

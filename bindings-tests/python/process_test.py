@@ -120,6 +120,7 @@ BODIES = {
 
 @pytest.mark.skipif("not hasattr(os, 'waitstatus_to_exitcode')")
 @pytest.mark.parametrize("what", BODIES)
+@pytest.mark.thorough
 def test_a_fork_leaves_the_parents_cluster_alone(script, temporary, what):
     if what in ("closes", "opens its own"):
         needs_threads_in_a_fork()

@@ -13,6 +13,8 @@ import pytest
 import suite
 from helpers import SECONDS, eventually
 
+pytestmark = pytest.mark.thorough
+
 JOBS = suite.stress(10_000, 1_000_000)
 PAUSE_SECONDS = suite.stress(20, 0.5)
 

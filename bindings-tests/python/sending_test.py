@@ -134,6 +134,7 @@ ALL = list(range(100))
         "send_from_loop",
     ],
 )
+@pytest.mark.thorough
 def test_a_child_sends_its_records_before_it_ends(program, topic, method, function):
     assert program(f"run(context, {function})", method) == ("3\n" if function == "send_and_raise" else "0\n", "")
     assert stored(topic) == ALL
@@ -163,6 +164,7 @@ POOLS = {
 
 @pytest.mark.parametrize("method", METHODS)
 @pytest.mark.parametrize("pool", POOLS)
+@pytest.mark.thorough
 def test_the_workers_of_a_pool_send_their_records(program, topic, method, pool):
     assert program(POOLS[pool], method) == ("", "")
     assert stored(topic) == ALL

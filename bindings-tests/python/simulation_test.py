@@ -184,6 +184,7 @@ def test_a_worker_makes_each_invoice_once_although_it_dies():
     assert {"open", "committed", "aborted"} <= set(sim.history(transaction="billing-1")["state"])
 
 
+@pytest.mark.thorough
 def test_a_new_group_never_falls_behind_its_first_transaction():
     for seed in range(1, 41):
         sim = ottla.Simulation(seed=seed, nodes=3)

@@ -22,6 +22,8 @@ from protobuf_cases import (
     protoc,
 )
 
+pytestmark = pytest.mark.thorough
+
 IMPORTS = {"shared.proto": SHARED}
 
 

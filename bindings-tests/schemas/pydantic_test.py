@@ -372,6 +372,7 @@ def models(draw, names, depth):
 
 @suite.examples(50, 2000)
 @given(st.data())
+@pytest.mark.thorough
 def test_a_random_model_is_read_as_pydantic_reads_its_own_output(kafka, data):
     cls, objects = data.draw(models((f"Model{number}" for number in itertools.count()), 2))
     sent, name = data.draw(objects), f"model-{uuid.uuid4()}"

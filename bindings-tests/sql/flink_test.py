@@ -14,6 +14,8 @@ from flink_cases import DECLARATIONS, QUERIES, statement
 from ottla.sql import flink, flink_expressions
 from ottla.sql.catalog import Catalog
 
+pytestmark = pytest.mark.thorough
+
 GOLDEN = pathlib.Path(__file__).parent / "testdata" / "flink"
 SETTINGS = {"bootstrap.servers": "ottla:9092"}
 JAAS = 'org.apache.kafka.common.security.scram.ScramLoginModule required username="ann" password="s3\'cret";'

@@ -134,6 +134,7 @@ def assert_round_trip(db, values: list[str], key: tuple[str, ...], **more) -> No
 
 
 @pytest.mark.parametrize("type", SAMPLES)
+@pytest.mark.thorough
 def test_a_value_of_each_type_comes_back_from_each_format(db, type):
     values = [f"({text})::{type}" for text in [*samples(type), "NULL"]]
     assert_round_trip(db, values, ("k",))
@@ -421,6 +422,7 @@ def test_a_date_is_read_as_duckdb_writes_it(db):
 
 @pytest.mark.not_sanitized("it measures memory")
 @pytest.mark.linux("it reads /proc")
+@pytest.mark.thorough
 def test_structs_ten_deep_need_little_memory():
     script = """
 import ottla, re

@@ -171,6 +171,7 @@ shell.user_ns["changes"] = shell.user_ns["cluster"].sql("FROM spent EMIT CHANGES
 '''
 
 
+@pytest.mark.thorough
 def test_the_magic_runs_a_cell_and_a_table_redraws_in_its_cell(servers, tmp_path, monkeypatch):
     monkeypatch.setenv("IPYTHONDIR", str(tmp_path))
     assert "Inserted 3 rows into orders" in python(NOTEBOOK, servers)

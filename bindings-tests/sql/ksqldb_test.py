@@ -9,6 +9,8 @@ import pytest
 from ottla.sql import database, dialect, worker
 from ottla.sql.model import Column, Relation
 
+pytestmark = pytest.mark.thorough
+
 NOON = 1_767_268_800_000  # 2026-01-01 12:00
 MINUTE = 60_000
 

@@ -17,7 +17,7 @@ from ottla.sql import database
 from ottla.sql.watermarks import NEVER
 from random_queries import Queries
 
-pytestmark = pytest.mark.not_sanitized("it is slow there, and formats_test.py runs the decoder")
+pytestmark = [pytest.mark.thorough, pytest.mark.not_sanitized("it is slow there, and formats_test.py runs the decoder")]
 
 PARTITIONS = 2
 FIRST = suite.options.seed

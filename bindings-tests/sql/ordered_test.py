@@ -18,7 +18,7 @@ from oracle_test import batch_answer
 from ottla.sql import database
 from random_queries import Queries
 
-pytestmark = pytest.mark.filterwarnings("ignore::RuntimeWarning")
+pytestmark = [pytest.mark.thorough, pytest.mark.filterwarnings("ignore::RuntimeWarning")]
 
 PARTITIONS = 3
 SEEDS = range(suite.options.seed, suite.options.seed + suite.count(8, 100))

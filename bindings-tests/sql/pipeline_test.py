@@ -86,6 +86,7 @@ def test_the_grace_is_a_day_where_it_delays_nothing(start, sql):
     assert list(run.dead) == [("a", 0, 1)]
 
 
+@pytest.mark.thorough
 def test_the_grace_of_a_day_shrinks_to_keep_the_state_small(start):
     run = start(f"SELECT a.s FROM a JOIN a AS b ON {NEAR}", relations=engine.DEFAULTS, state_max=160 << 20)
     for second in range(60):

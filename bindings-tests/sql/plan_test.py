@@ -151,6 +151,7 @@ def test_tasks_split_only_what_the_partitions_keep_apart(sql, can_split):
         "SELECT k, sum(v) AS total, rank() OVER (ORDER BY sum(v)) AS place FROM a GROUP BY k",
     ],
 )
+@pytest.mark.thorough
 def test_names_mean_what_they_mean_to_duckdb(sql, tmp_path):
     rows = [(1, 1, 2, "a", [1, 2]), (2, 1, 3, "ab", []), (3, 2, 1, None, [5]), (4, 0, 0, "b", None)]
     run = engine.Run(engine.plan(sql), tmp_path)

@@ -13,6 +13,8 @@ from ottla.sql.pipeline import Pipeline
 from ottla.sql.worker import LocalWorker
 from shop import SECONDS, Shop, definition_of, state_keys, stream, table, until
 
+pytestmark = pytest.mark.thorough
+
 
 def failure():
     return ottla.Error(ottla.ErrorCode.TRANSPORT, "the test has cut this short", retriable=True)

@@ -85,6 +85,7 @@ def test_each_type_comes_back_from_avro_and_the_table_can_be_discovered(kafka):
 
 
 @pytest.mark.parametrize(("format", "schema"), [("avro", AVRO), ("protobuf", PROTOBUF), ("json_sr", JSON)])
+@pytest.mark.thorough
 def test_a_typed_topic_is_discovered_read_and_written_by_its_own_schema(kafka, format, schema):
     kafka.create_topic("t")
     kafka.subject("t-value").register(ottla.Schema(schema))

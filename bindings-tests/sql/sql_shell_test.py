@@ -14,6 +14,8 @@ import time
 
 import pytest
 
+pytestmark = pytest.mark.thorough
+
 SECONDS = 60
 COMMAND = [sys.executable, "-m", "ottla", "sql"]
 SPENT = "CREATE TABLE spent AS SELECT customer, sum(amount) AS total FROM orders GROUP BY customer"

@@ -24,6 +24,8 @@ from shop import SECONDS, Shop, state_keys, stream, until
 sys.path.append(str(pathlib.Path(__file__).parents[1] / "kafka"))
 from node import PROGRAM, Nodes
 
+pytestmark = pytest.mark.thorough
+
 SESSION_SECONDS = 6
 ANY_STATE = "starting", "recovering", "running"
 KILLS = suite.count(3, 100)

@@ -152,7 +152,7 @@ class CommandLineReader {
 
   [[nodiscard]] std::string unknown_command(const std::string& word) const {
     if (path_.empty() && (word == "sim" || word == "sql"))
-      return word + " comes with the Python package; after `make test` it is build/python-env/bin/ottla " + word;
+      return word + " comes with the Python package; after `make venv` it is .venv/bin/ottla " + word;
     const std::string text = title() + " has no command \"" + word + "\"";
     const auto suggest = [&](const std::string& line) { return text + "; did you mean `" + line + "`?"; };
     if (const auto advice = find_advice(path_, word)) return text + "; " + std::string(*advice);

@@ -15,6 +15,8 @@ from fake_node import FakeNode, cluster_state, replica
 from node_program import OTTLA, eventually, ottla, output_of
 from raw_client import varint
 
+pytestmark = pytest.mark.thorough
+
 
 def dev_command(folder, limit):
     settings = ["--set", "listeners=PLAINTEXT://127.0.0.1:0", "--set", f"log.dirs={folder}/data"]

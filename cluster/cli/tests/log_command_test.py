@@ -404,6 +404,7 @@ def test_the_cleaner_checksum_is_printed_and_compared_with_the_cleaner_checkpoin
 
 
 @pytest.mark.parametrize("name", ["ottla.cleaned", "ottla.sums"])
+@pytest.mark.thorough
 def test_any_flip_in_our_small_files_is_found(name, write):
     data = checksums() if name == "ottla.sums" else sealed(b"otcl", struct.pack(">I", 7))
     for at in range(len(data)):

@@ -20,9 +20,9 @@ COMMANDS = (
         ([], f"ottla needs a command: {COMMANDS}; --help says more"),
         (
             ["sim", "--seed", "7"],
-            "sim comes with the Python package; after `make test` it is build/python-env/bin/ottla sim",
+            "sim comes with the Python package; after `make venv` it is .venv/bin/ottla sim",
         ),
-        (["sql"], "sql comes with the Python package; after `make test` it is build/python-env/bin/ottla sql"),
+        (["sql"], "sql comes with the Python package; after `make venv` it is .venv/bin/ottla sql"),
         (["wire"], "ottla wire needs a command: decode, encode, list; --help says more"),
         (["broker", "--config", "x"], f'ottla has no command "broker", only {COMMANDS}'),
         (["wire", "parse", "00"], 'ottla wire has no command "parse", only decode, encode, list'),

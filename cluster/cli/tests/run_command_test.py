@@ -77,6 +77,7 @@ def test_run_names_a_missing_command():
 
 
 @pytest.mark.parametrize("options", [[], ["--set", "ottla.secure=true"]], ids=["plain", "secure"])
+@pytest.mark.thorough
 def test_the_command_has_the_input_and_the_cluster_at_a_port_that_is_free_afterwards(options):
     port = stable_port()
     script = "ottla produce t; ottla consume t; echo $KAFKA_BOOTSTRAP_SERVERS; ottla fault pause 1; ottla fault report"

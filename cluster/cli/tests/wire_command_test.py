@@ -42,6 +42,7 @@ def options_for(name, version):
     return None  # a record, which the golden file has without its prefix
 
 
+@pytest.mark.thorough
 def test_prints_and_writes_messages_as_kafka_does():
     tried = 0
     for name, version, hexadecimal, text in golden_lines():
