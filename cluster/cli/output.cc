@@ -1,6 +1,7 @@
 #include "cluster/cli/output.h"
 
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -68,9 +69,18 @@ void keep_piped_output_exact() {
     stdout = escaped_output.original;
 }
 
-bool is_output_closed(Duration wait) {
+bool is_output_piped() {
   struct stat status{};
-  if (::fstat(STDOUT_FILENO, &status) != 0 || !S_ISFIFO(status.st_mode)) return false;
+  return ::fstat(STDOUT_FILENO, &status) == 0 && S_ISFIFO(status.st_mode);
+}
+
+size_t unread_output_size() {
+  int size = 0;
+  return is_output_piped() && ::ioctl(STDOUT_FILENO, FIONREAD, &size) == 0 ? static_cast<size_t>(size) : 0;
+}
+
+bool is_output_closed(Duration wait) {
+  if (!is_output_piped()) return false;
   pollfd output{STDOUT_FILENO, POLLHUP, 0};
   return ::poll(&output, 1, static_cast<int>(wait.ms())) > 0 && (output.revents & (POLLERR | POLLHUP)) != 0;
 }

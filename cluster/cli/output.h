@@ -11,6 +11,9 @@ namespace ottla::cli {
 void escape_output();
 // For a command whose output is data: stdout gets the exact bytes, unless it is a terminal.
 void keep_piped_output_exact();
+bool is_output_piped();
+// The bytes in the pipe of stdout that its reader has not taken. 0 if it is no pipe, or the system does not tell.
+size_t unread_output_size();
 // Whether stdout is a pipe whose reader has closed it, or does so within `wait`.
 bool is_output_closed(Duration wait = Duration());
 

@@ -43,10 +43,10 @@ namespace {
 constexpr Duration kRequestTimeout = Duration::from_s(30);
 constexpr Duration kElectionMax = Duration::from_s(5);
 constexpr Duration kPollInterval = Duration::from_ms(100);  // how long it may take until an interruption is noticed
-// A pipe takes records that its reader may never use, as with `head`. So a group acknowledges them only if the reader
-// is still there a while later.
-constexpr Duration kAckInterval = Duration::from_s(1);
-constexpr Duration kLastAckDelay = Duration::from_ms(250);
+// A reader such as `head` takes more from a pipe than it uses. So a group acknowledges records only if the pipe is
+// still open this long after they were taken.
+constexpr Duration kAckDelay = Duration::from_ms(250);
+constexpr Duration kPipeCheckInterval = Duration::from_ms(10);
 
 struct ConsumeOptions {
   RecordClientOptions client;
@@ -125,11 +125,13 @@ class RecordPrinter {
 
   // How many more records it prints.
   [[nodiscard]] size_t left() const { return left_; }
+  [[nodiscard]] uint64_t printed_size() const { return printed_size_; }
 
   void print(const Line& line) {
     (void)std::fwrite(line.text.data(), 1, line.text.size(), stdout);
     check_output();
     --left_;
+    printed_size_ += line.text.size();
     if (line.errors.empty()) return;
     ++bad_count_;
     (void)std::fflush(stdout);
@@ -186,6 +188,7 @@ class RecordPrinter {
 
   const ConsumeOptions& options_;
   size_t left_;
+  uint64_t printed_size_ = 0;
   std::optional<TopicDecoder> keys_;
   std::optional<TopicDecoder> values_;
   size_t bad_count_ = 0;
@@ -332,26 +335,48 @@ void print_last(const std::shared_ptr<SharedClient>& client, const ClientSetting
   (void)std::fflush(stdout);
 }
 
-void print_and_acknowledge(GroupReader& reader, RecordPrinter& printer) {
-  RecordSlice records;
-  Instant ack_at = Instant::never();
-  while (printer.left() > 0) {
-    const PollOutcome outcome = poll_briefly(reader, [&] { return reader.poll(printer.left(), records); });
-    if (outcome == PollOutcome::end) {
-      if (reader.has_processed() && is_output_closed(kLastAckDelay)) throw OutputError();
-      break;
-    }
-    if (outcome == PollOutcome::records) {
-      printer.print(*records.columns, records.first, records.count);
-      reader.advance();
-      ack_at = std::min(ack_at, monotonic_now() + kAckInterval);
-    }
-    if (printer.left() > 0 && is_output_closed()) throw OutputError();
-    if (monotonic_now() < ack_at) continue;
-    reader.ack_processed();
-    ack_at = Instant::never();
+// Waits until the reader of the output has taken all of it. Returns false if the reader leaves before that or within
+// `delay` after it, or if the wait is interrupted.
+bool await_output_taken(Duration delay) {
+  while (unread_output_size() > 0) {
+    const bool gives_up = is_interrupted();
+    if (is_output_closed(gives_up ? kAckDelay : kPipeCheckInterval) || gives_up) break;
   }
-  reader.ack_processed();
+  return unread_output_size() == 0 && (delay == Duration() || !is_output_closed(delay));
+}
+
+// For a pipe, the records that count as processed are those of the first `processed_size` bytes. Printing continues
+// while they wait for their acknowledgement. At the end, all printed records count as processed.
+void print_and_acknowledge(GroupReader& reader, RecordPrinter& printer) {
+  const bool is_piped = is_output_piped();
+  RecordSlice records;
+  uint64_t processed_size = 0;
+  Instant ack_at = Instant::never();
+  const auto poll = [&] {
+    auto outcome = reader.poll(printer.left(), records);
+    if (!outcome.ok()) reader.advance();
+    return outcome;
+  };
+  while (true) {
+    const PollOutcome outcome = poll_briefly(reader, poll);
+    if (outcome == PollOutcome::records) printer.print(*records.columns, records.first, records.count);
+    if (outcome == PollOutcome::end || printer.left() == 0) return reader.advance();
+    if (!is_piped) {
+      reader.advance();
+      reader.ack_processed();
+      continue;
+    }
+    const Instant now = monotonic_now();
+    if (is_output_closed()) throw OutputError();
+    if (now >= ack_at) reader.ack_processed();
+    if (!reader.has_processed()) {
+      reader.advance();
+      processed_size = printer.printed_size();
+      ack_at = Instant::never();
+    }
+    if (unread_output_size() <= printer.printed_size() - processed_size)
+      ack_at = std::min(ack_at, monotonic_now() + kAckDelay);
+  }
 }
 
 void consume_as_group(const std::shared_ptr<SharedClient>& client, const ClientSettings& settings,
@@ -368,8 +393,14 @@ void consume_as_group(const std::shared_ptr<SharedClient>& client, const ClientS
   (void)std::signal(SIGPIPE, SIG_IGN);
   try {
     print_and_acknowledge(reader, printer);
+    // With --max-messages, the reader may know the number, and leave after the last record.
+    if (!reader.has_processed() || await_output_taken(printer.left() == 0 ? Duration() : kAckDelay)) {
+      reader.ack_processed();
+    } else if (is_output_closed()) {
+      throw OutputError();
+    }
   } catch (const CommandError&) {
-    if (!is_output_closed()) reader.ack_processed();
+    if (reader.has_processed() && await_output_taken(kAckDelay)) reader.ack_processed();
     (void)await_close(reader, kRequestTimeout);  // otherwise it keeps its partitions until its session times out
     throw;
   }

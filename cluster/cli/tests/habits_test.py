@@ -7,10 +7,13 @@ Each runs in a shell, where $B is a node and $NEW an unused name. Partition 0 of
 its partition 1 is empty. The group $G has read the first record.
 """
 
+import contextlib
 import dataclasses
 import json
 import os
+import signal
 import subprocess
+import sys
 import uuid
 
 import pytest
@@ -258,11 +261,49 @@ def test_head_makes_a_member_leave_its_group(shell):
     assert shell.output("ottla consume $NEW --group $NEW | wc -l") == "5000\n"
 
 
-def test_records_that_fit_into_a_pipe_are_not_committed_if_its_reader_leaves(shell):
-    command = [OTTLA, "consume", shell.variables["T"], "--group", shell.variables["G"]]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, env=shell.variables) as consumer:
-        assert consumer.stdout.readline() == b"b\n"
-    assert shell.output("ottla consume $T --group $G") == "b\nc\nd\n"
+@contextlib.contextmanager
+def piped_member(shell, *words):
+    """Yields a member of $G. Of its three lines, only the first has been taken from the pipe."""
+    command = [OTTLA, "consume", shell.variables["T"], "--group", shell.variables["G"], *words]
+    command += ["--set", "auto.commit.interval.ms=100"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, bufsize=0, env=shell.variables) as member:
+        try:
+            assert member.stdout.read(2) == b"b\n"
+            yield member
+        finally:
+            member.kill()
+
+
+needs_pipe_size = pytest.mark.skipif(sys.platform != "linux", reason="the writer must see how much is in a pipe")
+
+
+@needs_pipe_size
+@pytest.mark.parametrize("words", [[], ["-n3"], pytest.param(["-f"], marks=pytest.mark.slow)], ids=str)
+def test_records_that_stay_in_a_pipe_are_not_committed(shell, words):
+    with piped_member(shell, *words) as member:
+        with pytest.raises(subprocess.TimeoutExpired):
+            member.wait(2 if "-f" in words else 0.6)
+        member.stdout.close()
+        assert member.wait(60) == -signal.SIGPIPE
+    assert shell.output(OFFSET) == "1\n"
+
+
+@needs_pipe_size
+def test_a_signal_ends_the_wait_for_the_reader_of_a_pipe(shell):
+    with piped_member(shell) as member:
+        member.terminate()
+        assert member.wait(60) == 0
+    assert shell.output(OFFSET) == "1\n"
+
+
+def test_a_member_that_follows_commits_what_was_taken_from_its_pipe(shell):
+    with piped_member(shell, "-f") as member:
+        assert member.stdout.readline() + member.stdout.readline() == b"c\nd\n"
+        shell.output(f'until [ "$({OFFSET})" = 4 ]; do sleep 0.1; done')
+
+
+def test_a_reader_may_leave_after_the_number_of_records_that_it_asked_for(shell):
+    assert shell.output(f"ottla consume $T -g $G -n 2 | head -2; {OFFSET}") == "b\nc\n3\n"
 
 
 def test_a_full_disk_makes_a_member_leave_without_a_commit(shell):
