@@ -20,6 +20,12 @@ bool is_option_word(const std::string& word) {
   return word.size() > 1 && word[0] == '-' && (word[1] < '0' || word[1] > '9');
 }
 
+// An empty value, as from a variable that is not set, would choose the default cluster, or all topics or partitions.
+bool chooses_target(const CLI::Option& option) {
+  constexpr const char* kNames[] = {"--bootstrap-server", "--command-config", "--group", "--topic", "--partition"};
+  return std::ranges::any_of(kNames, [&](const char* name) { return option.check_name(name); });
+}
+
 const CLI::App* find_subcommand(const CLI::App& command, const std::string& name) {
   for (const CLI::App* inner : command.get_subcommands(nullptr)) {
     if (inner->get_name() == name) return inner;
@@ -122,6 +128,7 @@ class CommandLineReader {
     if (is_short && rest.size() > 1 && rest[0] == '=') throw UsageError(name + ": expects a space before its value");
     if (rest.empty() && next_ == words_.size()) throw UsageError(name + ": expects a value");
     const std::string value = rest.empty() ? words_[next_++] : rest.substr(is_short ? 0 : 1);
+    if (value.empty() && chooses_target(*option)) throw UsageError(name + ": expects a value that is not empty");
     normalized_.push_back(our_name);
     normalized_.push_back(ours == our_name ? value : ours.substr(our_name.size() + 1) + value);
   }

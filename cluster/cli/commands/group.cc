@@ -221,7 +221,10 @@ void add_group_command(CLI::App& program) {
   add_all_option(*describe_command, *options);
   CLI::App* reset_command = add("reset", "Resets the offsets of a group that has no members.", reset);
   reset_command->add_option(kGroupArgument, options->group, "The group. It need not exist yet.")->required();
-  reset_command->add_option(kTopicArgument, options->topic, "The topic. Without it: all that the group has read.");
+  reset_command->add_option(kTopicArgument, options->topic, "The topic. Without it: all that the group has read.")
+      ->check([](const std::string& topic) {
+        return std::string(topic.empty() ? "expects a value that is not empty" : "");
+      });
   reset_command->add_option("-p,--partition", options->partition, "Only this partition of the topic.");
   CLI::Option* to = reset_command->add_option("--to", options->to, admin::kOffsetSpecHelp);
   reset_command
@@ -231,6 +234,7 @@ void add_group_command(CLI::App& program) {
       ->excludes(to);
   CLI::Option* dry_run = reset_command->add_flag("--dry-run", options->dry_run, "Only show what would change.");
   reset_command->add_flag("--execute", options->execute, "Apply --shift-by, as in Kafka's tool. --to does not need it.")
+      ->disable_flag_override()
       ->excludes(dry_run);
   reset_command->add_flag("--share", options->share, "If the group does not exist yet, create it as a share group.");
   add("delete", "Deletes groups that have no members, with their offsets.", delete_groups)
