@@ -61,11 +61,9 @@ std::optional<console::Options> console_options_for(const std::vector<Node*>& no
   options.mechanisms = endpoint.mechanisms;
   options.is_read_only = node.get(settings::kConsoleReadOnly);
   options.failed_login_delay = Duration::from_ms(node.get(settings::kConnectionFailedAuthenticationDelayMs));
-  const bool is_default =
-      nodes.front()->bootstrap() == "127.0.0.1:9092" || nodes.front()->bootstrap() == "localhost:9092";
-  options.command_options = !endpoint.mechanisms.empty() ? "--command-config client.properties"
-                            : is_default                 ? ""
-                                                         : "--bootstrap-server " + advertised;
+  // Even the default address is named, or a copied command would go to the cluster of the user's current profile.
+  options.command_options =
+      endpoint.mechanisms.empty() ? "--bootstrap-server " + advertised : "--command-config client.properties";
   return options;
 }
 

@@ -146,7 +146,8 @@ ClientConfig find_client_config(const std::string& bootstrap, const std::string&
   ClientConfig found = read_client_config(config.empty() ? environment_variable("OTTLA_COMMAND_CONFIG") : config);
   const bool has_addresses = !bootstrap.empty() || (!config.empty() && !found.bootstrap.empty());
   const std::string named = has_addresses ? bootstrap : environment_variable("OTTLA_BOOTSTRAP");
-  if (!named.empty() && (named != kDefaultBootstrap || !config.empty())) {
+  const bool overrides_file = !config.empty() || (!bootstrap.empty() && !found.file.empty());
+  if (!named.empty() && (named != kDefaultBootstrap || overrides_file)) {
     found.bootstrap = named;
     return found;
   }

@@ -81,8 +81,10 @@ class ConsoleSession {
 
 JsonValue request_fault(const ConnectionOptions& options, const std::string& console, const std::string& operation,
                         const JsonValue& arguments) {
-  const ClientConfig config = find_client_config(options.bootstrap, options.config);
-  const auto access = read_client_settings({options.bootstrap, options.config}).registry();
+  // --console names a cluster, too, which must not get the credentials of the current profile.
+  const std::string bootstrap = options.bootstrap.empty() && !console.empty() ? kDefaultBootstrap : options.bootstrap;
+  const ClientConfig config = find_client_config(bootstrap, options.config);
+  const auto access = read_client_settings({bootstrap, options.config}).registry();
   if (!access.ok()) throw CommandError(access.error().text);
   ConsoleSession session(console.empty() ? find_dev_console(config.bootstrap) : console, *access);
   return session.call("fault/" + operation, arguments);

@@ -32,10 +32,8 @@ void serve_console(const ConsoleCommandOptions& given) {
   console::Options options{.port = given.port, .cluster = read_client_settings(given)};
   options.is_read_only = given.is_read_only;
   options.files = given.files;
-  options.command_options = config.bootstrap == kDefaultBootstrap ? "" : "--bootstrap-server " + config.bootstrap;
-  if (!config.file.empty())
-    options.command_options +=
-        (options.command_options.empty() ? "--command-config " : " --command-config ") + config.file;
+  options.command_options = "--bootstrap-server " + config.bootstrap;
+  if (!config.file.empty()) options.command_options += " --command-config " + config.file;
   // Other users of this machine can reach the port. They must not get what only this user's credentials allow.
   const auto registry = options.cluster->registry();
   if (!registry.ok()) throw CommandError(registry.error().text);

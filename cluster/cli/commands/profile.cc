@@ -32,6 +32,22 @@ void use_profile(const ProfileOptions& options) {
     (void)std::fprintf(stderr, "ottla: %s is set, and comes before the profile\n", variable);
 }
 
+// The profile must work in any directory.
+void make_paths_absolute(Property& property) {
+  constexpr std::string_view kFileReference = "${file:";
+  std::string& value = property.value;
+  if (property.name.ends_with(".location") && !value.empty() && !value.starts_with('$'))
+    value = std::filesystem::absolute(value).string();
+  for (size_t at = 0; (at = value.find(kFileReference, at)) != value.npos;) {
+    const bool is_escaped = at > 0 && value[at - 1] == '$';
+    at += kFileReference.size();
+    if (is_escaped || value[at] == '/') continue;
+    const std::string directory = (std::filesystem::current_path() / "").string();
+    value.insert(at, directory);
+    at += directory.size();
+  }
+}
+
 // References such as ${env:NAME} stay as they are, so that their secrets are not copied.
 void create_profile(const ProfileOptions& options) {
   std::vector<Property> properties = read_client_properties(options.config);
@@ -43,9 +59,7 @@ void create_profile(const ProfileOptions& options) {
   for (const std::string& setting : options.settings) put(expect_ok(split_assignment(setting)));
   ClientSettings settings;
   for (Property& property : properties) {
-    // The profile must work in any directory.
-    if (property.name.ends_with(".location") && !property.value.empty() && !property.value.starts_with('$'))
-      property.value = std::filesystem::absolute(property.value).string();
+    make_paths_absolute(property);
     const auto set = settings.set(property.name, expect_ok(resolve_references(property.value)));
     if (!set.ok()) throw CommandError(set.error().text);
   }

@@ -59,6 +59,27 @@ def test_the_settings_of_a_profile_go_to_no_other_cluster(node, monkeypatch):
     assert ottla("run", "--", OTTLA, "topic", "list").returncode == 0
 
 
+def test_a_named_console_gets_the_password_of_a_profile_only_on_request():
+    login = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b";'
+    settings = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", f"sasl.jaas.config={login}"]
+    output_of("profile", "create", "sasl", "-b", "127.0.0.1:1", *(f"--set={setting}" for setting in settings))
+    command = ["fault", "list", "--console", "http://0.0.0.0:1"]
+    assert "would get the password" in ottla(*command, "--profile", "sasl").stderr
+    assert "0.0.0.0:1" in ottla(*command).stderr
+
+
+def test_the_default_address_as_an_option_comes_before_the_file_in_the_environment(profiles, monkeypatch):
+    monkeypatch.setenv("OTTLA_COMMAND_CONFIG", str(profiles / "one.properties"))
+    assert (port_tried(), port_tried("-b", "127.0.0.1:9092")) == (1, "default")
+
+
+def test_a_reference_to_a_file_works_in_any_directory(tmp_path, monkeypatch):
+    (tmp_path / "port").write_text("3\n")
+    output_of("profile", "create", "three", "-b", "127.0.0.1:${file:port}")
+    monkeypatch.chdir("/")
+    assert port_tried() == 3
+
+
 def test_a_copy_is_private_keeps_references_and_works_in_any_directory(profiles, tmp_path, monkeypatch):
     monkeypatch.setenv("RACK", "secret")
     kept = "security.protocol=SSL\nclient.rack=${env:RACK}\nclient.id=a\\nb\\\\\\u0020\n"
