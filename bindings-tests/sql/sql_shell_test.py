@@ -217,6 +217,22 @@ def test_the_profiles_of_the_program_name_the_cluster(servers, tmp_path, monkeyp
     assert run("--profile", "here", "SHOW STREAMS") == (0, "Streams: 0\n", "")
 
 
+@pytest.mark.slow
+def test_the_references_in_a_profile_are_resolved(servers, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    (tmp_path / "acks").write_text("all\n")
+    (tmp_path / "values").write_text("linger=1\n")
+    file = tmp_path / "ottla/profiles/here.properties"
+    file.parent.mkdir(parents=True)
+    file.write_text(
+        "config.providers=env, file\nbootstrap.servers=${env:SERVERS}\nclient.id=$${env:MISSING}\n"
+        "acks=${file:acks}\nlinger.ms=${file:values:linger}\n"
+    )
+    assert "${env:SERVERS}: there is no such environment variable" in run("--profile", "here", "SHOW STREAMS")[2]
+    monkeypatch.setenv("SERVERS", servers)
+    assert run("--profile", "here", "SHOW STREAMS") == (0, "Streams: 0\n", "")
+
+
 def test_the_environment_names_the_cluster_unless_the_command_line_does(servers, tmp_path, monkeypatch):
     file = tmp_path / "client.properties"
     file.write_text(f"bootstrap.servers={servers}\n")
@@ -234,6 +250,7 @@ def test_the_environment_names_the_cluster_unless_the_command_line_does(servers,
         (["--serve", "SELECT 1"], 2, "not allowed with"),
         (["--flink-gateway", "http://localhost"], 2, "needs --flink"),
         (["--read-only", "--serve"], 2, "not to --serve"),
+        (["-b", "", "SELECT 1"], 2, "not empty"),
         (["--param", "who"], 2, "expects NAME=TEXT"),
         (["--param", "who:=ann"], 2, "ann is not JSON"),
         (["--set", "tea"], 2, "expects NAME=VALUE"),

@@ -8,6 +8,7 @@ import json
 import logging
 import os
 import pathlib
+import re
 import signal
 import sys
 import threading
@@ -23,6 +24,11 @@ from ottla.errors import Error, NotConnectedError
 
 _BOOTSTRAP = "127.0.0.1:9092"
 _ADMIN_FILES = ("ottla-data/node-1/ottla.secure/admin.properties", "ottla-data/ottla.secure/admin.properties")
+_BUILT_IN_PROVIDERS = re.compile(
+    r"config\.providers(=(\s*(env|file)\s*(,|$))*"
+    r"|\.env\.class=org\.apache\.kafka\.common\.config\.provider\.EnvVarConfigProvider"
+    r"|\.file\.class=org\.apache\.kafka\.common\.config\.provider\.FileConfigProvider)"
+)
 
 
 def _parameter(argument: str) -> tuple[str, object]:
@@ -89,6 +95,8 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
         parser.error("--flink-gateway needs --flink NAME")
     if (options.read_only or options.param) and (options.serve or options.flink is not None):
         parser.error("--read-only and --param apply to statements, not to --serve or --flink")
+    if "" in (options.bootstrap_server, options.command_config):
+        parser.error("--bootstrap-server and --command-config expect a value that is not empty")
     for setting in options.set:
         if "=" not in setting:
             parser.error(f"--set: expects NAME=VALUE, not {setting}")
@@ -113,27 +121,51 @@ def _profile_file(name: str | None) -> str | None:
     return str(file)
 
 
+def _read_config(file: str | None) -> dict[str, str]:
+    """Reads a client configuration file, and resolves the references of cluster/node/config/references.h."""
+
+    def resolve(reference: re.Match[str]) -> str:
+        kind, target, brace = reference.groups()
+        if kind is None:
+            return "${"
+        if not brace:
+            raise ValueError(f"{file}: ${{{kind}: lacks its }}")
+        path, colon, key = target.partition(":")
+        if kind == "file" and not colon:
+            return pathlib.Path(path).read_bytes().decode().rstrip("\r\n")
+        value = os.environ.get(target) if kind == "env" else read_properties(path).get(key)
+        if value is None:
+            what = "environment variable" if kind == "env" else "key"
+            raise ValueError(f"{file}: {reference[0]}: there is no such {what}")
+        return value
+
+    return {
+        name: re.sub(r"\$\$\{(?=env:|file:)|\$\{(env|file):([^}]*)(\}?)", resolve, value)
+        for name, value in (read_properties(file) if file else {}).items()
+        if not _BUILT_IN_PROVIDERS.fullmatch(f"{name}={value}")
+    }
+
+
 def _connect(options: argparse.Namespace) -> Connection:
     """The same rules as those of the program's other commands."""
     settings = dict(setting.split("=", 1) for setting in options.set)
     servers, config = settings.pop("bootstrap.servers", options.bootstrap_server), options.command_config
     if options.profile is not None or not (servers or config):
         config = _profile_file(options.profile)
-    if servers is None and not (config and "bootstrap.servers" in read_properties(config)):
+    file = config or os.environ.get("OTTLA_COMMAND_CONFIG")
+    overrides_file = config or (servers and file)
+    properties = _read_config(file)
+    if servers is None and not (config and "bootstrap.servers" in properties):
         servers = os.environ.get("OTTLA_BOOTSTRAP") or None
-    is_default = servers is None or (servers == _BOOTSTRAP and not config)
-    config = config or os.environ.get("OTTLA_COMMAND_CONFIG")
-    if is_default:
-        config = config or next(filter(os.path.exists, _ADMIN_FILES), None)
-        servers = (read_properties(config) if config else {}).get("bootstrap.servers", _BOOTSTRAP)
+    if servers is None or (servers == _BOOTSTRAP and not overrides_file):
+        if not file:
+            properties = _read_config(next(filter(os.path.exists, _ADMIN_FILES), None))
+        servers = properties.get("bootstrap.servers", _BOOTSTRAP)
+    properties.pop("bootstrap.servers", None)
+    if options.schema_registry is not None:
+        settings["schema.registry.url"] = options.schema_registry
     try:
-        return connect(
-            servers,
-            config=config,
-            schema_registry=options.schema_registry,
-            sql_read_only=options.read_only,
-            settings=settings,
-        )
+        return connect(servers, sql_read_only=options.read_only, settings=properties | settings)
     except NotConnectedError as error:
         hint = "`ottla node` starts a node, and --bootstrap-server names its address"
         raise NotConnectedError(error.code, f"{error.message.rstrip('.')}. {hint}") from None
