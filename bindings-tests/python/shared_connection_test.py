@@ -116,6 +116,39 @@ def test_a_loop_knows_its_records_if_another_task_fetches_for_it(run, join, is_w
     run(test)
 
 
+def test_another_flush_does_not_hide_a_failure_if_another_task_fetches_for_the_loop(run, join):
+    async def fetch(loop):
+        return await loop.__anext__()
+
+    async def test(kafka):
+        with pytest.raises(ottla.DeliveryError):
+            async with join(kafka, follow=False) as records:
+                loop = records.__aiter__()
+                for _ in range(3):
+                    if (await asyncio.create_task(fetch(loop))).value == 0:
+                        kafka.topic("out").send(TOO_LARGE)
+                        await asyncio.gather(kafka.flush(), return_exceptions=True)
+        assert await kafka.group("g").lag("in") == 3
+
+    run(test)
+
+
+def test_one_loop_of_a_task_does_not_hide_a_failure_from_its_other_loop(run):
+    async def test(kafka):
+        topic = kafka.topic("in")
+        with pytest.raises(ottla.DeliveryError):
+            async with topic.consume("left") as left, topic.consume("right") as right:
+                loops = left.__aiter__(), right.__aiter__()
+                for step in range(2):
+                    for loop in loops:
+                        await loop.__anext__()
+                    if step == 0:
+                        kafka.topic("out").send(TOO_LARGE)
+        assert [await kafka.group(name).lag("in") for name in ("left", "right")] == [3, 3]
+
+    run(test)
+
+
 @pytest.mark.parametrize("has_block", [False, True])
 def test_a_job_is_not_done_if_the_record_of_an_older_task_fails(run, has_block):
     async def work(kafka, handed):

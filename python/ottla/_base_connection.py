@@ -22,7 +22,7 @@ from ottla import _native
 from ottla._child_exit import flush_when_child_exits
 from ottla._clock import monotonic
 from ottla._error_codes import ErrorCode
-from ottla._producer import SLOW_CLOSE_SECONDS, Producer, warn_of_slow_close
+from ottla._producer import SLOW_CLOSE_SECONDS, Producer, Report, warn_of_slow_close
 from ottla._record import Record, TopicSerdes
 from ottla._registry import Registry
 from ottla._sync import run_blocking
@@ -52,6 +52,7 @@ class _Closeable(Protocol):
 class _Member(Protocol):
     async def _close(self, timeout: float | None) -> None: ...
     def _abandon(self) -> None: ...
+    def _on_flush_error(self, failed: list[Report]) -> None: ...
 
 
 class Flushable(Protocol):
@@ -102,6 +103,7 @@ class BaseConnection:
         self._block_ms = int(dict(settings).get("max.block.ms", "60000"))
         self._registry_wait_ms = self._block_ms
         self._pid = -1
+        self._notes_steps = False
         self._transactional_producers: weakref.WeakSet[_Closeable] = weakref.WeakSet()
         self._closed = False
         self._open_client()
@@ -134,8 +136,16 @@ class BaseConnection:
             flush_when_child_exits(_flush_connections)
             if self._created_producer is None:
                 self._created_producer = Producer(client, self._block_ms)
+                if self._notes_steps:
+                    self._created_producer.note_steps()
             self._cached_producer = self._created_producer
             return self._created_producer
+
+    def _note_steps(self) -> None:
+        with _lock:
+            self._notes_steps = True
+            if self._created_producer is not None:
+                self._created_producer.note_steps()
 
     @property
     def _registry(self) -> Registry:
@@ -158,7 +168,11 @@ class BaseConnection:
         True
         """
         if self._created_producer is not None and self._pid == os.getpid() and not self._closed:
-            self._created_producer.flush(timeout)
+            self._created_producer.flush(timeout, self._on_flush_error)
+
+    def _on_flush_error(self, failed: list[Report]) -> None:
+        for member in self._own_members():
+            member._on_flush_error(failed)
 
     def _flush_failure(self) -> Error | None:
         """The last failure that a flush has raised. Only one flush raises it, but others may depend on its records."""
@@ -187,7 +201,7 @@ class BaseConnection:
                 self._closed = True
                 producer, self._cached_producer = self._cached_producer, None
             if producer is not None:
-                producer.flush(timeout)  # what callbacks and other threads have sent meanwhile
+                producer.flush(timeout, self._on_flush_error)  # what callbacks and other threads have sent meanwhile
         finally:
             self._release()
 

@@ -24,7 +24,7 @@ from ottla._clock import monotonic
 from ottla._error_codes import ErrorCode
 from ottla._group import Group
 from ottla._hints import keyword_hints
-from ottla._producer import Producer
+from ottla._producer import Producer, Report, delivery_error, latest_step, steps
 from ottla._range import Position, timestamp_of
 from ottla._record import Record, TopicSerdes
 from ottla._serdes import SerdeSpec
@@ -118,6 +118,9 @@ class BaseConsumer:
             await self._connection._run(self._native.close, timeout=limit)
             raise
         await self._connection._result(self._native.close, timeout=timeout)
+
+    def _on_flush_error(self, failed: list[Report]) -> None:
+        """A flush of the blocking client raises these failures, on any thread. No other flush will."""
 
     def _abandon(self) -> None:
         """Leaves the group without acknowledging more, and without waiting."""
@@ -586,11 +589,15 @@ class Consumption(BaseConsumer, Generic[K, V]):
         commit_interval_s = float(dict(connection._settings).get("auto.commit.interval.ms", 5000)) / 1000
         self._ack_interval_s = min(commit_interval_s, _ACK_INTERVAL_MAX_S)
         self._ack_at = monotonic() + self._ack_interval_s
+        self._step = 0  # of the current records
+        self._failed: list[Report] = []  # a flush has raised these, and unacknowledged records may depend on them
         self._loop_count = 0  # that are running
         self._has_loop_ended: Callable[[], bool] | None = None  # `ottla.aio` has no generators that would count
         self._at_once_until = 0.0  # see _next_at_once()
         self._open(_native.Consumer(connection._client, group, [topic.name], follow))
         self._next_record: Callable[[], Record[K, V] | None] = self._native.next_record_function(Record, topic)
+        if auto_ack and not connection._has_event_loop:
+            connection._note_steps()
 
     def ack(self, record: Record[K, V]) -> None:
         """Acknowledges a record, with `auto_ack=False`.
@@ -639,6 +646,7 @@ class Consumption(BaseConsumer, Generic[K, V]):
                 yield record
                 until = self._at_once_until
                 while not self._stopped and now() < until and (record := next_at_once()) is not None:
+                    self._step = latest_step[0] = next(steps)
                     yield record
 
     def batches(self, size: int, timeout: float = 1) -> Iterator[list[Record[K, V]]]:
@@ -708,6 +716,9 @@ class Consumption(BaseConsumer, Generic[K, V]):
                 deadline = min(deadline, monotonic() + timeout)
             if self._topic._typed:
                 await self._connection._load_schemas(batch)
+            if self._failed and not self._native.has_processed():
+                self._failed = []
+        self._step = latest_step[0] = next(steps)
         self._at_once_until = min(self._ack_at, monotonic() + _YIELD_INTERVAL_S)
         return batch
 
@@ -725,12 +736,19 @@ class Consumption(BaseConsumer, Generic[K, V]):
             return
         try:
             await self._sends._flush()
+            if self._failed:
+                raise delivery_error(self._failed)
         except Error:
             self._auto_ack = False  # the next member gets these records
             await self._close()
             raise
         if self._auto_ack:  # a flush that ran at the same time may have got the failure
             self._native.ack_processed()
+
+    def _on_flush_error(self, failed: list[Report]) -> None:
+        """The handler's own flush settles the failures of the current records, but no earlier ones."""
+        if self._thread != threading.get_ident() or any(getattr(each, "_step", 0) < self._step for each in failed):
+            self._failed = failed
 
     async def _prepare_close(self) -> None:
         await self._ack_processed()

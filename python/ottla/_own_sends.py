@@ -12,8 +12,8 @@ import weakref
 from collections.abc import Iterator
 from typing import Any, Protocol
 
-from ottla._producer import Report, delivery_error
-from ottla.errors import Error
+from ottla._producer import Producer, Report, delivery_error
+from ottla.errors import DeliveryError, Error
 
 _PRUNE_MIN = 256  # records
 
@@ -27,8 +27,10 @@ class Sent(Protocol):
 
 class _Connection(Protocol):
     loop: asyncio.AbstractEventLoop
+    _created_producer: Producer
 
     async def _flush(self) -> None: ...
+    def _flush_failure(self) -> Error | None: ...
     async def wait_for_sends(self, sends: list[Sent]) -> None: ...
     async def wait_for_progress(self, deadline: float | None) -> None: ...
     def notify_progress(self) -> None: ...
@@ -66,6 +68,7 @@ class OwnSends(Sends):
         self._task: asyncio.Task[Any] | None = None  # that has asked for the current record
         self._failure: Error | None = None
         self._is_untraceable = False
+        self._earlier_failure = connection._flush_failure()  # of the connection, at the last flush
         self.flush_count = 0  # in progress
 
     @staticmethod
@@ -88,9 +91,11 @@ class OwnSends(Sends):
     def on_next(self) -> None:
         """The caller asks for the next record."""
         self._step += 1
-        self.on_handled()
-        self._task = asyncio.current_task(self._connection.loop)
-        self.add_caller()
+        task = asyncio.current_task(self._connection.loop)
+        if task is not self._task:
+            self.on_handled()
+            self._task = task
+            self.add_caller()
 
     def on_handled(self) -> None:
         """If a task has fetched the current record and ended, any other may have handled it. Then all records count."""
@@ -132,8 +137,12 @@ class OwnSends(Sends):
         failed = [report for sent in awaited if (report := sent._unchecked_failure()) is not None]
         for sent in awaited:
             self._sent.pop(sent, None)
-        for report in failed:
-            report._seen = True  # so the connection's flush does not raise it again
+        if failed and self._connection._created_producer is not None:
+            self._connection._created_producer.mark_raised(failed)
+        earlier, self._earlier_failure = self._earlier_failure, self._connection._flush_failure()
         if failed:
             self._failure = delivery_error(failed)
             raise delivery_error(failed)
+        if self._is_untraceable and (latest := self._earlier_failure) is not None and latest is not earlier:
+            self._failure = latest  # another flush has raised it
+            raise DeliveryError(latest.code, latest.message)

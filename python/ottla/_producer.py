@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections
+import itertools
 import logging
 import threading
 import weakref
@@ -21,6 +22,11 @@ if TYPE_CHECKING:
 _log = logging.getLogger("ottla")
 
 SLOW_CLOSE_SECONDS = 3  # how long a close waits before it logs the reason
+
+# A loop takes the next step for each record or batch, and a delivery notes the latest step of any loop. So a delivery
+# whose step is at least that of a loop was sent after the loop got its current records.
+steps = itertools.count(1)
+latest_step = [0]
 
 
 def warn_of_slow_close() -> None:
@@ -67,8 +73,10 @@ class Delivery(_native.Delivery, AttributeHints):
     (True, None)
     """
 
-    __slots__ = ()
+    __slots__ = ("_is_raised", "_step")  # they may be unset, because the extension creates the object
     _producer: Producer
+    _is_raised: bool
+    _step: int
 
     def done(self) -> bool:
         """Whether the record is stored or has failed."""
@@ -157,7 +165,7 @@ class Unsent:
         self.topic = topic
         self._error = error
         self._code, self._reason = error.code, error.message.encode(errors="replace")
-        self._seen = False
+        self._seen = self._is_raised = False
 
     def done(self) -> bool:
         return True
@@ -196,6 +204,17 @@ class Producer:
         self._eager = threading.Event()  # set once callbacks wait for results, or the producer is closed
         self._poller = self._start_poller()
 
+    def note_steps(self) -> None:
+        """Deliveries note the latest step from now on. That takes time, so only a connection with loops asks for it."""
+        native_send = self._native.send
+
+        def send(*record: Any) -> Delivery:
+            delivery: Delivery = native_send(*record)
+            delivery._step = latest_step[0]
+            return delivery
+
+        self.send = send
+
     def is_busy(self) -> bool:
         self.poll(0)
         return not self._native.is_complete(self._native.close_generation())
@@ -208,17 +227,25 @@ class Producer:
         if not self._native.wait(delivery, -1 if timeout is None else milliseconds(timeout)):
             raise timed_out(what, timeout)
 
-    def flush(self, timeout: float | None = None) -> None:
+    def flush(self, timeout: float | None, on_error: Callable[[list[Report]], None]) -> None:
         self.wait(None, timeout, "not all records were acknowledged")
-        self.raise_unseen()
+        self.raise_unseen(on_error)
 
-    def raise_unseen(self) -> None:
-        """Raises the failures that nobody has checked, once."""
+    def raise_unseen(self, on_error: Callable[[list[Report]], None] | None = None) -> None:
+        """Raises the failures that nobody has checked, once. `on_error` gets them before another flush can return."""
         with self._failed_lock:
             failed = dict.fromkeys(self._failed.popleft() for _ in range(len(self._failed)))
-            if unseen := [delivery for delivery in failed if not delivery._seen]:
-                self.flush_failure = delivery_error(unseen)
+            if unseen := [each for each in failed if not each._seen and not getattr(each, "_is_raised", False)]:
+                self.mark_raised(unseen)
+                if on_error is not None:
+                    on_error(unseen)
                 raise delivery_error(unseen)  # another one, because a traceback keeps its frames alive
+
+    def mark_raised(self, failed: list[Report]) -> None:
+        """No flush raises these again. They are still unchecked for the loops that depend on them."""
+        self.flush_failure = delivery_error(failed)
+        for delivery in failed:
+            delivery._is_raised = True
 
     def flush_at_exit(self, timeout: float | None) -> None:
         """Waits for all records, because the process exits. Nobody could catch an error, so it is logged."""
