@@ -1,6 +1,7 @@
 """A loop of the blocking client does not acknowledge input whose output has failed, whoever has got the error."""
 
 import concurrent.futures
+import threading
 
 import ottla
 import pytest
@@ -62,3 +63,26 @@ def test_a_failure_does_not_end_a_loop_that_had_no_records_then(kafka, join):
         fail_in_another_thread(kafka.flush)
         assert len(list(records)) == 3
     assert kafka.group("g").lag("in") == 0
+
+
+def test_a_slow_callback_of_another_record_does_not_hide_a_failure(kafka, join):
+    called, ended = threading.Event(), threading.Event()
+
+    def callback(_):
+        called.set()
+        ended.wait(SECONDS)
+
+    out = kafka.create_topic("keyed", settings={"cleanup.policy": "compact"})  # refuses records without a key
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        try:
+            with pytest.raises(ottla.DeliveryError), join() as records:
+                for record in records:
+                    if record.offset == 0:  # both records are in one batch, so their results arrive together
+                        first = out.send(b"tea")
+                        first.add_done_callback(callback)
+                        out.send(b"milk")
+                        pool.submit(first.exception)
+                        assert called.wait(SECONDS)
+        finally:
+            ended.set()
+    assert kafka.group("g").lag("in") == 3

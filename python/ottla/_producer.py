@@ -144,6 +144,7 @@ class Delivery(_native.Delivery, AttributeHints):
         callbacks, self._callbacks = self._callbacks, None
         if self._code and not self._seen and not callbacks:
             self._producer.report_failure(self)
+        self._producer._unreported.discard(self)
         for callback in callbacks or ():
             try:
                 callback(self)
@@ -198,6 +199,7 @@ class Producer:
         self.send: Callable[..., Delivery] = self._native.send
         self.poll = self._native.poll
         self._failed: collections.deque[Report] = collections.deque(maxlen=1000)
+        self._unreported: set[Report] = set()  # the extension adds failures here before it calls _on_complete()
         self._failed_lock = threading.RLock()
         self.flush_failure: Error | None = None  # the last one that a flush has raised, on any thread
         self._closed = False
@@ -234,7 +236,8 @@ class Producer:
     def raise_unseen(self, on_error: Callable[[list[Report]], None] | None = None) -> None:
         """Raises the failures that nobody has checked, once. `on_error` gets them before another flush can return."""
         with self._failed_lock:
-            failed = dict.fromkeys(self._failed.popleft() for _ in range(len(self._failed)))
+            unreported = self._unreported.copy()  # first, because another thread moves them to _failed
+            failed = dict.fromkeys([*(self._failed.popleft() for _ in range(len(self._failed))), *unreported])
             if unseen := [each for each in failed if not each._seen and not getattr(each, "_is_raised", False)]:
                 self.mark_raised(unseen)
                 if on_error is not None:

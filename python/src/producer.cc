@@ -278,10 +278,14 @@ class PythonProducer {
     delivery->offset = offset;
     delivery->code = code;
     if (!text.empty()) delivery->reason = py::bytes(text.data(), text.size()).release().ptr();
+    const bool is_unchecked = code != 0 && delivery->is_seen == 0 && delivery->callbacks == nullptr;
+    if (is_unchecked) {
+      // Another thread's flush may return before _on_complete() has run, and must still find the failure.
+      py::handle(delivery->producer).attr("_unreported").attr("add")(py::handle(reinterpret_cast<PyObject*>(delivery)));
+    }
     in_flight_.remove(delivery->generation, 1);
     auto held = py::reinterpret_steal<py::object>(reinterpret_cast<PyObject*>(delivery));
-    const bool needs_callback = delivery->callbacks != nullptr || (code != 0 && delivery->is_seen == 0);
-    return needs_callback ? held : py::object();
+    return is_unchecked || delivery->callbacks != nullptr ? held : py::object();
   }
 
   template <class Done>
