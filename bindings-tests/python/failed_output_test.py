@@ -38,6 +38,13 @@ def test_the_flush_of_another_thread_does_not_hide_a_failure(kafka, join):
     assert kafka.group("g").lag("in") == 3
 
 
+def test_thousands_of_checked_failures_do_not_hide_an_unchecked_one(kafka):
+    _, *others = [kafka.topic("out").send(TOO_LARGE, partition=0) for _ in range(2000)]
+    assert all(delivery.exception(SECONDS) for delivery in reversed(others))
+    with pytest.raises(ottla.DeliveryError, match="MESSAGE_TOO_LARGE"):
+        kafka.flush()
+
+
 def test_the_flush_for_a_later_record_does_not_hide_a_failure(kafka, join):
     with pytest.raises(ottla.DeliveryError), join() as records:
         for record in records:

@@ -185,6 +185,10 @@ class Unsent:
 Report = Union[Delivery, Unsent]
 
 
+def _is_unchecked(failure: Report) -> bool:
+    return not failure._seen and not getattr(failure, "_is_raised", False)
+
+
 def delivery_error(failed: list[Report]) -> DeliveryError:
     code = ErrorCode(failed[0]._code or 0)
     first = with_reason(f"the first was for topic {failed[0].topic}: {code.name}", failed[0]._reason)
@@ -238,7 +242,7 @@ class Producer:
         with self._failed_lock:
             unreported = self._unreported.copy()  # first, because another thread moves them to _failed
             failed = dict.fromkeys([*(self._failed.popleft() for _ in range(len(self._failed))), *unreported])
-            if unseen := [each for each in failed if not each._seen and not getattr(each, "_is_raised", False)]:
+            if unseen := list(filter(_is_unchecked, failed)):
                 self.mark_raised(unseen)
                 if on_error is not None:
                     on_error(unseen)
@@ -260,7 +264,10 @@ class Producer:
             self._native.wait(None, -1)
 
     def report_failure(self, delivery: Report) -> None:
-        self._failed.append(delivery)
+        with self._failed_lock:
+            if len(self._failed) == self._failed.maxlen and _is_unchecked(self._failed[0]):
+                del self._failed[1]  # the oldest stays, because the program may check all later ones
+            self._failed.append(delivery)
         why = with_reason(ErrorCode(delivery._code or 0).name, delivery._reason)
         _log.error("a record for topic %s is not stored: %s", delivery.topic, why)
 
