@@ -19,8 +19,7 @@ set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
 add_compile_options("-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=")
 find_program(OTTLA_CCACHE ccache)
 if(OTTLA_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER AND NOT OTTLA_INCREMENTAL)  # it skips precompiled headers
-  # In its depend mode, ccache does not run the preprocessor a second time.
-  set(CMAKE_C_COMPILER_LAUNCHER env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_DEPEND=1 "${OTTLA_CCACHE}")
+  set(CMAKE_C_COMPILER_LAUNCHER env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" "${OTTLA_CCACHE}")
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_C_COMPILER_LAUNCHER})
 endif()
 
