@@ -169,7 +169,7 @@ def test_group_errors(ottla):
         run("group").stderr == "ottla: ottla group needs a command: list, describe, reset, delete; --help says more\n"
     )
     assert (
-        "Also takes --bootstrap-server, --command-config, --json; `ottla group --help` explains them."
+        "Also takes --bootstrap-server, --command-config, --profile, --json; `ottla group --help` explains them."
         in run("group", "list", "--help").stdout
     )
 

@@ -92,5 +92,5 @@ def test_fails_for_an_unknown_topic(node, name):
 
 def test_needs_a_command():
     done = ottla("topic")
-    commands = "list, describe, create, alter, reassign, elect, delete"
+    commands = "list, describe, create, alter, reassign, elect, delete, delete-records"
     assert (done.returncode, done.stderr) == (2, f"ottla: ottla topic needs a command: {commands}; --help says more\n")
