@@ -114,8 +114,10 @@ def test_a_power_cut_of_all_nodes_loses_no_acknowledged_record(disks, fleet):
             writer.send(partition)
         assert writer.producer.flush(PATIENCE_SECONDS) == 0 and writer.errors == [], f"after power cut {cut}"
         found = read_all(nodes.address)
-        lost = {number: place for number, place in writer.acknowledged.items() if found.get(number) != place}
+        lost = {number: place for number, place in writer.acknowledged.items() if number not in found}
         assert not lost, f"power cut {cut} has lost {len(lost)} of {len(writer.acknowledged)} acknowledged records"
+        moved = [(place, found[number]) for number, place in writer.acknowledged.items() if found[number] != place]
+        assert not moved, f"after power cut {cut}, records are stored elsewhere than their delivery reports say"
     print(f"{cut} power cuts have lost none of {len(writer.acknowledged)} acknowledged records")
 
 
