@@ -79,7 +79,12 @@ ONLY_IN = [
     ),
     (r"^(exception|stdexcept)$", ["cluster", "capi", "python"], "no exceptions in core"),
     (
-        r"^(sys/socket\.h|sys/un\.h|netinet/.*|arpa/.*|netdb\.h|sys/epoll\.h|poll\.h|sys/select\.h)$",
+        r"^poll\.h$",
+        ["cluster/net", "cluster/http/client.cc", "cluster/cli/output.cc"],
+        "sockets only in cluster/net and in the HTTP client; the program polls only the pipe of its output",
+    ),
+    (
+        r"^(sys/socket\.h|sys/un\.h|netinet/.*|arpa/.*|netdb\.h|sys/epoll\.h|sys/select\.h)$",
         ["cluster/net", "cluster/http/client.cc"],
         "sockets only in cluster/net, and in the HTTP client, which blocks and has no loop",
     ),
