@@ -153,7 +153,7 @@ std::optional<ControllerRequest> read_request(peer::ControllerRequest::Reader re
           .id = BrokerId(from.getId()),
           .incarnation = read_uuid(from.getIncarnation()),
           .rack = from.hasRack() ? std::optional(read_text(from.getRack())) : std::nullopt,
-          .listeners = read_list(from.getListeners(), limits::kSettingListMax, read_listener),
+          .listeners = read_list(from.getListeners(), limits::kSettingListMax, read_broker_listener),
           .directories = read_list(from.getDirectories(), limits::kSettingListMax, read_uuid),
           .features = read_list(from.getFeatures(), limits::kSettingListMax, read_feature),
           .last_shutdown = read_shutdown_kind(from.getLastShutdown()),

@@ -103,7 +103,7 @@ inline void write(const ListenerImage& listener, peer::Listener::Builder to) {
   to.setPort(port);
   to.setSecurityProtocol(security_protocol);
 }
-inline ListenerImage read_listener(peer::Listener::Reader from) {
+inline ListenerImage read_broker_listener(peer::Listener::Reader from) {
   return {.name = read_text(from.getName()),
           .host = read_text(from.getHost()),
           .port = from.getPort(),
