@@ -116,12 +116,7 @@ def test_a_power_cut_of_all_nodes_loses_no_acknowledged_record(disks, fleet):
         found = read_all(nodes.address)
         lost = {number: place for number, place in writer.acknowledged.items() if number not in found}
         assert not lost, f"power cut {cut} has lost {len(lost)} of {len(writer.acknowledged)} acknowledged records"
-        # If a batch's response is an error and the next batch succeeds, librdkafka reports the first without an offset.
-        moved = [
-            (place, found[number])
-            for number, place in writer.acknowledged.items()
-            if place not in (found[number], (found[number][0], None))
-        ]
+        moved = [(place, found[number]) for number, place in writer.acknowledged.items() if found[number] != place]
         assert not moved, f"after power cut {cut}, records are stored elsewhere than their delivery reports say"
     print(f"{cut} power cuts have lost none of {len(writer.acknowledged)} acknowledged records")
 
