@@ -34,6 +34,7 @@
 #include "core/broker/topic_log_config.h"
 #include "core/io/whole_file.h"
 #include "core/metadata/features.h"
+#include "core/model/node_event.h"
 #include "core/model/settings_handles.h"
 #include "core/model/settings_load.h"
 
@@ -669,8 +670,7 @@ void Broker::Parts::on_first_image() {
   if (image->brokers().size() > 1) clock->await_comparison();
   for (const OpenDirectory& directory : directories->directories) {
     if (!std::ranges::binary_search(image->find_broker(self)->restored, directory.id)) continue;
-    sink->error("a data directory is an older copy. Its replicas do not count until they have caught up",
-                {{"directory", directory.logs->disk.name()}});
+    report_event(*sink, NodeEvent::older_copy_found, {{"directory", directory.logs->disk.name()}});
   }
 }
 

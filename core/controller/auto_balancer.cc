@@ -7,6 +7,7 @@
 #include "core/balance/planner.h"
 #include "core/controller/partition_change.h"
 #include "core/controller/replica_placer.h"
+#include "core/model/node_event.h"
 #include "core/model/settings_handles.h"
 
 namespace ottla {
@@ -278,9 +279,8 @@ void AutoBalancer::take_plan(Job& result, Instant now) {
   next_plan_ = now + std::max(planned_.empty() ? delay() : Duration(), kReplanDelayMin);
   if (planned_.empty()) return;
   next_step_ = now;
-  sink_.info(
-      dead_count() > 0 ? "rebuilds the replicas of dead nodes on other nodes" : "moves replicas to balance the nodes",
-      {{"partitions", planned_.size()}, {"dead_nodes", dead_count()}});
+  report_event(sink_, dead_count() > 0 ? NodeEvent::dead_nodes_rebuilt : NodeEvent::nodes_balanced,
+               {{"partitions", planned_.size()}, {"dead_nodes", dead_count()}});
 }
 
 void AutoBalancer::on_refused(Instant now) {

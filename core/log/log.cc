@@ -6,6 +6,7 @@
 #include "core/log/load/load_job.h"
 #include "core/model/limit_report.h"
 #include "core/model/limits.h"
+#include "core/model/node_event.h"
 
 namespace ottla {
 
@@ -146,14 +147,14 @@ void Log::set_state(LogState state) {
 void Log::go_offline(std::string what) {
   if (state_ == LogState::offline) return;
   ++host_.io_error_count;
-  host_.sink.error("took a partition offline", {{"partition", directory()}, {"reason", what}});
+  report_event(host_.sink, NodeEvent::log_offline, {{"partition", directory()}, {"reason", what}});
   enter_failed_state(LogState::offline, std::move(what));
   advance();
 }
 
 void Log::quarantine(std::string what) {
   if (has_failed()) return;
-  host_.sink.error("quarantined a partition", {{"partition", directory()}, {"reason", what}});
+  report_event(host_.sink, NodeEvent::log_quarantined, {{"partition", directory()}, {"reason", what}});
   enter_failed_state(LogState::quarantined, std::move(what));
   advance();
 }

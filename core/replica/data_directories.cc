@@ -6,6 +6,7 @@
 #include "core/io/whole_file.h"
 #include "core/model/data_directory.h"
 #include "core/model/limits.h"
+#include "core/model/node_event.h"
 #include "core/model/properties.h"
 #include "core/model/settings.h"
 #include "core/model/topic_name.h"
@@ -186,8 +187,7 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
                                            metadata_partition().text() +
                                            " back, or restore the whole directory from a backup");
     }
-    sink.error("the metadata log is missing. This node fetches it from the others, and does not vote until it has it",
-               {{"directory", options.disks[0]->name()}});
+    report_event(sink, NodeEvent::metadata_log_missing, {{"directory", options.disks[0]->name()}});
     open.voter = Uuid::random(entropy);
   }
   // All directories fit and are locked, so the new ones can be formatted.

@@ -6,6 +6,7 @@
 #include "core/io/whole_file.h"
 #include "core/log/files/segment_files.h"
 #include "core/model/limits.h"
+#include "core/model/node_event.h"
 #include "core/model/settings_handles.h"
 
 namespace ottla {
@@ -97,8 +98,8 @@ void DiskMonitor::read_space(Instant now) {
   space_ = *space;
   const bool is_full = space_.available < (is_full_ ? reserve_ + reserve_ / 2 : reserve_);
   if (is_full && !is_full_) {
-    logs_.sink.error("a disk is full, so its replicas take no more records from producers",
-                     {{"directory", logs_.disk.name()}, {"free", space_.available}, {"reserve", reserve_}});
+    report_event(logs_.sink, NodeEvent::disk_full,
+                 {{"directory", logs_.disk.name()}, {"free", space_.available}, {"reserve", reserve_}});
   } else if (is_full_ && !is_full) {
     logs_.sink.info("a disk has space again", {{"directory", logs_.disk.name()}, {"free", space_.available}});
   }

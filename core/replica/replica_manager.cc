@@ -7,6 +7,7 @@
 #include "core/io/whole_file.h"
 #include "core/metadata/features.h"
 #include "core/model/limits.h"
+#include "core/model/node_event.h"
 #include "core/model/settings_handles.h"
 #include "core/model/topic_name.h"
 #include "core/replica/data_directories.h"
@@ -412,7 +413,7 @@ void ReplicaManager::reconcile_log(size_t directory, Log& log) {
   if (directories_[directory].logs->has_failed()) return;
   const TopicImage* topic = first_image_->find_topic(log.partition().topic);
   const PartitionImage* image = topic == nullptr ? nullptr : topic->find(log.partition().partition);
-  if (image == nullptr) return mark_stray(directory, log, "no such partition");
+  if (image == nullptr) return mark_stray(directory, log, kNoSuchPartition);
   if (!image->has_replica(options_.self)) return mark_stray(directory, log, "not on this broker");
   if (belongs_to_other_topic(directory, log, topic->id))
     return mark_stray(directory, log, "another topic of that name");
@@ -448,7 +449,8 @@ void ReplicaManager::mark_stray(size_t directory, Log& log, std::string_view why
   destroy_replica(log.number());
   const auto stray_path = directories_[directory].logs->mark_stray(partition);
   if (stray_path.ok()) {
-    sink_.warn("set a stray partition aside", {{"partition", partition.text()}, {"why", why}, {"folder", *stray_path}});
+    report_event(sink_, NodeEvent::stray_set_aside,
+                 {{"partition", partition.text()}, {"why", why}, {"folder", *stray_path}});
   } else {
     sink_.error("left a stray partition in place",
                 {{"partition", partition.text()}, {"why", why}, {"error", text(stray_path.error().code())}});

@@ -1,9 +1,11 @@
 #include "core/replica/replica_repair.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "core/metadata/features.h"
+#include "core/model/node_event.h"
 #include "core/replica/data_directories.h"
 #include "core/replica/durability_policy.h"
 
@@ -90,7 +92,7 @@ void ReplicaRepair::on_report_result(LogNumber log) {
 void ReplicaRepair::note_repaired(const TopicPartition& partition, Found& found) {
   found.state = DamageState::repaired;
   ++repaired_count_;
-  sink_.info("repaired a damaged replica", {{"partition", partition.text()}});
+  report_event(sink_, NodeEvent::replica_repaired, {{"partition", partition.text()}});
 }
 
 void ReplicaRepair::tick(const MetadataImage& image, Timestamp wall) {
@@ -209,8 +211,8 @@ void ReplicaRepair::discard(Replica& replica) {
                          {{"partition", partition.text()}, {"error", text(done.error().code())}});
     }
     found_[partition].state = DamageState::copying;
-    sink_.warn(
-        "set a damaged replica aside, and copies it from the leader",
+    report_event(
+        sink_, NodeEvent::damaged_replica_set_aside,
         {{"partition", partition.text()}, {"folder", logs.folders().find_damaged(partition, topic).value_or("")}});
   });
 }
@@ -237,11 +239,11 @@ void ReplicaRepair::step(Replica& replica, Diverged& diverged, const MetadataIma
 void ReplicaRepair::refuse_truncation(const Replica& replica, Diverged& diverged, const PartitionImage& partition) {
   if (!std::exchange(diverged.has_refused, true)) {
     ++refused_count_;
-    sink_.error("the leader lacks committed records, so this replica keeps them and asks for another leader",
-                {{"partition", replica.partition().text()},
-                 {"leader", replica.leader().value()},
-                 {"offset", replica.blocked_->offset.value()},
-                 {"high_watermark", replica.high_watermark().value()}});
+    report_event(sink_, NodeEvent::truncation_refused,
+                 {{"partition", replica.partition().text()},
+                  {"leader", replica.leader().value()},
+                  {"offset", replica.blocked_->offset.value()},
+                  {"high_watermark", replica.high_watermark().value()}});
   }
   if (!may_be_elected(partition, context_.self) && context_.now - diverged.since < kWitnessDelay) return;
   if (context_.now - replica.blocked_->judged_at > kVerdictAgeMax || std::exchange(diverged.is_reporting, true)) return;
@@ -443,9 +445,16 @@ void ReplicaRepair::note_loss(size_t directory, std::string file) {
                                          : "no replica had " + offsets + " intact";
   DamageReport report{line.substr(0, first), DamageState::lost,
                       what + "; the report is " + std::string(disk.name()) + "/" + file};
-  sink_.error(is_truncation ? "a replica gives up records that may have been acknowledged"
-                            : "records are lost, and the rest of the partition is readable",
-              {{"partition", report.partition}, {"why", report.reason}});
+  const auto offset_after = [&](size_t blank) {
+    int64_t offset = -1;
+    if (first != last) std::from_chars(line.data() + blank + 1, line.data() + line.size(), offset);
+    return offset;
+  };
+  report_event(sink_, is_truncation ? NodeEvent::records_given_up : NodeEvent::records_lost,
+               {{"partition", report.partition},
+                {"why", report.reason},
+                {"first_offset", offset_after(first)},
+                {"last_offset", offset_after(last)}});
   losses_.push_back({directory, std::move(file), std::move(report)});
 }
 

@@ -37,6 +37,7 @@ void SimLog::write(LogLevel level, std::string_view message, std::span<const Log
     }
   }
   if (on_line) on_line(std::string_view(line).substr(start));
+  if (const auto event = find_node_event(message); event.has_value() && on_event) on_event(*event, fields);
   hash_.add(line);
   ++line_count_;
   lines_.push_back(std::move(line));

@@ -12,6 +12,7 @@
 
 #include "core/base/log_sink.h"
 #include "core/base/time.h"
+#include "core/model/node_event.h"
 #include "core/sim/trace_hash.h"
 
 namespace ottla::sim {
@@ -26,6 +27,7 @@ class SimLog final : public LogSink {
   [[nodiscard]] bool is_enabled(LogLevel level) const override { return level >= min_level_; }
 
   std::function<void(std::string_view)> on_line;  // gets each line without its time
+  std::function<void(NodeEvent, std::span<const LogField>)> on_event;
 
   // Lines below this level are neither kept nor hashed.
   void set_min_level(LogLevel level) { min_level_ = level; }

@@ -208,6 +208,7 @@ nav:
       - internals/macos.md
       - internals/testing.md
       - internals/simulator.md
+      - internals/simulator-tables.md
       - internals/simulation-commands.md
       - internals/benchmark.md
       - internals/benchmark/report.md

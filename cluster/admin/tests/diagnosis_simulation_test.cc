@@ -70,6 +70,9 @@ class GrayRun {
       heal();
     }
     if (is_clean()) end();
+    for (size_t at = 0; at < std::size(kExemptionNames); ++at) {
+      if (invariants_.exemptions().values[at] > 0) ++counts_["runs with " + std::string(kExemptionNames[at])];
+    }
     return is_clean() ? "" : invariants_.violation() + "\n" + history_;
   }
 
@@ -274,16 +277,15 @@ class GrayRun {
 
   // --- The invariants
 
-  // Nothing moves a leader that only clients cannot reach.
-  [[nodiscard]] bool must_have_progressed(const Probe& probe) const {
+  [[nodiscard]] bool must_have_progressed(const Probe& probe) {
     const Instant since = now() - kProgressBound;
     if (healed_at_ < since) return true;
     if (injected_at_ >= since) return false;
     const auto is_spared = [&](BrokerId id) { return harmed_until_[static_cast<size_t>(id.value()) - 1] < since; };
     const auto replicas = placement_->find_topic(probe.partition.topic)->find(probe.partition.partition)->replicas();
     const auto harmed_count = std::ranges::count_if(harmed_until_, [&](Instant until) { return until >= since; });
-    return clients_cut_until_ < since && std::ranges::count_if(replicas, is_spared) >= 2 &&
-           2 * static_cast<size_t>(harmed_count) < node_count();
+    return std::ranges::count_if(replicas, is_spared) >= 2 &&
+           2 * static_cast<size_t>(harmed_count) < node_count() && !(clients_cut_until_ >= since && invariants_.exempt(Exemption::clients_cut_off));
   }
 
   void check() {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/model/node_event.h"
+
 namespace ottla {
 namespace {
 
@@ -55,8 +57,7 @@ void ClockCheck::on_comparison(const ClockComparison& comparison, Instant sent_a
   const bool was_wrong = std::exchange(skew_, comparison.skew) != Duration();
   if (skew_ == Duration() && was_wrong) sink_.info("the clock agrees with those of the other nodes");
   if (skew_ != Duration() && (!was_wrong || had_jumped)) {
-    sink_.error("the clock differs from those of the other nodes, so this node deletes nothing by time",
-                {{"seconds_ahead", skew_.s()}});
+    report_event(sink_, NodeEvent::clock_wrong, {{"seconds_ahead", skew_.s()}});
   }
 }
 

@@ -5,6 +5,7 @@
 
 #include "core/broker/peers/registration.h"
 #include "core/metadata/features.h"
+#include "core/model/node_event.h"
 #include "core/model/settings_handles.h"
 #include "core/raft/quorum.h"
 #include "core/replica/data_directories.h"
@@ -52,9 +53,7 @@ void DirectoryHealth::watch_disks(Registration& registration) {
       fatal_error_ =
           "the disk of " + std::string(name) + " has failed, and it holds the metadata log: " + disk.failure();
     if (at == 0 || services_.image->feature(kOttlaVersion) < ottla_version::kRepair) continue;
-    services_.sink->error(
-        "a disk has failed. Its replicas are rebuilt in the other data directories, if other nodes have them",
-        {{"directory", name}, {"error", disk.failure()}});
+    report_event(*services_.sink, NodeEvent::disk_failed, {{"directory", name}, {"error", disk.failure()}});
     services_.replicas->fail_directory(at);
     has_changed = true;
   }
@@ -100,8 +99,7 @@ void DirectoryHealth::watch_syncs(Registration& registration, Quorum& quorum, co
     };
     if (!stalls_[at].tick(now, logs(at).oldest_sync_began(), has_synced_less)) continue;
     if (stalls_[at].is_stalled()) {
-      services_.sink->error("the syncs of a disk hang, so other nodes take over what it leads",
-                            {{"directory", logs(at).disk.name()}});
+      report_event(*services_.sink, NodeEvent::disk_stalled, {{"directory", logs(at).disk.name()}});
     } else {
       services_.sink->info("the syncs of a disk are quick again", {{"directory", logs(at).disk.name()}});
     }

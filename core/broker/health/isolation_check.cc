@@ -5,6 +5,7 @@
 
 #include "core/broker/peers/peer_requests.h"
 #include "core/metadata/features.h"
+#include "core/model/node_event.h"
 #include "core/model/settings_handles.h"
 #include "core/replica/replica_manager.h"
 
@@ -68,7 +69,7 @@ void IsolationCheck::ask(BrokerId id, Peer& peer) {
 void IsolationCheck::set_cut_off_from(std::vector<BrokerId> brokers) {
   if (brokers == cut_off_from_) return;
   if (cut_off_from_.empty()) {
-    services_.sink->warn("is cut off from the cluster, and sends its clients to other nodes");
+    report_event(*services_.sink, NodeEvent::node_isolated);
   } else if (brokers.empty()) {
     services_.sink->info("is not cut off from the cluster any more");
   }

@@ -8,6 +8,7 @@
 #include "core/log/journal/journal_recovery.h"
 #include "core/log/load/partition_directory.h"
 #include "core/model/limits.h"
+#include "core/model/node_event.h"
 #include "core/model/topic_name.h"
 
 namespace ottla {
@@ -138,7 +139,7 @@ class DirectoryRecovery {
         host_.has_lost_metadata_log = true;
         host_.journal.append_removal(log.manifest);
       } else {
-        host_.sink.warn("a partition directory is missing", {{"partition", partition.text()}});
+        report_event(host_.sink, NodeEvent::folder_missing, {{"partition", partition.text()}});
         log.is_in_doubt = log.manifest.status.may_lack_records = true;
         OTTLA_TRY_DONE(add_with_new_folder(log));
       }

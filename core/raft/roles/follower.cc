@@ -5,6 +5,7 @@
 #include <string>
 
 #include "core/base/assert.h"
+#include "core/model/node_event.h"
 
 namespace ottla::raft {
 namespace {
@@ -72,8 +73,8 @@ void Follower::truncate_to(Offset end) {
         "`. To give them up for those of the others, move this node's data directories away, and start it with empty " +
         "ones");
   }
-  context_.sink.info("truncates records that the leader of the metadata quorum does not have",
-                     {{"epoch", epoch_.value()}, {"log_end", context_.log.end().value()}, {"end", end.value()}});
+  report_event(context_.sink, NodeEvent::metadata_truncated,
+               {{"epoch", epoch_.value()}, {"log_end", context_.log.end().value()}, {"end", end.value()}});
   context_.log.truncate_to(end);  // if the log refuses, the request for a stream times out and is repeated
 }
 
@@ -132,8 +133,7 @@ void Follower::poll() {
 void Follower::request_chunk(const SnapshotId& snapshot) {
   if (!download_.has_value() || download_->id != snapshot) {
     download_ = SnapshotDownload{.id = snapshot, .bytes = {}};
-    context_.sink.info("fetches a snapshot of the metadata from the leader",
-                       {{"snapshot", snapshot_file_name(snapshot)}});
+    report_event(context_.sink, NodeEvent::snapshot_fetched, {{"snapshot", snapshot_file_name(snapshot)}});
   }
   request_at_ = context_.now + kChunkTimeout;
   const auto position = static_cast<int64_t>(download_->bytes.size());

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/base/assert.h"
+#include "core/model/node_event.h"
 #include "core/raft/control_batches.h"
 
 namespace ottla::raft {
@@ -408,7 +409,7 @@ bool Leader::append_members(QuorumMembers next) {
   if (!appended.ok()) return false;
   std::string ids;
   for (const Voter& voter : next.voters) ids += (ids.empty() ? "" : ", ") + std::to_string(voter.id.value());
-  context_.sink.info("changes the voters of the metadata quorum", {{"voters", ids}});
+  report_event(context_.sink, NodeEvent::voters_changed, {{"voters", ids}});
   context_.log.history().add({.start = appended->first_offset, .end = appended->last_offset + 1, .members = next});
   return true;
 }

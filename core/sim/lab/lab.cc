@@ -680,8 +680,7 @@ LabResult<std::string> Lab::run_workload(Step& step) {
   OTTLA_TRY_DONE(step.end());
   OTTLA_ASSERT(run_workload != nullptr);
   const RunOutcome outcome = run_workload(
-      options_.seed,
-      {.machine_count = count, .replication_factor = workload.replication_factor, .trace = options_.trace});
+      options_.seed, {.profile = {workload.name, count, workload.replication_factor}, .trace = options_.trace});
   workload_run_ = std::move(workload);
   if (outcome.violation.empty()) return "Every invariant held: " + outcome.text() + ".";
   return "An invariant was violated: " + outcome.violation + "\n" + outcome.diagnostics;
@@ -701,9 +700,9 @@ LabResult<Table> Lab::events(Step& step) {
     table.add(ms_of(at), line.who, line.what);
   };
   if (workload_run_) {
-    (void)find_workload(workload_run_->name)(options.seed, {.machine_count = world_.node_count(),
-                                                            .replication_factor = workload_run_->replication_factor,
-                                                            .trace = options.trace});
+    (void)find_workload(workload_run_->name)(
+        options.seed, {.profile = {workload_run_->name, world_.node_count(), workload_run_->replication_factor},
+                       .trace = options.trace});
     return table;
   }
   const auto result = replay(options, now(), [&](const Lab& opened) { replayed = &opened; });

@@ -38,16 +38,19 @@ World::World(uint64_t seed, WorldOptions options)
       links_(clock_, seed ^ 0x11714, trace_) {
   options_.machine.trace = &trace_;
   if (options_.machine_count > 1) {
-    make_cluster(seed % 2 == 0);
+    make_cluster();
   } else {
+    if (options_.customize) options_.customize(options_.machine);
     machines_.push_back(std::make_unique<SimMachine>(clock_, prng_.next(), options_.machine));
   }
 }
 
-void World::make_cluster(bool serves_closest_replica) {
+void World::make_cluster() {
+  links_.set_bandwidth(options_.link_bytes_per_second);
   std::vector<BrokerId> voters;
-  for (size_t i = 1; i <= limits::process_voter_count(options_.machine_count); ++i)
-    voters.emplace_back(static_cast<int32_t>(i));
+  const size_t first_voter = options_.controller_count == 0 ? 0 : broker_count();
+  for (size_t i = 1; i <= limits::process_voter_count(options_.machine_count - first_voter); ++i)
+    voters.emplace_back(static_cast<int32_t>(first_voter + i));
   for (size_t i = 1; i <= options_.machine_count; ++i) {
     const BrokerId node(static_cast<int32_t>(i));
     SimMachine::Options machine = options_.machine;
@@ -55,8 +58,8 @@ void World::make_cluster(bool serves_closest_replica) {
     machine.host += "-" + std::to_string(node.value());
     machine.voters = voters;
     machine.settings["broker.rack"] = "rack-" + std::to_string(node.value());
-    if (serves_closest_replica)
-      machine.settings["replica.selector.class"] = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
+    if (options_.controller_count > 0) machine.roles = is_broker(i - 1) ? "broker" : "controller";
+    if (options_.customize) options_.customize(machine);
     machine.clock_ahead = Duration::from_ms(prng_.between(0, 1'000'000));
     machines_.push_back(std::make_unique<SimMachine>(clock_, prng_.next(), std::move(machine), &links_));
     links_.add(node, *machines_.back());
@@ -82,7 +85,8 @@ void World::replace_disks(size_t index, Offset recovery) {
 
 std::vector<ClientEndpoint> World::addresses() const {
   std::vector<ClientEndpoint> all;
-  for (const auto& machine : machines_) all.push_back({machine->options().host, machine->options().port});
+  for (const auto& machine : std::span(machines_).first(broker_count()))
+    all.push_back({machine->options().host, machine->options().port});
   return all;
 }
 
@@ -259,6 +263,23 @@ void SimClient::turn() {
   if (next != Instant::never()) {
     timer_ = world_.clock().at(std::max(next, world_.clock().now() + Duration::from_us(1)), [this] { wakeup(); });
   }
+}
+
+PeriodicTask::PeriodicTask(World& world, Prng prng, Duration interval_min, Duration interval_max,
+                           std::function<void()> act)
+    : clock_(world.clock()),
+      prng_(prng),
+      interval_min_(interval_min),
+      interval_max_(interval_max),
+      act_(std::move(act)) {
+  schedule_next();
+}
+
+void PeriodicTask::schedule_next() {
+  next_ = clock_.after(Duration::from_ns(prng_.between(interval_min_.ns(), interval_max_.ns())), [this] {
+    schedule_next();
+    act_();
+  });
 }
 
 }  // namespace ottla::sim

@@ -77,12 +77,18 @@ class SimClient {
   Instant paused_until_;
 };
 
+// As replica.selector.class. Each machine of a cluster is in a rack of its own: rack-1, rack-2 and so on.
+inline constexpr const char* kRackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
+
 struct WorldOptions {
   SimMachine::Options machine{};
   SimPipe::Options network{};  // between clients and machines
-  // Several machines bootstrap a cluster together, and all vote in its metadata quorum.
-  size_t machine_count = 1;
-  TraceSink trace = nullptr;  // gets one line for each event
+  size_t machine_count = 1;    // several bootstrap a cluster together
+  // So many of the last machines are only controllers, and the others only brokers. 0: all have both roles.
+  size_t controller_count = 0;
+  int64_t link_bytes_per_second = 0;                              // between machines; 0: no limit
+  std::function<void(SimMachine::Options&)> customize = nullptr;  // called with each machine's copy of `machine`
+  TraceSink trace = nullptr;                                      // gets one line for each event
 };
 
 class World {
@@ -93,6 +99,10 @@ class World {
   [[nodiscard]] const SimClock& clock() const { return clock_; }
   SimMachine& machine(size_t index = 0) { return *machines_[index]; }
   [[nodiscard]] size_t machine_count() const { return machines_.size(); }
+  [[nodiscard]] size_t broker_count() const { return options_.machine_count - options_.controller_count; }
+  [[nodiscard]] bool is_broker(size_t index) const { return index < broker_count(); }
+  [[nodiscard]] bool is_controller(size_t index) const { return options_.controller_count == 0 || !is_broker(index); }
+  static size_t index_of(BrokerId node) { return static_cast<size_t>(node.value()) - 1; }
   SimLinks& links() { return links_; }
   [[nodiscard]] const SimTrace& trace() const { return trace_; }
   // Gives a machine of a cluster empty disks. It has no power. `recovery` is the id of the quorum's last forced
@@ -119,13 +129,13 @@ class World {
   void heal_clients();
   [[nodiscard]] bool is_cut_from_clients(const ClientEndpoint& address) const { return cut_.contains(address); }
 
-  // Where clients find the machines.
+  // Where clients find the brokers.
   [[nodiscard]] std::vector<ClientEndpoint> addresses() const;
   // Connects to the machine with this address. Null if there is none, or if its broker does not listen.
   SimConnectionPtr connect(const ClientEndpoint& to);
 
  private:
-  void make_cluster(bool serves_closest_replica);
+  void make_cluster();
   void format(SimMachine& machine, Offset recovery = Offset(0));
 
   WorldOptions options_;
@@ -137,6 +147,26 @@ class World {
   uint8_t formatted_ = 0;  // data directories of the cluster
   std::set<ClientEndpoint> cut_;
   std::list<SimClient> clients_;
+};
+
+// Repeats an action, with random pauses, until it is stopped.
+class PeriodicTask {
+ public:
+  PeriodicTask(World& world, Prng prng, Duration interval_min, Duration interval_max, std::function<void()> act);
+  ~PeriodicTask() { stop(); }
+  PeriodicTask(const PeriodicTask&) = delete;
+  PeriodicTask& operator=(const PeriodicTask&) = delete;
+  void stop() { clock_.cancel(next_); }
+
+ private:
+  void schedule_next();
+
+  SimClock& clock_;
+  Prng prng_;
+  Duration interval_min_;
+  Duration interval_max_;
+  std::function<void()> act_;
+  EventId next_{};
 };
 
 }  // namespace ottla::sim

@@ -29,6 +29,7 @@ class ClusterInvariants {
   void check_final_state(const MetadataImage& image);
 
   void elected_uncleanly(const TopicPartition& partition) { invariants_.elected_uncleanly(partition); }
+  bool exempt(Exemption exemption) { return invariants_.exempt(exemption); }
   void report_violation(std::string what) { invariants_.report_violation(std::move(what)); }
   [[nodiscard]] size_t election_count() const { return leaders_.size(); }
 

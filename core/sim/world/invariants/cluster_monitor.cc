@@ -2,28 +2,35 @@
 
 #include <algorithm>
 
+#include "core/log/files/checkpoints.h"
+
 namespace ottla::sim {
 namespace {
 
-// Fragments of log lines, and the counter that each increments.
-constexpr std::pair<std::string_view, const char*> kCounted[] = {
-    {"truncates records that the leader of the metadata", "truncations"},
-    {"fetches a snapshot", "snapshots sent"},
-    {"changes the voters", "changes of voters"},
-    {"set a damaged replica aside, and copies", "damaged replicas copied"},
-    {"repaired a damaged replica", "replicas repaired"},
-    {"a disk is full, so its replicas", "full disks noticed"},
-    {"a disk has failed. Its replicas", "failed disks noticed"},
-    {"is an older copy", "older copies noticed"},
-    {"a partition directory is missing", "deleted folders noticed"},
-    {"the metadata log is missing", "lost metadata logs noticed"},
-    {"the leader lacks committed records", "truncations refused"},
-    {"a replica gives up records", "truncated records kept"},
-    {"the syncs of a disk hang", "stalled disks noticed"},
-    {"is cut off from the cluster, and", "isolated nodes noticed"},
-    {"the clock differs", "wrong clocks noticed"},
-    {"rebuilds the replicas of dead nodes", "rebuilds of dead nodes"},
-    {"moves replicas to balance", "automatic balances"}};
+// A field that is missing ends the program, so that no check is turned off silently.
+ReportedEvent read_event(BrokerId node, NodeEvent kind, std::span<const LogField> fields) {
+  const auto field = [&](std::string_view name, bool is_number) {
+    const auto found = std::ranges::find(fields, name, &LogField::name);
+    OTTLA_ASSERT(found != fields.end() && found->is_number == is_number, name);
+    return *found;
+  };
+  ReportedEvent event{kind, node};
+  switch (kind) {
+    case NodeEvent::log_quarantined:
+    case NodeEvent::replica_repaired: break;
+    case NodeEvent::stray_set_aside: event.is_unknown_partition = field("why", false).text == kNoSuchPartition; break;
+    case NodeEvent::truncation_refused:
+      event.leader = BrokerId(static_cast<int32_t>(field("leader", true).number));
+      break;
+    case NodeEvent::records_lost:
+      event.first_offset = Offset(field("first_offset", true).number);
+      event.last_offset = Offset(field("last_offset", true).number);
+      break;
+    default: return event;
+  }
+  event.partition = parse_partition_directory(field("partition", false).text).value_or(TopicPartition());
+  return event;
+}
 
 // Such as "orders-2 has leader 1 in epoch 4, replicas 1 2 3, ISR 1 2, adding 3".
 std::string text(const std::string& topic, size_t index, const PartitionImage& partition) {
@@ -45,6 +52,20 @@ std::string text(const std::string& topic, size_t index, const PartitionImage& p
 
 }  // namespace
 
+ClusterMonitor::ClusterMonitor(World& world, Invariants& invariants)
+    : world_(world), invariants_(invariants), snapshots_(world.machine_count()) {
+  for (size_t node = 0; node < world.machine_count(); ++node) {
+    world.machine(node).log().on_event = [this, node](NodeEvent kind, std::span<const LogField> fields) {
+      snapshots_[node].events.push_back(read_event(world_.machine(node).options().node, kind, fields));
+      snapshots_[node].has_offline_logs |= kind == NodeEvent::log_offline || kind == NodeEvent::disk_failed;
+    };
+  }
+}
+
+ClusterMonitor::~ClusterMonitor() {
+  for (size_t node = 0; node < world_.machine_count(); ++node) world_.machine(node).log().on_event = nullptr;
+}
+
 bool ClusterMonitor::observe(size_t node) {
   SimMachine& machine = world_.machine(node);
   const BrokerId id = machine.options().node;
@@ -61,46 +82,42 @@ bool ClusterMonitor::observe(size_t node) {
       forget_recovered_nodes();
     }
   }
-  const auto& lines = machine.log().lines();
-  const uint64_t count = machine.log().line_count();
-  for (size_t back = std::min<size_t>(count - seen.lines, lines.size()); back > 0; --back) {
-    const std::string& line = lines[lines.size() - back];
-    for (const auto& [fragment, what] : kCounted) {
-      if (line.find(fragment) != std::string::npos) ++log_counts_[what];
-    }
-    if (const size_t at = line.find(" partition="); at != std::string::npos) {
-      const size_t begin = line.find('=', at) + 1;
-      const std::pair replica(line.substr(begin, line.find(' ', begin) - begin), world_.machine(node).options().node);
-      if (line.find("quarantined a partition") != std::string::npos) under_repair_.insert(replica);
-      if (line.find("repaired a damaged replica") != std::string::npos) under_repair_.erase(replica);
-    }
-    // A node repeats the report at each start.
-    const size_t loss = line.find("records are lost");
-    if (loss != std::string::npos && loss_reports_.insert(line.substr(loss)).second) {
-      explains_loss(line) ? void(++log_counts_["losses reported of compacted or uncommitted batches"])
-                          : invariants_.report_violation(line);
-    }
-    const bool is_false_report =
-        (line.find("is an older copy") != std::string::npos && !restored.contains(id)) ||
-        (line.find("the leader lacks committed records") != std::string::npos && !may_forget_records);
-    if (is_false_report)
-      invariants_.report_violation("a false report of node " + std::to_string(id.value()) + ": " + line);
-    if (line.find("set a stray partition aside") != std::string::npos) check_stray_replica(id, line);
-  }
-  seen.lines = count;
+  for (const ReportedEvent& event : std::exchange(seen.events, {})) check_event(event);
+  has_formed_ = has_formed_ || disagreement().empty();
   return std::exchange(seen.epoch, quorum.epoch) != quorum.epoch;
 }
 
-// A node that has a replica has seen its topic in the metadata. If it starts with older metadata, the replica looks
-// like that of a deleted topic. No topic gets the name of an earlier one here.
-void ClusterMonitor::check_stray_replica(BrokerId node, std::string_view line) {
-  constexpr std::string_view kName = "partition=";
-  if (newest_ == nullptr || line.find("no such partition") == std::string_view::npos) return;
-  const std::string_view name = line.substr(line.find(kName) + kName.size());
-  const size_t end = name.substr(0, name.find(' ')).rfind('-');
-  if (newest_->find_topic(name.substr(0, end)) == nullptr) return;
-  invariants_.report_violation("node " + std::to_string(node.value()) + " has set aside its replica of " +
-                               std::string(name.substr(0, name.find(' '))) + ", which is still there");
+void ClusterMonitor::check_event(const ReportedEvent& event) {
+  ++event_counts_[event.kind];
+  const std::pair replica(event.partition, event.node);
+  bool is_right = true;
+  switch (event.kind) {
+    case NodeEvent::log_quarantined:
+      under_repair_.insert(replica);
+      is_right = damaged_.contains(replica) || deleted.contains(replica) || restored.contains(event.node);
+      break;
+    case NodeEvent::replica_repaired:
+      under_repair_.erase(replica);
+      if (damaged_.contains(replica)) damaged_[replica] = false;
+      break;
+    case NodeEvent::older_copy_found: is_right = restored.contains(event.node); break;
+    case NodeEvent::truncation_refused:
+      is_right = damaged_.contains({event.partition, event.leader}) && invariants_.exempt(Exemption::damaged_leader);
+      break;
+    // A node repeats this report at each start.
+    case NodeEvent::records_lost: is_right = !loss_reports_.insert(event).second || explains_loss(event); break;
+    // To a node that starts with older metadata, a replica looks like that of a deleted topic. No topic gets the name of
+    // an earlier one here.
+    case NodeEvent::stray_set_aside:
+      if (!event.is_unknown_partition || find(event.partition) == nullptr) break;
+      return invariants_.report_violation(SimTrace::name(event.node) + " has set aside its replica of " +
+                                          event.partition.text() + ", which is still there");
+    default: break;
+  }
+  if (is_right) return;
+  invariants_.report_violation("no fault explains that " + SimTrace::name(event.node) + " reports " +
+                               std::string(kNodeEvents[static_cast<size_t>(event.kind)].name) +
+                               (event.partition.topic.empty() ? "" : " of " + event.partition.text()));
 }
 
 std::string ClusterMonitor::disagreement() {
@@ -168,9 +185,7 @@ void ClusterMonitor::count_partition_changes(const MetadataImage& image) {
 }
 
 void ClusterMonitor::lost_power(size_t node) {
-  // The power may have gone in the middle of a turn. Nobody saw the metadata that the node had then, so its last lines
-  // cannot be checked.
-  snapshots_[node].lines = world_.machine(node).log().line_count();
+  if (!std::exchange(snapshots_[node].events, {}).empty()) invariants_.exempt(Exemption::events_of_last_turn);
   const BrokerId id = world_.machine(node).options().node;
   const BrokerImage* broker = newest_ == nullptr ? nullptr : newest_->find_broker(id);
   if (broker == nullptr) return;
@@ -181,7 +196,7 @@ void ClusterMonitor::lost_power(size_t node) {
       lost_[name][id] = broker->epoch;
       // A replica that is being repaired has no records either, until it is in the ISR again.
       for (const BrokerId other : topic.partitions[i].replicas()) {
-        if (std::ranges::count(topic.partitions[i].isr(), other) == 0 && under_repair_.contains({name.text(), other}))
+        if (std::ranges::count(topic.partitions[i].isr(), other) == 0 && under_repair_.contains({name, other}))
           lost_[name].try_emplace(other, -1);
       }
     }
@@ -205,15 +220,19 @@ void ClusterMonitor::forget_recovered_nodes() {
 
 bool ClusterMonitor::has_last_complete_replica(size_t node) const {
   const BrokerId id = world_.machine(node).options().node;
-  const auto depends_on_node = [id](const PartitionImage& partition) {
-    if (!partition.on_disk || partition.replicas().size() == 1 || partition.isr().size() + partition.elr().size() != 1)
-      return false;
-    return (partition.isr().empty() ? partition.elr() : partition.isr()).front() == id;
+  const auto depends_on_node = [&](const TopicPartition& name, const PartitionImage& partition) {
+    const auto is_other_and_intact = [&](BrokerId other) {
+      return other != id && !(damaged_.contains({name, other}) && damaged_.at({name, other}));
+    };
+    return partition.on_disk && partition.replicas().size() > 1 && partition.has_replica(id) &&
+           std::ranges::none_of(partition.isr(), is_other_and_intact) &&
+           std::ranges::none_of(partition.elr(), is_other_and_intact);
   };
   bool found = false;
   if (newest_ == nullptr) return false;
   newest_->for_each_topic([&](const TopicImage& topic) {
-    for (size_t i = 0; i < topic.partitions.size(); ++i) found |= depends_on_node(topic.partitions[i]);
+    for (size_t i = 0; i < topic.partitions.size(); ++i)
+      found |= depends_on_node({topic.name, PartitionIndex(static_cast<int32_t>(i))}, topic.partitions[i]);
     return !found;
   });
   return found;
@@ -228,7 +247,7 @@ bool ClusterMonitor::tolerates_losses(const TopicPartition& partition) const {
 }
 
 std::map<std::string, uint64_t> ClusterMonitor::counts() const {
-  std::map<std::string, uint64_t> all = log_counts_;
+  std::map<std::string, uint64_t> all;
   all["elections"] = invariants_.election_count();
   all["messages between nodes"] = world_.links().delivered_count();
   all["ISR changes"] = isr_changes_;

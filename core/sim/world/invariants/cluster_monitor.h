@@ -1,5 +1,5 @@
-// Observes the nodes of a cluster after each of their turns. It checks the invariants of the metadata, and counts
-// events in the nodes' logs.
+// Observes the nodes of a cluster after each of their turns. It checks the invariants of the metadata, and the
+// events that the nodes report (core/model/node_event.h).
 #pragma once
 
 #include <cstdint>
@@ -15,16 +15,35 @@
 
 namespace ottla::sim {
 
+// An event with those of its fields that the checkers need.
+struct ReportedEvent {
+  NodeEvent kind;
+  BrokerId node;
+  TopicPartition partition{};
+  BrokerId leader = kNoBroker;
+  Offset first_offset{-1};
+  Offset last_offset{-1};
+  bool is_unknown_partition = false;
+
+  friend auto operator<=>(const ReportedEvent&, const ReportedEvent&) = default;
+};
+
 class ClusterMonitor {
  public:
-  ClusterMonitor(World& world, Invariants& invariants)
-      : world_(world), invariants_(invariants), snapshots_(world.machine_count()) {}
+  ClusterMonitor(World& world, Invariants& invariants);
+  ~ClusterMonitor();
+  ClusterMonitor(const ClusterMonitor&) = delete;
+  ClusterMonitor& operator=(const ClusterMonitor&) = delete;
 
   ClusterInvariants& invariants() { return invariants_; }
   // Called after a turn of the node. Returns whether the node has come to another epoch of the quorum.
   bool observe(size_t node);
   // Why the nodes are not one cluster at the moment; empty if they are.
   [[nodiscard]] std::string disagreement();
+  [[nodiscard]] bool has_formed() const { return has_formed_; }  // the nodes have agreed at some moment
+  // Whether the node's process has taken a log or a disk offline.
+  [[nodiscard]] bool has_offline_logs(size_t node) const { return snapshots_[node].has_offline_logs; }
+  void process_ended(size_t node) { snapshots_[node].has_offline_logs = false; }
   // Whether the partition has a replica on this node, by the newest metadata that any node had.
   [[nodiscard]] bool has_replica_on(size_t node, const TopicPartition& partition) const;
 
@@ -42,43 +61,48 @@ class ClusterMonitor {
   // A node that loses power loses its unsynced records. Its replica counts as lost until it is back in the ISR.
   static constexpr size_t kMinIsr = 2;  // min.insync.replicas of partitions with several replicas
   void lost_power(size_t node);
-  // A log line that reports lost records is a violation, unless this accepts it.
-  std::function<bool(const std::string& line)> explains_loss = [](const std::string&) { return false; };
-  // A node that reports an older copy of a directory is a violation, unless it is among these.
+  // A report of lost records is a violation, unless this accepts it.
+  std::function<bool(const ReportedEvent& loss)> explains_loss = [](const ReportedEvent&) { return false; };
+  // What faults have done to the disks. A node that reports anything else of this kind is wrong.
+  using Replicas = std::set<std::pair<TopicPartition, BrokerId>>;
   std::set<BrokerId> restored;
-  // The same for a leader that lacks committed records.
-  bool may_forget_records = false;
-  // Whether a partition with several replicas depends on this node's disk alone, because the disks of others failed.
+  Replicas deleted;
+  void bit_flipped(const TopicPartition& partition, BrokerId node) { damaged_[{partition, node}] = true; }
+  // Whether a partition with several replicas depends on this node's disk alone, because the others are lost or damaged.
   [[nodiscard]] bool has_last_complete_replica(size_t node) const;
   // Whether no acknowledged record may be lost, because fewer than kMinIsr replicas are lost.
   [[nodiscard]] bool tolerates_losses(const TopicPartition& partition) const;
   // What has happened, and how often.
   [[nodiscard]] std::map<std::string, uint64_t> counts() const;
+  [[nodiscard]] const EventCounts& event_counts() const { return event_counts_; }
 
  private:
   // What was last seen of a node.
   struct NodeSnapshot {
     ImagePtr image;
     LeaderEpoch epoch = kNoLeaderEpoch;
-    uint64_t lines = 0;
+    std::vector<ReportedEvent> events;  // that are checked after its turn
+    bool has_offline_logs = false;
   };
 
   void count_partition_changes(const MetadataImage& image);
-  void check_stray_replica(BrokerId node, std::string_view line);
+  void check_event(const ReportedEvent& event);
   void forget_recovered_nodes();
 
   World& world_;
   ClusterInvariants invariants_;
   std::vector<NodeSnapshot> snapshots_;
   ImagePtr newest_;
-  std::set<std::string> loss_reports_;
-  std::set<std::pair<std::string, BrokerId>> under_repair_;  // partitions by their text
-  std::map<std::string, uint64_t> log_counts_;               // by the counter's name
+  std::set<ReportedEvent> loss_reports_;
+  std::map<std::pair<TopicPartition, BrokerId>, bool> damaged_;  // ever; and whether no repair has followed
+  Replicas under_repair_;
+  EventCounts event_counts_;
   // The nodes that count as lost, with the registration that has ended.
   std::map<TopicPartition, std::map<BrokerId, int64_t>> lost_;
   uint64_t isr_changes_ = 0;
   uint64_t leader_changes_ = 0;
   BrokerId new_leader_ = kNoBroker;
+  bool has_formed_ = false;
 };
 
 }  // namespace ottla::sim

@@ -12,8 +12,12 @@ void GroupInvariants::assigned(const std::string& group, const TopicPartition& p
   // nothing.
   const auto is_member = [&](const std::string& member_id) { return members_[{group, member_id}] > now; };
   for (const std::string& other : progress.owners) {
-    if (other != owner && is_member(other) && is_member(owner))
+    if (other == owner) continue;
+    if (is_member(other) && is_member(owner)) {
       invariants_.report_violation(text(key) + " has two owners: " + owner + " was given what " + other + " has");
+    } else {
+      invariants_.exempt(Exemption::two_owners_after_session);
+    }
   }
   if (std::find(progress.owners.begin(), progress.owners.end(), owner) == progress.owners.end())
     progress.owners.push_back(owner);

@@ -82,8 +82,11 @@ RecordNumber Invariants::write(uint32_t producer, const std::string& topic, cons
 }
 
 void Invariants::record_observed(Partition& state, Offset offset, RecordNumber number, const char* how) {
-  if (state.policy.unclean) return;
   const auto [observed, inserted] = state.observed.try_emplace(offset, number);
+  if (state.policy.unclean) {
+    if (std::exchange(observed->second, number) != number) exempt(Exemption::unclean_topic);
+    return;
+  }
   if (observed->second != number) {
     return report_violation(at_text(state.name, offset) + ": record " + std::to_string(number) + " was " + how +
                             " where record " + std::to_string(observed->second) + " was before");
@@ -95,7 +98,8 @@ void Invariants::record_observed(Partition& state, Offset offset, RecordNumber n
       record.is_deleted_early ||
       (record.status != Status::acknowledged && (state.policy.expires || record.offset < state.delete_records_offset) &&
        record.offset < offset);
-  if (record.offset.value() >= 0 && record.offset != offset && !may_be_duplicated) {
+  if (record.offset.value() >= 0 && record.offset != offset &&
+      !(may_be_duplicated && exempt(Exemption::retry_of_removed_batch))) {
     return report_violation(at_text(state.name, offset) + ": record " + std::to_string(number) + " was " + how +
                             " here and before at " + std::to_string(record.offset.value()));
   }
@@ -117,10 +121,12 @@ void Invariants::delivered(const Delivery& delivery) {
   const bool is_producer_state_error = delivery.error == ErrorCode::out_of_order_sequence_number ||
                                        delivery.error == ErrorCode::unknown_producer_id ||
                                        delivery.error == ErrorCode::invalid_producer_epoch;
-  const bool producer_error_allowed = state.policy.unclean ||
-                                      (state.kills > 0 && producer_state_may_be_lost(state, record)) ||
-                                      (state.had_power_cut && !state.policy.persisted && !state.policy.compacted);
-  if (is_producer_state_error && !producer_error_allowed)
+  if (!is_producer_state_error) return;
+  const bool is_excused =
+      (state.policy.unclean && exempt(Exemption::unclean_topic)) ||
+      (state.had_power_cut && !state.policy.persisted && exempt(Exemption::refused_after_lost_tail)) ||
+      (state.kills > 0 && producer_state_may_be_lost(state, record) && exempt(Exemption::retry_of_removed_batch));
+  if (!is_excused)
     report_violation(record.partition->text() + ": record " + std::to_string(delivery.token) + " was refused, " +
                      std::string(error_name(delivery.error)) + ", though nothing before it was lost");
 }
@@ -166,6 +172,11 @@ void Invariants::read(const CompletedFetch& fetched, Content& content) {
     ++seen_;
     if (const auto number = identify_record(state, record)) content[record.offset()] = *number;
   });
+  for (BytesView rest = fetched.records; done.ok() && state.policy.transactional && !rest.empty();) {
+    const BatchView batch = BatchView::first_of(rest).value();
+    if (batch.attributes().control()) state.markers.insert(batch.base_offset());
+    rest = rest.from(batch.size());
+  }
   if (!done.ok())
     report_violation(fetched.partition.text() +
                      ": a torn batch was served: " + std::string(batch_error_message(done.error().kind)));
@@ -215,26 +226,25 @@ void Invariants::power_was_cut(const PartitionFilter& affected) {
 void Invariants::delete_requested(const TopicPartition& name, Offset end) {
   Partition& state = partition(name);
   state.delete_records_offset = std::max(state.delete_records_offset, end);
+  state.is_deletion_at_risk = false;
 }
 
 void Invariants::log_start_reported(const TopicPartition& name, Offset start) {
   Partition& state = partition(name);
   state.reported_log_start = std::max(state.reported_log_start, start);
+  if (!state.is_deletion_at_risk) state.safe_log_start = std::max(state.safe_log_start, start);
 }
 
 void Invariants::elected_uncleanly(const TopicPartition& name) {
-  if (const auto found = partitions_.find(name); found != partitions_.end())
-    found->second.reported_log_start = Offset(0);
+  const auto found = partitions_.find(name);
+  if (found == partitions_.end()) return;
+  found->second.safe_log_start = Offset(0);
+  found->second.is_deletion_at_risk = true;
 }
 
 Offset Invariants::observed_end_offset(const TopicPartition& name) const {
   const auto it = partitions_.find(name);
   return it == partitions_.end() || it->second.observed.empty() ? Offset(0) : it->second.observed.rbegin()->first + 1;
-}
-
-uint64_t Invariants::kill_count(const TopicPartition& name) const {
-  const auto it = partitions_.find(name);
-  return it == partitions_.end() ? 0 : it->second.kills;
 }
 
 size_t Invariants::loss_count(const TopicPartition& name) const {
@@ -267,7 +277,7 @@ void Invariants::check_log_start(const Partition& state, Offset start) {
   if (start > state.delete_records_offset && !state.policy.expires)
     report_violation(state.name.text() + ": the log starts at " + std::to_string(start.value()) +
                      ", though nobody requested that");
-  if (start < state.reported_log_start) {
+  if (start < state.reported_log_start && !(start >= state.safe_log_start && exempt(Exemption::deletion_undone))) {
     report_violation(state.name.text() + ": the log starts at " + std::to_string(start.value()) +
                      ", though everything below " + std::to_string(state.reported_log_start.value()) + " was deleted");
   }
@@ -296,7 +306,7 @@ void Invariants::check_power_cuts(const Partition& state, Offset start, const Co
     bool lost = false;
     for (const auto& [offset, record] : before_cut) {
       if (offset < start) continue;
-      if (!is_at(content, offset, record.number)) lost = true;
+      lost = lost || (!is_at(content, offset, record.number) && exempt(Exemption::unsynced_tail_lost));
       if (lost && record.acknowledged && is_at(content, offset, record.number))
         return report_violation(at_text(state.name, offset) + ": record " + std::to_string(record.number) +
                                 " is there, though one before it is lost");
@@ -305,13 +315,17 @@ void Invariants::check_power_cuts(const Partition& state, Offset start, const Co
 }
 
 void Invariants::check_order(const Partition& state, Offset start, Offset end, const Content& content) {
-  Offset next = start;
+  const auto skip_markers = [&](Offset offset) {
+    while (state.markers.contains(offset)) offset = offset + 1;
+    return offset;
+  };
+  Offset next = skip_markers(start);
   std::map<uint32_t, RecordNumber> last;  // by producer
   std::set<RecordNumber> once;
   for (const auto& [offset, number] : content) {
-    if (offset != next && !state.policy.compacted && !state.policy.transactional)
+    if (offset != next && !state.policy.compacted)
       return report_violation(at_text(state.name, next) + ": there is a gap up to " + std::to_string(offset.value()));
-    next = offset + 1;
+    next = skip_markers(offset + 1);
     if (!once.insert(number).second)
       return report_violation(at_text(state.name, offset) + ": record " + std::to_string(number) +
                               " is there a second time");
@@ -322,14 +336,16 @@ void Invariants::check_order(const Partition& state, Offset start, Offset end, c
     before->second = number;
   }
   // The newest segment is never compacted, so the last record is there in any case.
-  if (next != end && !state.policy.transactional)
+  // A marker that is sent twice may come after the lookup of the end.
+  if (next != skip_markers(end))
     return report_violation(state.name.text() + ": the records end at " + std::to_string(next.value()) +
                             ", but the high watermark is " + std::to_string(end.value()));
-  if (start.value() > 0 || state.policy.compacted) return;
+  const bool has_removed_records = start.value() > 0 || state.policy.compacted;
   for (RecordNumber number = 0; number < records_.size(); ++number) {
     const Record& record = records_[number];
     if (*record.partition != state.name) continue;
-    if (record.status == Status::acknowledged && record.offset.value() < 0 && !once.contains(number))
+    if (record.status == Status::acknowledged && record.offset.value() < 0 && !once.contains(number) &&
+        !(has_removed_records && exempt(Exemption::acknowledged_without_offset)))
       return report_violation(state.name.text() + ": record " + std::to_string(number) +
                               " was acknowledged, but is nowhere");
   }

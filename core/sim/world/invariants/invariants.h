@@ -35,6 +35,7 @@
 #include "core/client/producer/producer.h"
 #include "core/model/ids.h"
 #include "core/record/batch_builder.h"
+#include "core/sim/world/invariants/exemption.h"
 
 namespace ottla::sim {
 
@@ -70,8 +71,6 @@ class Invariants {
   using PartitionFilter = std::function<bool(const TopicPartition&)>;
   void process_was_killed(const PartitionFilter& affected = all_partitions);
   void power_was_cut(const PartitionFilter& affected = all_partitions);
-  // How often the process of this partition was killed; power cuts are included.
-  [[nodiscard]] uint64_t kill_count(const TopicPartition& partition) const;
   // A client requests the deletion of all records below `end`; the response reports that the log starts at `start`.
   void delete_requested(const TopicPartition& partition, Offset end);
   void log_start_reported(const TopicPartition& partition, Offset start);
@@ -88,6 +87,9 @@ class Invariants {
   // Adds the fetched records to `content`, and checks each record by itself.
   void read(const CompletedFetch& fetched, Content& content);
 
+  // Counts a use of the exemption. It returns true, so that it can end a condition.
+  bool exempt(Exemption exemption) { return ++exemptions_[exemption] > 0; }
+  [[nodiscard]] const ExemptionCounts& exemptions() const { return exemptions_; }
   void report_violation(std::string what);
   [[nodiscard]] const std::string& violation() const { return violation_; }
   [[nodiscard]] uint64_t acknowledged_count() const { return acknowledged_; }
@@ -121,6 +123,9 @@ class Invariants {
     Offset fetched_log_start{0};                            // the highest that a fetch has reported
     Offset delete_records_offset{0};                        // the highest offset up to which a deletion was requested
     Offset reported_log_start{0};                           // the highest that a response to a deletion has reported
+    Offset safe_log_start{0};          // the same, of the deletions that were requested after the last unclean election
+    bool is_deletion_at_risk = false;  // there was such an election since the last request
+    std::set<Offset> markers;          // of transactions, as far as they were read
   };
 
   Partition& partition(const TopicPartition& name);
@@ -141,6 +146,7 @@ class Invariants {
   std::string key_;
   std::string value_;
   std::string violation_;
+  ExemptionCounts exemptions_;
   DecompressionScratch scratch_;
   uint64_t acknowledged_ = 0;
   uint64_t seen_ = 0;

@@ -1,7 +1,6 @@
 #include "core/sim/world/invariants/replica_invariants.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "core/replica/replica.h"
 
@@ -10,6 +9,7 @@ namespace ottla::sim {
 void ReplicaInvariants::observe(size_t node) {
   if (topics_.empty()) return;
   if (image_ != monitor_.newest_image()) take_newest_image();
+  if (!world_.is_broker(node)) return;
   const BrokerId broker = world_.machine(node).options().node;
   // A controller on the leader's own node refuses without a message.
   if (world_.machine(node).broker().quorum().leader == broker) forget_proposals(broker);
@@ -38,15 +38,10 @@ void ReplicaInvariants::observe(BrokerId to, const PeerMessage& message) {
   }
 }
 
-bool ReplicaInvariants::is_uncommitted_loss(const std::string& line) const {
+bool ReplicaInvariants::is_uncommitted_loss(const ReportedEvent& loss) const {
   for (const Topic& topic : topics_) {
     for (const Partition& partition : topic.partitions) {
-      const std::string words = "partition=" + partition.name.text() + " why=no replica had offsets ";
-      const size_t at = line.find(words);
-      if (at == std::string::npos) continue;
-      int64_t first = -1;
-      std::from_chars(line.data() + at + words.size(), line.data() + line.size(), first);
-      return Offset(first) >= partition.committed_end();
+      if (partition.name == loss.partition) return loss.first_offset >= partition.committed_end();
     }
   }
   return false;
@@ -66,7 +61,12 @@ void ReplicaInvariants::observe_proposals(const AlterPartition& request) {
 void ReplicaInvariants::forget_proposals(BrokerId leader) {
   for (Topic& topic : topics_) {
     for (Partition& partition : topic.partitions) {
-      if (topic.image->find(partition.name.partition)->leader == leader) partition.proposal.reset();
+      if (!partition.proposal.has_value()) continue;
+      const PartitionImage& image = *topic.image->find(partition.name.partition);
+      if (image.leader != leader) continue;
+      if (partition.proposal->partition_epoch == image.partition_epoch)
+        invariants_.exempt(Exemption::isr_proposal_unchecked);
+      partition.proposal.reset();
     }
   }
 }
@@ -98,12 +98,15 @@ void ReplicaInvariants::take_newest_image() {
 // A process that has not registered yet may have lost its tail with the power. Its registration takes it out of the
 // ISR.
 const Replica* ReplicaInvariants::trusted_replica(BrokerId broker, const Topic& topic, const Partition& partition) {
-  SimMachine& machine = world_.machine(static_cast<size_t>(broker.value()) - 1);
+  SimMachine& machine = world_.machine(World::index_of(broker));
   if (!machine.running()) return nullptr;
   const Replica* replica = machine.broker().replica(*topic.image, partition.name.partition);
   if (replica == nullptr || !replica->ready()) return nullptr;
   const BrokerImage* registered = image_->find_broker(broker);
-  if (registered == nullptr || registered->incarnation != machine.broker().incarnation()) return nullptr;
+  if (registered == nullptr || registered->incarnation != machine.broker().incarnation()) {
+    if (replica->log_end() < partition.committed_end()) invariants_.exempt(Exemption::unregistered_replica);
+    return nullptr;
+  }
   for (size_t i = 0; i < machine.disk_count(); ++i) {
     if (!machine.disk(i).has_power()) return nullptr;
   }

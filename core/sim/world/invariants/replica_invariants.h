@@ -30,7 +30,7 @@ class ReplicaInvariants {
   // Called when a node sends a message.
   void observe(BrokerId to, const PeerMessage& message);
   // Whether this report of a loss is about a watched partition, and begins above all that was ever committed there.
-  [[nodiscard]] bool is_uncommitted_loss(const std::string& line) const;
+  [[nodiscard]] bool is_uncommitted_loss(const ReportedEvent& loss) const;
 
  private:
   struct EpochRange {

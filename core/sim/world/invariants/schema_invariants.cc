@@ -55,7 +55,7 @@ bool SchemaInvariants::deleted(Subject& subject, size_t node, const std::optiona
   if (response->status == 200) {
     subject.deletion = is_hard ? Deletion::hard : Deletion::soft;
     subject.deleting_node = node;
-  } else if (!is_hard || !subject.may_be_written) {
+  } else if (!(is_hard && subject.may_be_written && invariants_.exempt(Exemption::late_registration))) {
     report(subject, "it was acknowledged, and its deletion got " + response->body);
   }
   return response->status == 200;
@@ -70,7 +70,7 @@ void SchemaInvariants::read_by_id(const Subject& before, const Subject& after, i
     return;
   }
   observe(after, id, std::string(registry::text_member(json_body(response), "schema")));
-  if (before.deletion == Deletion::hard && before.deleting_node == node && !is_stale(response))
+  if (before.deletion == Deletion::hard && before.deleting_node == node && !excuses_as_stale(response))
     report(after, what + " is served after that node has deleted it");
 }
 
@@ -89,12 +89,14 @@ void SchemaInvariants::listed(const Subject& before, const Subject& after, const
     if (!previous.empty() && !can_read(text, previous)) report(after, text + " cannot read " + previous);
     previous = text;
     // A late registration may begin a deleted subject anew.
-    if (after.may_be_written && after.deletion != Deletion::none) continue;
+    if (after.may_be_written && after.deletion != Deletion::none && invariants_.exempt(Exemption::late_registration))
+      continue;
     if (ids_.try_emplace({after.qualified(), number}, id).first->second != id)
       report(after, "version " + std::to_string(number) + " has another id");
-    if (before.deletion >= Deletion::soft && !is_stale(response)) report(after, "it was deleted, and has come back");
+    if (before.deletion >= Deletion::soft && !excuses_as_stale(response))
+      report(after, "it was deleted, and has come back");
   }
-  if (!missing.empty() && after.deletion == Deletion::none && !is_stale(response))
+  if (!missing.empty() && after.deletion == Deletion::none && !excuses_as_stale(response))
     report(after, "id " + std::to_string(*missing.begin()) + " was acknowledged, and is not listed");
 }
 

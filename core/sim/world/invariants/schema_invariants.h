@@ -47,6 +47,9 @@ class SchemaInvariants {
   [[nodiscard]] static bool is_stale(const HttpResponse& response) { return !response.headers.empty(); }
 
  private:
+  bool excuses_as_stale(const HttpResponse& response) {
+    return is_stale(response) && invariants_.exempt(Exemption::stale_registry_response);
+  }
   void observe(const Subject& subject, int32_t id, const std::string& text);
   void report(const Subject& subject, const std::string& what);
 

@@ -77,7 +77,7 @@ void ShareInvariants::check_history() {
   for (const auto& [name, partition] : partitions_) {
     for (const auto& [offset, history] : partition.offsets) {
       if (history.attempts.size() < 2) continue;
-      if (is_rewritten(partition, offset)) {
+      if (is_rewritten(partition, offset) && invariants_.exempt(Exemption::offset_rewritten)) {
         if (attempts_[history.attempts.front()].record != attempts_[history.attempts.back()].record)
           count("offsets delivered again with another record");
         continue;
@@ -96,7 +96,7 @@ void ShareInvariants::check_pair(const Partition& partition, const Attempt& firs
     return reset.start <= first.offset && std::min(first.fetch.sent, second.fetch.sent) <= reset.attempts.ended &&
            reset.attempts.sent <= std::max(first.fetch.ended, second.fetch.ended);
   };
-  if (std::ranges::any_of(partition.resets, may_separate)) return;
+  if (std::ranges::any_of(partition.resets, may_separate) && invariants_.exempt(Exemption::history_reset)) return;
   if (first.finished <= second.fetch.sent) {
     return report(first.partition, first.offset,
                   "it was confirmed as finished at " + moment_text(first.finished) + ", and came again in " +
@@ -111,9 +111,12 @@ void ShareInvariants::check_pair(const Partition& partition, const Attempt& firs
 
 void ShareInvariants::check_redelivery(const Attempt& first, const Attempt& second) {
   const auto load = std::ranges::lower_bound(loads_, first.fetch.sent);
-  if (load != loads_.end() && *load <= second.fetch.ended) return count("redeliveries after a load");
   const Instant unlocked = std::min({first.expires, first.released, sessions_[first.session]});
   const Duration backoff = std::min(rules_.backoff * (int64_t{1} << (first.count - 1)), rules_.backoff_max);
+  if (load != loads_.end() && *load <= second.fetch.ended) {
+    if (second.fetch.ended < unlocked + backoff) invariants_.exempt(Exemption::locks_lost_in_load);
+    return count("redeliveries after a load");
+  }
   if (second.fetch.ended < unlocked + backoff) {
     return report(first.partition, first.offset,
                   (second.fetch.ended < unlocked ? "it has two live locks: " : "it came before its back-off ended: ") +
@@ -147,15 +150,17 @@ void ShareInvariants::check_finished(const TopicPartition& name, Offset offset, 
     const auto unseen = std::ranges::count_if(partition.failures, [&](Instant at) { return at >= from; });
     return delivery_count + unseen >= rules_.delivery_limit;
   };
-  bool may_be_given_up = may_exhaust(0, since);
+  bool is_given_up = false;
+  bool may_be_exhausted = may_exhaust(0, since);
   for (const AcquisitionNumber number : history.attempts) {
     const Attempt& attempt = attempts_[number];
     if (attempt.record != record || attempt.fetch.ended < since) continue;
     if (attempt.may_be_accepted) return;
-    may_be_given_up |= attempt.may_be_rejected || may_exhaust(attempt.count, attempt.fetch.sent);
+    is_given_up |= attempt.may_be_rejected || attempt.count >= rules_.delivery_limit;
+    may_be_exhausted |= may_exhaust(attempt.count, attempt.fetch.sent);
   }
   const std::string lost = "record " + std::to_string(record) + " is lost: ";
-  if (!may_be_given_up)
+  if (!is_given_up && !(may_be_exhausted && invariants_.exempt(Exemption::attempt_lost_with_fetch)))
     return report(name, offset, lost + "it was neither accepted nor rejected, and has attempts left");
   if (rules_.has_dead_letters && history.letters.empty())
     report(name, offset, lost + "it was not accepted, and has no dead letter");

@@ -142,6 +142,18 @@ std::string text_of(const PeerMessage& message) {
   return number + text(std::get<TransactionCheckResult>(message.what));
 }
 
+// Roughly: only batches count with their true size.
+int64_t wire_size(const PeerMessage& message) {
+  constexpr int64_t kStructSize = 64;
+  int64_t size = kStructSize;
+  if (const auto* append = std::get_if<AppendEntriesRequest>(std::get_if<QuorumMessage>(&message.what)))
+    size += std::ssize(append->batches);
+  if (const auto* data = std::get_if<ReplicationBatches>(std::get_if<ReplicationMessage>(&message.what))) {
+    for (const auto& partition : data->partitions) size += kStructSize + std::ssize(partition.batches);
+  }
+  return size;
+}
+
 }  // namespace
 
 SimLinks::NodePair& SimLinks::pair_of(BrokerId first, BrokerId second) {
@@ -171,6 +183,13 @@ void SimLinks::send(BrokerId from, PeerEnvelope envelope) {
   if (end.link == 0 && pair.initiator == nullptr) open(pair, end);
   const uint64_t link = end.link == 0 ? pair.link : end.link;
   Instant arrives = clock_.now() + latency(pair);
+  if (bytes_per_second_ > 0) {
+    const auto before = std::find_if(end.sent.rbegin(), end.sent.rend(), [&](const Packet& packet) {
+      return packet.message.has_value() && channel_of(*packet.message) == channel_of(envelope.message);
+    });
+    if (before != end.sent.rend()) arrives = std::max(arrives, before->arrives);
+    arrives = arrives + Duration::from_us(wire_size(envelope.message) * 1'000'000 / bytes_per_second_);
+  }
   // The message overtakes slower ones of other channels.
   auto place = end.sent.end();
   for (; place != end.sent.begin(); --place) {
@@ -182,6 +201,9 @@ void SimLinks::send(BrokerId from, PeerEnvelope envelope) {
     arrives = std::max(arrives, before.arrives);
     break;
   }
+  // A heartbeat must not wait for the seconds that a large message of another channel takes.
+  if (bytes_per_second_ > 0 && place == end.sent.begin() && end.link != 0 && end.delivery.has_value())
+    clock_.cancel(*std::exchange(end.delivery, std::nullopt));
   end.sent.insert(place, {.link = link, .arrives = arrives, .message = std::move(envelope.message)});
   if (end.link != 0) deliver_later(pair, end);
 }
@@ -248,9 +270,9 @@ void SimLinks::time_out(NodePair& pair, Endpoint& end) {
 }
 
 void SimLinks::deliver_later(NodePair& pair, Endpoint& from) {
-  if (from.sent.empty() || std::exchange(from.delivering, true)) return;
-  clock_.at(from.sent.front().arrives, [this, &pair, &from] {
-    from.delivering = false;
+  if (from.sent.empty() || from.delivery.has_value()) return;
+  from.delivery = clock_.at(from.sent.front().arrives, [this, &pair, &from] {
+    from.delivery.reset();
     deliver(pair, from);
   });
 }

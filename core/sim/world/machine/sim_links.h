@@ -51,6 +51,8 @@ class SimLinks {
   void heal_all();
   // One message in so many takes a hundred times as long; 0: none does.
   void set_slow_one_in(uint32_t count) { slow_one_in_ = count; }
+  // Of each channel, in each direction; 0: no limit.
+  void set_bandwidth(int64_t bytes_per_second) { bytes_per_second_ = bytes_per_second; }
   // --- For observers. They must not call a machine, drop a link or send; they can schedule an event for that.
   std::function<void(BrokerId to, const PeerMessage& message)> on_send;
   // Called once for a message that is about to be delivered. If it returns true, the events that are due now run first.
@@ -75,7 +77,7 @@ class SimLinks {
     std::deque<Packet> sent;
     Instant blocked_since = Instant::never();
     Instant delayed_until{};
-    bool delivering = false;  // an event is scheduled
+    std::optional<EventId> delivery{};
   };
   struct NodePair {
     uint64_t link = 0;  // the latest
@@ -118,6 +120,7 @@ class SimLinks {
   std::set<std::pair<BrokerId, BrokerId>> cuts_;  // from, to
   std::set<BrokerId> refusing_;
   uint64_t delivered_ = 0;
+  int64_t bytes_per_second_ = 0;
   uint32_t slow_one_in_ = 200;
 };
 

@@ -74,7 +74,7 @@ bool SimMachine::start() {
     properties.push_back({std::move(name), std::move(value), 0});
   };
   set("node.id", std::to_string(options_.node.value()));
-  set("process.roles", "broker,controller");
+  set("process.roles", options_.roles);
   std::string directories = "sim";
   for (size_t i = 1; i < disks_.size(); ++i) directories += ",sim-" + std::to_string(i);
   set("log.dirs", directories);
@@ -304,7 +304,9 @@ void SimMachine::turn() {
   take_effects();
   if (stopping_ && broker_->stopped()) {
     trace("has stopped");
-    return end_process();
+    end_process();
+    if (on_stopped) on_stopped();
+    return;
   }
   clock_.cancel(timer_);
   const Instant next = broker_->next_deadline();

@@ -54,15 +54,18 @@ struct SimConnection {
 };
 using SimConnectionPtr = std::shared_ptr<SimConnection>;
 
+using NodeSettings = std::map<std::string, std::string>;
+
 class SimMachine {
  public:
   struct Options {
-    std::map<std::string, std::string> settings{};  // in addition to those that start() sets
+    NodeSettings settings{};  // in addition to those that start() sets
     SimDiskOptions disk{};
     size_t disk_count = 1;  // data directories, each on a disk of its own; the metadata log is on the first
     std::string host = "sim";
     uint16_t port = 9092;
     BrokerId node{1};
+    std::string roles = "broker,controller";
     std::optional<std::vector<BrokerId>> voters{};  // as in BrokerOptions
     size_t metadata_append_size_max = BrokerOptions().metadata_append_size_max;
     size_t replication_window_size = BrokerOptions().replication_window_size;
@@ -143,7 +146,8 @@ class SimMachine {
   void registry_request(HttpRequest request, HttpCallback callback);
   // Queues an event from another node. The broker gets it in its next turn.
   void notify(std::function<void(Broker&)> event);
-  std::function<void()> on_turn;  // after each turn, while the broker runs
+  std::function<void()> on_stopped;  // the process has ended after stop()
+  std::function<void()> on_turn;     // after each turn, while the broker runs
 
  private:
   struct Connection {

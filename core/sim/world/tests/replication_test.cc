@@ -22,6 +22,7 @@ class ThreeReplicas : public testing::Test {
     invariants_ = std::make_unique<Invariants>(seed);
     WorldOptions options{.machine_count = 3};
     options.machine.settings["min.insync.replicas"] = "2";
+    options.machine.settings["replica.selector.class"] = kRackAwareSelector;
     options.machine.settings["offsets.topic.num.partitions"] = "1";
     options.machine.settings["transaction.state.log.num.partitions"] = "1";
     world_ = std::make_unique<World>(seed, options);
@@ -205,7 +206,6 @@ TEST_F(ThreeReplicas, refuse_records_while_too_few_are_in_sync) {
 }
 
 // What the consumer gets is checked against what was written. It goes on with another replica when its own one dies.
-// Only in worlds of an even seed do brokers send consumers to the closest replica.
 TEST_F(ThreeReplicas, serve_readers_in_their_rack) {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     begin(2 * seed);

@@ -1,36 +1,35 @@
-#include "core/sim/world/workloads/workloads.h"
-
+// Runs the simulator with seed after seed. `make sim`, CTest and the mutants choose the seeds:
+//
+//   OTTLA_FIRST_SEED, OTTLA_SEEDS                              where to begin, and how many to run
+//   OTTLA_WORKLOAD, OTTLA_NODES, OTTLA_REPLICATION_FACTOR      skip the seeds that draw another
+//   OTTLA_FAULTS                                               skip those whose plan lacks one of these, as kill,pause
+//   OTTLA_SETTING                                              a setting for all nodes, as name=value
+//   OTTLA_JOBS                                                 how many seeds run at a time
+//   OTTLA_TRACE=1                                              print every event
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <atomic>
 #include <cstdio>
+#include <mutex>
+#include <sstream>
+#include <thread>
 
 #include "core/base/tests/environment_testing.h"
 #include "core/sim/world/tests/seeds_testing.h"
-#include "core/sim/world/workloads/aimed_faults.h"
 
 namespace ottla::sim {
 namespace {
 
-constexpr uint64_t kDefaultSeeds = 1'000;
-// So many seeds contain each event of kRequiredEvents: the rarest ones happen about a hundred times in 1,000 seeds.
-constexpr uint64_t kCoverageSeeds = 400;
-
-// Events that the runs must cover. Without them a clean result would prove little.
+// So many seeds in a row have each fault in each workload, and each of these events. Without them a clean result would
+// prove little.
+constexpr uint64_t kCoverageSeeds = 2'000;
 constexpr const char* kRequiredEvents[] = {
     "elections",
-    "truncations",
-    "snapshots sent",
-    "changes of voters",
-    "voters changed by an admin client",
-    "one-way partitions",
-    "disks lost",
-    "disks with records lost",
-    "disks replaced in turn",
     "topics created",
     "deletions",
     "ISR changes",
     "changes of leaders",
-    "reassignments",
     "zombies' commits refused",
     "commits fetched from other nodes",
     "transactional offset commits",
@@ -41,94 +40,121 @@ constexpr const char* kRequiredEvents[] = {
     "late requests refused",
     "empty transactions",
     "new producer ids",
-    "double failovers",
-    "failovers that a follower misses",
-    "bits flipped under a running process",
-    "damaged replicas copied",
-    "replicas repaired",
-    "full disks noticed",
-    "failed disks noticed",
-    "rebuilds of dead nodes",
-    "automatic balances",
     "drains completed",
     "drains cancelled",
-    "older copies noticed",
-    "deleted folders noticed",
-    "nodes cut off from clients",
-    "lost metadata logs noticed",
-    "stalled disks noticed",
-    "isolated nodes noticed",
-    "wrong clocks noticed",
-    "quorum recoveries with one node",
-    "quorum recoveries with all nodes",
+    "hard deletions of schemas",
+    "incompatible schemas",
+    "partitions of schemas compacted",
+    "stale registry responses",
+    "redeliveries after a release",
+    "redeliveries after an expiry",
+    "redeliveries after the end of a session",
+    "redeliveries after a back-off",
+    "redeliveries after a load",
+    "locks renewed",
+    "acknowledgements refused",
+    "acknowledgements in doubt",
+    "acknowledgements without effect",
+    "sessions moved to a new connection",
+    "fetches rounded up to a batch",
+    "dead letters of rejected records",
+    "dead letters of exhausted records",
+    "dead-letter topics repaired",
+    "aborted transactions skipped",
+    "queues compacted",
+    "gaps acquired",
+    "records deleted before their delivery",
+    "offsets delivered again with another record",
+    "offsets reused after an unclean election",
+    "resets",
 };
 
-// `make sim` runs other seeds. OTTLA_TRACE=1 prints all that happens.
-// OTTLA_DISKS=1 takes only the seeds in which disks are replaced in turn.
+void expect_full_coverage(const Coverage& coverage) {
+  EXPECT_EQ(coverage.missing_workload_pairs(), std::vector<std::string>());
+  for (const char* event : kRequiredEvents) EXPECT_GT(coverage.runs_with(event), 0U) << event;
+  for (size_t at = 0; at < std::size(kNodeEvents); ++at) {
+    // These two need an exemption.
+    if (NodeEvent(at) == NodeEvent::records_lost || NodeEvent(at) == NodeEvent::truncation_refused) continue;
+    EXPECT_GT(coverage.runs_with(std::string(kNodeEvents[at].name)), 0U) << kNodeEvents[at].name;
+  }
+}
+
+std::string text_from_environment(const char* name) {
+  const char* value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
+void choose_seeds(std::vector<uint64_t>& seeds) {
+  constexpr uint64_t kSkippedMax = 1'000'000;
+  const std::string workload = text_from_environment("OTTLA_WORKLOAD");
+  ASSERT_TRUE(workload.empty() || find_workload(workload) != nullptr)
+      << "there is no workload " << workload << "; docs/internals/simulator.md lists them";
+  std::vector<Fault> faults;
+  std::istringstream names(text_from_environment("OTTLA_FAULTS"));
+  for (std::string name; std::getline(names, name, ',');) {
+    const auto* found = std::ranges::find(kFaults, name, &FaultInfo::name);
+    ASSERT_NE(found, std::end(kFaults)) << "there is no fault " << name
+                                        << "; docs/internals/simulator-tables.md lists them";
+    faults.push_back(found->fault);
+  }
+  const auto fits = [](const char* name, uint64_t drawn) { return from_environment(name, drawn) == drawn; };
+  for (uint64_t seed = first_seed(); seeds.size() < seed_count(10); ++seed) {
+    ASSERT_FALSE(seeds.empty() && seed > first_seed() + kSkippedMax) << "no seed has this combination";
+    const RunProfile profile = profile_of(seed);
+    if (!workload.empty() && workload != profile.workload) continue;
+    if (!fits("OTTLA_NODES", profile.broker_count) || !fits("OTTLA_REPLICATION_FACTOR", profile.replication_factor))
+      continue;
+    const FaultPlan plan(seed, profile);
+    if (std::ranges::all_of(faults, [&](Fault fault) { return plan.has(fault); })) seeds.push_back(seed);
+  }
+  ASSERT_FALSE(seeds.empty()) << "the number of seeds must be at least 1";
+}
+
+thread_local uint64_t simulated_seed = 0;
+
+void print_simulated_seed(const CrashReport& report) {
+  std::printf("seed %lu: assertion failed: %s (%.*s) at %s:%d\n", static_cast<unsigned long>(simulated_seed),
+              report.expression, static_cast<int>(report.context.size()), report.context.data(), report.file,
+              report.line);
+  std::fflush(stdout);
+}
+
+RunOutcome run_seed(uint64_t seed) {
+  RunOptions options{.profile = profile_of(seed), .trace = trace_from_environment()};
+  const std::string setting = text_from_environment("OTTLA_SETTING");
+  if (const size_t equals = setting.find('='); equals != std::string::npos)
+    options.settings[setting.substr(0, equals)] = setting.substr(equals + 1);
+  simulated_seed = seed;
+  return find_workload(options.profile.workload)(seed, options);
+}
+
 TEST(Simulation, violates_no_invariant_in_any_seed) {
-  const uint64_t first = first_seed();
-  const uint64_t count = seed_count(kDefaultSeeds);
-  const TraceSink trace = trace_from_environment();
-  RunOutcome all;
-  const bool only_disks = from_environment("OTTLA_DISKS", 0) != 0;
-  uint64_t run_count = 0;
-  for (uint64_t seed = first; run_count < count && !HasFailure(); ++seed) {
-    const RunProfile& profile = profile_of(seed);
-    const RunOptions options{
-        .machine_count = profile.machine_count, .replication_factor = profile.replication_factor, .trace = trace};
-    if (only_disks && !has_rolling_disk_replacement(seed, options)) continue;
-    ++run_count;
-    const RunOutcome outcome = profile.run(seed, options);
-    SCOPED_TRACE("To repeat it: " + profile.command(seed) + "\nor in Python: " + profile.python(seed));
-    EXPECT_EQ(outcome.violation, "") << "The last log lines and disk operations:\n" << outcome.diagnostics;
-    EXPECT_GE(outcome.operations, 500U);
-    EXPECT_GE(outcome.faults(), 2U);
-    all.add(outcome);
-  }
-  std::printf("%lu runs: %s\n", static_cast<unsigned long>(run_count), all.text().c_str());
-  if (count < kCoverageSeeds || only_disks || HasFailure()) return;
-  for (const char* what : kRequiredEvents) EXPECT_GT(all.done[what], 0U) << what;
-  for (size_t aim = 0; aim < AimedFaults::kAimCount; ++aim) {
-    const std::string what = AimedFaults::counter_of(static_cast<AimedFaults::Aim>(aim));
-    EXPECT_GT(all.done[what], 0U) << what;
-  }
-}
-
-// This workload has seeds of its own.
-TEST(Simulation, violates_no_invariant_of_the_schema_registry) {
-  constexpr RunProfile kSchemaProfiles[] = {
-      {"schemas", 3, 3, 0}, {"schemas", 1, 1, 0}, {"schemas", 5, 3, 0}, {"schemas", 3, 1, 0}};
-  const uint64_t first = first_seed();
-  RunOutcome all;
-  for (uint64_t seed = first; seed < first + seed_count(24); ++seed) {
-    const RunProfile& profile = kSchemaProfiles[seed % std::size(kSchemaProfiles)];
-    const RunOptions options{.machine_count = profile.machine_count, .replication_factor = profile.replication_factor};
-    const RunOutcome outcome = profile.run(seed, options);
-    ASSERT_EQ(outcome.violation, "") << "To repeat it: " << profile.command(seed) << "\n" << outcome.diagnostics;
-    if (seed < first + 2) {
-      EXPECT_EQ(outcome.trace_hash, profile.run(seed, options).trace_hash) << profile.command(seed);
+  std::vector<uint64_t> seeds;
+  ASSERT_NO_FATAL_FAILURE(choose_seeds(seeds));
+  const CrashHook hook_before = set_crash_hook(print_simulated_seed);
+  Coverage coverage;
+  std::mutex mutex;
+  std::atomic<size_t> next = 0;
+  const auto work = [&] {
+    for (size_t at = next++; at < seeds.size(); at = next++) {
+      const RunOutcome outcome = run_seed(seeds[at]);
+      const std::lock_guard lock(mutex);
+      coverage.add(profile_of(seeds[at]), outcome);
+      if (outcome.violation.empty()) continue;
+      if (seeds.size() == 1) std::printf("The last log lines and disk operations:\n%s", outcome.diagnostics.c_str());
+      ADD_FAILURE() << "seed " << seeds[at] << " (run " << at + 1 << "): " << outcome.violation
+                    << "\nTo repeat it: " << replay_command(seeds[at]);
+      if (GTEST_FLAG_GET(fail_fast)) next = seeds.size();
     }
-    all.add(outcome);
-  }
-  std::printf("%s\n", all.text().c_str());
-  for (const char* what : {"hard deletions of schemas", "incompatible schemas", "partitions of schemas compacted",
-                           "stale registry responses", "registry requests that failed", "changes of leaders"}) {
-    EXPECT_GT(all.done[what], 0U) << what;
-  }
-}
-
-TEST(Simulation, is_a_function_of_its_seed) {
-  for (const RunProfile& profile : run_profiles()) {
-    SCOPED_TRACE(std::string(profile.name) + " on " + std::to_string(profile.machine_count) + " machine(s) with " +
-                 std::to_string(profile.replication_factor) + " replica(s)");
-    const RunOptions options{.machine_count = profile.machine_count, .replication_factor = profile.replication_factor};
-    for (uint64_t seed = 1; seed <= 3; ++seed) {
-      const RunOutcome once = profile.run(seed, options);
-      const RunOutcome again = profile.run(seed, options);
-      EXPECT_EQ(once.trace_hash, again.trace_hash) << "seed " << seed << ": " << once.text() << "\n" << again.text();
-    }
-    EXPECT_NE(profile.run(1, options).trace_hash, profile.run(2, options).trace_hash);
-  }
+  };
+  std::vector<std::thread> others;
+  while (others.size() + 1 < from_environment("OTTLA_JOBS", 1) && !trace_from_environment()) others.emplace_back(work);
+  work();
+  for (std::thread& other : others) other.join();
+  set_crash_hook(hook_before);
+  if (HasFailure() && GTEST_FLAG_GET(fail_fast)) return;
+  if (seeds.size() >= 100) std::puts(coverage.report().c_str());
+  if (seeds.size() >= kCoverageSeeds && seeds.back() - seeds.front() < seeds.size()) expect_full_coverage(coverage);
 }
 
 }  // namespace

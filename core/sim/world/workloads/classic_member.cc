@@ -74,10 +74,7 @@ void ClassicMember::on_join_response(ErrorCode error, const wire::JoinGroupRespo
     case ErrorCode::none: break;
     case ErrorCode::member_id_required: id_ = response.member_id.view(); return;
     case ErrorCode::unknown_member_id: return reset_and_rejoin(false);
-    // A static member got a new id while others were still joining, and then the coordinator lost its in-memory state.
-    // The last record of the group has the old id, so the new one is fenced, as in Kafka. The process ends, as a
-    // client's would.
-    case ErrorCode::fenced_instance_id: return crash();
+    case ErrorCode::fenced_instance_id: return on_instance_fenced();
     default: return on_fatal_error("JoinGroup", error);
   }
   id_ = response.member_id.view();
@@ -130,7 +127,7 @@ void ClassicMember::on_sync_response(ErrorCode error, const wire::SyncGroupRespo
     case ErrorCode::rebalance_in_progress: step_ = Step::joins; return;
     case ErrorCode::illegal_generation: return reset_and_rejoin(true);
     case ErrorCode::unknown_member_id: return reset_and_rejoin(false);
-    case ErrorCode::fenced_instance_id: return crash();  // as in on_join_response()
+    case ErrorCode::fenced_instance_id: return on_instance_fenced();
     default: return on_fatal_error("SyncGroup", error);
   }
   extend_session(wire::SyncGroupRequest::kApi.key, sent);
@@ -190,7 +187,7 @@ void ClassicMember::send_heartbeat() {
             return;
           case ErrorCode::illegal_generation: return reset_and_rejoin(true);
           case ErrorCode::unknown_member_id: return reset_and_rejoin(false);
-          case ErrorCode::fenced_instance_id: return crash();  // as in on_join_response()
+          case ErrorCode::fenced_instance_id: return on_instance_fenced();
           default: return on_fatal_error("heartbeat", error);
         }
       });

@@ -1,49 +1,39 @@
-#include "core/sim/world/workloads/cluster_workload.h"
-
+// A workload in which clients only create and delete topics, through any of the brokers.
 #include <algorithm>
+#include <list>
+
+#include "core/sim/world/workloads/simulation_run.h"
+#include "core/sim/world/workloads/topic_admin_client.h"
 
 namespace ottla::sim {
 namespace {
 
-RunOptions with_nodes(RunOptions options, uint64_t seed) {
-  if (options.machine_count == 0) options.machine_count = Prng(seed ^ 0x5017).chance(1, 4) ? 5 : 3;
-  return options;
-}
+class ClusterWorkload final : public SimulationRun {
+ public:
+  ClusterWorkload(uint64_t seed, const RunOptions& options)
+      : SimulationRun(seed, options, [](const FaultPlan&, Prng&) { return NodeSettings(); }) {}
+
+ private:
+  void begin() override {
+    for (uint32_t number = 0; number < 3; ++number) admins_.emplace_back(world_, monitor_.invariants(), number);
+  }
+  [[nodiscard]] uint64_t operations() const override {
+    uint64_t sum = 0;
+    for (const TopicAdminClient& admin : admins_) sum += admin.operation_count();
+    return sum;
+  }
+  void quiesce() override {
+    for (TopicAdminClient& admin : admins_) admin.quiesce();
+    wait([&] { return std::ranges::all_of(admins_, &TopicAdminClient::idle); }, "some requests get no response");
+  }
+  void check() override { monitor_.invariants().check_final_state(*world_.machine().broker().image()); }
+  void add_counts(RunOutcome&) const override {}
+  [[nodiscard]] Duration cluster_fault_interval_max() const override { return Duration::from_ms(1'500); }
+
+  std::list<TopicAdminClient> admins_;
+};
 
 }  // namespace
-
-ClusterWorkload::ClusterWorkload(uint64_t seed, const RunOptions& options)
-    : SimulationRun(seed, with_nodes(options, seed), [seed] {
-        Prng prng(seed ^ 0xc105);
-        return world_options(prng);
-      }()) {}
-
-void ClusterWorkload::begin() {
-  for (uint32_t number = 0; number < 3; ++number) topic_admins_.emplace_back(world_, monitor_.invariants(), number);
-  if (prng_.chance(1, 2) && !recovers_quorum_) voter_admin_.emplace(world_, monitor_.invariants());
-}
-
-uint64_t ClusterWorkload::operations() const {
-  uint64_t sum = 0;
-  for (const TopicAdminClient& admin : topic_admins_) sum += admin.operation_count();
-  return sum;
-}
-
-void ClusterWorkload::quiesce() {
-  for (TopicAdminClient& admin : topic_admins_) admin.quiesce();
-  if (voter_admin_.has_value()) voter_admin_->quiesce();
-  wait([&] { return std::ranges::all_of(topic_admins_, &TopicAdminClient::idle); }, "some requests get no response");
-}
-
-void ClusterWorkload::check() {
-  if (voter_admin_.has_value() && !wait([&] { return voter_admin_->check(); }, "DescribeQuorum gets no response"))
-    return;
-  monitor_.invariants().check_final_state(*world_.machine().broker().image());
-}
-
-void ClusterWorkload::add_counts(RunOutcome& outcome) const {
-  if (voter_admin_.has_value()) outcome.done["voters changed by an admin client"] = voter_admin_->change_count();
-}
 
 RunOutcome run_cluster_workload(uint64_t seed, const RunOptions& options) {
   return ClusterWorkload(seed, options).run();

@@ -31,7 +31,7 @@ DrainClient::DrainClient(World& world, const ClusterMonitor& monitor, Invariants
       invariants_(invariants),
       prng_(world.prng().fork()),
       client_(world.add_client("drain")),
-      node_(world.machine(prng_.below(world.machine_count())).options().node),
+      node_(world.machine(prng_.below(world.broker_count())).options().node),
       start_at_(world.clock().now() + Duration::from_ms(prng_.between(0, 3'000))),
       task_(world, prng_.fork(), Duration::from_ms(1), Duration::from_ms(300), [this] { act(); }) {
   if (prng_.chance(1, 3)) cancel_at_ = start_at_ + Duration::from_ms(prng_.between(200, 2'000));

@@ -77,6 +77,7 @@ class GroupMember {
   // Whether to send the request again: nobody knows what became of it, or the broker is not ready for it.
   [[nodiscard]] bool should_retry(ErrorCode error);
   void on_fatal_error(const char* what, ErrorCode error);
+  void on_instance_fenced();
 
   const Options options_;
   SimClient& client_;

@@ -14,8 +14,8 @@ namespace {
 constexpr Duration kRebalance = Duration::from_s(10);
 constexpr const char* kSession = "group.consumer.session.timeout.ms";
 
-WorldOptions with_groups(WorldOptions options, Prng& prng) {
-  auto& settings = options.machine.settings;
+NodeSettings draw_group_settings(Prng& prng) {
+  NodeSettings settings;
   const auto some = [&](const char* name, int64_t least, int64_t most) {
     settings[name] = std::to_string(prng.between(least, most));
   };
@@ -27,19 +27,18 @@ WorldOptions with_groups(WorldOptions options, Prng& prng) {
   some("group.initial.rebalance.delay.ms", 0, 200);
   some("offsets.topic.num.partitions", 1, 3);
   settings["transaction.state.log.num.partitions"] = "1";
-  return options;
+  return settings;
 }
 
 }  // namespace
 
 GroupWorkload::GroupWorkload(uint64_t seed, const RunOptions& options)
     : SimulationRun(seed, options,
-                    [seed] {
-                      Prng prng(seed ^ 0x6709);
-                      WorldOptions world = with_groups(world_options(prng), prng);
-                      if (prng.chance(2, 3)) enable_frequent_compaction(world, prng);
-                      return world;
-                    }()),
+                    [](const FaultPlan&, Prng& prng) {
+                      NodeSettings settings = draw_group_settings(prng);
+                      if (prng.chance(2, 3)) enable_frequent_compaction(settings, prng);
+                      return settings;
+                    }),
       groups_(invariants_) {}
 
 void GroupWorkload::begin() {

@@ -45,7 +45,7 @@ void ZombieCommitter::act() {
           ++refused_;
           return;
         }
-        if (!groups_.is_stale(*as)) return;  // the member has got this epoch again
+        if (!groups_.is_stale(*as) && invariants_.exempt(Exemption::member_epoch_reused)) return;
         invariants_.report_violation("a zombie's commit was accepted: of " + as->member + " of " + as->group + " in " +
                                      std::to_string(as->epoch));
       },
@@ -56,7 +56,7 @@ void ZombieCommitter::act() {
 StaleCoordinatorProbe::StaleCoordinatorProbe(World& world, Invariants& invariants, TopicPartition partition)
     : invariants_(invariants),
       partition_(std::move(partition)),
-      node_count_(static_cast<int32_t>(world.machine_count())),
+      node_count_(static_cast<int32_t>(world.broker_count())),
       prng_(world.prng().fork()),
       commit_client_(world.add_client("roaming writer")),
       fetch_client_(world.add_client("roaming reader")),

@@ -31,6 +31,7 @@ void ListOffsetsClient::act() {
 // One request is in flight at a time, so this one was sent after the last response had arrived.
 void ListOffsetsClient::on_response(const TopicPartition& partition, const Observed& now) {
   Observed& before = observed_[partition];
+  if (now.epoch < before.epoch && now.end < before.end) invariants_.exempt(Exemption::stale_end_offset);
   if (now.epoch < before.epoch || now.losses != invariants_.loss_count(partition)) return;
   if (now.end < before.end && now.losses == before.losses) {
     invariants_.report_violation(partition.text() + ": the end fell from " + std::to_string(before.end.value()) +
@@ -44,10 +45,11 @@ ReassignmentClient::ReassignmentClient(World& world, Invariants& invariants, std
     : invariants_(invariants),
       partitions_(std::move(partitions)),
       replication_factor_(replication_factor),
-      machine_count_(world.machine_count()),
+      broker_count_(world.broker_count()),
       prng_(world.prng().fork()),
       client_(world.add_client("alter")),
-      task_(world, prng_.fork(), Duration::from_ms(10), Duration::from_ms(500), [this] { act(); }) {}
+      task_(world, world.prng().fork(), Duration::from_ms(10), Duration::from_ms(500 << prng_.below(3)),
+            [this] { act(); }) {}
 
 void ReassignmentClient::act() {
   using Request = wire::AlterPartitionReassignmentsRequest;
@@ -59,7 +61,7 @@ void ReassignmentClient::act() {
   target_replicas_.erase(partition);
   std::vector<int32_t> replicas;  // none: cancels the partition's reassignment
   if (!prng_.chance(1, 5)) {
-    std::vector<int32_t> all(machine_count_);
+    std::vector<int32_t> all(broker_count_);
     std::iota(all.begin(), all.end(), 1);
     while (replicas.size() < replication_factor_) {
       const size_t at = prng_.below(all.size());
@@ -103,7 +105,7 @@ void ReassignmentClient::on_response(const TopicPartition& partition, const std:
   }
   if (error == ErrorCode::no_reassignment_in_progress) return;
   uncertain_.insert(partition);
-  if (is_retriable(error) || is_local(error)) return;
+  if ((is_retriable(error) || is_local(error)) && invariants_.exempt(Exemption::admin_outcome_unknown)) return;
   invariants_.report_violation(partition.text() + " could not be reassigned: " + std::string(error_name(error)));
 }
 

@@ -56,7 +56,7 @@ class ReassignmentClient {
   Invariants& invariants_;
   std::vector<TopicPartition> partitions_;
   size_t replication_factor_;
-  size_t machine_count_;
+  size_t broker_count_;
   Prng prng_;
   SimClient& client_;
   bool in_flight_ = false;

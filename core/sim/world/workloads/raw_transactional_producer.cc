@@ -40,7 +40,7 @@ void RawTransactionalProducer::on_late_response(const wire::InitProducerIdRespon
 void RawTransactionalProducer::on_fatal_error(const char* what, ErrorCode error) {
   const bool is_fenced = error == ErrorCode::invalid_producer_epoch || error == ErrorCode::producer_fenced;
   if (is_fenced && of_crashed_process_.producer == identity_.producer.producer &&
-      of_crashed_process_.epoch > identity_.producer.epoch)
+      of_crashed_process_.epoch > identity_.producer.epoch && invariants_.exempt(Exemption::fenced_by_predecessor))
     return crash(), start();
   if (!options_.may_time_out || !transaction_ || !transaction_started_) {
     return invariants_.report_violation(id_ + " made no mistake, and its " + what + " got the fatal error " +
@@ -371,7 +371,8 @@ void RawTransactionalProducer::send_as_zombie(const char* what, TransactionReque
         ++zombie_responses_;
         const ErrorCode refusal = error_of(response);
         if (is_retriable(refusal)) zombie_.client().admin().refresh_metadata();
-        if (refusal == ErrorCode::none && !may_succeed) invariants_.report_violation(text + ", and it was done");
+        if (refusal == ErrorCode::none && !(may_succeed && invariants_.exempt(Exemption::zombie_request_repeated)))
+          invariants_.report_violation(text + ", and it was done");
       },
       highest, std::move(to));
   zombie_.wakeup();

@@ -8,23 +8,6 @@ constexpr size_t kPendingGroupsMax = 200;  // groups of records that a producer 
 
 }  // namespace
 
-PeriodicTask::PeriodicTask(World& world, Prng prng, Duration interval_min, Duration interval_max,
-                           std::function<void()> act)
-    : clock_(world.clock()),
-      prng_(prng),
-      interval_min_(interval_min),
-      interval_max_(interval_max),
-      act_(std::move(act)) {
-  schedule_next();
-}
-
-void PeriodicTask::schedule_next() {
-  next_ = clock_.after(Duration::from_ns(prng_.between(interval_min_.ns(), interval_max_.ns())), [this] {
-    schedule_next();
-    act_();
-  });
-}
-
 VerifiableProducer::VerifiableProducer(World& world, Invariants& invariants, uint32_t number,
                                        std::vector<TopicPartition> partitions, const ProducerOptions& options,
                                        Duration pause_max)
@@ -160,10 +143,14 @@ void TopicLifecycleClient::create() {
     }
     // Unless the topic was refused, nobody knows whether it exists.
     state_ = State::idle;
-    const bool all_are_fenced = may_be_fenced_ && outcome.error == ErrorCode::invalid_replication_factor;
-    if (!is_retriable(outcome.error) && !is_local(outcome.error) && !all_are_fenced)
-      invariants_.report_violation("topic " + topic_ + " was refused: " + std::string(error_name(outcome.error)) + " " +
-                                   outcome.message);
+    if (may_be_fenced_ && outcome.error == ErrorCode::invalid_replication_factor &&
+        invariants_.exempt(Exemption::too_few_brokers))
+      return;
+    if ((is_retriable(outcome.error) || is_local(outcome.error)) &&
+        invariants_.exempt(Exemption::admin_outcome_unknown))
+      return;
+    invariants_.report_violation("topic " + topic_ + " was refused: " + std::string(error_name(outcome.error)) + " " +
+                                 outcome.message);
   });
   client_.wakeup();
 }
@@ -205,18 +192,16 @@ void TopicLifecycleClient::remove() {
   client_.client().admin().delete_topic(topic_, Duration::from_s(10), [this](const TopicOutcome& outcome) {
     state_ = State::idle;
     invariants_.topic_deleted(topic_);
-    if (outcome.error != ErrorCode::none) return;  // nobody knows whether it exists
+    if (outcome.error != ErrorCode::none && invariants_.exempt(Exemption::admin_outcome_unknown)) return;
     ++operations_;
     deleted_.insert(topic_);
   });
   client_.wakeup();
 }
 
-DeleteRecordsClient::DeleteRecordsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions,
-                                         bool reliable_disk)
+DeleteRecordsClient::DeleteRecordsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions)
     : invariants_(invariants),
       partitions_(std::move(partitions)),
-      reliable_disk_(reliable_disk),
       prng_(world.prng().fork()),
       client_(world.add_client("delete")),
       task_(world, prng_.fork(), Duration::from_ms(5), Duration::from_ms(200), [this] { act(); }) {}
@@ -229,7 +214,6 @@ void DeleteRecordsClient::act() {
   const Offset target(prng_.between(0, end.value()));
   invariants_.delete_requested(partition, target);
   in_flight_ = true;
-  kills_at_request_ = invariants_.kill_count(partition);
   losses_ = invariants_.loss_count(partition);
   client_.client().admin().delete_records(
       partition, target, Duration::from_s(10),
@@ -243,13 +227,13 @@ void DeleteRecordsClient::on_response(const TopicPartition& partition, Offset ta
     ++deletions_;
     if (outcome.offset < target)
       invariants_.report_violation(partition.text() + ": fewer records were deleted than requested");
-    // The process that responded may have ended already, and the deletion with it.
-    const bool of_this_process = kills_at_request_ == invariants_.kill_count(partition);
-    if (reliable_disk_ && of_this_process) invariants_.log_start_reported(partition, outcome.offset);
+    invariants_.log_start_reported(partition, outcome.offset);
     return;
   }
   // A power cut may have taken the last records since, and other records may have come before this response.
-  if (outcome.error == ErrorCode::offset_out_of_range && invariants_.loss_count(partition) != losses_) return;
+  if (outcome.error == ErrorCode::offset_out_of_range && invariants_.loss_count(partition) != losses_ &&
+      invariants_.exempt(Exemption::refused_after_lost_tail))
+    return;
   if (is_retriable(outcome.error) || is_local(outcome.error)) return;
   invariants_.report_violation(partition.text() + ": deleting up to " + std::to_string(target.value()) +
                                " was refused, " + std::string(error_name(outcome.error)));

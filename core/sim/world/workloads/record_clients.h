@@ -13,26 +13,6 @@
 
 namespace ottla::sim {
 
-// Repeats an action, with random pauses, until it is stopped.
-class PeriodicTask {
- public:
-  PeriodicTask(World& world, Prng prng, Duration interval_min, Duration interval_max, std::function<void()> act);
-  ~PeriodicTask() { stop(); }
-  PeriodicTask(const PeriodicTask&) = delete;
-  PeriodicTask& operator=(const PeriodicTask&) = delete;
-  void stop() { clock_.cancel(next_); }
-
- private:
-  void schedule_next();
-
-  SimClock& clock_;
-  Prng prng_;
-  Duration interval_min_;
-  Duration interval_max_;
-  std::function<void()> act_;
-  EventId next_{};
-};
-
 // Produces numbered records, so that Invariants can verify what is read later.
 class VerifiableProducer {
  public:
@@ -145,8 +125,7 @@ class TopicLifecycleClient {
 // Deletes the first records of partitions, one request at a time.
 class DeleteRecordsClient {
  public:
-  // With a reliable disk an acknowledged deletion survives the process once it has a certain age.
-  DeleteRecordsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions, bool reliable_disk);
+  DeleteRecordsClient(World& world, Invariants& invariants, std::vector<TopicPartition> partitions);
 
   [[nodiscard]] uint64_t deletion_count() const { return deletions_; }
   [[nodiscard]] bool idle() const { return !in_flight_; }
@@ -158,12 +137,10 @@ class DeleteRecordsClient {
 
   Invariants& invariants_;
   std::vector<TopicPartition> partitions_;
-  bool reliable_disk_;
   Prng prng_;
   SimClient& client_;
   bool in_flight_ = false;
-  uint64_t kills_at_request_ = 0;  // the partition's kill count when the request was sent
-  size_t losses_ = 0;              // the partition's loss count when the request was sent
+  size_t losses_ = 0;  // the partition's loss count when the request was sent
   uint64_t deletions_ = 0;
   PeriodicTask task_;
 };

@@ -15,15 +15,14 @@ constexpr const char* kRetentionCheck = "log.retention.check.interval.ms";
 }  // namespace
 
 RecordWorkload::RecordWorkload(uint64_t seed, const RunOptions& options)
-    : SimulationRun(seed, options, [seed] {
-        Prng prng(seed ^ 0x11fe);
-        WorldOptions world = world_options(prng);
-        if (prng.chance(1, 3)) {
-          world.machine.settings[kRetentionCheck] = std::to_string(prng.between(50, 500));
-          world.machine.settings["log.cleaner.backoff.ms"] = std::to_string(prng.between(0, 300));
+    : SimulationRun(seed, options, [](const FaultPlan&, Prng& prng) {
+        NodeSettings settings;
+        if (prng.chance(1, 2)) {
+          settings[kRetentionCheck] = std::to_string(prng.between(50, 500));
+          settings["log.cleaner.backoff.ms"] = std::to_string(prng.between(0, 300));
         }
-        return world;
-      }()) {
+        return settings;
+      }) {
   log_cleanup_ = world_.options().machine.settings.contains(kRetentionCheck);
 }
 
@@ -38,7 +37,6 @@ void RecordWorkload::add_counts(RunOutcome& outcome) const {
   for (const TopicLifecycleClient& topic_client : topic_clients_)
     outcome.done["topics created"] += topic_client.created_count();
   for (const DeleteRecordsClient& deleter : deleters_) outcome.done["deletions"] += deleter.deletion_count();
-  if (reassigner_.has_value()) outcome.done["reassignments"] += reassigner_->reassignment_count();
 }
 
 // Every run has a topic of each durability. With log cleanup there is also one that is compacted, and one whose records
@@ -75,13 +73,13 @@ void RecordWorkload::begin() {
   ProducerOptions simple = plain;  // without idempotence: a lost batch is not sent again
   simple.idempotent = false;
   simple.retries = false;
-  const bool reassigns = is_cluster() && prng_.chance(1, 2) && !drains_node_;
-  simple.acks = prng_.chance(1, 2) && options_.replication_factor == 1 && !reassigns
-                    ? 1
-                    : -1;  // a leader may lose what only it has
-  producers_.emplace_back(world_, invariants_, number++, persisted, plain).use_partitioner();
-  producers_.emplace_back(world_, invariants_, number++, replicated, lingering);
-  producers_.emplace_back(world_, invariants_, number++, partitions_, simple);
+  // A leader that has followers may lose what only it has.
+  simple.acks = prng_.chance(1, 2) && profile_.replication_factor == 1 && !plan_.has(Fault::reassignment) ? 1 : -1;
+  // Quick producers have more requests in flight at each fault, and slow ones meet more faults.
+  const Duration pause = Duration::from_ms(4 << prng_.below(4));
+  producers_.emplace_back(world_, invariants_, number++, persisted, plain, pause).use_partitioner();
+  producers_.emplace_back(world_, invariants_, number++, replicated, lingering, pause);
+  producers_.emplace_back(world_, invariants_, number++, partitions_, simple, pause);
   FetcherOptions options{.partition_bytes_max = 1 << prng_.between(9, 16)};
   options.wait_max = Duration::from_ms(prng_.between(1, 500));
   options.sessions = prng_.chance(2, 3);
@@ -89,27 +87,19 @@ void RecordWorkload::begin() {
   options.sessions = prng_.chance(2, 3);
   if (prng_.chance(1, 2)) {
     options.bytes_min = 2000;  // often more than there is, so that the broker waits for the whole wait_max
-    options.wait_max = Duration::from_ms(prng_.between(1, 20));
+    options.wait_max = Duration::from_ms(prng_.between(1, 40));
   }
   options.rack = "rack-2";  // on several machines it reads from followers, too
   consumers_.emplace_back(world_, invariants_, partitions_, options);
   topic_clients_.emplace_back(world_, invariants_, number++);
   list_offsets_client_.emplace(world_, invariants_, partitions_);
-  if (reassigns) {
-    std::vector<TopicPartition> reassignable = partitions_;
-    // A sole replica may be reassigned to a machine that has just lost power. The checker cannot know which records a
-    // `replicated` topic loses then.
-    if (options_.replication_factor == 1)
-      std::erase_if(reassignable, [](const auto& candidate) { return candidate.topic == kReplicated; });
-    reassigner_.emplace(world_, invariants_, std::move(reassignable), static_cast<size_t>(options_.replication_factor));
-  }
   if (log_cleanup_) {
     std::vector<TopicPartition> kept = partitions_of(kCompacted);
     for (const TopicPartition& partition : partitions_of(kExpiring)) kept.push_back(partition);
-    producers_.emplace_back(world_, invariants_, number++, kept, plain);
+    producers_.emplace_back(world_, invariants_, number++, kept, plain, pause);
     consumers_.emplace_back(world_, invariants_, kept, options);
     // Only one partition of each topic loses records. The others keep everything, so that everything can be checked.
-    deleters_.emplace_back(world_, invariants_, std::vector{persisted.back(), replicated.back()}, !disk_faults_);
+    deleters_.emplace_back(world_, invariants_, std::vector{persisted.back(), replicated.back()});
   }
 }
 
@@ -118,14 +108,12 @@ void RecordWorkload::quiesce() {
   for (VerifiableConsumer& consumer : consumers_) consumer.quiesce();
   for (TopicLifecycleClient& topic_client : topic_clients_) topic_client.quiesce();
   for (DeleteRecordsClient& deleter : deleters_) deleter.quiesce();
-  if (reassigner_.has_value()) reassigner_->quiesce();
   wait(
       [&] {
         const auto idle = [](const auto& each) { return each.idle(); };
         return std::all_of(producers_.begin(), producers_.end(), idle) &&
                std::all_of(topic_clients_.begin(), topic_clients_.end(), idle) &&
-               std::all_of(deleters_.begin(), deleters_.end(), idle) &&
-               (!reassigner_.has_value() || reassigner_->idle());
+               std::all_of(deleters_.begin(), deleters_.end(), idle);
       },
       "some requests get no response");
   // In some runs log cleanup finishes.
@@ -140,7 +128,6 @@ void RecordWorkload::check() {
   SimClient& client = world_.add_client("verifier");
   check_responses();
   check_topics(client);
-  if (reassigner_.has_value()) check_reassignments();
   for (const TopicPartition& partition : invariants_.partitions()) {
     const bool permanent = std::find(partitions_.begin(), partitions_.end(), partition) != partitions_.end();
     if (permanent || topic_clients_.front().existing().contains(partition.topic)) check_partition(client, partition);
@@ -173,22 +160,11 @@ void RecordWorkload::check_replicas(const TopicPartition& partition, Offset star
   if (!is_cluster() || partition.topic == kCompacted || partition.topic == kExpiring) return;
   std::vector<StoredReplica> replicas;
   for (const BrokerId id : monitor_.find(partition)->isr())
-    replicas.push_back(read_stored_replica(world_.machine(static_cast<size_t>(id.value()) - 1), partition));
+    replicas.push_back(read_stored_replica(world_.machine(World::index_of(id)), partition));
   const Offset different = first_difference(replicas, start, end);
   if (different >= Offset(0)) {
     invariants_.report_violation(partition.text() + " at " + std::to_string(different.value()) +
                                  ": its replicas have different batches");
-  }
-}
-
-void RecordWorkload::check_reassignments() {
-  for (const auto& [partition, replicas] : reassigner_->target_replicas()) {
-    const PartitionImage* now = monitor_.find(partition);
-    if (now != nullptr && std::ranges::equal(now->replicas(), replicas)) continue;
-    // A request for the replicas that a partition already has changes nothing, and does not pin it.
-    const bool moves_unasked = world_.options().machine.settings.contains("ottla.balance.delay.ms");
-    if (now != nullptr && moves_unasked && !now->is_pinned) continue;
-    return invariants_.report_violation(partition.text() + " is not on the brokers that it was reassigned to");
   }
 }
 

@@ -1,4 +1,4 @@
-// The record workload: producers, consumers, and clients that create topics, delete records and reassign partitions.
+// The record workload: producers, consumers, and clients that create topics and delete records.
 #pragma once
 
 #include <list>
@@ -26,7 +26,6 @@ class RecordWorkload : public SimulationRun {
   void check_partition(SimClient& client, const TopicPartition& partition);
   void check_replicas(const TopicPartition& partition, Offset start, Offset end);
   void check_topics(SimClient& client);
-  void check_reassignments();
 
   // Names of topics.
   static constexpr const char* kCompacted = "compacted";
@@ -37,7 +36,6 @@ class RecordWorkload : public SimulationRun {
   std::list<TopicLifecycleClient> topic_clients_;
   std::list<DeleteRecordsClient> deleters_;
   std::optional<ListOffsetsClient> list_offsets_client_;
-  std::optional<ReassignmentClient> reassigner_;
   bool log_cleanup_ = false;  // with retention, compaction and deletions of records
 };
 

@@ -16,7 +16,7 @@ namespace {
 class SchemaWorkload final : public SimulationRun {
  public:
   SchemaWorkload(uint64_t seed, const RunOptions& options)
-      : SimulationRun(seed, options, compacting_world(seed)), checker_(invariants_) {}
+      : SimulationRun(seed, options, draw_settings), checker_(invariants_) {}
 
  private:
   using Subject = SchemaInvariants::Subject;
@@ -31,20 +31,17 @@ class SchemaWorkload final : public SimulationRun {
     bool is_busy = false;
   };
 
-  static WorldOptions compacting_world(uint64_t seed) {
-    Prng prng(seed ^ 0x5c4e);
-    WorldOptions world = world_options(prng);
-    enable_frequent_compaction(world, prng);
-    world.machine.settings["offsets.topic.num.partitions"] = "1";
-    world.machine.settings["transaction.state.log.num.partitions"] = "1";
-    return world;
+  static NodeSettings draw_settings(const FaultPlan&, Prng& prng) {
+    NodeSettings settings{{"offsets.topic.num.partitions", "1"}, {"transaction.state.log.num.partitions", "1"}};
+    enable_frequent_compaction(settings, prng);
+    return settings;
   }
 
   void begin() override {
     create_coordinator_topics();
     partitions_.push_back({std::string(kSchemasTopic), PartitionIndex(0)});
     // This node learns late that the topic exists.
-    const size_t late = prng_.below(world_.machine_count());
+    const size_t late = prng_.below(world_.broker_count());
     for (size_t other = 0; other < world_.machine_count(); ++other) {
       if (other != late) world_.links().delay(id_of(other), id_of(late), Duration::from_ms(prng_.between(100, 400)));
     }
@@ -56,7 +53,7 @@ class SchemaWorkload final : public SimulationRun {
     repeat(1, 100, [this] {
       if (!subjects_.empty()) read(subjects_[prng_.below(subjects_.size())], random_node());
     });
-    repeat(2'000, 10'000, [this] { unused_node_ = prng_.below(world_.machine_count() + 1); });
+    repeat(2'000, 10'000, [this] { unused_node_ = prng_.below(world_.broker_count() + 1); });
   }
 
   [[nodiscard]] uint64_t operations() const override { return acknowledged_count_; }
@@ -68,8 +65,8 @@ class SchemaWorkload final : public SimulationRun {
 
   // Every node has to answer for every subject.
   void check() override {
-    unused_node_ = world_.machine_count();
-    for (size_t node = 0; node < world_.machine_count(); ++node) {
+    unused_node_ = world_.broker_count();
+    for (size_t node = 0; node < world_.broker_count(); ++node) {
       for (Subject& subject : subjects_) list_until_answered(subject, node);
       if (!wait([&] { return in_flight_count_ == 0; }, "the schema registry does not answer in the end")) return;
     }
@@ -87,15 +84,15 @@ class SchemaWorkload final : public SimulationRun {
   BrokerId id_of(size_t node) { return world_.machine(node).options().node; }
 
   size_t random_node() {
-    const size_t node = prng_.below(world_.machine_count());
-    return node == unused_node_ ? (node + 1) % world_.machine_count() : node;
+    const size_t node = prng_.below(world_.broker_count());
+    return node == unused_node_ ? (node + 1) % world_.broker_count() : node;
   }
 
   void send(size_t node, HttpRequest request, std::function<void(const Response&)> done) {
     ++in_flight_count_;
     world_.machine(node).registry_request(std::move(request), [this, done = std::move(done)](const Response& response) {
       --in_flight_count_;
-      if (response.has_value() && response->status >= 500) ++counts_["registry requests that failed"];
+      if (!response.has_value() || response->status >= 500) invariants_.exempt(Exemption::registry_unavailable);
       if (response.has_value() && SchemaInvariants::is_stale(*response)) ++counts_["stale registry responses"];
       done(response);
     });

@@ -32,20 +32,20 @@ class ShareWorkload : public SimulationRun {
 
   void begin() override;
   [[nodiscard]] uint64_t operations() const override { return shares_.operation_count(); }
+  void stop_own_faults() override { own_faults_.clear(); }
   void quiesce() override;
   void check() override;
   void add_counts(RunOutcome& outcome) const override;
   [[nodiscard]] Duration cluster_fault_interval_max() const override { return Duration::from_s(3); }
 
-  static LogKind kind_of(uint64_t seed, const RunOptions& options);
-  static WorldOptions share_world(uint64_t seed, LogKind kind);
+  static LogKind kind_of(uint64_t seed, const FaultPlan& plan);
+  static Settings draw_settings(LogKind kind, Prng& prng);
   ShareInvariants::Rules draw_rules();
   PermanentTopic jobs_topic();
   [[nodiscard]] Settings group_settings() const;
   void configure(Resource type, const char* name, const Settings& settings);
   void add_producers();
   void observe(size_t node);
-  void restart_failed_machines();
   void disturb_link();
   void force_unclean_election();
   bool wait_until_caught_up();
@@ -65,12 +65,13 @@ class ShareWorkload : public SimulationRun {
   std::optional<DeleteRecordsClient> deleter_;
   std::optional<ShareAdminClient> admin_;
   std::list<RawShareConsumer> consumers_;
-  std::list<PeriodicTask> faults_;
+  std::list<PeriodicTask> own_faults_;
 };
 
 ShareWorkload::ShareWorkload(uint64_t seed, const RunOptions& options)
-    : SimulationRun(seed, options, share_world(seed, kind_of(seed, options))),
-      kind_(kind_of(seed, options)),
+    : SimulationRun(seed, options,
+                    [seed](const FaultPlan& plan, Prng& prng) { return draw_settings(kind_of(seed, plan), prng); }),
+      kind_(kind_of(seed, plan_)),
       refuses_letters_(prng_.chance(1, 8)),
       client_(world_.add_client("verifier")),
       transactions_(invariants_),
@@ -79,7 +80,7 @@ ShareWorkload::ShareWorkload(uint64_t seed, const RunOptions& options)
   for (size_t node = 0; node < world_.machine_count(); ++node) {
     std::function<void()>& on_turn = world_.machine(node).on_turn;
     on_turn = [this, node, others = on_turn] {
-      if (others) others();
+      others();
       observe(node);
     };
   }
@@ -87,25 +88,21 @@ ShareWorkload::ShareWorkload(uint64_t seed, const RunOptions& options)
 
 // --- What the seed chooses
 
-// The seeds with unclean elections lose and damage no disk, because one replica may be all that their topic has.
-ShareWorkload::LogKind ShareWorkload::kind_of(uint64_t seed, const RunOptions& options) {
-  if (options.replication_factor > 1 && seed % 10 == 9) return LogKind::unclean;
+ShareWorkload::LogKind ShareWorkload::kind_of(uint64_t seed, const FaultPlan& plan) {
+  if (plan.has(Fault::unclean_election)) return LogKind::unclean;
   return static_cast<LogKind>(Prng(seed ^ 0x10c).below(5));
 }
 
-WorldOptions ShareWorkload::share_world(uint64_t seed, LogKind kind) {
-  Prng prng(seed ^ 0x932);
-  WorldOptions world = world_options(prng);
-  Settings& settings = world.machine.settings;
-  settings.erase("log.roll.ms");
-  if (kind == LogKind::compacted || prng.chance(1, 4)) enable_frequent_compaction(world, prng);
+ShareWorkload::Settings ShareWorkload::draw_settings(LogKind kind, Prng& prng) {
+  Settings settings{{"log.roll.ms", "604800000"}};  // the default
+  if (kind == LogKind::compacted || prng.chance(1, 4)) enable_frequent_compaction(settings, prng);
   if (kind == LogKind::expiring) settings["log.retention.check.interval.ms"] = std::to_string(prng.between(50, 500));
   if (kind == LogKind::unclean) settings["replica.lag.time.max.ms"] = "50";
   if (prng.chance(1, 2)) settings["offsets.commit.timeout.ms"] = std::to_string(prng.between(300, 1'000));
   settings["offsets.topic.num.partitions"] = "1";
   settings["transaction.state.log.num.partitions"] = "1";
   settings["group.share.min.record.lock.duration.ms"] = "1000";
-  return world;
+  return settings;
 }
 
 ShareInvariants::Rules ShareWorkload::draw_rules() {
@@ -188,18 +185,17 @@ void ShareWorkload::begin() {
   // A leader that lacks the group's settings would start at the end of the log.
   if (!wait([&] { return monitor_.disagreement().empty(); }, "the nodes do not agree")) return;
   add_producers();
-  if (kind_ == LogKind::expiring && prng_.chance(1, 2)) deleter_.emplace(world_, invariants_, jobs_, !disk_faults_);
+  if (kind_ == LogKind::expiring && prng_.chance(1, 2)) deleter_.emplace(world_, invariants_, jobs_);
   admin_.emplace(world_, invariants_, shares_, kGroup, jobs_, prng_.chance(1, 3) ? 1 + prng_.below(2) : 0);
   for (size_t at = 0, count = jobs_.size() + 1 + prng_.below(2); at < count; ++at)
     consumers_.emplace_back(world_, invariants_, shares_, kGroup, "worker-" + std::to_string(at),
                             jobs_[at % jobs_.size()]);
-  faults_.emplace_back(world_, prng_.fork(), Duration::from_s(5), Duration::from_s(10),
-                       [this] { restart_failed_machines(); });
-  if (is_cluster())
-    faults_.emplace_back(world_, prng_.fork(), Duration::from_ms(10), Duration::from_s(1), [this] { disturb_link(); });
+  if (plan_.has(Fault::dropped_link))
+    own_faults_.emplace_back(world_, prng_.fork(), Duration::from_ms(10), Duration::from_s(1),
+                             [this] { disturb_link(); });
   if (kind_ == LogKind::unclean) {
-    faults_.emplace_back(world_, prng_.fork(), Duration::from_ms(10), Duration::from_ms(800),
-                         [this] { force_unclean_election(); });
+    own_faults_.emplace_back(world_, prng_.fork(), Duration::from_ms(10), Duration::from_ms(800),
+                             [this] { force_unclean_election(); });
   }
 }
 
@@ -208,7 +204,7 @@ void ShareWorkload::begin() {
 void ShareWorkload::add_producers() {
   const auto may_write = [this, lead = 20 + prng_.below(100)] {
     const auto trickle = static_cast<uint64_t>((world_.clock().now() - Instant()).ms() / 50);
-    return invariants_.written_count() < lead + std::min(operations(), options_.acknowledged_min) / 2 + trickle;
+    return invariants_.written_count() < lead + std::min(operations(), kOperationsMin) / 2 + trickle;
   };
   ProducerOptions options{.batch_size = size_t{1} << prng_.between(9, 14)};
   options.linger = Duration::from_ms(prng_.between(0, 30));
@@ -236,13 +232,6 @@ void ShareWorkload::observe(size_t node) {
   }
 }
 
-// A partition may stay offline after a failed sync until its machine restarts, and the queue may have no other one.
-void ShareWorkload::restart_failed_machines() {
-  for (size_t node = 0; node < world_.machine_count(); ++node) {
-    if (syncs_failed(node) && can_crash(node)) inject(Fault::power_cut, node);
-  }
-}
-
 // Delays or loses the messages of a moment, among which are saves, dead letters and the responses to them.
 void ShareWorkload::disturb_link() {
   const size_t count = world_.machine_count();
@@ -263,15 +252,14 @@ void ShareWorkload::force_unclean_election() {
   const Duration duration = Duration::from_ms(prng_.between(150, 500));
   world_.links().delay(leader, follower, duration + Duration::from_us(1));
   world_.clock().after(duration, [this, leader, follower] {
-    const size_t node = static_cast<size_t>(leader.value()) - 1;
-    if (faults_.empty() || !can_crash(node)) return;
+    if (own_faults_.empty()) return;
+    ++faults_.counts()[Fault::unclean_election];
     world_.links().drop(leader, follower);
-    inject(Fault::kill, node);
+    faults_.crash(World::index_of(leader), Fault::kill);
   });
 }
 
 void ShareWorkload::quiesce() {
-  faults_.clear();
   producer_->quiesce();
   for (TransactionClient& client : transaction_clients_) client.quiesce();
   if (deleter_) deleter_->quiesce();
@@ -322,6 +310,7 @@ Invariants::Content ShareWorkload::read_jobs(const TopicPartition& partition) {
   for (auto at = whole.content.rbegin(); at != whole.content.rend(); ++at) {
     if (keys.insert(Invariants::key_of({.compacted = true}, at->second)).second) newest.insert(*at);
   }
+  if (newest.size() < whole.content.size()) invariants_.exempt(Exemption::superseded_record);
   return newest;
 }
 

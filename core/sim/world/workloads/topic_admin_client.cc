@@ -15,7 +15,7 @@ TopicAdminClient::TopicAdminClient(World& world, ClusterInvariants& invariants, 
     : invariants_(invariants),
       name_("topics-" + std::to_string(number)),
       prng_(world.prng().fork()),
-      client_(world.add_client(name_, {world.addresses()[number % world.machine_count()]})),
+      client_(world.add_client(name_, {world.addresses()[number % world.broker_count()]})),
       task_(world, prng_.fork(), Duration::from_ms(1), Duration::from_ms(60), [this] { act(); }) {}
 
 void TopicAdminClient::act() {
@@ -46,10 +46,12 @@ void TopicAdminClient::act() {
 void TopicAdminClient::on_response(ErrorCode error) {
   in_flight_ = false;
   // Nothing has happened, so it retries. Without a live broker no topic can be created.
-  if (error == ErrorCode::not_controller || error == ErrorCode::invalid_replication_factor) return;
+  if (error == ErrorCode::not_controller) return;
+  if (error == ErrorCode::invalid_replication_factor && invariants_.exempt(Exemption::too_few_brokers)) return;
   const Operation operation = std::exchange(operation_, Operation::none);
-  // Nobody knows what became of the request, so the topic is not checked.
-  if (error == ErrorCode::request_timed_out || is_local(error)) return;
+  if ((error == ErrorCode::request_timed_out || is_local(error)) &&
+      invariants_.exempt(Exemption::admin_outcome_unknown))
+    return;
   if (error != ErrorCode::none) {
     return invariants_.report_violation(
         std::string(operation == Operation::creation ? "the creation" : "the deletion") + " of topic " + topic_ +

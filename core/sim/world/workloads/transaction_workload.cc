@@ -23,15 +23,13 @@ constexpr const char* kAdministrator = "__admin_client";  // the client id that 
 
 TransactionWorkload::TransactionWorkload(uint64_t seed, const RunOptions& options)
     : SimulationRun(seed, options,
-                    [seed] {
-                      Prng prng(seed ^ 0x7a15);
-                      WorldOptions world = world_options(prng);
-                      world.machine.settings["transaction.state.log.num.partitions"] =
-                          std::to_string(prng.between(1, 3));
-                      world.machine.settings["offsets.topic.num.partitions"] = std::to_string(prng.between(1, 3));
-                      if (prng.chance(2, 3)) enable_frequent_compaction(world, prng);
-                      return world;
-                    }()),
+                    [](const FaultPlan&, Prng& prng) {
+                      NodeSettings settings;
+                      settings["transaction.state.log.num.partitions"] = std::to_string(prng.between(1, 3));
+                      settings["offsets.topic.num.partitions"] = std::to_string(prng.between(1, 3));
+                      if (prng.chance(2, 3)) enable_frequent_compaction(settings, prng);
+                      return settings;
+                    }),
       admin_(world_.add_client(kAdministrator)),
       transactions_(invariants_) {}
 

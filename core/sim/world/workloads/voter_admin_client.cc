@@ -59,6 +59,7 @@ void VoterAdminClient::describe_quorum(const std::function<void()>& then) {
         };
         voters_ = list(quorum.current_voters);
         observers_ = list(quorum.observers);
+        std::erase_if(observers_, [&](const Voter& node) { return !world_.is_controller(World::index_of(node.id)); });
         then();
       });
   client_.wakeup();
@@ -99,7 +100,9 @@ void VoterAdminClient::on_response(const Voter& voter, bool adds, ErrorCode erro
   }
   if (error == ErrorCode::not_controller) return;  // nothing has happened
   idle_until_ = world_.clock().now() + kIdleTime;
-  if (error == ErrorCode::request_timed_out || is_local(error)) return;
+  if ((error == ErrorCode::request_timed_out || is_local(error)) &&
+      invariants_.exempt(Exemption::admin_outcome_unknown))
+    return;
   // The DescribeQuorum response may have come from a leader that was replaced already.
   if (error == ErrorCode::duplicate_voter || error == ErrorCode::voter_not_found) return;
   invariants_.report_violation("node " + std::to_string(voter.id.value()) + " could not be " +

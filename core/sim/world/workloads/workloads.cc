@@ -1,6 +1,7 @@
 #include "core/sim/world/workloads/workloads.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace ottla::sim {
 namespace {
@@ -11,6 +12,24 @@ constexpr Workload kWorkloads[] = {
 };
 
 }  // namespace
+
+std::string RunOutcome::text() const {
+  std::string text = std::to_string(time.s()) + " s";
+  std::string_view separator = ", ";
+  const auto add = [&](uint64_t count, std::string_view what) {
+    if (count > 0) text.append(std::exchange(separator, ", ")).append(std::to_string(count)).append(" ").append(what);
+  };
+  add(turns, "turns");
+  add(operations, "operations acknowledged");
+  add(records, "records");
+  add(seen, "read");
+  for (const auto& [what, count] : done) add(count, what);
+  separator = "; faults: ";
+  for (const FaultInfo& info : kFaults) add(faults[info.fault], info.name);
+  separator = "; exemptions: ";
+  for (size_t at = 0; at < exemptions.values.size(); ++at) add(exemptions.values[at], kExemptionNames[at]);
+  return text;
+}
 
 std::span<const Workload> all_workloads() { return kWorkloads; }
 

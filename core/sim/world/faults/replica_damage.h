@@ -23,10 +23,9 @@ class ReplicaDamage {
   };
   // Damages one replica of the partition. Nothing: none has such a batch at the moment.
   std::optional<Flip> inject(const TopicPartition& partition, Prng& prng);
-  [[nodiscard]] size_t count() const { return damaged_.size(); }
   // Whether this report of a loss is about a damaged batch that compaction has changed or removed on all other replicas.
   // If those are damaged, too, no broker can know that. The workloads still check that no record is missing.
-  bool explains_loss(const std::string& line);
+  bool explains_loss(const ReportedEvent& loss);
 
  private:
   struct Damaged {
@@ -36,7 +35,7 @@ class ReplicaDamage {
   };
 
   bool has_intact_copy(const TopicPartition& partition, const Damaged& damaged);
-  SimMachine& machine_of(BrokerId id) { return world_.machine(static_cast<size_t>(id.value()) - 1); }
+  SimMachine& machine_of(BrokerId id) { return world_.machine(World::index_of(id)); }
   // What is committed, and on the disks of three replicas, ends here.
   Offset safe_end(const TopicPartition& partition);
 

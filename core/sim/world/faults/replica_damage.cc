@@ -1,7 +1,6 @@
-#include "core/sim/world/workloads/replica_damage.h"
+#include "core/sim/world/faults/replica_damage.h"
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 
 #include "core/base/crc32c.h"
@@ -78,7 +77,7 @@ std::optional<ReplicaDamage::Flip> ReplicaDamage::inject(const TopicPartition& p
                                                     std::to_string(target.base.value()));
   const int64_t page_end = ((target.place.position + byte) | int64_t{kPageSize - 1}) + 1;
   const bool is_in_last_page = target.place.path == last_path && disk.status(last_path)->size < page_end;
-  return Flip{.node = static_cast<size_t>(machine.options().node.value()) - 1,
+  return Flip{.node = World::index_of(machine.options().node),
               .is_unnoticeable = is_in_last_page || !machine.is_idle()};
 }
 
@@ -97,22 +96,14 @@ bool ReplicaDamage::has_intact_copy(const TopicPartition& partition, const Damag
   return found;
 }
 
-bool ReplicaDamage::explains_loss(const std::string& line) {
-  const auto offset_after = [&](std::string_view words) {
-    int64_t number = -1;
-    if (const size_t at = line.find(words); at != std::string::npos)
-      std::from_chars(line.data() + at + words.size(), line.data() + line.size(), number);
-    return Offset(number);
-  };
-  const Offset first = offset_after("had offsets ");
-  const Offset last = offset_after(" to ");
+bool ReplicaDamage::explains_loss(const ReportedEvent& loss) {
   std::set<BrokerId> nodes;
   bool is_gone = false;
   for (const auto& [place, damaged] : damaged_) {
     const auto& [partition, base] = place;
-    if (!damaged.is_compacted || line.find("partition=" + partition.text() + " ") == std::string::npos) continue;
+    if (!damaged.is_compacted || partition != loss.partition) continue;
     nodes.insert(damaged.node);
-    is_gone |= base >= first && base <= last && !has_intact_copy(partition, damaged);
+    is_gone |= base >= loss.first_offset && base <= loss.last_offset && !has_intact_copy(partition, damaged);
   }
   return is_gone && nodes.size() >= kCopiesMin;
 }

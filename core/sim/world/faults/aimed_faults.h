@@ -1,43 +1,29 @@
 // Faults that come exactly while a step of a protocol is under way. Such a step lasts a few milliseconds, so faults at
 // random times hardly ever hit it.
 //
-// A message between two nodes triggers the fault. The seed chooses the aims of a run, and for each fault the message,
+// A message between two nodes triggers the fault. The plan has the aims of a run. The seed chooses for each fault the message,
 // the victim, the kind of fault, and its moment: before the message is delivered, just after that, or when the
 // message or its response is lost.
 #pragma once
 
-#include <array>
 #include <functional>
 #include <map>
 #include <optional>
-#include <string>
-#include <string_view>
 #include <utility>
 
 #include "core/record/decompression_scratch.h"
+#include "core/sim/world/faults/fault_plan.h"
 #include "core/sim/world/world.h"
 
 namespace ottla::sim {
 
 class AimedFaults {
  public:
-  enum class Aim : uint8_t {
-    isr_request,         // AlterPartition is in flight
-    isr_commit,          // the controller has committed it, and the leader does not know yet
-    partition_election,  // the first follower turns to the leader of a new epoch
-    quorum_election,     // a vote is requested or granted, or the winner announces its epoch
-    voter_change,        // a new set of voters is replicated, and not committed yet
-    marker,              // a coordinator has a partition's leader write a transaction marker
-  };
-  static constexpr size_t kAimCount = 6;
-  // The name under which faults with this aim are counted.
-  static std::string counter_of(Aim aim);
-
-  // Kills the node's process, or cuts its power, and starts it again later.
-  using Crash = std::function<void(BrokerId node, bool loses_power)>;
+  // Ends the node's process, if possible in this way, and starts it again later.
+  using Crash = std::function<void(BrokerId node, Fault how)>;
 
   // It must live as long as the world's clock runs.
-  AimedFaults(World& world, Prng prng, Crash crash);
+  AimedFaults(const FaultPlan& plan, World& world, FaultCounts& counts, Prng prng, Crash crash);
 
   // Called when a message arrives. Returns whether its delivery has to wait for a fault.
   bool on_arrival(BrokerId from, BrokerId to, const PeerMessage& message);
@@ -48,36 +34,34 @@ class AimedFaults {
   void fail_over_unseen(const PartitionImage& partition);
   void stop() { is_stopped_ = true; }
 
-  [[nodiscard]] const std::map<std::string, uint64_t>& counts() const { return counts_; }
-
  private:
   enum class Kind : uint8_t { kill, power_cut, pause, delay_outgoing, delay_incoming, cut_one_way, isolate, drop };
   enum class Moment : uint8_t { before_delivery, after_delivery, message_lost, response_lost };
-  struct Fault {
+  struct Hit {
     Kind kind;
     BrokerId victim;
     BrokerId peer;  // at the other end of the link, if the fault hits only one
   };
 
-  std::optional<Aim> aim_of(BrokerId from, BrokerId to, const PeerMessage& message);
+  std::optional<Fault> aim_of(BrokerId from, BrokerId to, const PeerMessage& message);
   bool begins_leader_epoch(const ReplicationRequest& request);
   bool changes_voters(const AppendEntriesRequest& request);
-  Fault draw_fault(BrokerId from, BrokerId to, const PeerMessage& message);
-  bool schedule(Aim aim, Moment moment, const Fault& fault, BrokerId from, BrokerId to);
-  void inject(const Fault& fault);
-  SimMachine& machine_of(BrokerId node) { return world_.machine(static_cast<size_t>(node.value()) - 1); }
+  Hit draw_fault(BrokerId from, BrokerId to, const PeerMessage& message);
+  bool schedule(Fault aim, Moment moment, const Hit& fault, BrokerId from, BrokerId to);
+  void inject(const Hit& fault);
+  SimMachine& machine_of(BrokerId node) { return world_.machine(World::index_of(node)); }
   void cut(BrokerId from, BrokerId to, Duration duration);
   BrokerId other_than(BrokerId node);
 
   World& world_;
+  FaultCounts& counts_;
   Prng prng_;
   Crash crash_;
-  std::array<uint32_t, kAimCount> left_{};  // faults that may still come, by aim
-  BrokerId lagging_ = kNoBroker;            // the follower of fail_over_twice(), until the next election
+  FaultCounts left_;              // faults that may still come, by aim
+  BrokerId lagging_ = kNoBroker;  // the follower of fail_over_twice(), until the next election
   std::map<std::pair<TopicId, PartitionIndex>, LeaderEpoch> leader_epochs_;  // the newest that a follower has named
   std::map<BrokerId, uint64_t> isr_requests_;  // the correlation id of each leader's last ISR change
   DecompressionScratch scratch_;
-  std::map<std::string, uint64_t> counts_;
   bool is_stopped_ = false;
 };
 

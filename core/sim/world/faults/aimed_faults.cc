@@ -1,4 +1,4 @@
-#include "core/sim/world/workloads/aimed_faults.h"
+#include "core/sim/world/faults/aimed_faults.h"
 
 #include <algorithm>
 
@@ -7,14 +7,16 @@
 namespace ottla::sim {
 namespace {
 
-struct AimInfo {
-  std::string_view text;
-  uint32_t one_in;  // of the messages that could trigger a fault; more for those that are frequent
-};
-constexpr AimInfo kAims[AimedFaults::kAimCount] = {
-    {"an ISR change in flight", 1}, {"a committed ISR change", 2}, {"a partition's election", 3},
-    {"the quorum's election", 6},   {"a change of voters", 3},     {"a transaction marker", 30},
-};
+// One in so many of its messages triggers a fault; more for those that are frequent.
+uint32_t messages_per_fault(Fault aim) {
+  switch (aim) {
+    case Fault::at_isr_request: return 1;
+    case Fault::at_isr_commit: return 2;
+    case Fault::at_quorum_election: return 6;
+    case Fault::at_marker: return 30;
+    default: return 3;
+  }
+}
 
 const AlterPartition* alter_partition_in(const PeerMessage& message) {
   const auto* request = std::get_if<ControllerRequest>(&message.what);
@@ -39,28 +41,23 @@ bool changes_isr(const AlterPartition& request) {
 
 }  // namespace
 
-std::string AimedFaults::counter_of(Aim aim) {
-  return "faults aimed at " + std::string(kAims[static_cast<size_t>(aim)].text);
-}
-
-// A run has only some of the aims. With all of them the cluster would seldom be well enough to reach the later steps.
-AimedFaults::AimedFaults(World& world, Prng prng, Crash crash) : world_(world), prng_(prng), crash_(std::move(crash)) {
-  for (uint32_t& left : left_) left = prng_.chance(1, 2) ? static_cast<uint32_t>(prng_.between(1, 3)) : 0;
-  left_[static_cast<size_t>(Aim::isr_request)] *= 2;  // a failover is followed by many of them
+// An aim gets only a few faults. With more, the cluster would seldom be well enough to reach the later steps.
+AimedFaults::AimedFaults(const FaultPlan& plan, World& world, FaultCounts& counts, Prng prng, Crash crash)
+    : world_(world), counts_(counts), prng_(prng), crash_(std::move(crash)) {
+  for (const Fault aim : plan.faults(FaultInfo::Timing::aimed)) left_[aim] = 1 + prng_.below(3);
+  left_[Fault::at_isr_request] *= 2;  // a failover is followed by many of them
 }
 
 bool AimedFaults::on_arrival(BrokerId from, BrokerId to, const PeerMessage& message) {
   if (is_stopped_) return false;
-  const std::optional<Aim> aim = aim_of(from, to, message);
+  const std::optional<Fault> aim = aim_of(from, to, message);
   if (!aim.has_value()) return false;
-  if (aim == Aim::partition_election && to == lagging_) {
+  if (aim == Fault::at_partition_election && to == lagging_) {
     lagging_ = kNoBroker;
-    ++counts_["double failovers"];
-    return schedule(*aim, Moment::before_delivery, {Kind::isolate, to, from}, from, to);
+    return schedule(Fault::double_failover, Moment::before_delivery, {Kind::isolate, to, from}, from, to);
   }
-  const auto index = static_cast<size_t>(*aim);
-  if (left_[index] == 0 || !prng_.chance(1, kAims[index].one_in)) return false;
-  --left_[index];
+  if (left_[*aim] == 0 || !prng_.chance(1, messages_per_fault(*aim))) return false;
+  --left_[*aim];
   const auto moment = static_cast<Moment>(prng_.below(4));
   return schedule(*aim, moment, draw_fault(from, to, message), from, to);
 }
@@ -74,7 +71,7 @@ void AimedFaults::fail_over_twice(const PartitionImage& partition) {
   world_.clock().after(lag, [this, leader, follower] {
     if (is_stopped_) return;
     world_.links().drop(leader, follower);
-    crash_(leader, false);
+    crash_(leader, Fault::kill);
     lagging_ = follower;
   });
 }
@@ -85,36 +82,36 @@ void AimedFaults::fail_over_unseen(const PartitionImage& partition) {
   const auto follower = std::ranges::find_if(
       partition.replicas(), [&](BrokerId replica) { return replica != partition.leader && replica != controller; });
   if (controller != kNoBroker && controller != partition.leader && follower != partition.replicas().end()) {
-    ++counts_["failovers that a follower misses"];
+    ++counts_[Fault::unseen_failover];
     world_.links().delay(controller, *follower, Duration::from_ms(prng_.between(500, 3'000)));
   }
-  crash_(partition.leader, false);
+  crash_(partition.leader, Fault::kill);
 }
 
 // --- Triggers
 
-std::optional<AimedFaults::Aim> AimedFaults::aim_of(BrokerId from, BrokerId to, const PeerMessage& message) {
+std::optional<Fault> AimedFaults::aim_of(BrokerId from, BrokerId to, const PeerMessage& message) {
   if (const AlterPartition* request = alter_partition_in(message)) {
     if (!changes_isr(*request)) return std::nullopt;
     isr_requests_[from] = message.correlation_id;
-    return Aim::isr_request;
+    return Fault::at_isr_request;
   }
   if (const auto* response = std::get_if<ControllerResponse>(&message.what)) {
     const bool is_result = std::holds_alternative<AlterPartitionResult>(response->what);
-    if (is_result && isr_requests_[to] == message.correlation_id) return Aim::isr_commit;
+    if (is_result && isr_requests_[to] == message.correlation_id) return Fault::at_isr_commit;
   } else if (const auto* replication = std::get_if<ReplicationMessage>(&message.what)) {
     const auto* subscription = std::get_if<ReplicationRequest>(replication);
-    if (subscription != nullptr && begins_leader_epoch(*subscription)) return Aim::partition_election;
+    if (subscription != nullptr && begins_leader_epoch(*subscription)) return Fault::at_partition_election;
   } else if (const auto* quorum = std::get_if<QuorumMessage>(&message.what)) {
     const auto* candidacy = std::get_if<VoteRequest>(quorum);
     const auto* vote = std::get_if<VoteResponse>(quorum);
     const auto* append = std::get_if<AppendEntriesRequest>(quorum);
-    if (candidacy != nullptr && !candidacy->pre_vote) return Aim::quorum_election;
-    if (vote != nullptr && !vote->pre_vote && vote->granted) return Aim::quorum_election;
-    if (std::holds_alternative<BeginQuorumEpoch>(*quorum)) return Aim::quorum_election;
-    if (append != nullptr && changes_voters(*append)) return Aim::voter_change;
+    if (candidacy != nullptr && !candidacy->pre_vote) return Fault::at_quorum_election;
+    if (vote != nullptr && !vote->pre_vote && vote->granted) return Fault::at_quorum_election;
+    if (std::holds_alternative<BeginQuorumEpoch>(*quorum)) return Fault::at_quorum_election;
+    if (append != nullptr && changes_voters(*append)) return Fault::at_voter_change;
   } else if (std::holds_alternative<WriteMarkersRequest>(message.what)) {
-    return Aim::marker;
+    return Fault::at_marker;
   }
   return std::nullopt;
 }
@@ -143,23 +140,22 @@ bool AimedFaults::changes_voters(const AppendEntriesRequest& request) {
 // --- Faults
 
 // The victim may be a third node, such as the voter that decides an election or the follower that joins the ISR.
-AimedFaults::Fault AimedFaults::draw_fault(BrokerId from, BrokerId to, const PeerMessage& message) {
-  Fault fault{.kind = static_cast<Kind>(prng_.below(8)), .victim = from, .peer = to};
+AimedFaults::Hit AimedFaults::draw_fault(BrokerId from, BrokerId to, const PeerMessage& message) {
+  Hit fault{.kind = static_cast<Kind>(prng_.below(8)), .victim = from, .peer = to};
   if (prng_.chance(1, 2)) std::swap(fault.victim, fault.peer);
   if (prng_.chance(1, 3)) fault.victim = other_than(fault.peer);
   const AlterPartition* request = alter_partition_in(message);
   const BrokerId joining = request == nullptr ? kNoBroker : joining_replica(*request);
-  return joining != kNoBroker && prng_.chance(2, 3) ? Fault{fault.kind, joining, from} : fault;
+  return joining != kNoBroker && prng_.chance(2, 3) ? Hit{fault.kind, joining, from} : fault;
 }
 
-bool AimedFaults::schedule(Aim aim, Moment moment, const Fault& fault, BrokerId from, BrokerId to) {
+bool AimedFaults::schedule(Fault aim, Moment moment, const Hit& fault, BrokerId from, BrokerId to) {
   constexpr std::string_view kMoments[] = {"before the next message is delivered",
                                            "after the next message is delivered", "when the next message is lost",
                                            "when the response to the next message is lost"};
-  ++counts_[counter_of(aim)];
+  ++counts_[aim];
   if (world_.trace().on()) {
-    world_.trace().record(fault.victim, "is the victim of a fault aimed at " +
-                                            std::string(kAims[static_cast<size_t>(aim)].text) + ", " +
+    world_.trace().record(fault.victim, "is the victim of the fault " + std::string(name_of(aim)) + ", " +
                                             std::string(kMoments[static_cast<size_t>(moment)]) + " (" +
                                             SimTrace::name(from) + " to " + SimTrace::name(to) + ")");
   }
@@ -180,13 +176,13 @@ bool AimedFaults::schedule(Aim aim, Moment moment, const Fault& fault, BrokerId 
   return holds_message;
 }
 
-void AimedFaults::inject(const Fault& fault) {
+void AimedFaults::inject(const Hit& fault) {
   SimMachine& machine = machine_of(fault.victim);
   // Most faults are over before any timeout, and some outlast a broker's session.
   const Duration duration = Duration::from_ms(prng_.between(1, prng_.chance(1, 3) ? 3'000 : 300));
   switch (fault.kind) {
-    case Kind::kill: return crash_(fault.victim, false);
-    case Kind::power_cut: return crash_(fault.victim, true);
+    case Kind::kill: return crash_(fault.victim, Fault::kill);
+    case Kind::power_cut: return crash_(fault.victim, Fault::power_cut);
     case Kind::pause: return machine.running() ? machine.pause(duration) : void();
     case Kind::delay_outgoing: return world_.links().delay(fault.victim, fault.peer, duration);
     case Kind::delay_incoming: return world_.links().delay(fault.peer, fault.victim, duration);

@@ -1,0 +1,117 @@
+// Injects the faults of a plan into a world, and restarts the nodes that they have ended. It tells the checkers what
+// each fault may have taken. No call waits: what takes time goes on in the clock's events.
+#pragma once
+
+#include <list>
+#include <optional>
+#include <vector>
+
+#include "core/sim/world/faults/aimed_faults.h"
+#include "core/sim/world/faults/fault_plan.h"
+#include "core/sim/world/faults/replica_damage.h"
+
+namespace ottla::sim {
+
+class FaultInjector {
+ public:
+  FaultInjector(const FaultPlan& plan, World& world, ClusterMonitor& monitor, Invariants& invariants, Prng prng);
+  FaultInjector(const FaultInjector&) = delete;
+  FaultInjector& operator=(const FaultInjector&) = delete;
+
+  // `partitions` are never deleted. `interval_max` is the longest time between two occasional faults.
+  void start(std::vector<TopicPartition> partitions, Duration interval_max);
+  // Ends all faults, and restarts the nodes that need it.
+  void stop();
+  // Called after each turn of a node, when the monitor has observed it.
+  void after_turn(size_t node, bool is_new_quorum_epoch);
+
+  // Ends the node's process in one of the plan's ways: in the preferred one, if the plan has it.
+  void crash(size_t node, std::optional<Fault> preferred = std::nullopt);
+  // A failover of a partition, or a crash of any node. Some nodes crash again while they start.
+  void crash_some_node();
+  // The clients are about to stop. So no later write makes up for what the node does not send again by itself.
+  void lose_last_messages(size_t node);
+
+  // Whether a fault that comes only once has yet to find its moment.
+  [[nodiscard]] bool has_faults_left() const { return !once_.empty() || losses_in_turn_ > 0; }
+  // Whether every node runs, and none is about to end.
+  [[nodiscard]] bool all_stay_up();
+  [[nodiscard]] ReplicaDamage& damage() { return damage_; }
+  // How often each fault has occurred. The clients that play an operator add theirs.
+  [[nodiscard]] FaultCounts& counts() { return counts_; }
+
+ private:
+  struct Machine {
+    uint64_t power_cuts = 0;
+    uint64_t io_errors_at_boot = 0;
+    std::vector<DiskImage> old_copy{};  // of its disks, from before the first fault
+    std::vector<DirectoryPosition> old_positions{};
+    bool has_lost_files = false;
+    bool has_failed_disk = false;    // until its next start
+    bool power_cut_pending = false;  // its power ends with the next changes on a disk
+    bool crashes_at_start = false;
+  };
+
+  // Returns false if the fault is not possible at the moment.
+  bool inject(Fault fault, size_t node);
+  bool try_inject(Fault fault, size_t node);
+  void inject_one_of(const std::vector<Fault>& faults);
+  [[nodiscard]] bool is_active() const { return !tasks_.empty(); }
+  [[nodiscard]] size_t random_node() { return prng_.below(machines_.size()); }
+  [[nodiscard]] Duration random_ms(int64_t least, int64_t most) {
+    return Duration::from_ms(prng_.between(least, most));
+  }
+  [[nodiscard]] BrokerId id_of(size_t node) { return world_.machine(node).options().node; }
+
+  // --- Processes and power
+  [[nodiscard]] bool can_crash(size_t node);
+  void crash_soon(size_t node, int64_t longest_us, std::optional<Fault> preferred);
+  void kill(size_t node);
+  void cut_power(size_t node);
+  void cut_power_during_io(size_t node);
+  bool stop_process(size_t node);
+  void on_stopped(size_t node);
+  void restart(size_t node);
+  void record_losses(size_t node);
+  [[nodiscard]] Invariants::PartitionFilter partitions_on(size_t node) const;
+
+  // --- Nodes that need an operator
+  [[nodiscard]] uint64_t io_error_count(size_t node);
+  [[nodiscard]] bool had_io_error(size_t node) { return io_error_count(node) > machines_[node].io_errors_at_boot; }
+  [[nodiscard]] bool needs_restart(size_t node);
+  void restart_if_needed(size_t node);
+
+  // --- The network and clocks
+  void heal_later();
+  bool set_clock_wrong(size_t node);
+
+  // --- Disks
+  bool fill_disk(size_t node);
+  void keep_disk_full(size_t node, size_t disk, Instant end);
+  bool fail_disk(size_t node);
+  [[nodiscard]] bool spares_last_replica(size_t node);
+  [[nodiscard]] bool may_lose_files(size_t node);
+  [[nodiscard]] bool is_old_copy_noticeable(size_t node);
+  bool lose_files(Fault fault, size_t node);
+  void flip_bits();
+  bool recover_quorum_by_force();
+
+  const FaultPlan& plan_;
+  World& world_;
+  ClusterMonitor& monitor_;
+  Invariants& invariants_;
+  Prng prng_;
+  FaultCounts counts_;
+  ReplicaDamage damage_;
+  AimedFaults aimed_;
+  std::vector<Machine> machines_;
+  std::vector<TopicPartition> partitions_;
+  std::vector<Fault> once_;  // that have not occurred yet
+  std::list<PeriodicTask> tasks_;
+  std::optional<size_t> restarting_;  // the node that a rolling restart has stopped last
+  std::optional<size_t> last_wiped_;  // the broker that has lost files last
+  size_t losses_in_turn_ = 0;         // that are still to come
+  bool has_wrong_clock_ = false;
+};
+
+}  // namespace ottla::sim

@@ -1,0 +1,94 @@
+// All that the checkers excuse: OTTLA_EXEMPTION(name, what is excused, why no correct broker could do better).
+
+// --- Records
+OTTLA_EXEMPTION(unsynced_tail_lost,
+                "A power cut takes the last records of a `replicated` partition. With three replicas, two must have "
+                "lost records and not be back in the ISR",
+                "The topic has chosen not to wait for syncs")
+OTTLA_EXEMPTION(refused_after_lost_tail, "After such a power cut, a producer's next batch or a deletion is refused",
+                "The request depends on the lost records")
+OTTLA_EXEMPTION(unclean_topic, "A topic with unclean elections gives an offset to another record, or refuses a producer",
+                "The topic has chosen to elect replicas that lack records")
+OTTLA_EXEMPTION(deletion_undone, "Deleted records return after a replica outside the ISR and the ELR was elected",
+                "A deletion does not wait for such replicas")
+OTTLA_EXEMPTION(retry_of_removed_batch,
+                "A retry is refused or stored again, if the log may have removed the producer's batches",
+                "A log that recovers knows only the batches that it still has, and those of its last snapshot. The same "
+                "holds for Kafka")
+OTTLA_EXEMPTION(acknowledged_without_offset,
+                "A record that was acknowledged without an offset is missing from a log that has removed records",
+                "The checker cannot tell whether it was among them")
+OTTLA_EXEMPTION(stale_end_offset, "A replaced leader reports a lower end offset than its successor",
+                "It may not know yet that it was replaced. The response has its older epoch")
+
+// --- Replicas
+OTTLA_EXEMPTION(unregistered_replica, "A replica in the ISR or the ELR lacks records until its process has registered",
+                "The controller learns of the power cut from the registration. The process does not lead before that")
+OTTLA_EXEMPTION(isr_proposal_unchecked,
+                "A proposed ISR is no longer checked once its leader has got a refusal, or is the controller",
+                "The proposal may have been refused, and the checker sees only messages between nodes")
+OTTLA_EXEMPTION(damaged_leader, "A follower reports that its leader lacks committed records, after a bit of that leader's replica has flipped",
+                "The leader may have cut its log at the damage. The report leads to another election")
+OTTLA_EXEMPTION(compacted_batch_reported_lost,
+                "A node reports the loss of a damaged batch that the other replicas have compacted away",
+                "They are damaged, too, so nobody can know that. No record may be missing")
+OTTLA_EXEMPTION(uncommitted_records_reported_lost, "A node reports the loss of uncommitted records after its folder was deleted",
+                "The folder had their only copy, and the node cannot know that they were not committed")
+
+// --- Nodes and faults
+OTTLA_EXEMPTION(restart_after_io_error,
+                "The simulator restarts a machine whose disk has returned an error, if its node has then taken a log or "
+                "a disk offline, or has given up",
+                "The page cache cannot be trusted any more. Kafka needs a restart, too")
+OTTLA_EXEMPTION(kill_after_failed_sync, "A kill after a failed sync becomes a power cut",
+                "The page cache shows data that no disk has, and only the killed process knew that")
+OTTLA_EXEMPTION(kill_after_bit_flip, "A process is killed if a bit flips while it is busy, or in the page that it appends to",
+                "It sends pages without copying them, so it cannot notice a flip after its check")
+OTTLA_EXEMPTION(last_replica_spared, "A disk is not lost and does not fail while it has the last complete replica of a partition",
+                "Only an operator could give the partition a leader again")
+OTTLA_EXEMPTION(events_of_last_turn, "The events of a turn in which the power went are not checked",
+                "A real process would have ended there, but the simulated one goes on without its disk")
+OTTLA_EXEMPTION(slow_under_faults, "The clients have not finished their operations after a minute of faults",
+                "Faults may follow each other faster than any failover. The clients must finish once the faults end")
+OTTLA_EXEMPTION(clients_cut_off, "A client makes no progress while it cannot reach a broker",
+                "The other nodes still reach that broker, so nothing moves its partitions")
+
+// --- Administration
+OTTLA_EXEMPTION(admin_outcome_unknown, "A topic, a reassignment or a voter is not checked after its request has timed out",
+                "The request may or may not take effect")
+OTTLA_EXEMPTION(too_few_brokers, "The creation of a topic is refused for lack of brokers",
+                "The brokers may be fenced or stopping, as in Kafka")
+
+// --- Groups and transactions
+OTTLA_EXEMPTION(two_owners_after_session,
+                "A partition has two owners, if the session of one may have ended. Heartbeats do not count at a replaced "
+                "coordinator, or below the minimum ISR",
+                "A member learns late that it was removed. Its commits must still be refused")
+OTTLA_EXEMPTION(static_member_fenced, "A static member of the classic protocol is fenced",
+                "Its newest id is written only with the generation, so a new coordinator may lack it, as in Kafka")
+OTTLA_EXEMPTION(member_epoch_reused, "A late commit is accepted, if the member has got that epoch again",
+                "Epochs restart when an empty group changes its protocol, as in Kafka")
+OTTLA_EXEMPTION(fenced_by_predecessor, "The delayed InitProducerId of a crashed producer fences its successor",
+                "No coordinator can tell it from the request of a newer process")
+OTTLA_EXEMPTION(zombie_request_repeated,
+                "A zombie's EndTxn of version 2 succeeds, or its AddPartitionsToTxn at a replaced coordinator",
+                "Both look like retries and change nothing, as in Kafka")
+
+// --- Schemas
+OTTLA_EXEMPTION(registry_unavailable, "The registry answers with a status of 500 or above, or not at all",
+                "Its leader may be down. Every node must answer in the end")
+OTTLA_EXEMPTION(stale_registry_response, "A response that is marked as stale lacks a version, or has a deleted one",
+                "The node cannot reach the leader, and says so")
+OTTLA_EXEMPTION(late_registration, "A registration that has timed out brings a deleted subject back",
+                "The request may arrive after the deletion")
+
+// --- Share groups
+OTTLA_EXEMPTION(locks_lost_in_load, "A lock or a back-off ends early when a leader loads the group's state",
+                "They are only in memory, as Kafka's locks are")
+OTTLA_EXEMPTION(history_reset, "A record is delivered anew after the group was reset", "The operator has asked for it")
+OTTLA_EXEMPTION(offset_rewritten, "The deliveries of an offset are not compared, if a later leader began without it",
+                "The offset may have another record now. That record must still be delivered")
+OTTLA_EXEMPTION(attempt_lost_with_fetch, "A record runs out of attempts that no consumer has seen",
+                "A fetch that failed may have acquired it")
+OTTLA_EXEMPTION(superseded_record, "A record of a compacted topic need not be delivered, if its key has a newer one",
+                "Each replica compacts by itself, so an earlier leader may have lacked it")
