@@ -125,9 +125,20 @@ class JournalReplay {
   JournalRecord record_;
 };
 
+// A batch's checksum leaves out its base offset and its leader epoch. Returns whether the two say that the same records
+// were stored again later. They are damaged instead if no segment can span the distance, as after a torn write, or if
+// the batch in `rest` cannot follow them.
+bool is_stored_again(const BatchView& stored, const BatchView& copy, BytesView rest) {
+  if (stored.base_offset() < copy.base_offset() || stored.leader_epoch() < copy.leader_epoch()) return false;
+  if (stored.base_offset() == copy.base_offset() && stored.leader_epoch() == copy.leader_epoch()) return false;
+  if (stored.base_offset() - copy.base_offset() > INT32_MAX || !stored.crc_matches()) return false;
+  const auto next = BatchView::first_of(rest);
+  return !next.ok() || (next->base_offset() > stored.last_offset() && next->leader_epoch() >= stored.leader_epoch());
+}
+
 // Whether the first batch that differs from its copy is one that compaction or a later leader has written. No crash
 // leaves that. So the journal is older than the file, and the side file that would say so is missing.
-IoResult<bool> has_later_batch(const File& file, int64_t size, int64_t position, BytesView copies) {
+IoResult<bool> has_later_batch(const File& file, int64_t size, int64_t position, BytesView copies, bool is_import) {
   BytesBuffer bytes;
   bytes.resize(std::min(static_cast<size_t>(size - position), copies.size() + limits::kMiB));
   OTTLA_TRY_DONE(read_exactly(file, position, {bytes.data(), bytes.size()}));
@@ -137,6 +148,8 @@ IoResult<bool> has_later_batch(const File& file, int64_t size, int64_t position,
     if (!copy.ok() || !stored.ok()) return false;
     if (stored->size() == copy->size() && stored->crc() == copy->crc()) {
       at += copy->size();
+      // An import has no checksum of the segment, so it would serve a damaged header that stays.
+      if (!is_import && is_stored_again(*stored, *copy, bytes.view().from(at))) return true;
       continue;
     }
     return stored->crc_matches() &&
@@ -184,6 +197,7 @@ RedoJob::RedoJob(Disk& disk, Marks& marks, std::vector<JournalFile> files, const
       change_count_(manifest.status.change_count),
       copies_(manifest.copies),
       is_new_(manifest.status.is_new),
+      is_import_(manifest.needs_import()),
       syncs_(syncs) {
   OTTLA_ASSERT(!copies_.empty(), directory_);
 }
@@ -220,7 +234,7 @@ IoResult<> RedoJob::redo_segment() {
   bool is_superseded = false;
   const auto write_run = [&]() -> IoResult<> {
     if (run.empty() || position > size || is_superseded) return {};
-    OTTLA_TRY(is_superseded, has_later_batch(*file, size, position, run.view()));
+    OTTLA_TRY(is_superseded, has_later_batch(*file, size, position, run.view(), is_import_));
     if (is_superseded) return {};  // the load reports that the file differs from the journal
     size = std::max(size, position + std::ssize(run));
     marks_.hit(Mark::copy_redone);

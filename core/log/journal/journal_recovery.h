@@ -60,6 +60,7 @@ class RedoJob final : public Job {
   const uint32_t change_count_;
   const std::vector<JournalCopy> copies_;
   const bool is_new_;
+  const bool is_import_;
   const bool syncs_;
   size_t next_ = 0;  // of the copies
   FilePtr journal_;
