@@ -45,10 +45,13 @@ LogResult<> Log::truncate_to(Offset end) {
   return {};
 }
 
-LogResult<> Log::restart_at(Offset start) {
+LogResult<> Log::restart_at(Offset start, const ProducerState& producers) {
   if (host_.closing) return Failure(LogError::not_ready);
   if (state_ != LogState::dormant) OTTLA_TRY_DONE(check_ready());
   load_.restart_at = start;
+  load_.earlier_producers = producers.empty()
+                                ? nullptr
+                                : std::make_unique<PendingSeal::Snapshot>(PendingSeal::Snapshot::of(producers, start));
   begin_load(std::nullopt);
   return {};
 }
@@ -128,6 +131,7 @@ void Log::start_load_job() {
   input.marks = &host_.marks;
   input.settings = settings_;
   input.started_clean = host_.started_clean;
+  if (const auto producers = std::move(load_.earlier_producers)) input.earlier_producers = std::move(*producers);
   input.is_synced = is_exact_ || (host_.is_start_synced && load_.is_first && segments_.empty());
   // After a failed sync the page cache is not trusted beyond the manifest.
   input.manifest = load_.truncate_to.has_value() && !load_.rewrites ? live_manifest() : manifest_;

@@ -182,6 +182,12 @@ class ProducerState {
   // producer sends up to a whole window again.
   void merge_windows(const ProducerState& before);
 
+  // The state for a replica whose log begins at `start`: the remembered batches that end below it, and the epochs that
+  // markers have set. Empty if there are none. No transaction is open in it. A transaction's first batch from `start`
+  // on opens it again, and without such a batch it has no records to hide.
+  [[nodiscard]] Bytes encode_below(Offset start) const;
+  static FormatResult<ProducerState> decode_below(Offset start, BytesView bytes);
+
  private:
   struct Batch {
     Offset last_offset{-1};

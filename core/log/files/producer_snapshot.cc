@@ -181,4 +181,39 @@ FormatResult<bool> ProducerState::restore_windows(BytesView bytes) {
   return all_known;
 }
 
+// The bytes are the size of a snapshot, that snapshot, and its windows.
+Bytes ProducerState::encode_below(Offset start) const {
+  if (start <= Offset(0)) return {};
+  ProducerState below;
+  const auto add = [&](ProducerId id) {
+    Producer producer = *producers_.find(id);
+    Window& window = producer.window;
+    if (window.count > 0 && window.batches[0].last_offset >= start) return;
+    while (window.count > 0 && window.batches[window.count - 1].last_offset >= start) --window.count;
+    producer.transaction_first_offset = Offset(-1);
+    below.link_newest(id, *below.producers_.try_emplace(id, producer).first);
+    if (below.count() > producers_max_) below.forget_oldest();  // a snapshot of Kafka's may have had more
+  };
+  for (ProducerId id = oldest_idle_; id != kNoProducer; id = producers_.find(id)->newer) add(id);
+  for (const OpenTransaction& open : open_) add(open.producer_id);
+  if (below.empty()) return {};
+  BytesBuffer out;
+  append_be(out, uint32_t{0});
+  below.encode_snapshot(out);
+  store_be(out.data(), static_cast<uint32_t>(out.size() - sizeof(uint32_t)));
+  below.encode_windows(out);
+  return out.freeze();
+}
+
+FormatResult<ProducerState> ProducerState::decode_below(Offset start, BytesView bytes) {
+  if (bytes.empty()) return ProducerState();
+  ByteReader reader(bytes);
+  const BytesView snapshot = reader.bytes(reader.number<uint32_t>());
+  if (reader.failed()) return Failure(FormatError::too_short);
+  OTTLA_TRY(ProducerState state, decode_snapshot(start, snapshot));
+  OTTLA_TRY(const bool are_all_known, state.restore_windows(reader.bytes(reader.left())));
+  if (!are_all_known) return Failure(FormatError::bad_identity);
+  return state;
+}
+
 }  // namespace ottla

@@ -100,10 +100,14 @@ IoResult<> ChangeJob::cut_last_segment() {
 IoResult<> ChangeJob::note_change() {
   OTTLA_TRY(auto found, read_side_file(directory_, manifest_.topic_id));
   SideFileContent content = std::move(found).value_or(SideFileContent());
-  // The windows may belong to batches that this or an earlier truncation has removed.
-  if (content.change_count + 1 != manifest_.status.change_count || content.snapshot_offset > manifest_.end()) {
+  if (content.change_count + 1 != manifest_.status.change_count) {
+    // The windows may belong to batches that an earlier truncation has removed.
     content.snapshot_offset = Offset(-1);
     content.windows = Bytes();
+  } else if (content.snapshot_offset > manifest_.end()) {
+    // The windows lose their snapshot. A load still takes what they have below this offset, which no segment may have.
+    content.snapshot_offset = manifest_.end();
+    content.snapshot_crc = 0;
   }
   content.topic_id = manifest_.topic_id;
   content.change_count = manifest_.status.change_count;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/crc32c.h"
+#include "core/io/whole_file.h"
 #include "core/model/limits.h"
 
 namespace ottla {
@@ -84,6 +85,11 @@ LoadJob::Next LoadJob::prepare() {
   }
   OTTLA_TRY(side_file_, read_side_file(directory_, known_.topic_id));
   if (is_recovery() && side_file_.has_value()) compare_with_side_file();
+  if (input_.earlier_producers.has_value()) {
+    // A full truncation must succeed on a full disk, too. The follower then asks for the producers again.
+    const IoResult<> stored = store_earlier_producers(*input_.earlier_producers);
+    if (!stored.ok() && stored.error() != IoError::no_space) return Failure(stored.error());
+  }
   OTTLA_TRY(files_, list_partition_directory(directory_));
   // While the log is loaded, leftovers are compaction's, which cleans up after itself.
   if (is_recovery()) OTTLA_TRY_DONE(resolve_leftovers(directory_, known_.needs_import(), files_));
@@ -105,6 +111,20 @@ void LoadJob::compare_with_side_file() {
   status.change_count = side_file_->change_count;
   status.log_start = std::max(status.log_start, side_file_->log_start);
   if (known_.needs_import()) known_.import_end = std::max(known_.import_end, side_file_->synced_end);
+}
+
+// Both files count only when the journal has the snapshot's checksum, which comes with the result of this load.
+IoResult<> LoadJob::store_earlier_producers(const PendingSeal::Snapshot& snapshot) {
+  if (known_.segments != std::vector{SegmentEntry::empty(snapshot.offset)}) return {};
+  // The disk has refused the side file of the truncation.
+  if (!side_file_.has_value() || side_file_->change_count != known_.status.change_count) return {};
+  side_file_->snapshot_offset = snapshot.offset;
+  side_file_->snapshot_crc = snapshot.crc;
+  side_file_->windows = snapshot.windows;
+  OTTLA_TRY_DONE(write_side_file(directory_, *side_file_));
+  OTTLA_TRY_DONE(replace_file(directory_.disk, directory_.path(snapshot.offset, kSnapshotSuffix), snapshot.bytes));
+  known_.segments.front().snapshot_crc = snapshot.crc;
+  return {};
 }
 
 // The segments of the manifest come first, and then the files that follow its end.
@@ -416,7 +436,8 @@ LoadJob::Next LoadJob::finish() {
     const Offset at = *loaded_snapshot_;
     const SegmentEntry* entry = find_base(manifest.segments, at);
     const uint32_t crc = entry != nullptr ? entry->snapshot_crc : side_file_->snapshot_crc;
-    if (at == side_file_->snapshot_offset ? crc == side_file_->snapshot_crc : entry != nullptr && crc != 0)
+    const bool is_theirs = at == side_file_->snapshot_offset && side_file_->snapshot_crc != 0;
+    if (is_theirs ? crc == side_file_->snapshot_crc : entry != nullptr && crc != 0)
       log_.snapshot = {.offset = at, .crc = crc, .windows = side_file_->windows, .written = true};
   }
 

@@ -62,6 +62,7 @@ class LoadJob final : public Job, private SegmentScan::Visitor {
     std::vector<SegmentSummary> summaries;
     std::vector<FilePtr> unsynced;
     ClosedFiles closed;
+    std::optional<PendingSeal::Snapshot> earlier_producers;  // of a log that was just emptied: Log::restart_at()
   };
 
   explicit LoadJob(Input input);
@@ -88,6 +89,7 @@ class LoadJob final : public Job, private SegmentScan::Visitor {
   Next advance();
   Next prepare();
   void compare_with_side_file();
+  IoResult<> store_earlier_producers(const PendingSeal::Snapshot& snapshot);
   LoadResult<> list_segments();
   LoadResult<> find_files();
   IoResult<> choose_reads();

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "core/io/job.h"
+#include "core/log/sync/pending_seal.h"
 #include "core/model/ids.h"
 
 namespace ottla {
@@ -15,7 +16,8 @@ struct PendingLoad {
   bool needs_redo = false;      // the journal's copies are written into the segments
   bool repeats_intent = false;  // the manifest's intent is from an earlier process
   std::optional<Offset> restart_at;
-  bool reads = false;  // a LoadJob is to run
+  std::unique_ptr<PendingSeal::Snapshot> earlier_producers;  // with which the log restarts
+  bool reads = false;                                        // a LoadJob is to run
   std::optional<Offset> truncate_to;
   // A sync failed. The log is truncated to the end of its manifest and continues in a new file, into which memory's
   // batches are written again.

@@ -36,19 +36,19 @@ IoResult<bool> SealJob::next() {
         OTTLA_TRY_DONE(write_indexes(disk, input_.directory, base, indexes, input_.durable));
         return true;
       }
-      phase_ = Phase::snapshot;
-      return true;
-    case Phase::snapshot:
       phase_ = Phase::epochs;
-      if (input_.snapshot.has_value()) OTTLA_TRY_DONE(replace_file(disk, snapshot_path(), input_.snapshot->second));
       return true;
     case Phase::epochs:
       phase_ = Phase::side_file;
       OTTLA_TRY_DONE(replace_file(disk, path_of(kLeaderEpochFile), input_.epochs));
       return true;
     case Phase::side_file:
-      phase_ = Phase::unlinking;
+      phase_ = Phase::snapshot;
       OTTLA_TRY_DONE(replace_file(disk, path_of(kSideFile), side_file()));
+      return true;
+    case Phase::snapshot:
+      phase_ = Phase::unlinking;
+      if (input_.snapshot.has_value()) OTTLA_TRY_DONE(replace_file(disk, snapshot_path(), input_.snapshot->second));
       return true;
     case Phase::unlinking:
       if (unlinked_ < input_.to_unlink.size()) {
@@ -94,9 +94,9 @@ Job::Step SealAllJob::step() {
   }
   at_ = 0;
   switch (phase_) {
-    case Phase::write: phase_ = Phase::auxiliary; break;
-    case Phase::auxiliary: phase_ = Phase::side_files; break;
-    case Phase::side_files: phase_ = Phase::rest; break;
+    case Phase::write: phase_ = Phase::side_files; break;
+    case Phase::side_files: phase_ = Phase::auxiliary; break;
+    case Phase::auxiliary: phase_ = Phase::rest; break;
     case Phase::rest:
     case Phase::individually: return Step::done;
   }

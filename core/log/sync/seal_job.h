@@ -1,12 +1,13 @@
 // Writes the auxiliary files: the index files of closed segments, a producer snapshot, the leader epochs,
 // and the side file, which has the checksums of all of them and of the batches.
 //
-// The order matters: the side file comes last and is durable, so every file that it lists was written before. If a
-// crash leaves one of them torn, it does not match its checksum, and is written again.
+// The order matters: the side file is durable, and every index that it lists was written before. If a crash leaves
+// one of them torn, it does not match its checksum, and is written again. The snapshot follows the side file, which has
+// its windows. Otherwise a load could start from it, and know only the last batch of each producer.
 //
 // Sealing one log takes a handful of syncs, each a wait for the device. So many logs that need a seal get it
 // in one job (SealAllJob). It writes every file under a temporary name, makes all of them durable with one
-// sync_all(), and then renames them in the same order, with a sync_all() after each kind. If that fails, it does the
+// sync_all(), and then renames the side files and the others, with a sync_all() after each kind. If that fails, it does the
 // seals one by one.
 #pragma once
 
@@ -53,8 +54,8 @@ class SealJob final : public Job {
   // --- For SealAllJob: the same in parts, without syncs
   static constexpr size_t kSyncCount = 8;  // the approximate number of syncs in one seal
   IoResult<> write_all();
-  IoResult<> rename_auxiliary_files();
   IoResult<> rename_side_file();
+  IoResult<> rename_auxiliary_files();
   // After this call step() only unlinks files. Few logs have files to unlink.
   void skip_to_unlinking() { phase_ = Phase::unlinking; }
   [[nodiscard]] bool unlinks() const { return !input_.to_unlink.empty(); }
@@ -69,7 +70,7 @@ class SealJob final : public Job {
   Input input_;
   size_t indexes_done_ = 0;
   size_t unlinked_ = 0;
-  enum class Phase : uint8_t { indexes, snapshot, epochs, side_file, unlinking } phase_ = Phase::indexes;
+  enum class Phase : uint8_t { indexes, epochs, side_file, snapshot, unlinking } phase_ = Phase::indexes;
   std::optional<IoError> error_;
 };
 
@@ -90,7 +91,7 @@ class SealAllJob final : public Job {
   [[nodiscard]] const std::vector<Seal>& seals() const { return seals_; }
 
  private:
-  enum class Phase : uint8_t { write, auxiliary, side_files, rest, individually };
+  enum class Phase : uint8_t { write, side_files, auxiliary, rest, individually };
 
   void sync();
   Step step_of(SealJob& seal);
