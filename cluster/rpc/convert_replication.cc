@@ -29,7 +29,8 @@ void write(const ReplicationRequest& value, peer::ReplicationMessage::Builder me
   to.setBrokerEpoch(broker_epoch);
   auto list = to.initPartitions(count_of(partitions));
   for (uint32_t i = 0; i < list.size(); ++i) {
-    const auto& [stream, leader_epoch, partition_epoch, log_start, log_end, last_epoch, is_durable] = partitions[i];
+    const auto& [stream, leader_epoch, partition_epoch, log_start, log_end, last_epoch, is_durable, lacks_producers] =
+        partitions[i];
     write(stream, list[i].initStream());
     list[i].setLeaderEpoch(leader_epoch.value());
     list[i].setPartitionEpoch(partition_epoch);
@@ -37,6 +38,7 @@ void write(const ReplicationRequest& value, peer::ReplicationMessage::Builder me
     list[i].setLogEnd(log_end.value());
     list[i].setLastEpoch(last_epoch.value());
     list[i].setIsDurable(is_durable);
+    list[i].setLacksProducers(lacks_producers);
   }
 }
 ReplicationRequest::Partition read_request_partition(peer::ReplicationRequestPartition::Reader from) {
@@ -46,19 +48,21 @@ ReplicationRequest::Partition read_request_partition(peer::ReplicationRequestPar
           .log_start = Offset(from.getLogStart()),
           .log_end = Offset(from.getLogEnd()),
           .last_epoch = LeaderEpoch(from.getLastEpoch()),
-          .is_durable = from.getIsDurable()};
+          .is_durable = from.getIsDurable(),
+          .lacks_producers = from.getLacksProducers()};
 }
 
 void write(const ReplicationResponse& value, peer::ReplicationMessage::Builder message) {
   const auto& [partitions] = value;
   auto list = message.initResponse().initPartitions(count_of(partitions));
   for (uint32_t i = 0; i < list.size(); ++i) {
-    const auto& [stream, verdict, epoch_end, log_start, high_watermark] = partitions[i];
+    const auto& [stream, verdict, epoch_end, log_start, high_watermark, producers] = partitions[i];
     write(stream, list[i].initStream());
     list[i].setVerdict(static_cast<peer::ReplicationVerdict>(verdict));
     ottla::write(epoch_end, list[i].initEpochEnd());
     list[i].setHighWatermark(high_watermark.value());
     list[i].setLogStart(log_start.value());
+    if (!producers.empty()) list[i].setProducers(data_of(producers));
   }
 }
 // A verdict of a later release makes the follower retry.
@@ -68,7 +72,8 @@ ReplicationResponse::Partition read_response_partition(peer::ReplicationResponse
           .verdict = is_known ? static_cast<Verdict>(from.getVerdict()) : Verdict::not_ready,
           .epoch_end = read_epoch_end(from.getEpochEnd()),
           .log_start = Offset(from.getLogStart()),
-          .high_watermark = Offset(from.getHighWatermark())};
+          .high_watermark = Offset(from.getHighWatermark()),
+          .producers = read_data(from.getProducers())};
 }
 
 void write(const ReplicationBatches& value, peer::ReplicationMessage::Builder message) {

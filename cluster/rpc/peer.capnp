@@ -551,6 +551,7 @@ struct ReplicationRequestPartition @0xe3a3687c27d9cbf8 {
   lastEpoch @4 :Int32;  # of the last batch
   partitionEpoch @5 :Int32;
   isDurable @6 :Bool;
+  lacksProducers @7 :Bool;  # its log is empty, and knows no producer
 }
 
 enum ReplicationVerdict @0x8c61b18266677c67 {
@@ -567,6 +568,9 @@ struct ReplicationResponsePartition @0xa3f1aac8526d6595 {
   epochEnd @2 :LogPosition;  # where the follower's last epoch ends in the leader's log
   logStart @3 :Int64;
   highWatermark @4 :Int64;
+  producers @5 :Data;
+  # Only after lacksProducers: the producers below logStart. A snapshot's size in four big-endian bytes, the snapshot,
+  # and its windows (docs/internals/log-format.md). The follower counts these bytes in receivedCatchingUp.
 }
 
 struct ReplicationBatchesPartition @0x9ad730a363d580ac {

@@ -50,7 +50,8 @@ std::optional<ReplicationRequest::Partition> PartitionFollower::take_request(Log
                                        .log_start = start_inside_batch_.value_or(log.log_start()),
                                        .log_end = next_offset(log),
                                        .last_epoch = log.epochs().latest(),
-                                       .is_durable = log.durable_end() >= log.log_end()};
+                                       .is_durable = log.durable_end() >= log.log_end(),
+                                       .lacks_producers = log.log_start() == log.log_end() && log.producers().empty()};
 }
 
 // What the leader has deleted does not count.
@@ -77,9 +78,7 @@ void PartitionFollower::on_response(const ReplicationResponse::Partition& respon
       backoff_ = kBackoffMin;
       return;
     case ReplicationResponse::Verdict::diverged: return truncate(response, log, now);
-    case ReplicationResponse::Verdict::needs_full_truncation:
-      start_inside_batch_.reset();
-      return retry_after(now, log.restart_at(response.log_start).ok() ? Duration() : kErrorBackoff);
+    case ReplicationResponse::Verdict::needs_full_truncation: return truncate_fully(response, log, now);
     case ReplicationResponse::Verdict::not_ready: return retry_with_backoff(now);
     case ReplicationResponse::Verdict::offset_out_of_range: return retry_after(now, Duration());
   }
@@ -89,6 +88,16 @@ void PartitionFollower::truncate(const ReplicationResponse::Partition& response,
   const Offset end = truncation_point(log.log_end(), response.epoch_end, log.epoch_end(response.epoch_end.epoch));
   const auto truncated = end < log.log_start() ? log.restart_at(response.log_start) : log.truncate_to(end);
   retry_after(now, truncated.ok() ? Duration() : kErrorBackoff);
+}
+
+void PartitionFollower::truncate_fully(const ReplicationResponse::Partition& response, Log& log, Instant now) {
+  const auto producers = ProducerState::decode_below(response.log_start, response.producers);
+  if (!producers.ok()) return retry_with_backoff(now);
+  start_inside_batch_.reset();
+  // A disk that has no room for the producers brings the follower here again and again.
+  const bool is_repeated = log.log_start() == response.log_start && log.log_end() == response.log_start;
+  if (!log.restart_at(response.log_start, *producers).ok()) return retry_after(now, kErrorBackoff);
+  is_repeated ? retry_with_backoff(now) : retry_after(now, Duration());
 }
 
 bool PartitionFollower::on_batches(const ReplicationBatches::Partition& data, Log& log, Timestamp wall, Instant now) {
@@ -110,7 +119,7 @@ bool PartitionFollower::on_batches(const ReplicationBatches::Partition& data, Lo
   const Offset first = BatchView::first_of(data.batches)->base_offset();
   if (log.log_start() == log.log_end() && first < log.log_end()) {
     start_inside_batch_ = data.start;
-    retry_after(now, log.restart_at(first).ok() ? Duration() : kErrorBackoff);
+    retry_after(now, log.restart_at(first, log.producers()).ok() ? Duration() : kErrorBackoff);
     return false;
   }
   start_inside_batch_.reset();

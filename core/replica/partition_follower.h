@@ -49,6 +49,7 @@ class PartitionFollower {
   void retry_after(Instant now, Duration delay);
   void retry_with_backoff(Instant now);  // the backoff doubles each time
   void truncate(const ReplicationResponse::Partition& response, Log& log, Instant now);
+  void truncate_fully(const ReplicationResponse::Partition& response, Log& log, Instant now);
   // Where the leader sends from.
   [[nodiscard]] Offset next_offset(const Log& log) const { return start_inside_batch_.value_or(log.log_end()); }
 

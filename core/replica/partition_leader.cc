@@ -137,7 +137,10 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
             .catch_up_target_at = state->catch_up_target_at};
   // It may have lost its tail since its last report.
   known(*state).ends = {};
-  const bool is_empty = request.log_start == request.log_end;
+  // A replica that may lead has the committed records. If it ends at the log start, it only has to delete them, and keeps
+  // their producers. A crash in a full truncation would lose those.
+  const Offset start = may_lead(*state) && request.log_end == log.log_start() ? request.log_end : request.log_start;
+  const bool is_empty = start == request.log_end;
   // An empty log has no epoch to compare. If its start comes from a deletion that this log forgot in a power loss,
   // other records may lie below it now. A replica that may lead shares this log's history, and its end must not fall.
   const Offset empty_end_max = may_lead(*state) ? log.log_end() : log.log_start();
@@ -145,7 +148,10 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
   // everywhere. Without compaction, such a truncation drops only what this log has deleted.
   const bool lacks_start = log.settings().compacts && !may_lead(*state) && request.log_start > log.log_start();
   response.epoch_end = log.epoch_end(request.last_epoch);
-  if (needs_full_truncation(request.log_start, request.log_end, log.log_start()) || lacks_start ||
+  // Whatever has emptied the follower's log, no stream begins at the log start without the earlier producers.
+  if (request.lacks_producers && request.log_end <= log.log_start())
+    response.producers = log.producers().encode_below(log.log_start());
+  if (needs_full_truncation(start, request.log_end, log.log_start()) || lacks_start || !response.producers.empty() ||
       (is_empty && request.log_end > empty_end_max) ||
       (!is_empty && !state->in_isr_or_elr && request.log_end < log.removed_tombstones_end())) {
     response.verdict = Verdict::needs_full_truncation;

@@ -47,6 +47,7 @@ struct ReplicationRequest {
     Offset log_end;
     LeaderEpoch last_epoch = kNoLeaderEpoch;  // of its last batch
     bool is_durable = false;                  // all its batches are, as far as the topic needs that
+    bool lacks_producers = false;             // its log is empty, and knows no producer
   };
   int64_t broker_epoch = -1;  // the follower's
   std::vector<Partition> partitions;
@@ -66,6 +67,9 @@ struct ReplicationResponse {
     EpochEnd epoch_end;  // where the follower's last epoch ends in the leader's log
     Offset log_start;
     Offset high_watermark{};
+    // With needs_full_truncation, for a follower that lacks producers: ProducerState::encode_below() of the log start.
+    // These bytes count in the window for catching up.
+    Bytes producers{};
   };
   std::vector<Partition> partitions;
 };

@@ -18,6 +18,9 @@ constexpr Duration kHighWatermarkDelay = Duration::from_ms(5);
 constexpr Duration kCatchUpBurst = Duration::from_ms(100);
 constexpr int64_t kCatchUpRateMin = 1024;              // Kafka's setting may be 0
 constexpr size_t kCatchUpDebtMax = 16 * limits::kMiB;  // a pause is for so many bytes at most
+// The state of one more partition may come on top, and all of it may be in one message.
+constexpr size_t kProducersInFlightSizeMax = limits::kPeerMessageSizeMax / 2;
+static_assert(limits::kProducersMax * 256 < kProducersInFlightSizeMax, "a producer with its window has 175 bytes");
 
 Duration time_at(int64_t rate, size_t size) {
   return TokenBucket::cost(static_cast<double>(size), static_cast<double>(std::max(rate, kCatchUpRateMin)));
@@ -35,6 +38,7 @@ constexpr int64_t kTruncationWork = 20;
 int64_t work_for(const Bytes& batches) {
   return batches.empty() ? 0 : 10 + static_cast<int64_t>(batches.size() / (2 * limits::kKiB));
 }
+int64_t work_for_producers(const Bytes& producers) { return std::ssize(producers) / 100; }
 
 // Sends the partitions of `message` in as many messages as they need, and leaves it without any.
 template <class Message>
@@ -132,11 +136,22 @@ void ReplicationTraffic::handle(BrokerId from, const ReplicationRequest& request
   Replica* replica = replicas_.find(partition.stream.topic, partition.stream.index);
   if (replica != nullptr && replica->hands_over())
     replica->as_leader_->compare_log(from, request.broker_epoch, partition, replica->log());
-  if (replica == nullptr || !replica->ready() || replica->as_leader_ == nullptr) {
+  Window& window = peer.windows[static_cast<size_t>(ReplicationWindow::catching_up)];
+  if (window.received >= peer.producers_end) peer.producers_size = 0;
+  const bool must_wait = partition.lacks_producers &&
+                         peer.producers_size >= std::min(kProducersInFlightSizeMax, context_.replication_window_size);
+  if (replica == nullptr || !replica->ready() || replica->as_leader_ == nullptr ||
+      (must_wait && replica->log().log_start() > Offset(0))) {
     return peer.responses.partitions.push_back({.stream = partition.stream, .epoch_end = {}, .log_start = {}});
   }
   peer.responses.partitions.push_back(replica->as_leader_->open(from, request.broker_epoch, partition, replica->log()));
   peer.responses.partitions.back().high_watermark = replica->high_watermark();
+  if (const Bytes& producers = peer.responses.partitions.back().producers; !producers.empty()) {
+    receive_budget_.spend(work_for_producers(producers));
+    window.sent += producers.size();
+    peer.producers_size += producers.size();
+    peer.producers_end = window.sent;
+  }
   replica->mark_changed();
 }
 
@@ -144,8 +159,10 @@ void ReplicationTraffic::handle(BrokerId from, const ReplicationResponse&,
                                 const ReplicationResponse::Partition& partition) {
   using Verdict = ReplicationResponse::Verdict;
   if (partition.verdict == Verdict::diverged || partition.verdict == Verdict::needs_full_truncation) {
-    receive_budget_.spend(kTruncationWork);
+    receive_budget_.spend(kTruncationWork + work_for_producers(partition.producers));
   }
+  if (!partition.producers.empty())
+    notify(from).progress.received[static_cast<size_t>(ReplicationWindow::catching_up)] += partition.producers.size();
   if (Replica* replica = replicas_.find(partition.stream.topic, partition.stream.index))
     replica->on_response(from, partition);
 }

@@ -61,6 +61,9 @@ class ReplicationTraffic {
   struct Peer {
     std::array<Window, kReplicationWindowCount> windows;
     ReplicationResponse responses;
+    // At most so many bytes of producer state are in flight. They end at this count of the window for catching up.
+    size_t producers_size = 0;
+    uint64_t producers_end = 0;
     // To a leader: this broker's requests and progress, with the number of bytes that it has received.
     ReplicationRequest requests;
     ReplicationProgress progress;
