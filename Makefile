@@ -46,7 +46,7 @@ help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ { printf "\n%s\n", substr($$0, 5) } /^[a-z].*## / { printf "  %-19s %s\n", $$1, $$2 }' Makefile
 
 ##@ Test and check
-.PHONY: test test-thorough test-ci test-all asan tsan debug format lint
+.PHONY: test test-thorough test-ci test-all test-safety asan tsan debug format lint
 
 test: test-env ## Check a checkout: tests of every module and binding, and librdkafka as a foreign client
 	@.ci/build test smoke_tests
@@ -59,9 +59,15 @@ test-ci: test-build all-clients ## Add the slow tests: all clients, Apache Kafka
 	@.ci/build test microbench
 	@.ci/test test-ci
 
-test-all: test-build all-clients ## Add the long tests: the large model checks, 1,000 seeds, Apache Kafka 3.9
+test-all: test-build all-clients ## Add the long tests: the large model checks, 2,000 seeds, Apache Kafka 3.9
 	@.ci/build test microbench
 	@.ci/test test-all
+
+test-safety: ## Run the long simulations and model checks with fresh seeds; SEED repeats a run
+	@.ci/setup build test
+	@.ci/build test
+	@export OTTLA_FIRST_SEED=$(or $(SEED),$$(date +%s)0000); echo "SEED=$$OTTLA_FIRST_SEED"; \
+	  ctest --preset test-all -L long --verbose -j "$$(getconf _NPROCESSORS_ONLN)"
 
 asan: ## Run tests under the address and undefined behaviour sanitizers
 	@.ci/setup build python test java clang all-clients
@@ -89,25 +95,16 @@ lint: ## Check the format, and run clang-tidy; SINCE=commit limits clang-tidy to
 	@.ci/tidy $(if $(SINCE),--since '$(SINCE)') $(if $(MINUTES),--minutes $(MINUTES))
 
 ##@ Simulate. COUNT sets the number of seeds, SEED the first one, and TRACE=1 prints every event
-.PHONY: sim sim-disks sim-queues sim-gray sim-mirror sim-schemas sim-log
+.PHONY: sim sim-gray sim-mirror sim-log
 
-sim: ## Whole clusters under faults (10,000 seeds)
-	@.ci/seeds core_sim_world_test Simulation.violates_no_invariant_in_any_seed 10000
-
-sim-disks: ## The same, with only the seeds that replace disks in turn (10,000)
-	@OTTLA_DISKS=1 .ci/seeds core_sim_world_test Simulation.violates_no_invariant_in_any_seed 10000
-
-sim-queues: ## Share groups (10,000)
-	@.ci/seeds core_sim_world_test ShareSimulation.violates_no_invariant_in_any_seed 10000
+sim: ## Whole clusters under faults (5,000 seeds); WORKLOAD=name and FAULTS=name,name pick seeds that have them
+	@OTTLA_WORKLOAD=$(WORKLOAD) OTTLA_FAULTS=$(FAULTS) .ci/seeds core_sim_world_test Simulation.violates_no_invariant_in_any_seed 5000
 
 sim-gray: ## Lasting faults, and their diagnosis (10,000)
 	@.ci/seeds cluster_admin_test 'DiagnosisSimulation.*' 10000
 
 sim-mirror: ## Mirrors and backups (3,000)
 	@.ci/seeds cluster_mirror_test 'CopySimulation.*' 3000
-
-sim-schemas: ## The schema registry (1,000)
-	@.ci/seeds core_sim_world_test Simulation.violates_no_invariant_of_the_schema_registry 1000
 
 sim-log: ## Random histories of one log (100,000)
 	@.ci/seeds core_log_test LogHistory.random_histories_violate_no_invariant 100000 1000000
@@ -258,8 +255,8 @@ docs-serve: ## Serve the site, and rebuild it when a page changes
 	@$(MKDOCS) serve --no-strict --config-file docs/tools/mkdocs.yml
 
 docs-update: test-env ## Regenerate the reference pages and the kits' generated code
-	@.ci/build test core_model_test
-	@OTTLA_UPDATE=1 build/release/test/core_model_test --gtest_filter='Pages.*' --gtest_brief=1
+	@.ci/build test core_model_test core_sim_world_test
+	@OTTLA_UPDATE=1 ctest --preset test -R '^core_(model|sim_world)_test[.]Pages[.]'
 	@$(PYTEST) --update bindings-tests/docs/reference_test.py bindings-tests/python/codes_test.py \
 	  cluster/testkits/tests/sources_test.py \
 	  $(KAFKA_TESTS)/authorization_test.py::test_the_acl_page_says_what_each_request_needs

@@ -36,8 +36,10 @@ jobs:
           name: ${{ matrix.step }}
           path: dist
           if-no-files-found: error
+  safety:
+    uses: ./.github/workflows/safety.yml
   publish:
-    needs: build
+    needs: [build, safety]
     runs-on: ubuntu-latest
     permissions:
       contents: write

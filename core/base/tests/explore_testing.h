@@ -25,9 +25,16 @@
 #include <type_traits>
 #include <vector>
 
+#include "core/base/tests/environment_testing.h"
 #include "core/base/tests/sanitizer_testing.h"
 
 namespace ottla::explore_testing {
+
+// A shallow search visits only so many states: those that the shortest traces reach. CI sets the variable for the large
+// models. A sanitizer looks for mistakes in the code, not in the protocol, so a few states are enough there.
+inline uint64_t shallow_states_max() {
+  return OTTLA_SANITIZED ? 100'000 : from_environment("OTTLA_STATES", UINT64_MAX);
+}
 
 struct SearchResult {
   uint64_t states = 0;             // different ones that were seen
@@ -37,12 +44,9 @@ struct SearchResult {
   std::string invariant;           // that was violated; empty if none was
   std::vector<std::string> trace;  // the steps that lead there
 
-  // Whether the invariants held in every state. A sanitizer looks for mistakes in the code, not in the protocol, so a
-  // few states are enough there.
-  [[nodiscard]] bool holds() const { return invariant.empty() && (complete || OTTLA_SANITIZED); }
+  // Whether the invariants held in every state that was to be visited.
+  [[nodiscard]] bool holds() const { return invariant.empty() && (complete || states >= shallow_states_max()); }
 };
-
-inline constexpr uint64_t kSanitizedStatesMax = 100'000;
 
 // The states that were seen, in the order of their finding, with a table of their numbers by their bytes.
 template <class State>
@@ -131,7 +135,7 @@ inline std::string describe(const char* name, const SearchResult& found) {
 template <class State, class Steps, class Broken, class Same = std::identity>
 SearchResult explore(const State& start, Steps steps, Broken broken, uint64_t limit, Same same = {}) {
   static_assert(std::is_trivially_copyable_v<State>);
-  if (OTTLA_SANITIZED) limit = std::min(limit, kSanitizedStatesMax);
+  limit = std::min(limit, shallow_states_max());
   const std::clock_t begun = std::clock();
   Seen<State> seen(limit);
   std::vector<uint32_t> from{0};  // the state before each, on the shortest path to it

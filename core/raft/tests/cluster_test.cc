@@ -1,6 +1,7 @@
 // Quorums of several nodes, on disks and links that fail.
 #include <gtest/gtest.h>
 
+#include "core/base/tests/environment_testing.h"
 #include "core/raft/tests/cluster_testing.h"
 
 namespace ottla {
@@ -271,12 +272,14 @@ TEST(Quorum, tells_all_voters_the_new_leader_before_its_first_heartbeat) {
 
 TEST(Quorum, keeps_its_invariants_whatever_fails) {
   raft_testing::ClusterCounts counts;
-  for (uint64_t seed = 1; seed <= 400; ++seed) ASSERT_EQ(raft_testing::run_cluster_workload(seed, counts), "");
+  const uint64_t seeds = seed_count(400);
+  for (uint64_t seed = first_seed(); seed < first_seed() + seeds; ++seed)
+    ASSERT_EQ(raft_testing::run_cluster_workload(seed, counts), "") << "seed " << seed;
   std::printf("%zu elections, %zu truncations, %zu snapshots taken, %zu disks lost, %zu voters changed, %zu values\n",
               counts.elections, counts.truncations, counts.snapshots, counts.disks_lost, counts.voters_changed,
               counts.committed);
-  EXPECT_GT(counts.elections, 1000U);
-  EXPECT_GT(counts.truncations, 50U);
+  EXPECT_GT(counts.elections, seeds * 5 / 2);
+  EXPECT_GT(counts.truncations, seeds / 8);
 }
 
 }  // namespace

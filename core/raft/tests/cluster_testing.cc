@@ -278,8 +278,10 @@ std::string QuorumCluster::check_complete() const {
 }
 
 std::string run_cluster_workload(uint64_t seed, ClusterCounts& counts) {
-  const size_t voters = seed % 4 == 0 ? 5 : seed % 4 == 1 ? 1 : 3;
-  const size_t nodes = std::max<size_t>(voters, 3) + seed % 3 % 2;
+  Prng shape(~seed);
+  const size_t voters = shape.chance(1, 2) ? 3 : shape.chance(1, 2) ? 5 : 1;
+  const size_t nodes = std::max<size_t>(voters, 3) + (shape.chance(1, 3) ? 1 : 0);
+  const bool keeps_voters = shape.chance(1, 2);
   QuorumCluster cluster(seed, nodes, voters);
   Prng& prng = cluster.prng;
   const auto up_to = [&](uint64_t ms) { return Duration::from_ms(static_cast<int64_t>(prng.below(ms))); };
@@ -289,7 +291,7 @@ std::string run_cluster_workload(uint64_t seed, ClusterCounts& counts) {
     const bool is_up = cluster[node].quorum != nullptr;
     // In every other run the disks and voters stay, and links and power fail more often.
     uint64_t kind = prng.below(14);
-    if (seed % 2 == 0 && (kind == 9 || kind == 10)) kind = kind == 9 ? 7 : 11;
+    if (keeps_voters && (kind == 9 || kind == 10)) kind = kind == 9 ? 7 : 11;
     switch (kind) {
       case 0: is_up ? cluster.kill(node) : cluster.start(node); break;
       case 1: is_up ? cluster.crash(node) : cluster.start(node); break;

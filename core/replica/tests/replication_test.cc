@@ -4,6 +4,7 @@
 
 #include <cstdio>
 
+#include "core/base/tests/environment_testing.h"
 #include "core/replica/tests/replication_testing.h"
 
 namespace ottla::replica_testing {
@@ -11,8 +12,8 @@ namespace {
 
 TEST(Replication, keeps_every_acknowledged_record) {
   ReplicationCounts counts;
-  constexpr uint64_t kSeeds = 100;
-  for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
+  const uint64_t seeds = seed_count(100);
+  for (uint64_t seed = first_seed(); seed < first_seed() + seeds && !HasFailure(); ++seed) {
     EXPECT_EQ(run_replication(seed, counts), "") << "seed " << seed;
   }
   std::printf(
@@ -20,12 +21,12 @@ TEST(Replication, keeps_every_acknowledged_record) {
       "%zu changes of durability\n",
       counts.acknowledged, counts.elections, counts.isr_changes, counts.power_cuts, counts.disks_lost,
       counts.durability_changes);
-  EXPECT_GT(counts.acknowledged, 100 * kSeeds);
-  EXPECT_GT(counts.elections, kSeeds);
-  EXPECT_GT(counts.isr_changes, kSeeds);
-  EXPECT_GT(counts.power_cuts, kSeeds);
-  EXPECT_GT(counts.disks_lost, kSeeds / 2);
-  EXPECT_GT(counts.durability_changes, kSeeds);
+  EXPECT_GT(counts.acknowledged, 100 * seeds);
+  EXPECT_GT(counts.elections, seeds);
+  EXPECT_GT(counts.isr_changes, seeds);
+  EXPECT_GT(counts.power_cuts, seeds);
+  EXPECT_GT(counts.disks_lost, seeds / 2);
+  EXPECT_GT(counts.durability_changes, seeds);
 }
 
 TEST(Replication, fails_over_when_the_leaders_log_is_damaged) {

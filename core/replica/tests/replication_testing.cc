@@ -14,11 +14,12 @@
 namespace ottla::replica_testing {
 namespace {
 
-// In every third run a follower receives only a few batches at a time. In some others, turns leave work undone.
+// In every third run a follower receives only a few batches at a time. In every fourth, turns leave work undone.
 ReplicaWorld::Options broker_options(BrokerId id, uint64_t seed) {
   ReplicaWorld::Options options{.disk_count = 1, .id = id, .disk = {}, .node = {{"min.insync.replicas", "2"}}};
-  if (seed % 3 == 0) options.replication_window_size = 300;
-  if (seed % 6 == 1 || seed % 12 == 2) options.turn_work_max = 5;
+  Prng prng(seed << 32);
+  if (prng.chance(1, 3)) options.replication_window_size = 300;
+  if (prng.chance(1, 4)) options.turn_work_max = 5;
   return options;
 }
 
@@ -247,8 +248,9 @@ void ReplicationWorld::send_messages(size_t broker) {
 }
 
 std::string run_replication(uint64_t seed, ReplicationCounts& counts) {
-  ReplicationWorld world(seed, {.persisted = seed % 2 == 0});
-  const bool changes = seed % 4 > 1;
+  Prng shape(~seed);
+  ReplicationWorld world(seed, {.persisted = shape.chance(1, 2)});
+  const bool changes = shape.chance(1, 2);
   for (int fault = 0; fault < 40 && world.violation().empty(); ++fault) {
     world.run(Duration::from_ms(world.prng.between(1, 300)));
     const size_t broker = world.prng.below(ReplicationWorld::kBrokers);

@@ -1,0 +1,19 @@
+# The long simulations and model checks, with fresh seeds: every night, and before a release is drafted.
+# The log has a line SEED=..., and `make test-safety` with that argument repeats the run.
+name: safety
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+  workflow_call:
+permissions:
+  contents: read
+jobs:
+  safety:
+    runs-on: ubuntu-latest
+    container: debian:12
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends git make ca-certificates
+      - uses: actions/checkout@v4
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: make test-safety
