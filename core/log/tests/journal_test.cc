@@ -532,6 +532,48 @@ TEST(Journal, an_older_journal_without_side_files_overwrites_no_later_batches) {
   EXPECT_TRUE(DiskImage::of(world.disk).files[segment] == image.files[segment]);
 }
 
+TEST(Journal, an_older_journal_does_not_overwrite_the_same_records_of_a_later_epoch) {
+  LogWorld origin(15, settings_of(true), small_journal());
+  Log& log = origin.create();
+  for (const char* value : {"a", "retried"}) origin.append(log, {value});
+  origin.run_until_idle();
+  DiskImage earlier = DiskImage::of(origin.disk);
+  origin.truncate(log, Offset(1));
+  origin.epoch = LeaderEpoch(1);
+  for (const char* value : {"retried", "b"}) origin.append(log, {value});
+  origin.sync_files();
+  DiskImage image = DiskImage::of(origin.disk);
+  for (const std::string& path : earlier.paths("ottla.journal", "")) image.files[path] = earlier.files[path];
+  ASSERT_EQ(image.files.erase("t-0/ottla.sums"), 1U);
+  LogWorld world(1, settings_of(true), small_journal());
+  start_on(world, image);
+  EXPECT_EQ(world.load().state(), LogState::quarantined) << "an older journal goes unnoticed";
+  const std::string segment = "t-0/" + offset_file_name(Offset(0), kLogSuffix);
+  EXPECT_TRUE(DiskImage::of(world.disk).files[segment] == image.files[segment]);
+}
+
+// Only the last batch of a file can pass for a later one, and only if its offset is still within the segment's reach.
+TEST(Journal, a_damaged_offset_or_epoch_is_repaired_from_its_copy_or_reported) {
+  LogWorld origin(19, settings_of(true), small_journal());
+  Log& log = origin.create();
+  for (const char* value : {"a", "b"}) origin.append(log, {value});
+  origin.run_until_idle();
+  const DiskImage whole = DiskImage::of(origin.disk);
+  const std::string segment = "t-0/" + offset_file_name(Offset(0), kLogSuffix);
+  for (const size_t batch : {size_t{0}, whole.files.at(segment).size() / 2}) {
+    for (size_t at = 0; at < batch_format::kLeaderEpoch + sizeof(int32_t); ++at) {
+      SCOPED_TRACE(batch + at);
+      DiskImage image = whole;
+      image.files[segment][batch + at] ^= 4;
+      LogWorld world(1, settings_of(true), small_journal());
+      start_on(world, image);
+      if (world.load().state() == LogState::quarantined && batch > 0 && at >= sizeof(int32_t)) continue;
+      ASSERT_EQ(world.load().state(), LogState::ready);
+      ASSERT_TRUE(DiskImage::of(world.disk).files[segment] == whole.files.at(segment));
+    }
+  }
+}
+
 TEST(Journal, an_import_keeps_the_bytes_from_a_wrong_batch_on) {
   LogWorld origin(16, settings_of(true), small_journal());
   Log& log = origin.create();

@@ -1,6 +1,7 @@
 // Requests that come during a shutdown, and failures at one.
 #include <gtest/gtest.h>
 
+#include "core/io/whole_file.h"
 #include "core/log/tests/log_testing.h"
 
 namespace ottla::log_testing {
@@ -61,16 +62,19 @@ TEST(LogShutdown, an_old_side_file_is_not_trusted_after_a_seal_failed) {
       put(5);
       world.restart();
       put(5);
+      const auto side_file = [&] { return read_whole_file(world.disk, "t-0/ottla.sums", limits::kMiB).value(); };
+      const Bytes old_side_file = side_file();
       world.disk.faults().add({.operation = operation, .nth = nth, .path_contains = "t-0"});
       world.directory().stop();
       world.run_jobs();
       ASSERT_TRUE(world.directory().stopped());
       const bool failed = world.disk.faults().hit_count() > 0;
       world.disk.faults().clear();
+      const bool has_new_side_file = side_file().view() != old_side_file.view();  // the snapshot comes after it
       world.kill();
       EXPECT_TRUE(world.directory().started_clean);
       EXPECT_EQ(world.read(world.ready()).values, expected);
-      if (failed && operation != IoOperation::create) {
+      if (failed && !has_new_side_file && operation != IoOperation::create) {
         EXPECT_GT(world.marks.count(Mark::side_file_stale), 0U);
       }
       const auto again = world.append(world.ready(), {"again"},

@@ -5,9 +5,11 @@
 #include <set>
 
 #include "core/broker/metrics.h"
+#include "core/record/batch_builder.h"
 #include "core/sim/world/workloads/group_requests.h"
 #include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/world.h"
+#include "core/wire/messages/00_produce.h"
 #include "core/wire/messages/22_init_producer_id.h"
 #include "core/wire/messages/24_add_partitions_to_txn.h"
 #include "core/wire/messages/44_incremental_alter_configs.h"
@@ -313,6 +315,70 @@ TEST_F(ThreeReplicas, refuse_no_deletion_only_because_their_old_leader_knows_les
     EXPECT_EQ(delete_up_to(invariants_->observed_end_offset(kPartition)), ErrorCode::none) << "seed " << seed;
     check();
   }
+}
+
+// Sends the batch of an idempotent producer to the leader. Returns its offset, or -1 after an error.
+Offset produce_sequence(World& world, const TopicPartition& partition, int32_t sequence) {
+  using Request = wire::ProduceRequest;
+  constexpr wire::Version kLastVersionWithNames = 12;
+  BytesBuffer batch;
+  BatchBuilder builder;
+  builder.start(
+      {.producer_id = ProducerId(1'000'000), .producer_epoch = ProducerEpoch(0), .base_sequence = Sequence(sequence)},
+      batch);
+  builder.append({.timestamp = world.machine(0).wall_clock().at(world.clock().now())});
+  builder.finish();
+  std::optional<Offset> offset;
+  SimClient& client = world.add_client();
+  client.client().admin().call<Request, wire::ProduceResponse>(
+      Duration::from_s(10),
+      [&](Request& request, wire::Arena& arena, wire::Version) {
+        const auto topics = arena.array<Request::Topic>(1);
+        const auto partitions = arena.array<Request::Partition>(1);
+        partitions[0].index = partition.partition.value();
+        partitions[0].records = wire::Records(batch.view());
+        topics[0].name = wire::String(partition.topic);
+        topics[0].partition_data = partitions;
+        request.acks = -1;
+        request.timeout_ms = 5'000;
+        request.topic_data = topics;
+      },
+      [&](ErrorCode error, const wire::ProduceResponse& response) {
+        const bool is_stored = error == ErrorCode::none && response.responses[0].partition_responses[0].error_code == 0;
+        offset = Offset(is_stored ? response.responses[0].partition_responses[0].base_offset : -1);
+      },
+      kLastVersionWithNames, partition);
+  client.wakeup();
+  EXPECT_TRUE(world.run_until([&] { return offset.has_value(); }, Duration::from_s(20)));
+  return offset.value_or(Offset(-1));
+}
+
+// The preferred replica is down while four batches are written and deleted. It returns, and is elected.
+TEST_F(ThreeReplicas, store_no_retry_again_on_a_leader_that_began_at_the_log_start) {
+  begin(6);
+  check();
+  const size_t late = static_cast<size_t>(partition().replicas()[0].value()) - 1;
+  machine(late).kill();
+  world_->run(Duration::from_s(5));
+  const Offset first = produce_sequence(*world_, kPartition, 0);
+  ASSERT_GT(first, Offset(0));
+  for (int32_t sequence = 1; sequence < 4; ++sequence)
+    ASSERT_EQ(produce_sequence(*world_, kPartition, sequence), first + sequence);
+  std::optional<ErrorCode> deleted;
+  SimClient& client = world_->add_client();
+  client.client().admin().delete_records(kPartition, first + 4, Duration::from_s(10),
+                                         [&](const OffsetOutcome& outcome) { deleted = outcome.error; });
+  client.wakeup();
+  ASSERT_TRUE(until([&] { return deleted == ErrorCode::none; }));
+
+  ASSERT_TRUE(machine(late).start());
+  world_->run(Duration::from_s(5));
+  ASSERT_EQ(isr_size(), 3U);
+  if (leader() != late) machine(leader()).kill();
+  world_->run(Duration::from_s(5));
+  ASSERT_EQ(leader(), late);
+  for (int32_t sequence = 0; sequence < 5; ++sequence)
+    EXPECT_EQ(produce_sequence(*world_, kPartition, sequence), first + sequence) << "a retry is stored again";
 }
 
 // Sends a request to the coordinator that the client knows, and waits for the response.
