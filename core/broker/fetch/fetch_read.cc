@@ -123,7 +123,7 @@ BrokerId preferred_read_replica(const Services& services, const PartitionImage& 
 }
 
 // A follower serves consumers that were sent to it. One that has fallen behind sends them back to the leader. Otherwise
-// they would wait here for records that others have long read.
+// they would wait here for records that others have long read. Only the leader needs replica.selector.class, as in Kafka.
 bool serves_as_follower(const Services& services, const TopicImage* topic, PartitionIndex index) {
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(index);
   return partition != nullptr && std::ranges::find(partition->isr(), services.self) != partition->isr().end();
@@ -195,7 +195,7 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
     refuse(read, replica.is_leader() ? ErrorCode::offset_out_of_range : ErrorCode::offset_not_available, limits);
     return read;
   }
-  if (replica.is_leader() && !limits.rack.empty()) {
+  if (replica.is_leader() && services.fetch_from_follower && !limits.rack.empty()) {
     const BrokerId closest =
         preferred_read_replica(services, *topic->find(PartitionIndex(item.index)), replica, item.offset, limits.rack);
     if (closest != kNoBroker) {
