@@ -570,7 +570,7 @@ void Broker::take_effects(Effects& effects) {
     p.registration->turn(*p.image, p.route->controller(), p.replicas.get());
     p.broker_epoch = p.registration->epoch();
     p.quorum_leader = p.quorum->leader();
-    p.internal_replicas_max = static_cast<int64_t>(p.quorum->voters().count());
+    p.voter_count = static_cast<int64_t>(p.quorum->voters().count());
     moved |= p.take_change_events();
     p.alter_partition->turn(p.broker_epoch);
     if (p.stage == Parts::Stage::starting && p.registration->may_serve(*p.image)) {

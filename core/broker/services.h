@@ -91,7 +91,7 @@ struct Services {
   TurnBudget budget;                   // for requests; Broker::tick() explains when it is renewed
   int64_t broker_epoch = -1;           // -1: not registered yet
   BrokerId quorum_leader = kNoBroker;  // the controller; kNoBroker if this node knows none
-  int64_t internal_replicas_max = 1;   // caps the replication factor of internal topics: the number of quorum voters
+  int64_t voter_count = 1;             // of the metadata quorum
   int64_t fetch_size_max = INT32_MAX;  // fetch.max.bytes, which every fetch needs
 
   // --- Created by the constructor. Each component may use those above it, and is destroyed before them.

@@ -93,7 +93,7 @@ TEST(FindCoordinator, names_the_leader_of_a_transactional_ids_partition) {
 // A topic that the first client gets while the other brokers still start would have one replica for ever.
 TEST(FindCoordinator, creates_the_topic_only_when_as_many_brokers_are_there_as_it_gets_replicas) {
   Handlers broker;
-  broker.services.internal_replicas_max = 3;
+  broker.services.voter_count = 3;
   broker.add_broker({.id = 2});
   Request old;
   old.key = "g";
