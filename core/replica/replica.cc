@@ -310,10 +310,11 @@ PartitionLeader::Chunk Replica::next_chunk(BrokerId follower, ReplicationWindow 
   return {};
 }
 
+// Streams stay open while the log is written again after a failed sync, and a follower reports its progress only once.
 void Replica::on_progress(BrokerId follower, const ReplicationProgress::Partition& progress) {
-  if (as_leader_ == nullptr || !ready()) return;
+  if (as_leader_ == nullptr) return;
   const uint64_t confirmed = as_leader_->confirmed_leadership_check();
-  if (!as_leader_->on_progress(follower, progress, local_state())) return;
+  if (!as_leader_->on_progress(follower, progress, local_state()) || !ready()) return;
   const Offset before = high_watermark_;
   advance();
   if (high_watermark_ > before || as_leader_->confirmed_leadership_check() > confirmed) return mark_changed();
@@ -342,8 +343,9 @@ void Replica::on_batches(BrokerId leader, const ReplicationBatches::Partition& d
 void Replica::follow_log_start(Offset leaders) { (void)log_.raise_log_start(std::min(leaders, high_watermark_)).ok(); }
 
 void Replica::on_response(BrokerId leader, const ReplicationResponse::Partition& response) {
-  if (as_follower_ == nullptr || as_follower_->leader() != leader || !ready()) return;
-  OTTLA_ASSERT(!is_leader());  // a leader's log is never truncated
+  if (as_follower_ == nullptr || as_follower_->leader() != leader) return;
+  if (!ready()) return as_follower_->on_disconnect(context_.now);  // the response may have ended the stream
+  OTTLA_ASSERT(!is_leader());                                      // a leader's log is never truncated
   mark_changed();
   if (!may_truncate(response)) return as_follower_->on_disconnect(context_.now);
   as_follower_->on_response(response, log_, context_.now);
