@@ -33,6 +33,19 @@ bool is_last_replica(const MetadataImage& image, const PartitionImage& partition
   return partition.leader == self && partition.isr().size() == 1 && std::ranges::all_of(partition.elr(), is_down);
 }
 
+// Whether the other replicas have had all that the damaged log lacks.
+bool fills_all_gaps(const LogSurvey& survey, const std::map<Offset, Bytes>& donated) {
+  for (const LogSurvey::Segment& segment : survey.segments) {
+    for (const OffsetRange& gap : segment.gaps) {
+      Offset end = gap.start;
+      while (donated.contains(end)) end = BatchView::first_of(donated.at(end))->next_offset();
+      const bool is_compacted_away = survey.log.is_compacted && survey.is_complete_elsewhere({end, gap.end});
+      if (gap.end > std::max(end, survey.log.log_start) && !is_compacted_away) return false;
+    }
+  }
+  return true;
+}
+
 }  // namespace
 
 std::string_view text(DamageState state) {
@@ -166,7 +179,7 @@ bool ReplicaRepair::step(Replica& replica, Failed& failed, const MetadataImage& 
 
   if (is_damaged && is_last_replica(image, *partition, context_.self)) {
     const bool may_lose = accepts_loss(image, *topic);
-    const bool has_others = partition->replicas().size() - partition->adding().size() > 1;
+    const bool has_others = partition->replicas().size() > 1;
     if (is_salvaged || (!salvage_.has_value() && (has_others || may_lose) && context_.now >= failed.next_try))
       continue_salvage(replica, *partition, may_lose, wall);
     return false;
@@ -305,6 +318,11 @@ void ReplicaRepair::continue_salvage(Replica& replica, const PartitionImage& par
                 [&](const auto& entry) { return entry.second.empty() || !partition.has_replica(entry.first); });
   const bool is_late = context_.now - salvage.began >= kDonorWaitMax;
   if (salvage.unanswered.empty() || (is_late && may_lose)) {
+    // The only replica of a partition gives up no records unless an operator allows it. A reassignment changes nothing
+    // about that, although the new replicas may have them.
+    const bool is_only_replica = partition.replicas().size() - partition.adding().size() == 1;
+    if (is_only_replica && !may_lose && !fills_all_gaps(*salvage.survey, salvage.donated))
+      return give_up_salvage("the replicas that are being added lack the damaged records");
     salvage.job = logs.start(log.number(), std::make_unique<MendJob>(logs.disk, logs.marks, std::move(*salvage.survey),
                                                                      std::move(salvage.donated), wall));
     salvage.survey.reset();
