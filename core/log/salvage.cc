@@ -1,12 +1,16 @@
 #include "core/log/salvage.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "core/base/crc32c.h"
+#include "core/base/crc32c_polynomial.h"
 #include "core/base/endian.h"
 #include "core/io/whole_file.h"
+#include "core/log/unverified_report.h"
 #include "core/model/limits.h"
+#include "core/record/batch_check.h"
 
 namespace ottla {
 namespace {
@@ -16,12 +20,146 @@ constexpr int64_t kSectorSize = 4096;
 constexpr int64_t kSearchBlockSize = 64 * limits::kKiB;
 constexpr size_t kExtractedSizeMax = limits::kMiB;  // and one batch
 constexpr int64_t kReportedBytesMax = 16 * limits::kMiB;
+// Wider damage has the checksum of one flipped bit by chance: in a batch of this size, once in 8,192 times.
+constexpr size_t kCorrectedSizeMax = 64 * limits::kKiB;
+constexpr int kSectorSizeMin = 512;
 
 BatchView view_of(const Bytes& batch) { return BatchView::only(batch).value(); }
 
 bool has_epoch(const LeaderEpochs& epochs, Offset offset, LeaderEpoch epoch) {
   const LeaderEpoch known = epochs.at(offset);
   return known == kNoLeaderEpoch || known == epoch;
+}
+
+// Works out which batches a compacted log had in a gap, from the damaged bytes.
+//
+// Each replica compacts on its own. Another one may have a value whose tombstone is gone here, or aborted records whose
+// marker is gone here. It may also lack a tombstone whose value is still here. So only the log's own batches are right.
+class GapRestorer {
+ public:
+  GapRestorer(const Gap& gap, const LeaderEpochs& epochs, const std::map<Offset, Bytes>& donated)
+      : gap_(gap), epochs_(epochs), donated_(donated) {}
+
+  // Returns no batches unless they explain all the bytes.
+  std::vector<Bytes> restore(BytesView damaged, bool ends_file) {
+    std::vector<Bytes> batches;
+    for (Offset end = gap_.start; !damaged.empty();) {
+      Copy batch = restore_content(damaged);
+      if (batch.empty()) return {};
+      const bool was_damaged = BytesView(batch) != damaged.first(batch.size());
+      damaged = damaged.from(batch.size());
+      // A file that ends before the gap does was truncated, or the next one is missing.
+      const bool ends_gap = ends_file && damaged.empty();
+      if (!(was_damaged ? fits(batch, ends_gap) : restore_place(batch, ends_gap))) return {};
+      if (view(batch).base_offset() < end) return {};
+      end = view(batch).next_offset();
+      batches.push_back(Bytes::copy_of(BytesView(batch)));
+    }
+    return batches;
+  }
+
+ private:
+  using Copy = std::vector<uint8_t>;
+
+  static BatchView view(const Copy& batch) { return BatchView::only(BytesView(batch)).value(); }
+  static void flip(Copy& batch, size_t bit) { batch[bit / 8] ^= static_cast<uint8_t>(1U << (bit % 8)); }
+  static uint32_t stored_crc(BytesView batch) { return load_be<uint32_t>(batch.data() + batch_format::kCrc); }
+  static uint32_t syndrome_of(BytesView batch) {
+    return stored_crc(batch) ^ crc32c(batch.from(batch_format::kAttributes));
+  }
+
+  // Another replica's batch with the offset and the checksum of this header, or null.
+  [[nodiscard]] const Bytes* find_donated(BytesView header) const {
+    const auto found = donated_.find(Offset(load_be<int64_t>(header.data() + batch_format::kBaseOffset)));
+    return found != donated_.end() && stored_crc(found->second) == stored_crc(header) ? &found->second : nullptr;
+  }
+
+  // Returns the first batch with a checksum that matches, or nothing. Its offset and its epoch may still be damaged.
+  Copy restore_content(BytesView damaged) {
+    namespace format = batch_format;
+    if (damaged.size() < format::kHeaderSize) return {};
+    if (const Bytes* same = find_donated(damaged); same != nullptr && same->size() <= damaged.size())
+      return {same->view().begin(), same->view().end()};
+    const auto with_length = [&](uint32_t length) {
+      const size_t size = format::kLengthEnd + length;
+      return size >= format::kHeaderSize && size <= damaged.size() ? damaged.first(size) : BytesView();
+    };
+    const auto matches = [](BytesView batch) { return !batch.empty() && syndrome_of(batch) == 0; };
+    const auto stored_length = load_be<uint32_t>(damaged.data() + format::kLength);
+    BytesView bytes = with_length(stored_length);
+    for (uint32_t bit = 1; bit != 0 && !matches(bytes); bit <<= 1) bytes = with_length(stored_length ^ bit);
+    if (!matches(bytes)) bytes = with_length(stored_length);
+    if (bytes.empty()) return {};
+    Copy batch(bytes.begin(), bytes.end());
+    store_be(batch.data() + format::kLength, static_cast<uint32_t>(batch.size() - format::kLengthEnd));
+    batch[format::kMagic] = format::kMagicV2;
+    correct_one_bit(batch);
+    const auto corrected = BatchView::only(BytesView(batch));
+    if (!corrected.ok() || (!matches(bytes) && !check_stored(*corrected, scratch_).ok())) return {};
+    return batch;
+  }
+
+  // The change that a flipped bit makes to a CRC depends only on the bit's distance from the end.
+  static void correct_one_bit(Copy& batch) {
+    const uint32_t syndrome = syndrome_of(BytesView(batch));
+    if (std::popcount(syndrome) <= 1)
+      return store_be(batch.data() + batch_format::kCrc, stored_crc(BytesView(batch)) ^ syndrome);
+    // A sector of zeros is the usual form of wider damage.
+    if (batch.size() > kCorrectedSizeMax ||
+        std::search_n(batch.begin(), batch.end(), kSectorSizeMin, uint8_t{0}) != batch.end())
+      return;
+    uint32_t change = 1;
+    for (size_t bit = 8 * batch.size() - 1; bit >= 8 * batch_format::kAttributes; --bit) {
+      change = crc32c_detail::times_x(change);
+      if (change == syndrome) return flip(batch, bit);
+    }
+  }
+
+  [[nodiscard]] bool fits(const Copy& copy, bool ends_gap) const {
+    const BatchView batch = view(copy);
+    const LeaderEpoch epoch = batch.leader_epoch();
+    return batch.base_offset() >= gap_.start && batch.base_offset() < gap_.end &&
+           (ends_gap ? batch.next_offset() == gap_.end : batch.next_offset() <= gap_.end) &&
+           epoch >= gap_.epoch_before && epoch <= gap_.epoch_after && has_epoch(epochs_, batch.base_offset(), epoch);
+  }
+
+  // The checksum leaves out the offset and the epoch. One of their bits is corrected if another replica confirms the
+  // result, or if nothing else fits the gap.
+  bool restore_place(Copy& batch, bool ends_gap) const {
+    if (find_donated(BytesView(batch)) != nullptr) return fits(batch, ends_gap);
+    std::vector<size_t> fitting;
+    std::vector<size_t> confirmed;
+    for (size_t bit = 0; bit < 8 * batch_format::kMagic; ++bit) {
+      if (bit / 8 >= batch_format::kLength && bit / 8 < batch_format::kLengthEnd) continue;
+      flip(batch, bit);
+      if (fits(batch, ends_gap)) (find_donated(BytesView(batch)) != nullptr ? confirmed : fitting).push_back(bit);
+      flip(batch, bit);
+    }
+    if (confirmed.empty() && fits(batch, ends_gap)) return true;  // its neighbour is the damaged one
+    const std::vector<size_t>& bits = confirmed.empty() ? fitting : confirmed;
+    if (bits.size() == 1) flip(batch, bits.front());
+    return bits.size() == 1;
+  }
+
+  const Gap& gap_;
+  const LeaderEpochs& epochs_;
+  const std::map<Offset, Bytes>& donated_;
+  DecompressionScratch scratch_;
+};
+
+IoResult<> write_loss_report(Disk& disk, const DamagedLog& log, std::string_view prefix, OffsetRange offsets,
+                             BytesView damaged, std::vector<MendJob::Loss>& losses) {
+  const Offset first = std::max(offsets.start, log.log_start);
+  if (first >= offsets.end) return {};
+  const std::string number = std::to_string(first.value());
+  const std::string index = log.directory.substr(log.directory.rfind('-'));
+  MendJob::Loss loss{std::string(prefix) + log.topic_id.text() + index + "." + number, {first, offsets.end}};
+  BytesBuffer report;
+  report.append(BytesView::of(log.directory + " " + number + " " + std::to_string(offsets.end.value() - 1) + "\n"));
+  report.append(damaged);
+  OTTLA_TRY_DONE(replace_file(disk, loss.file, report.view()));
+  losses.push_back(std::move(loss));
+  return {};
 }
 
 }  // namespace
@@ -38,8 +176,9 @@ class IntactBatches {
         epochs_(std::move(epochs)),
         end_(segment.base) {}
 
-  // Empty after the last one.
-  IoResult<Bytes> next() {
+  // Empty after the last one. In a compacted log, either of two batches that overlap may have the damaged offset. With
+  // `skips_both`, the second one counts only if what follows it confirms its offset.
+  IoResult<Bytes> next(bool skips_both = false) {
     skipped_ = {position_, size_};
     if (end_ >= offset_end_) return Bytes();
     // Above the trusted end a crash may have torn the tail, and nothing counts behind a hole.
@@ -55,6 +194,11 @@ class IntactBatches {
       const bool is_confirmed = !after.batch.empty() || batch.next_offset() == offset_end_;
       if (!overlaps && (batch.last_offset() < trusted_end_ || begins_tail || is_confirmed)) break;
       found = std::move(after);
+      if (!overlaps || !skips_both) continue;
+      const Offset second_end = view_of(found.batch).next_offset();
+      if (second_end >= std::min(offset_end_, trusted_end_)) continue;
+      OTTLA_TRY(Found third, find_from(found.position + std::ssize(found.batch)));
+      if (third.batch.empty() || view_of(third.batch).base_offset() != second_end) found = std::move(third);
     }
     if (found.batch.empty()) return Bytes();
     skipped_.second = found.position;
@@ -271,7 +415,7 @@ LoadResult<Job::Step> SurveyJob::advance() {
   if (reader_ == nullptr) OTTLA_TRY_DONE(open(segment, survey_.log.trusted_end, survey_.log.epochs));
   for (size_t size = 0; size < kSalvageStepSize;) {
     const Offset start = reader_->end();
-    OTTLA_TRY(const Bytes batch, reader_->next());
+    OTTLA_TRY(const Bytes batch, reader_->next(survey_.log.is_compacted));
     size += batch.size();
     if (!batch.empty()) {
       // Compaction leaves offsets out, but no bytes.
@@ -398,7 +542,7 @@ LoadResult<Job::Step> MendJob::advance() {
   }
   for (size_t size = 0; size < kSalvageStepSize;) {
     const Offset start = reader_->end();
-    OTTLA_TRY(const Bytes batch, reader_->next());
+    OTTLA_TRY(const Bytes batch, reader_->next(survey_.log.is_compacted));
     if (next_gap_ < segment.gaps.size() && segment.gaps[next_gap_].start == start) {
       const Gap& gap = segment.gaps[next_gap_++];
       if (!batch.empty() && view_of(batch).base_offset() != gap.end) break;
@@ -426,6 +570,19 @@ LoadResult<Job::Step> MendJob::advance() {
 IoResult<> MendJob::fill(const Gap& gap) {
   last_epoch_ = gap.epoch_before;
   const bool is_compacted = survey_.log.is_compacted;
+  Bytes damaged;
+  bool had_no_records = false;
+  if (is_compacted) {
+    OTTLA_TRY(damaged, reader_->read_skipped());
+    const bool ends_file = reader_->end() == gap.start;
+    if (std::ssize(damaged) == reader_->skipped_size()) {
+      const std::vector<Bytes> own = GapRestorer(gap, survey_.log.epochs, donated_).restore(damaged, ends_file);
+      for (const Bytes& batch : own) OTTLA_TRY_DONE(write(batch));
+      if (!own.empty()) return {};
+    }
+    OTTLA_TRY(had_no_records, reader_->has_skipped_empty_batches());
+    if (had_no_records && !ends_file) return write_empty(gap);
+  }
   int64_t donated_size = 0;
   for (Offset at = gap.start; at < gap.end;) {
     const auto next = donated_.lower_bound(at);
@@ -437,27 +594,18 @@ IoResult<> MendJob::fill(const Gap& gap) {
     donated_size += std::ssize(next->second);
     at = view_of(next->second).next_offset();
   }
-  if (!is_compacted || survey_.is_complete_elsewhere(gap)) return {};
+  if (!is_compacted) return {};
   // Compaction has removed many of its offsets. So only the number of bytes shows whether something is missing.
-  if (donated_size >= std::max<int64_t>(reader_->skipped_size(), 1)) return {};
-  OTTLA_TRY(const bool had_no_records, reader_->has_skipped_empty_batches());
-  return had_no_records ? IoResult<>() : report_loss(gap);
+  const bool has_all_values = survey_.is_complete_elsewhere(gap) || had_no_records ||
+                              donated_size >= std::max<int64_t>(reader_->skipped_size(), 1);
+  const std::string_view prefix = has_all_values ? kUnverifiedReportPrefix : kLossReportPrefix;
+  return write_loss_report(directory_.disk, survey_.log, prefix, gap, damaged, losses_);
 }
 
 IoResult<> MendJob::report_loss(OffsetRange offsets) {
-  const DamagedLog& log = survey_.log;
-  const Offset first = std::max(offsets.start, log.log_start);
-  if (first >= offsets.end) return {};
-  const std::string number = std::to_string(first.value());
-  const std::string index = log.directory.substr(log.directory.rfind('-'));
-  Loss loss{std::string(kLossReportPrefix) + log.topic_id.text() + index + "." + number, {first, offsets.end}};
-  BytesBuffer report;
-  report.append(BytesView::of(log.directory + " " + number + " " + std::to_string(offsets.end.value() - 1) + "\n"));
+  if (offsets.start >= offsets.end) return {};
   OTTLA_TRY(const Bytes damaged, reader_->read_skipped());
-  report.append(damaged);
-  OTTLA_TRY_DONE(replace_file(directory_.disk, loss.file, report.view()));
-  losses_.push_back(std::move(loss));
-  return {};
+  return write_loss_report(directory_.disk, survey_.log, kLossReportPrefix, offsets, damaged, losses_);
 }
 
 IoResult<> MendJob::write_empty(OffsetRange offsets) {

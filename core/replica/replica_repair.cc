@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "core/log/unverified_report.h"
 #include "core/metadata/features.h"
 #include "core/model/node_event.h"
 #include "core/replica/data_directories.h"
@@ -459,8 +460,11 @@ void ReplicaRepair::note_loss(size_t directory, std::string file) {
   const std::string offsets =
       first == last ? "some offsets" : "offsets" + line.substr(first, last - first) + " to" + line.substr(last);
   const bool is_truncation = file.starts_with(kTruncationReportPrefix);
+  const bool is_unverified = file.starts_with(kUnverifiedReportPrefix);
   const std::string what = is_truncation ? "the leader lacks " + offsets + ", which a folder keeps for seven days"
-                                         : "no replica had " + offsets + " intact";
+                           : is_unverified
+                               ? offsets + " are from other replicas, so deleted keys or aborted records may be back"
+                               : "no replica had " + offsets + " intact";
   DamageReport report{line.substr(0, first), DamageState::lost,
                       what + "; the report is " + std::string(disk.name()) + "/" + file};
   const auto offset_after = [&](size_t blank) {
@@ -468,11 +472,16 @@ void ReplicaRepair::note_loss(size_t directory, std::string file) {
     if (first != last) std::from_chars(line.data() + blank + 1, line.data() + line.size(), offset);
     return offset;
   };
-  report_event(sink_, is_truncation ? NodeEvent::records_given_up : NodeEvent::records_lost,
-               {{"partition", report.partition},
-                {"why", report.reason},
-                {"first_offset", offset_after(first)},
-                {"last_offset", offset_after(last)}});
+  if (is_unverified) {
+    sink_.warn("could not restore a compacted partition exactly",
+               {{"partition", report.partition}, {"why", report.reason}});
+  } else {
+    report_event(sink_, is_truncation ? NodeEvent::records_given_up : NodeEvent::records_lost,
+                 {{"partition", report.partition},
+                  {"why", report.reason},
+                  {"first_offset", offset_after(first)},
+                  {"last_offset", offset_after(last)}});
+  }
   losses_.push_back({directory, std::move(file), std::move(report)});
 }
 

@@ -1,10 +1,11 @@
-// What a replica tells a damaged one. The repairs themselves are tested in the simulator.
+// What a replica tells a damaged one, and what that one makes of it. Whole repairs are tested in the simulator.
 #include "core/log/salvage.h"
 
 #include <gtest/gtest.h>
 
 #include "core/base/endian.h"
 #include "core/log/tests/log_testing.h"
+#include "core/log/unverified_report.h"
 
 namespace ottla::log_testing {
 namespace {
@@ -111,6 +112,118 @@ TEST(Mending, tells_damaged_batches_without_records_from_zeros) {
     header[batch_format::kMagic] = batch_format::kMagicV2;
   }
   EXPECT_EQ(count_losses(BytesView(damaged)), 0U);
+}
+
+// A compacted log of the offsets 0 to 19 in one segment. The other replica is intact, and has compacted differently.
+class CompactedMending : public testing::Test {
+ protected:
+  static constexpr const char* kFile = "t-0/00000000000000000000.log";
+  static constexpr size_t kBodyBit = 8 * (batch_format::kHeaderSize + 5);
+
+  CompactedMending() { world_.run_until_idle(); }
+  std::string batch(int64_t base, const std::vector<std::string>& records, const ProducerFields& producer = {}) {
+    return std::string(world_.batch(records, producer, Offset(base), LeaderEpoch(0)).view().text());
+  }
+  static std::string flipped(std::string bytes, size_t bit) {
+    bytes.at(bit / 8) = static_cast<char>(bytes.at(bit / 8) ^ (1 << (bit % 8)));
+    return bytes;
+  }
+  // Returns the mended segment.
+  std::string mend(const std::string& segment, const std::vector<std::string>& other) {
+    EXPECT_TRUE(world_.disk.unlink(kFile).ok());
+    EXPECT_TRUE(world_.disk.create(kFile).value()->write(0, BytesView::of(segment)).ok());
+    LeaderEpochs epochs;
+    epochs.assign(LeaderEpoch(0), Offset(0));
+    SurveyJob survey(world_.disk, world_.marks, {"t-0", topic_, Offset(0), Offset(20), epochs, true, ++change_count_});
+    run_to_completion(survey);
+    survey.survey().complete.push_back({Offset(0), Offset(20)});
+    std::map<Offset, Bytes> donated;
+    for (const std::string& bytes : other) {
+      const BatchView view = BatchView::only(BytesView::of(bytes)).value();
+      if (survey.survey().lacks(view)) donated.emplace(view.base_offset(), Bytes::copy_of(view.bytes()));
+    }
+    MendJob job(world_.disk, world_.marks, std::move(survey.survey()), std::move(donated), world_.wall);
+    run_to_completion(job);
+    EXPECT_EQ(survey.error() + job.error(), "");
+    losses_ = job.losses();
+    std::vector<uint8_t> mended(static_cast<size_t>(world_.disk.status(kFile)->size));
+    EXPECT_TRUE(world_.disk.open(kFile, Access::read).value()->read(0, mended).ok());
+    return {mended.begin(), mended.end()};
+  }
+  bool is_restored(const std::string& own, const std::string& damaged, const std::vector<std::string>& other) {
+    return mend(first_ + damaged + last_, other) == first_ + own + last_ && losses_.empty();
+  }
+  [[nodiscard]] bool is_reported() const {
+    return losses_.size() == 1 && losses_[0].file.starts_with(kUnverifiedReportPrefix);
+  }
+
+  LogWorld world_{1};
+  const TopicId topic_ = world_.create().topic_id();
+  const std::string first_ = batch(0, {"first=1"});
+  const std::string deleted_ = batch(1, {"deleted=1"});
+  const std::string last_ = batch(19, {"last=1"});
+  uint32_t change_count_ = 0;
+  std::vector<MendJob::Loss> losses_;
+};
+
+TEST_F(CompactedMending, brings_back_no_deleted_key_whichever_bit_has_flipped) {
+  const std::string own = batch(16, {"a=1", "b=1", "c=1"});
+  for (size_t bit = 0; bit < 8 * own.size(); ++bit) {
+    ASSERT_TRUE(is_restored(own, flipped(own, bit), {deleted_, own})) << bit;
+  }
+}
+
+TEST_F(CompactedMending, keeps_a_tombstone_that_the_other_replica_has_removed) {
+  const std::string own = batch(16, {"first=-", "b=-", "c=-"});
+  for (size_t bit = 0; bit < 8 * own.size(); ++bit) {
+    // The offsets 17, 18, 20, 24 and 0 are one bit away from several that fit the gap.
+    const bool is_ambiguous = bit >= 56 && bit <= 60;
+    ASSERT_EQ(is_restored(own, flipped(own, bit), {}), !is_ambiguous) << bit;
+    ASSERT_EQ(is_reported(), is_ambiguous) << bit;
+  }
+}
+
+TEST_F(CompactedMending, brings_back_no_aborted_records_whose_marker_is_gone) {
+  const std::string own = batch(8, {"a=1"});
+  const std::string aborted = batch(2, {"b=1"}, {ProducerId(7), ProducerEpoch(0), Sequence(0), true});
+  EXPECT_TRUE(is_restored(own, flipped(own, kBodyBit), {aborted, own}));
+}
+
+TEST_F(CompactedMending, restores_neighbours_that_have_more_or_fewer_records_elsewhere) {
+  const std::string one = batch(4, {"a=1"});
+  const std::string two = batch(8, {"b=1", "first=-"});
+  const std::string damaged = flipped(one, 8 * (batch_format::kLengthEnd - 1)) + flipped(two, kBodyBit);
+  EXPECT_TRUE(is_restored(one + two, damaged, {batch(4, {"a=1", "deleted=1"}), batch(8, {"b=1"})}));
+}
+
+TEST_F(CompactedMending, finds_out_which_of_two_overlapping_batches_has_moved) {
+  constexpr size_t kEight = 8 * 7 + 3;
+  const std::string one = batch(6, {"a=1"});
+  const std::string two = batch(12, {"b=1"});
+  EXPECT_TRUE(is_restored(one + two, flipped(one, kEight) + two, {deleted_, one, two}));
+  EXPECT_TRUE(is_restored(one + two, one + flipped(two, kEight), {deleted_, one, two}));
+}
+
+TEST_F(CompactedMending, restores_the_last_batch_of_a_file) {
+  EXPECT_EQ(mend(first_ + flipped(last_, kBodyBit), {deleted_}), first_ + last_);
+  EXPECT_TRUE(losses_.empty());
+}
+
+TEST_F(CompactedMending, needs_a_copy_of_a_batch_with_two_flipped_bits) {
+  const std::string own = batch(8, {"first=-"});
+  const std::string damaged = flipped(flipped(own, kBodyBit), kBodyBit + 9);
+  EXPECT_TRUE(is_restored(own, damaged, {deleted_, own}));
+  mend(first_ + damaged + last_, {});
+  EXPECT_TRUE(is_reported());
+}
+
+TEST_F(CompactedMending, takes_everything_and_says_so_after_zeros_or_a_truncation) {
+  const std::string own = batch(8, {"a=1"});
+  for (const std::string& rest : {std::string(own.size(), '\0') + last_, flipped(own, kBodyBit), std::string()}) {
+    const std::string mended = mend(first_ + rest, {deleted_, own, last_});
+    for (const std::string& taken : {deleted_, own, last_}) EXPECT_NE(mended.find(taken), std::string::npos);
+    EXPECT_TRUE(is_reported());
+  }
 }
 
 }  // namespace
