@@ -8,7 +8,6 @@
 #include "core/base/crc32c_polynomial.h"
 #include "core/base/endian.h"
 #include "core/io/whole_file.h"
-#include "core/log/unverified_report.h"
 #include "core/model/limits.h"
 #include "core/record/batch_check.h"
 
@@ -581,7 +580,10 @@ IoResult<> MendJob::fill(const Gap& gap) {
       if (!own.empty()) return {};
     }
     OTTLA_TRY(had_no_records, reader_->has_skipped_empty_batches());
-    if (had_no_records && !ends_file) return write_empty(gap);
+    // An empty batch may have kept a producer's last sequence, which only the other replicas know now.
+    const bool has_producers = std::any_of(donated_.lower_bound(gap.start), donated_.lower_bound(gap.end),
+                                           [](const auto& entry) { return view_of(entry.second).has_producer(); });
+    if (had_no_records && !ends_file && !has_producers) return write_empty(gap);
   }
   int64_t donated_size = 0;
   for (Offset at = gap.start; at < gap.end;) {

@@ -29,6 +29,9 @@ namespace ottla {
 
 // The first line of a loss report is "<partition> <first offset> <last offset>".
 inline constexpr std::string_view kLossReportPrefix = "ottla.lost.";
+// A compacted log has taken some offsets from replicas that may have compacted more or less than it had. No value is
+// missing, but deleted or aborted ones may be back.
+inline constexpr std::string_view kUnverifiedReportPrefix = "ottla.lost.unverified.";
 
 struct OffsetRange {
   Offset start;

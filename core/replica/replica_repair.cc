@@ -4,7 +4,6 @@
 #include <charconv>
 #include <utility>
 
-#include "core/log/unverified_report.h"
 #include "core/metadata/features.h"
 #include "core/model/node_event.h"
 #include "core/replica/data_directories.h"

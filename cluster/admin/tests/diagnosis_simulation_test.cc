@@ -284,8 +284,8 @@ class GrayRun {
     const auto is_spared = [&](BrokerId id) { return harmed_until_[static_cast<size_t>(id.value()) - 1] < since; };
     const auto replicas = placement_->find_topic(probe.partition.topic)->find(probe.partition.partition)->replicas();
     const auto harmed_count = std::ranges::count_if(harmed_until_, [&](Instant until) { return until >= since; });
-    return std::ranges::count_if(replicas, is_spared) >= 2 &&
-           2 * static_cast<size_t>(harmed_count) < node_count() && !(clients_cut_until_ >= since && invariants_.exempt(Exemption::clients_cut_off));
+    return std::ranges::count_if(replicas, is_spared) >= 2 && 2 * static_cast<size_t>(harmed_count) < node_count() &&
+           !(clients_cut_until_ >= since && invariants_.exempt(Exemption::clients_cut_off));
   }
 
   void check() {

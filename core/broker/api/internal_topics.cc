@@ -20,15 +20,16 @@ struct Plan {
   std::vector<std::pair<std::string_view, std::string>> configs;
 };
 
-bool takes_replicas(const BrokerImage& broker) { return !broker.shutting_down && !broker.directories.empty(); }
+int64_t usable_broker_count(const Services& services) {
+  return std::ranges::count_if(services.image->brokers(), [](const auto& each) {
+    return !each.second->shutting_down && !each.second->directories.empty();
+  });
+}
 
 Plan internal_topic_spec(const Services& services, std::string_view topic) {
   const SettingValues& node = *services.settings;
   // The voters tell the size of a cluster whose brokers are still starting. But separate controllers may be fewer.
-  const int64_t replicas_max =
-      std::max<int64_t>(services.voter_count, std::ranges::count_if(services.image->brokers(), [](const auto& each) {
-                          return !each.second->fenced && takes_replicas(*each.second);
-                        }));
+  const int64_t replicas_max = std::max(services.voter_count, usable_broker_count(services));
   const auto capped = [&](const settings::IntegerSetting& setting) {
     return std::min<int64_t>(node.get(setting), std::max<int64_t>(1, replicas_max));
   };
@@ -81,9 +82,7 @@ const TopicImage* find_internal_topic(const Services& services, std::string_view
 }
 
 bool can_create_internal_topic(const Services& services, std::string_view name) {
-  const auto& brokers = services.image->brokers();
-  const auto count = std::ranges::count_if(brokers, [](const auto& each) { return takes_replicas(*each.second); });
-  return count >= internal_topic_spec(services, name).replica_count;
+  return usable_broker_count(services) >= internal_topic_spec(services, name).replica_count;
 }
 
 ForwardedRequest make_internal_topic_request(const Services& services, std::string_view client_id,

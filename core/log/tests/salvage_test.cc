@@ -5,7 +5,6 @@
 
 #include "core/base/endian.h"
 #include "core/log/tests/log_testing.h"
-#include "core/log/unverified_report.h"
 
 namespace ottla::log_testing {
 namespace {

@@ -7,8 +7,9 @@ namespace ottla::sim {
 namespace {
 
 void draw_machine(const FaultPlan& plan, Prng prng, SimMachine::Options& machine) {
+  // With unequal settings, only the first node is sure to have each shape of the plan.
   const auto has = [&](Fault fault) {
-    return plan.has(fault) && (!plan.has(Fault::unequal_settings) || prng.chance(2, 3));
+    return plan.has(fault) && (!plan.has(Fault::unequal_settings) || machine.node == BrokerId(1) || prng.chance(2, 3));
   };
   const auto set = [&](const char* name, int64_t value) { machine.settings.try_emplace(name, std::to_string(value)); };
   machine.disk.would_block_per_mille = prng.chance(1, 3) ? static_cast<uint32_t>(prng.below(300)) : 0;

@@ -77,6 +77,8 @@ void FaultInjector::stop() {
 void FaultInjector::after_turn(size_t node, bool is_new_quorum_epoch) {
   SimMachine& machine = world_.machine(node);
   const BrokerId leader = monitor_.take_new_leader();
+  if (plan_.has(Fault::failed_sync) && !machines_[node].has_failed_disk && had_io_error(node))
+    counts_[Fault::failed_sync] = 1;
   const bool has_both_roles = world_.broker_count() == machines_.size();
   if (machines_[node].has_lost_files && has_both_roles && machine.ready() && !machine.broker().quorum().is_voter)
     invariants_.report_violation(SimTrace::name(id_of(node)) + " serves with a new disk before it votes again");
@@ -98,16 +100,12 @@ void FaultInjector::after_turn(size_t node, bool is_new_quorum_epoch) {
     }
   }
   // A node that has just voted is the most likely to forget its vote.
-  if (is_new_quorum_epoch && plan_.has(Fault::after_vote) && prng_.chance(1, 4)) {
-    ++counts_[Fault::after_vote];
-    crash_soon(node, 2'000, Fault::power_cut);
-  }
+  if (is_new_quorum_epoch && plan_.has(Fault::after_vote) && prng_.chance(1, 4))
+    crash_soon(node, 2'000, Fault::power_cut, Fault::after_vote);
   // Producers send again to the next leader what a new leader has just received. And a replica that has just joined the
   // ISR may be the next leader.
-  if (leader != kNoBroker && plan_.has(Fault::after_leader_change) && prng_.chance(1, 40)) {
-    ++counts_[Fault::after_leader_change];
-    crash_soon(World::index_of(leader), prng_.chance(1, 2) ? 1'000 : 20'000, Fault::kill);
-  }
+  if (leader != kNoBroker && plan_.has(Fault::after_leader_change) && prng_.chance(1, 40))
+    crash_soon(World::index_of(leader), prng_.chance(1, 2) ? 1'000 : 20'000, Fault::kill, Fault::after_leader_change);
 }
 
 void FaultInjector::inject_one_of(const std::vector<Fault>& faults) {
@@ -146,7 +144,7 @@ bool FaultInjector::try_inject(Fault fault, size_t node) {
     case Fault::failed_sync:
       world_.trace().record(id_of(node), "one of its next syncs fails");
       disk.faults().add({.operation = IoOperation::sync, .nth = 1 + prng_.below(20), .path_contains = ".log"});
-      break;
+      return false;  // it counts when it has failed
     case Fault::pause: machine.pause(random_ms(1, 3'000)); break;
     case Fault::slow_sync: {
       const Duration duration = random_ms(100, 6'000);
@@ -207,14 +205,14 @@ bool FaultInjector::all_stay_up() {
   return true;
 }
 
-void FaultInjector::crash(size_t node, std::optional<Fault> preferred) {
+bool FaultInjector::crash(size_t node, std::optional<Fault> preferred) {
   const std::vector<Fault> ways = plan_.faults(FaultInfo::Timing::crash);
-  inject(preferred.has_value() && plan_.has(*preferred) ? *preferred : prng_.pick(std::span(ways)), node);
+  return inject(preferred.has_value() && plan_.has(*preferred) ? *preferred : prng_.pick(std::span(ways)), node);
 }
 
-void FaultInjector::crash_soon(size_t node, int64_t longest_us, std::optional<Fault> preferred) {
-  world_.clock().after(Duration::from_us(prng_.between(0, longest_us)), [this, node, preferred] {
-    if (is_active()) crash(node, preferred);
+void FaultInjector::crash_soon(size_t node, int64_t longest_us, Fault preferred, Fault aim) {
+  world_.clock().after(Duration::from_us(prng_.between(0, longest_us)), [this, node, preferred, aim] {
+    if (is_active() && crash(node, preferred)) ++counts_[aim];
   });
 }
 
@@ -224,9 +222,10 @@ void FaultInjector::crash_some_node() {
     if (plan_.has(Fault::double_failover) && prng_.chance(1, 2)) return aimed_.fail_over_twice(*partition);
     if (plan_.has(Fault::unseen_failover) && prng_.chance(1, 2)) return aimed_.fail_over_unseen(*partition);
   }
-  const size_t node = random_node();
-  machines_[node].crashes_at_start = !can_crash(node) || prng_.chance(1, 4);
-  crash(node);
+  const size_t first = random_node();
+  for (size_t step = 0; step < machines_.size(); ++step) {
+    if (crash((first + step) % machines_.size())) return;
+  }
 }
 
 void FaultInjector::kill(size_t node) {
@@ -284,7 +283,8 @@ void FaultInjector::restart(size_t node) {
     if (plan_.has(Fault::unequal_settings))
       machine.write_setting("min.insync.replicas", std::to_string(prng_.between(1, 3)));
     if (!machine.start()) invariants_.report_violation("the broker does not start: " + machine.start_error());
-    if (std::exchange(machines_[node].crashes_at_start, false)) crash_soon(node, 5'000, std::nullopt);
+    if (plan_.has(Fault::after_start) && prng_.chance(1, 6))
+      crash_soon(node, 5'000, Fault::power_cut_during_io, Fault::after_start);
   });
 }
 
@@ -498,6 +498,7 @@ bool FaultInjector::recover_quorum_by_force() {
   world_.trace().record(plan.node, "recovers the quorum");
   Result<void, std::string> done = recover_quorum(world_.machine(survivor).disk(), plan, Timestamp::from_ms(1));
   const bool loses_others = plan.incomplete.empty() && plan.absent.empty() && prng_.chance(1, 2);
+  lone_recovery_count_ += loses_others ? 1 : 0;
   for (size_t node = 0; node < machines_.size() && done.ok(); ++node) {
     if (node == survivor) continue;
     // A node without a plan has got no metadata since the last recovery.

@@ -25,9 +25,9 @@ class FaultInjector {
   // Called after each turn of a node, when the monitor has observed it.
   void after_turn(size_t node, bool is_new_quorum_epoch);
 
-  // Ends the node's process in one of the plan's ways: in the preferred one, if the plan has it.
-  void crash(size_t node, std::optional<Fault> preferred = std::nullopt);
-  // A failover of a partition, or a crash of any node. Some nodes crash again while they start.
+  // Ends the node's process in one of the plan's ways: in the preferred one, if the plan has it. Returns false if it has ended, or is about to.
+  bool crash(size_t node, std::optional<Fault> preferred = std::nullopt);
+  // A failover of a partition, or a crash of any node.
   void crash_some_node();
   // The clients are about to stop. So no later write makes up for what the node does not send again by itself.
   void lose_last_messages(size_t node);
@@ -39,6 +39,7 @@ class FaultInjector {
   [[nodiscard]] ReplicaDamage& damage() { return damage_; }
   // How often each fault has occurred. The clients that play an operator add theirs.
   [[nodiscard]] FaultCounts& counts() { return counts_; }
+  [[nodiscard]] uint64_t lone_recovery_count() const { return lone_recovery_count_; }
 
  private:
   struct Machine {
@@ -49,7 +50,6 @@ class FaultInjector {
     bool has_lost_files = false;
     bool has_failed_disk = false;    // until its next start
     bool power_cut_pending = false;  // its power ends with the next changes on a disk
-    bool crashes_at_start = false;
   };
 
   // Returns false if the fault is not possible at the moment.
@@ -65,7 +65,7 @@ class FaultInjector {
 
   // --- Processes and power
   [[nodiscard]] bool can_crash(size_t node);
-  void crash_soon(size_t node, int64_t longest_us, std::optional<Fault> preferred);
+  void crash_soon(size_t node, int64_t longest_us, Fault preferred, Fault aim);
   void kill(size_t node);
   void cut_power(size_t node);
   void cut_power_during_io(size_t node);
@@ -111,6 +111,7 @@ class FaultInjector {
   std::optional<size_t> restarting_;  // the node that a rolling restart has stopped last
   std::optional<size_t> last_wiped_;  // the broker that has lost files last
   size_t losses_in_turn_ = 0;         // that are still to come
+  uint64_t lone_recovery_count_ = 0;  // of quorum recoveries after which all other nodes got empty disks
   bool has_wrong_clock_ = false;
 };
 

@@ -32,6 +32,9 @@ std::span<const Exclusion> exclusions() {
       {.faults = {bit_flip, deleted_folders, reassignment, double_failover, unseen_failover},
        .workloads = {"cluster"},
        .reason = "Its topics are empty, and are soon deleted"},
+      {.faults = {follower_fetching},
+       .workloads = {"groups", "transactions", "cluster", "schemas", "queues"},
+       .reason = "None of their clients names a rack"},
       {.faults = {at_marker}, .workloads = {"records", "cluster", "schemas"}, .reason = "They have no transactions"},
   };
   return all;

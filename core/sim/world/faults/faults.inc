@@ -59,6 +59,7 @@ OTTLA_FAULT(at_partition_election, aimed, replicas, 50, "When the first follower
 OTTLA_FAULT(at_quorum_election, aimed, cluster, 50, "When a vote is requested or granted, or the winner announces its epoch")
 OTTLA_FAULT(at_voter_change, aimed, cluster, 50, "While a new set of voters is not committed yet")
 OTTLA_FAULT(at_marker, aimed, cluster, 50, "When a coordinator asks a leader to write a transaction marker")
+OTTLA_FAULT(after_start, aimed, nothing, 50, "A node crashes again while it recovers")
 OTTLA_FAULT(after_vote, aimed, cluster, 50, "A node crashes right after it has entered an epoch of the quorum")
 OTTLA_FAULT(after_leader_change, aimed, replicas, 50, "A leader crashes right after its election, or after its ISR has grown")
 OTTLA_FAULT(double_failover, aimed, replicas, 60, "A follower that has fallen behind takes over, and is cut off at once")

@@ -102,7 +102,7 @@ void ClusterMonitor::check_event(const ReportedEvent& event) {
       break;
     case NodeEvent::older_copy_found: is_right = restored.contains(event.node); break;
     case NodeEvent::truncation_refused:
-      is_right = damaged_.contains({event.partition, event.leader}) && invariants_.exempt(Exemption::damaged_leader);
+      is_right = is_damaged(event.partition, event.leader) && invariants_.exempt(Exemption::damaged_leader);
       break;
     // A node repeats this report at each start.
     case NodeEvent::records_lost: is_right = !loss_reports_.insert(event).second || explains_loss(event); break;
@@ -221,9 +221,7 @@ void ClusterMonitor::forget_recovered_nodes() {
 bool ClusterMonitor::has_last_complete_replica(size_t node) const {
   const BrokerId id = world_.machine(node).options().node;
   const auto depends_on_node = [&](const TopicPartition& name, const PartitionImage& partition) {
-    const auto is_other_and_intact = [&](BrokerId other) {
-      return other != id && !(damaged_.contains({name, other}) && damaged_.at({name, other}));
-    };
+    const auto is_other_and_intact = [&](BrokerId other) { return other != id && !is_damaged(name, other); };
     return partition.on_disk && partition.replicas().size() > 1 && partition.has_replica(id) &&
            std::ranges::none_of(partition.isr(), is_other_and_intact) &&
            std::ranges::none_of(partition.elr(), is_other_and_intact);

@@ -86,6 +86,9 @@ class ClusterMonitor {
   };
 
   void count_partition_changes(const MetadataImage& image);
+  [[nodiscard]] bool is_damaged(const TopicPartition& partition, BrokerId node) const {
+    return damaged_.contains({partition, node}) && damaged_.at({partition, node});
+  }
   void check_event(const ReportedEvent& event);
   void forget_recovered_nodes();
 

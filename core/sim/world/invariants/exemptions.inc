@@ -12,7 +12,7 @@ OTTLA_EXEMPTION(unclean_topic, "A topic with unclean elections gives an offset t
 OTTLA_EXEMPTION(deletion_undone, "Deleted records return after a replica outside the ISR and the ELR was elected",
                 "A deletion does not wait for such replicas")
 OTTLA_EXEMPTION(retry_of_removed_batch,
-                "A retry is refused or stored again, if the log may have removed the producer's batches",
+                "After a crash, a retry is refused or stored again, if the log may have removed the producer's batches",
                 "A log that recovers knows only the batches that it still has, and those of its last snapshot. The same "
                 "holds for Kafka")
 OTTLA_EXEMPTION(acknowledged_without_offset,
@@ -27,7 +27,8 @@ OTTLA_EXEMPTION(unregistered_replica, "A replica in the ISR or the ELR lacks rec
 OTTLA_EXEMPTION(isr_proposal_unchecked,
                 "A proposed ISR is no longer checked once its leader has got a refusal, or is the controller",
                 "The proposal may have been refused, and the checker sees only messages between nodes")
-OTTLA_EXEMPTION(damaged_leader, "A follower reports that its leader lacks committed records, after a bit of that leader's replica has flipped",
+OTTLA_EXEMPTION(damaged_leader,
+                "A follower reports that its leader lacks committed records, while that leader's replica has a flipped bit",
                 "The leader may have cut its log at the damage. The report leads to another election")
 OTTLA_EXEMPTION(compacted_batch_reported_lost,
                 "A node reports the loss of a damaged batch that the other replicas have compacted away",
@@ -49,7 +50,8 @@ OTTLA_EXEMPTION(last_replica_spared, "A disk is not lost and does not fail while
 OTTLA_EXEMPTION(events_of_last_turn, "The events of a turn in which the power went are not checked",
                 "A real process would have ended there, but the simulated one goes on without its disk")
 OTTLA_EXEMPTION(slow_under_faults, "The clients have not finished their operations after a minute of faults",
-                "Faults may follow each other faster than any failover. The clients must finish once the faults end")
+                "Faults may follow each other faster than any failover. The clients must finish once the faults end, "
+                "and at most a tenth of the runs may need this")
 OTTLA_EXEMPTION(clients_cut_off, "A client makes no progress while it cannot reach a broker",
                 "The other nodes still reach that broker, so nothing moves its partitions")
 

@@ -96,8 +96,8 @@ void Invariants::record_observed(Partition& state, Offset offset, RecordNumber n
   // knows nothing of its producer any more. A later leader may still know it, and acknowledge the first occurrence.
   const bool may_be_duplicated =
       record.is_deleted_early ||
-      (record.status != Status::acknowledged && (state.policy.expires || record.offset < state.delete_records_offset) &&
-       record.offset < offset);
+      (state.kills > 0 && record.status != Status::acknowledged &&
+       (state.policy.expires || record.offset < state.delete_records_offset) && record.offset < offset);
   if (record.offset.value() >= 0 && record.offset != offset &&
       !(may_be_duplicated && exempt(Exemption::retry_of_removed_batch))) {
     return report_violation(at_text(state.name, offset) + ": record " + std::to_string(number) + " was " + how +

@@ -227,6 +227,27 @@ TEST_F(InvariantsTest, notice_deleted_records_that_are_back) {
   EXPECT_NE(end(kPersistedPartition, 0, {{Offset(0), a.number}}).find("was deleted"), std::string::npos);
 }
 
+TEST_F(InvariantsTest, allow_an_unclean_election_to_undo_only_the_deletions_before_it) {
+  const Written a = write(kPersistedPartition);
+  acknowledge(a, 0);
+  invariants_.delete_requested(kPersistedPartition, Offset(1));
+  invariants_.elected_uncleanly(kPersistedPartition);
+  invariants_.log_start_reported(kPersistedPartition, Offset(1));  // the response was slow
+  EXPECT_EQ(end(kPersistedPartition, 0, {{Offset(0), a.number}}), "");
+  EXPECT_EQ(invariants_.exemptions()[Exemption::deletion_undone], 1U);
+  invariants_.delete_requested(kPersistedPartition, Offset(1));
+  invariants_.log_start_reported(kPersistedPartition, Offset(1));
+  EXPECT_NE(end(kPersistedPartition, 0, {{Offset(0), a.number}}).find("was deleted"), std::string::npos);
+}
+
+TEST_F(InvariantsTest, notice_a_gap_between_transactions_that_is_no_marker) {
+  invariants_.add_topic("marked", {.transactional = true});
+  const TopicPartition partition{"marked", PartitionIndex(0)};
+  const Written a = write(partition);
+  const Written b = write(partition);
+  EXPECT_NE(end(partition, 0, {{Offset(0), a.number}, {Offset(2), b.number}}).find("a gap"), std::string::npos);
+}
+
 TEST_F(InvariantsTest, notice_records_served_below_the_log_start) {
   const Written a = write(kPersistedPartition);
   CompletedFetch deleted = fetched(kPersistedPartition, 0, {a});

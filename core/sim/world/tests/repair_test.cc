@@ -1,6 +1,9 @@
 // Damaged replicas, full and failed disks, and the controller's automatic moves, while a producer writes.
 #include "core/sim/world/tests/repair_testing.h"
 
+#include "core/sim/world/workloads/partition_clients.h"
+#include "core/wire/messages/10_find_coordinator.h"
+
 namespace ottla::sim {
 namespace {
 
@@ -234,6 +237,70 @@ TEST_F(Repair, waits_for_a_node_that_may_have_the_damaged_records) {
   ASSERT_TRUE(machine(2).start());
   EXPECT_TRUE(keeps_writing(60));
   expect_all_records();
+}
+
+TEST_F(Repair, mends_the_only_replica_from_one_that_is_being_added_and_gives_up_nothing) {
+  for (const bool is_copied : {true, false}) {
+    SCOPED_TRACE(is_copied);
+    ASSERT_NO_FATAL_FAILURE(begin(1, {.node_count = 4,
+                                      .controller_count = 1,
+                                      .factor = 1,
+                                      .settings = {{"log.flush.offset.checkpoint.interval.ms", "100"}}}));
+    write_some_pages();
+    stop_writing();
+    const size_t only = leader();
+    SimMachine& second = machine((only + 1) % 3);
+    SimMachine& third = machine((only + 2) % 3);
+    third.kill();  // so that the reassignment does not end
+    if (!is_copied) second.kill();
+    ReassignmentClient reassigner(*world_, *invariants_, partitions_, 3);
+    ASSERT_TRUE(until([&] { return partition().adding().size() == 2 && reassigner.idle(); }));
+    reassigner.quiesce();
+    world_->run(Duration::from_s(1));
+    ASSERT_EQ(partition().isr().size(), is_copied ? 2U : 1U);
+    if (is_copied) second.kill();
+    ASSERT_TRUE(until([&] { return partition().isr().size() == 1 && leader() == only; }));
+    damage_records(only);
+    ASSERT_TRUE(until([&] { return logged("quarantined a partition") == 1; }));
+    ASSERT_TRUE(second.start() && third.start());
+    ASSERT_EQ(until([&] { return is_in_sync(); }), is_copied) << "whether it is mended";
+    EXPECT_EQ(logged("records are lost"), 0U);
+    if (is_copied) expect_all_records();
+  }
+}
+
+// No later batch makes the followers report again.
+TEST_F(Repair, commits_what_followers_confirm_while_the_leader_rewrites_its_log) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {}));
+  stop_writing();
+  SimMachine& leading = machine(leader());
+  leading.disk().faults().add({.operation = IoOperation::sync, .path_contains = kSegment});
+  leading.slow_down_syncs(Duration::from_ms(50), Duration::from_s(1));
+  for (const size_t follower : {(leader() + 1) % 3, (leader() + 2) % 3})
+    world_->links().delay(machine(follower).options().node, leading.options().node, Duration::from_ms(150));
+  SimClient& client = world_->add_client();
+  Producer& producer = client.client().add_producer({.idempotent = false});
+  const std::string large(500'000, 'x');  // the journal takes no copy, so the log syncs its own file
+  ASSERT_EQ(producer.append(partitions_[0], {.timestamp = Timestamp::from_ms(1), .value = BytesView::of(large)}, 0),
+            ErrorCode::none);
+  client.wakeup();
+  ASSERT_TRUE(until([&] { return logged("its batches are written again") == 1; }));
+  const Replica& replica = *leading.broker().replica(*image().find_topic("t"), PartitionIndex(0));
+  EXPECT_TRUE(until([&] { return replica.high_watermark() == replica.log_end(); }, 2)) << "it is not committed";
+}
+
+using SeparateController = Repair;
+
+TEST_F(SeparateController, does_not_cap_the_replicas_of_internal_topics) {
+  ASSERT_NO_FATAL_FAILURE(
+      begin(1, {.node_count = 4, .controller_count = 1, .settings = {{"offsets.topic.num.partitions", "1"}}}));
+  SimClient& client = world_->add_client();
+  client.client().admin().call<wire::FindCoordinatorRequest, wire::FindCoordinatorResponse>(
+      Duration::from_s(10), [](auto& request, wire::Arena&, wire::Version) { request.key = "g"; },
+      [](ErrorCode, const auto&) {}, 3);
+  client.wakeup();
+  ASSERT_TRUE(until([&] { return image().find_topic(kOffsetsTopic) != nullptr; }));
+  EXPECT_EQ(image().find_topic(kOffsetsTopic)->partitions[0].isr().size(), 3U) << "it begins with too few replicas";
 }
 
 TEST_F(Repair, moves_the_leadership_off_a_full_disk_and_back) {

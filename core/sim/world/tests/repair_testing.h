@@ -25,6 +25,7 @@ class Repair : public testing::Test {
 
   struct Shape {
     size_t node_count = 3;
+    size_t controller_count = 0;
     size_t disk_count = 1;
     int32_t partition_count = 1;
     int16_t factor = 3;
@@ -34,7 +35,7 @@ class Repair : public testing::Test {
   void begin(uint64_t seed, const Shape& shape) {
     producer_.reset();
     invariants_ = std::make_unique<Invariants>(seed);
-    WorldOptions options{.machine_count = shape.node_count};
+    WorldOptions options{.machine_count = shape.node_count, .controller_count = shape.controller_count};
     options.trace = trace_from_environment();
     options.machine.disk_count = shape.disk_count;
     options.machine.settings = shape.settings;

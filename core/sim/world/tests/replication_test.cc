@@ -207,6 +207,21 @@ TEST_F(ThreeReplicas, refuse_records_while_too_few_are_in_sync) {
   check();
 }
 
+// As in the middle of the rolling restart that brings the setting.
+TEST_F(ThreeReplicas, serve_readers_on_a_follower_that_has_no_selector) {
+  begin(1);
+  const size_t near = (leader() + 1) % 3;
+  machine(near).kill();
+  machine(near).write_setting("replica.selector.class", "org.apache.kafka.common.replica.LeaderSelector");
+  ASSERT_TRUE(machine(near).start());
+  ASSERT_TRUE(until([&] { return machine(near).broker().readiness() == Readiness::ready; }));
+  ASSERT_TRUE(keeps_writing(100));
+  VerifiableConsumer reader(*world_, *invariants_, {kPartition}, {.rack = "rack-" + std::to_string(near + 1)});
+  ASSERT_TRUE(until([&] { return reader.has_read(kPartition, Offset(100)); }, Duration::from_s(1)))
+      << "the reader gets nothing";
+  EXPECT_GT(machine(near).broker().metrics().topics().find("t")->second.bytes_out, 0U);
+}
+
 // What the consumer gets is checked against what was written. It goes on with another replica when its own one dies.
 TEST_F(ThreeReplicas, serve_readers_in_their_rack) {
   for (uint64_t seed = 1; seed <= 10; ++seed) {

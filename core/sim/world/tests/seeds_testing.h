@@ -30,6 +30,7 @@ class Coverage {
   [[nodiscard]] uint64_t runs_with(const std::string& event) const {
     return events_.contains(event) ? events_.at(event) : 0;
   }
+  [[nodiscard]] uint64_t runs_with(Exemption exemption) const { return exempted_runs_[exemption]; }
   // The pairs that no exclusion forbids, and no run has had.
   [[nodiscard]] std::vector<std::string> missing_workload_pairs() const;
   [[nodiscard]] std::vector<std::string> missing_profile_pairs() const;

@@ -21,10 +21,9 @@
 namespace ottla::sim {
 namespace {
 
-// So many seeds in a row have each fault in each workload, and each of these events. Without them a clean result would
-// prove little.
-constexpr uint64_t kCoverageSeeds = 2'000;
-constexpr const char* kRequiredEvents[] = {
+// Without these events a clean result would prove little. So many seeds in a row must have the common ones.
+constexpr uint64_t kCommonSeeds = 150;
+constexpr const char* kCommonEvents[] = {
     "elections",
     "topics created",
     "deletions",
@@ -41,13 +40,11 @@ constexpr const char* kRequiredEvents[] = {
     "empty transactions",
     "new producer ids",
     "drains completed",
-    "drains cancelled",
     "hard deletions of schemas",
     "incompatible schemas",
     "partitions of schemas compacted",
     "stale registry responses",
     "redeliveries after a release",
-    "redeliveries after an expiry",
     "redeliveries after the end of a session",
     "redeliveries after a back-off",
     "redeliveries after a load",
@@ -59,19 +56,30 @@ constexpr const char* kRequiredEvents[] = {
     "fetches rounded up to a batch",
     "dead letters of rejected records",
     "dead letters of exhausted records",
-    "dead-letter topics repaired",
+    "resets",
+};
+// So many must also have the rare ones, each event of the nodes, and each fault in each workload.
+constexpr uint64_t kRareSeeds = 2'000;
+constexpr const char* kRareEvents[] = {
+    "quorum recoveries with one node",
+    "drains cancelled",
     "aborted transactions skipped",
     "queues compacted",
     "gaps acquired",
     "records deleted before their delivery",
     "offsets delivered again with another record",
     "offsets reused after an unclean election",
-    "resets",
+    "dead-letter topics repaired",
+    "redeliveries after an expiry",
 };
 
-void expect_full_coverage(const Coverage& coverage) {
+void expect_coverage(const Coverage& coverage, size_t run_count) {
+  if (run_count < kCommonSeeds) return;
+  for (const char* event : kCommonEvents) EXPECT_GT(coverage.runs_with(event), 0U) << event;
+  EXPECT_LE(coverage.runs_with(Exemption::slow_under_faults), run_count / 10);
+  if (run_count < kRareSeeds) return;
   EXPECT_EQ(coverage.missing_workload_pairs(), std::vector<std::string>());
-  for (const char* event : kRequiredEvents) EXPECT_GT(coverage.runs_with(event), 0U) << event;
+  for (const char* event : kRareEvents) EXPECT_GT(coverage.runs_with(event), 0U) << event;
   for (size_t at = 0; at < std::size(kNodeEvents); ++at) {
     // These two need an exemption.
     if (NodeEvent(at) == NodeEvent::records_lost || NodeEvent(at) == NodeEvent::truncation_refused) continue;
@@ -154,7 +162,7 @@ TEST(Simulation, violates_no_invariant_in_any_seed) {
   set_crash_hook(hook_before);
   if (HasFailure() && GTEST_FLAG_GET(fail_fast)) return;
   if (seeds.size() >= 100) std::puts(coverage.report().c_str());
-  if (seeds.size() >= kCoverageSeeds && seeds.back() - seeds.front() < seeds.size()) expect_full_coverage(coverage);
+  if (seeds.back() - seeds.front() < seeds.size()) expect_coverage(coverage, seeds.size());
 }
 
 }  // namespace

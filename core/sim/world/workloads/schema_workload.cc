@@ -51,7 +51,8 @@ class SchemaWorkload final : public SimulationRun {
     };
     for (size_t writer = 0; writer < kWriterCount; ++writer) repeat(1, 150, [this, writer] { write(writer); });
     repeat(1, 100, [this] {
-      if (!subjects_.empty()) read(subjects_[prng_.below(subjects_.size())], random_node());
+      const size_t node = random_node();
+      if (!subjects_.empty()) read(subjects_[prng_.below(subjects_.size())], node);
     });
     repeat(2'000, 10'000, [this] { unused_node_ = prng_.below(world_.broker_count() + 1); });
   }

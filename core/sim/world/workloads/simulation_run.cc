@@ -280,6 +280,7 @@ void SimulationRun::finish() {
   if (is_cluster()) {
     for (const auto& [what, count] : monitor_.counts()) outcome_.done[what] += count;
   }
+  outcome_.done["quorum recoveries with one node"] = faults_.lone_recovery_count();
   outcome_.faults = faults_.counts();
   outcome_.exemptions = invariants_.exemptions();
   outcome_.events = monitor_.event_counts();
