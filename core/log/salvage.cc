@@ -304,6 +304,30 @@ class IntactBatches {
   std::pair<int64_t, int64_t> skipped_;
 };
 
+SegmentChecksum::SegmentChecksum(const DamagedLog& log, Offset base) {
+  const auto listed = std::ranges::lower_bound(log.segments, base, {}, &SegmentEntry::base);
+  if (listed == log.segments.end() || listed->base != base) return;
+  size_left_ = listed->size;
+  listed_crc_ = listed->crc;
+}
+
+void SegmentChecksum::add(BytesView batch) {
+  if (size_left_ <= 0) return;
+  size_left_ -= std::ssize(batch);
+  crc_ = crc32c_extend(crc_, batch);
+}
+
+int64_t SegmentChecksum::flipped_offset_bit(uint32_t syndrome) const {
+  if (syndrome == 0 || size_left_ < int64_t{batch_format::kHeaderSize}) return 0;
+  uint32_t change = crc32c_combine(1, 0, static_cast<uint64_t>(size_left_) - batch_format::kLength);
+  // From the end of the big-endian field. A CRC reads the highest bit of a byte last.
+  for (int distance = 0; distance < 32; ++distance) {
+    change = crc32c_detail::times_x(change);
+    if (change == syndrome) return int64_t{1} << (distance ^ 7);
+  }
+  return 0;
+}
+
 void LogSurvey::align_start(const BatchView& batch) {
   if (segments.empty() || segments.front().exists || segments.front().base != log.log_start) return;
   if (batch.base_offset() >= log.log_start || batch.last_offset() < log.log_start) return;
@@ -384,6 +408,7 @@ LoadResult<> SurveyJob::list() {
     if (side_file->change_count > log.change_count) {
       log.trusted_end = log.log_start = Offset(0);
       log.epochs = {};
+      log.segments.clear();
     }
     log.change_count = side_file->change_count;
     log.log_start = std::max(log.log_start, side_file->log_start);
@@ -403,7 +428,9 @@ LoadResult<Job::Step> SurveyJob::advance() {
     next_ = 0;
   }
   if (*next_ == survey_.segments.size()) {
-    std::erase_if(survey_.segments, [](const LogSurvey::Segment& surveyed) { return surveyed.gaps.empty(); });
+    std::erase_if(survey_.segments, [](const LogSurvey::Segment& surveyed) {
+      return surveyed.gaps.empty() && !surveyed.has_wrong_checksum;
+    });
     return Step::done;
   }
   LogSurvey::Segment& segment = survey_.segments[*next_];
@@ -411,12 +438,16 @@ LoadResult<Job::Step> SurveyJob::advance() {
     segment.gaps.push_back({{start, end}, last_epoch_});
     open_gaps_.push_back(*next_);
   };
-  if (reader_ == nullptr) OTTLA_TRY_DONE(open(segment, survey_.log.trusted_end, survey_.log.epochs));
+  if (reader_ == nullptr) {
+    OTTLA_TRY_DONE(open(segment, survey_.log.trusted_end, survey_.log.epochs));
+    checksum_ = SegmentChecksum(survey_.log, segment.base);
+  }
   for (size_t size = 0; size < kSalvageStepSize;) {
     const Offset start = reader_->end();
     OTTLA_TRY(const Bytes batch, reader_->next(survey_.log.is_compacted));
     size += batch.size();
     if (!batch.empty()) {
+      checksum_.add(batch);
       // Compaction leaves offsets out, but no bytes.
       if (reader_->has_skipped()) add_gap(start, view_of(batch).base_offset());
       last_epoch_ = view_of(batch).leader_epoch();
@@ -427,6 +458,7 @@ LoadResult<Job::Step> SurveyJob::advance() {
     // Offsets may jump further than an index can express, and then the next segment begins far away.
     const Offset end = std::min(segment.offset_end, survey_.log.trusted_end);
     if (start < end && end - segment.base <= INT32_MAX) add_gap(start, end);
+    segment.has_wrong_checksum = checksum_.syndrome() != 0;
     reader_.reset();
     ++*next_;
     break;
@@ -532,10 +564,11 @@ LoadResult<Job::Step> MendJob::advance() {
   if (*next_ == survey_.segments.size()) return Step::done;
   const LogSurvey::Segment& segment = survey_.segments[*next_];
   const std::string path = directory_.path(segment.base, kLogSuffix);
-  const std::string new_path = path + std::string(kCleanedSuffix);
+
   if (reader_ == nullptr) {
     OTTLA_TRY_DONE(open(segment, survey_.log.trusted_end, survey_.log.epochs));
-    OTTLA_TRY(out_, directory_.disk.create(new_path));
+    OTTLA_TRY(out_, directory_.disk.create(path + std::string(kCleanedSuffix)));
+    checksum_ = SegmentChecksum(survey_.log, segment.base);
     out_size_ = 0;
     next_gap_ = 0;
   }
@@ -556,14 +589,29 @@ LoadResult<Job::Step> MendJob::advance() {
       continue;
     }
     if (next_gap_ < segment.gaps.size()) break;
-    OTTLA_TRY_DONE(std::exchange(out_, nullptr)->sync());
-    reader_.reset();
-    OTTLA_TRY_DONE(directory_.disk.rename(new_path, path));
-    OTTLA_TRY_DONE(directory_.sync());
-    ++*next_;
+    OTTLA_TRY_DONE(end_segment(segment));
     return Step::more;
   }
   return Failure(Damage{path + " has changed since it was read"});
+}
+
+IoResult<> MendJob::end_segment(const LogSurvey::Segment& segment) {
+  const std::string path = directory_.path(segment.base, kLogSuffix);
+  const std::string new_path = path + std::string(kCleanedSuffix);
+  const OffsetRange offsets{segment.base, std::min(segment.offset_end, survey_.log.trusted_end)};
+  reader_.reset();
+  const bool is_second_time = std::exchange(syndrome_, 0) != 0;
+  if (checksum_.syndrome() != 0 && !is_second_time) {
+    syndrome_ = checksum_.syndrome();
+    out_.reset();
+    return directory_.disk.unlink(new_path);
+  }
+  OTTLA_TRY_DONE(std::exchange(out_, nullptr)->sync());
+  if (checksum_.syndrome() != 0)
+    OTTLA_TRY_DONE(write_loss_report(directory_.disk, survey_.log, kUnverifiedReportPrefix, offsets, {}, losses_));
+  OTTLA_TRY_DONE(directory_.disk.rename(new_path, path));
+  ++*next_;
+  return directory_.sync();
 }
 
 IoResult<> MendJob::fill(const Gap& gap) {
@@ -579,6 +627,7 @@ IoResult<> MendJob::fill(const Gap& gap) {
       for (const Bytes& batch : own) OTTLA_TRY_DONE(write(batch));
       if (!own.empty()) return {};
     }
+    checksum_ = {};  // the segment gets other batches than it had
     OTTLA_TRY(had_no_records, reader_->has_skipped_empty_batches());
     // An empty batch may have kept a producer's last sequence, which only the other replicas know now.
     const bool has_producers = std::any_of(donated_.lower_bound(gap.start), donated_.lower_bound(gap.end),
@@ -630,6 +679,7 @@ IoResult<> MendJob::write_empty(OffsetRange offsets) {
     store_be(batch.data() + format::kProducerEpoch, int16_t{-1});
     store_be(batch.data() + format::kBaseSequence, int32_t{-1});
     store_be(batch.data() + format::kCrc, crc32c(BytesView(batch).from(format::kAttributes)));
+    checksum_ = {};
     OTTLA_TRY_DONE(write(BytesView(batch)));
     at = end;
   }
@@ -637,6 +687,13 @@ IoResult<> MendJob::write_empty(OffsetRange offsets) {
 }
 
 IoResult<> MendJob::write(BytesView batch) {
+  BytesBuffer corrected;
+  if (const int64_t bit = checksum_.flipped_offset_bit(syndrome_); bit != 0) {
+    corrected.append(batch);
+    store_be(corrected.data(), load_be<int64_t>(batch.data()) ^ bit);
+    batch = corrected.view();
+  }
+  checksum_.add(batch);
   OTTLA_TRY_DONE(out_->write(out_size_, batch));
   out_size_ += std::ssize(batch);
   const BatchView view = BatchView::only(batch).value();

@@ -22,6 +22,7 @@
 
 #include "core/io/job.h"
 #include "core/log/files/leader_epochs.h"
+#include "core/log/journal/log_manifest.h"
 #include "core/log/load/partition_directory.h"
 #include "core/record/batch_view.h"
 
@@ -29,8 +30,8 @@ namespace ottla {
 
 // The first line of a loss report is "<partition> <first offset> <last offset>".
 inline constexpr std::string_view kLossReportPrefix = "ottla.lost.";
-// A compacted log has taken some offsets from replicas that may have compacted more or less than it had. No value is
-// missing, but deleted or aborted ones may be back.
+// Some offsets of a compacted log could not be restored exactly. No value is missing, but deleted or aborted ones may be
+// back, or a batch may have another offset.
 inline constexpr std::string_view kUnverifiedReportPrefix = "ottla.lost.unverified.";
 
 struct OffsetRange {
@@ -52,7 +53,9 @@ struct DamagedLog {
   Offset trusted_end;   // the log had all offsets below this one
   LeaderEpochs epochs;  // empty: unknown
   bool is_compacted = false;
-  uint32_t change_count = 0;  // of its manifest
+  // Of its manifest:
+  uint32_t change_count = 0;
+  std::vector<SegmentEntry> segments{};
 };
 
 struct LogSurvey {
@@ -61,9 +64,10 @@ struct LogSurvey {
     Offset offset_end;  // the next one's base
     bool exists = true;
     std::vector<Gap> gaps{};
+    bool has_wrong_checksum = false;
   };
   DamagedLog log;
-  std::vector<Segment> segments{};  // those with gaps
+  std::vector<Segment> segments{};  // those with damage
   // Another replica has no damage in these ranges. If it lacks an offset there, compaction has removed that record.
   std::vector<OffsetRange> complete{};
 
@@ -72,6 +76,24 @@ struct LogSurvey {
   // Whether a batch of another replica is one that this log has lost.
   [[nodiscard]] bool lacks(const BatchView& batch) const;
   [[nodiscard]] bool is_complete_elsewhere(OffsetRange range) const;
+};
+
+// Compares the batches of a segment with the manifest's checksum. Nothing else shows that a flipped bit has
+// moved a batch to offsets that compaction has freed.
+class SegmentChecksum {
+ public:
+  SegmentChecksum() = default;
+  SegmentChecksum(const DamagedLog& log, Offset base);
+  void add(BytesView batch);
+  // The difference of the two checksums, or 0 if they do not cover the same number of bytes.
+  [[nodiscard]] uint32_t syndrome() const { return size_left_ == 0 ? crc_ ^ listed_crc_ : 0; }
+  // The bit of the next batch's base offset whose flip causes this difference, or 0.
+  [[nodiscard]] int64_t flipped_offset_bit(uint32_t syndrome) const;
+
+ private:
+  int64_t size_left_ = 0;
+  uint32_t listed_crc_ = 0;
+  uint32_t crc_ = 0;
 };
 
 class IntactBatches;
@@ -93,6 +115,7 @@ class SalvageJob : public Job {
 
   PartitionDirectory directory_;
   std::unique_ptr<IntactBatches> reader_;
+  SegmentChecksum checksum_;
 
  private:
   std::string error_;
@@ -159,6 +182,7 @@ class MendJob final : public SalvageJob {
  private:
   LoadResult<Step> advance() override;
   IoResult<> note_change();
+  IoResult<> end_segment(const LogSurvey::Segment& segment);
   IoResult<> fill(const Gap& gap);
   IoResult<> report_loss(OffsetRange offsets);
   IoResult<> write_empty(OffsetRange offsets);
@@ -171,6 +195,7 @@ class MendJob final : public SalvageJob {
   size_t next_gap_ = 0;
   FilePtr out_;
   int64_t out_size_ = 0;
+  uint32_t syndrome_ = 0;  // not 0: the segment is written a second time, to correct an offset
   LeaderEpoch last_epoch_ = kNoLeaderEpoch;
   std::vector<Loss> losses_;
 };

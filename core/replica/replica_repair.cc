@@ -298,7 +298,8 @@ void ReplicaRepair::continue_salvage(Replica& replica, const PartitionImage& par
                        log.log_end(),
                        log.epochs().empty() ? log.manifest().epochs : log.epochs(),
                        log.settings().compacts,
-                       log.manifest().status.change_count};
+                       log.manifest().status.change_count,
+                       log.manifest().segments};
     salvage_ = Salvage{.log = log.number()};
     salvage_->job = logs.start(log.number(), std::make_unique<SurveyJob>(logs.disk, logs.marks, std::move(damaged)));
     for (const BrokerId id : partition.replicas()) {
@@ -460,10 +461,11 @@ void ReplicaRepair::note_loss(size_t directory, std::string file) {
       first == last ? "some offsets" : "offsets" + line.substr(first, last - first) + " to" + line.substr(last);
   const bool is_truncation = file.starts_with(kTruncationReportPrefix);
   const bool is_unverified = file.starts_with(kUnverifiedReportPrefix);
-  const std::string what = is_truncation ? "the leader lacks " + offsets + ", which a folder keeps for seven days"
-                           : is_unverified
-                               ? offsets + " are from other replicas, so deleted keys or aborted records may be back"
-                               : "no replica had " + offsets + " intact";
+  const std::string what =
+      is_truncation ? "the leader lacks " + offsets + ", which a folder keeps for seven days"
+      : is_unverified
+          ? offsets + " are not as they were: deleted keys or aborted records may be back, or offsets may differ"
+          : "no replica had " + offsets + " intact";
   DamageReport report{line.substr(0, first), DamageState::lost,
                       what + "; the report is " + std::string(disk.name()) + "/" + file};
   const auto offset_after = [&](size_t blank) {

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/base/crc32c.h"
 #include "core/base/endian.h"
 #include "core/log/tests/log_testing.h"
 
@@ -133,7 +134,8 @@ class CompactedMending : public testing::Test {
     EXPECT_TRUE(world_.disk.create(kFile).value()->write(0, BytesView::of(segment)).ok());
     LeaderEpochs epochs;
     epochs.assign(LeaderEpoch(0), Offset(0));
-    SurveyJob survey(world_.disk, world_.marks, {"t-0", topic_, Offset(0), Offset(20), epochs, true, ++change_count_});
+    SurveyJob survey(world_.disk, world_.marks,
+                     {"t-0", topic_, Offset(0), Offset(20), epochs, true, ++change_count_, listed_});
     run_to_completion(survey);
     survey.survey().complete.push_back({Offset(0), Offset(20)});
     std::map<Offset, Bytes> donated;
@@ -150,7 +152,9 @@ class CompactedMending : public testing::Test {
     return {mended.begin(), mended.end()};
   }
   bool is_restored(const std::string& own, const std::string& damaged, const std::vector<std::string>& other) {
-    return mend(first_ + damaged + last_, other) == first_ + own + last_ && losses_.empty();
+    const std::string whole = first_ + own + last_;
+    listed_ = {{.base = Offset(0), .end = Offset(20), .size = std::ssize(whole), .crc = crc32c(BytesView::of(whole))}};
+    return mend(first_ + damaged + last_, other) == whole && losses_.empty();
   }
   [[nodiscard]] bool is_reported() const {
     return losses_.size() == 1 && losses_[0].file.starts_with(kUnverifiedReportPrefix);
@@ -162,6 +166,7 @@ class CompactedMending : public testing::Test {
   const std::string deleted_ = batch(1, {"deleted=1"});
   const std::string last_ = batch(19, {"last=1"});
   uint32_t change_count_ = 0;
+  std::vector<SegmentEntry> listed_;
   std::vector<MendJob::Loss> losses_;
 };
 
@@ -201,6 +206,18 @@ TEST_F(CompactedMending, finds_out_which_of_two_overlapping_batches_has_moved) {
   const std::string two = batch(12, {"b=1"});
   EXPECT_TRUE(is_restored(one + two, flipped(one, kEight) + two, {deleted_, one, two}));
   EXPECT_TRUE(is_restored(one + two, one + flipped(two, kEight), {deleted_, one, two}));
+}
+
+TEST_F(CompactedMending, moves_a_batch_back_from_offsets_that_compaction_has_freed) {
+  constexpr size_t kOne = size_t{8} * 7;
+  const std::string one = batch(5, {"a=1"});
+  const std::string two = batch(16, {"b=1"});
+  for (size_t bit = kOne; bit < kOne + 4; ++bit) {
+    EXPECT_TRUE(is_restored(one + two, flipped(one, bit) + two, {})) << "a batch has moved";
+    EXPECT_TRUE(is_restored(one + two, flipped(one, bit) + flipped(two, kBodyBit), {})) << bit;
+  }
+  EXPECT_FALSE(is_restored(one + two, flipped(one, kOne) + flipped(two, kOne), {}));
+  EXPECT_TRUE(is_reported());
 }
 
 TEST_F(CompactedMending, restores_the_last_batch_of_a_file) {
