@@ -276,16 +276,23 @@ LoadJob::Next LoadJob::read() {
   return more ? Phase::read : end_scan(segment);
 }
 
+// The next side file must have the windows of the newest snapshot, because the next load starts there.
+void LoadJob::take_snapshot(PlannedSegment& segment) {
+  const bool has_file =
+      !known_.needs_import() && segment.snapshot_crc != 0 && std::ranges::binary_search(files_.snapshots, segment.base);
+  // Without a snapshot at the last segment, the next recovery would read those before it again.
+  if (has_file ? loaded_snapshot_ == segment.base : &segment != &plan_.back() || plan_.size() == 1) return;
+  restore_windows();
+  log_.snapshot = PendingSeal::Snapshot::of(log_.producers, segment.base);
+  if (has_file)
+    log_.snapshot = {
+        .offset = segment.base, .crc = segment.snapshot_crc, .windows = log_.snapshot->windows, .written = true};
+  segment.snapshot_crc = log_.snapshot->crc;
+}
+
 IoResult<> LoadJob::begin_scan(PlannedSegment& segment) {
   const bool is_last = &segment == &plan_.back();
-  // Without a snapshot here, the next recovery would read the segments before this one again. An import takes a new one,
-  // because the next side file would lack the windows of the one that it has found.
-  if (is_last && plan_.size() > 1 &&
-      (known_.needs_import() || segment.snapshot_crc == 0 ||
-       !std::ranges::binary_search(files_.snapshots, segment.base))) {
-    log_.snapshot = PendingSeal::Snapshot::of(log_.producers, segment.base);
-    segment.snapshot_crc = log_.snapshot->crc;
-  }
+  take_snapshot(segment);
   OTTLA_TRY(file_, directory_.disk.open(directory_.path(segment.base, kLogSuffix), Access::read_write));
   // The segments before the tail may not have been read.
   if (segment.base >= known_.end()) last_epoch_ = std::max(last_epoch_, known_.epochs.at(known_.end() - 1));

@@ -96,6 +96,7 @@ class LoadJob final : public Job, private SegmentScan::Visitor {
   IoResult<> load_producers();
   IoResult<bool> load_snapshot(Offset offset, uint32_t crc);
   Next read();
+  void take_snapshot(PlannedSegment& segment);
   IoResult<> begin_scan(PlannedSegment& segment);
   Next end_scan(const PlannedSegment& segment);
   IoResult<bool> matches_summary(const SegmentContent& content);

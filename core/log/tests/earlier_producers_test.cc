@@ -96,6 +96,31 @@ TEST(EarlierProducers, survive_a_power_cut_at_any_change_once_the_log_was_ready)
   }
 }
 
+// The first recovery has to read an unsealed segment, so it starts from an older snapshot than the second one.
+TEST(EarlierProducers, survive_a_recovery_that_starts_before_the_newest_snapshot) {
+  LogWorld world(1);
+  Log& log = world.create();
+  for (int32_t sequence = 0; sequence < kStart.value(); ++sequence) world.append(log, {"a"}, sent(sequence));
+  ASSERT_TRUE(log.roll().ok());
+  world.sync_files();
+  log.seal(world.now, false);
+  world.run_until_idle();
+  world.append(log, {"b"});
+  ASSERT_TRUE(log.roll().ok());
+  log.seal(world.now, false);
+  world.run_jobs();
+  world.append(log, {"c"});
+  world.disk.faults().add({.operation = IoOperation::write, .permanent = true, .path_contains = "ottla.sums"});
+  world.sync_files();
+  world.disk.faults().clear();
+  for (int recovery = 0; recovery < 2; ++recovery) {
+    world.kill();
+    expect_whole_window(world);
+    world.ready().seal(world.now, false);
+    world.run_until_idle();
+  }
+}
+
 TEST(EarlierProducers, are_left_out_if_the_disk_has_no_room_for_them) {
   for (const char* file : {".snapshot", "ottla.sums"}) {
     LogWorld world(1);
