@@ -27,6 +27,7 @@ FaultInjector::FaultInjector(const FaultPlan& plan, World& world, ClusterMonitor
       if (machines_[node].power_cut_pending) cut_power(node);
     };
     world.machine(node).on_stopped = [this, node] { on_stopped(node); };
+    world.machine(node).before_turn = [this, node] { before_turn(node); };
   }
 }
 
@@ -74,11 +75,16 @@ void FaultInjector::stop() {
   }
 }
 
+void FaultInjector::before_turn(size_t node) {
+  const uint64_t errors = io_error_count(node);
+  if (errors <= std::exchange(machines_[node].io_errors_seen, errors) || !had_io_error(node)) return;
+  if (plan_.has(Fault::failed_sync) && !machines_[node].has_failed_disk) ++counts_[Fault::failed_sync];
+  if (world_.machine(node).drop_connections_with_slices()) invariants_.exempt(Exemption::response_during_failed_sync);
+}
+
 void FaultInjector::after_turn(size_t node, bool is_new_quorum_epoch) {
   SimMachine& machine = world_.machine(node);
   const BrokerId leader = monitor_.take_new_leader();
-  if (plan_.has(Fault::failed_sync) && !machines_[node].has_failed_disk && had_io_error(node))
-    counts_[Fault::failed_sync] = 1;
   const bool has_both_roles = world_.broker_count() == machines_.size();
   if (machines_[node].has_lost_files && has_both_roles && machine.ready() && !machine.broker().quorum().is_voter)
     invariants_.report_violation(SimTrace::name(id_of(node)) + " serves with a new disk before it votes again");

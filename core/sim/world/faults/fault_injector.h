@@ -47,11 +47,13 @@ class FaultInjector {
     uint64_t io_errors_at_boot = 0;
     std::vector<DiskImage> old_copy{};  // of its disks, from before the first fault
     std::vector<DirectoryPosition> old_positions{};
+    uint64_t io_errors_seen = 0;
     bool has_lost_files = false;
     bool has_failed_disk = false;    // until its next start
     bool power_cut_pending = false;  // its power ends with the next changes on a disk
   };
 
+  void before_turn(size_t node);
   // Returns false if the fault is not possible at the moment.
   bool inject(Fault fault, size_t node);
   bool try_inject(Fault fault, size_t node);

@@ -43,6 +43,9 @@ OTTLA_EXEMPTION(restart_after_io_error,
                 "The page cache cannot be trusted any more. Kafka needs a restart, too")
 OTTLA_EXEMPTION(kill_after_failed_sync, "A kill after a failed sync becomes a power cut",
                 "The page cache shows data that no disk has, and only the killed process knew that")
+OTTLA_EXEMPTION(response_during_failed_sync, "A connection ends if a sync fails while it is sending records from a file",
+                "The kernel may drop the pages before it reports the error, and `sendfile` reads them after any check. "
+                "Only the consumer's checksum can notice that, as with Kafka")
 OTTLA_EXEMPTION(kill_after_bit_flip, "A process is killed if a bit flips while it is busy, or in the page that it appends to",
                 "It sends pages without copying them, so it cannot notice a flip after its check")
 OTTLA_EXEMPTION(last_replica_spared, "A disk is not lost and does not fail while it has the last complete replica of a partition",

@@ -273,6 +273,15 @@ bool SimMachine::accept(const SimConnectionPtr& socket) {
   return true;
 }
 
+bool SimMachine::drop_connections_with_slices() {
+  bool has_dropped = false;
+  for (auto& [id, connection] : connections_) {
+    if (std::ranges::any_of(connection.outputs, [](const Output& output) { return output.slice.file != nullptr; }))
+      connection.socket->lost = has_dropped = true;
+  }
+  return has_dropped;
+}
+
 void SimMachine::wake() {
   if (turn_event_ || broker_ == nullptr) return;
   const Duration delay = Duration::from_ns(prng_.between(options_.turn_delay_min.ns(), options_.turn_delay_max.ns()));
@@ -293,6 +302,7 @@ bool SimMachine::is_idle() const {
 void SimMachine::turn() {
   turn_event_.reset();
   if (detect_power_loss()) return;
+  if (before_turn) before_turn();
   ++turns_;
   hash_.add(clock_.now().ns());
   const int64_t disk_work_before = disk_work();

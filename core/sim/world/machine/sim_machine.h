@@ -141,13 +141,16 @@ class SimMachine {
 
   // A client connects. Returns false if the broker does not listen.
   bool accept(const SimConnectionPtr& socket);
+  // Ends the connections that still have to send a slice of a file. Returns whether there were any.
+  bool drop_connections_with_slices();
   // The broker runs, and gets the request in its next turn. Without a response, its process has ended.
   using HttpCallback = std::function<void(const std::optional<HttpResponse>&)>;
   void registry_request(HttpRequest request, HttpCallback callback);
   // Queues an event from another node. The broker gets it in its next turn.
   void notify(std::function<void(Broker&)> event);
   std::function<void()> on_stopped;  // the process has ended after stop()
-  std::function<void()> on_turn;     // after each turn, while the broker runs
+  std::function<void()> before_turn;
+  std::function<void()> on_turn;  // after each turn, while the broker runs
 
  private:
   struct Connection {

@@ -103,7 +103,11 @@ std::vector<std::string> Coverage::missing_fault_pairs() const {
   std::vector<std::string> missing;
   for (size_t first = 0; first < kFaultCount; ++first) {
     for (const FaultInfo& second : std::span(kFaults).subspan(first + 1)) {
-      if (may_combine(kFaults[first].fault, second.fault) && pairs_[first][second.fault] == 0)
+      const auto allows_both = [&](const RunProfile& profile) {
+        return may_combine(profile, kFaults[first].fault) && may_combine(profile, second.fault);
+      };
+      if (pairs_[first][second.fault] == 0 && may_combine(kFaults[first].fault, second.fault) &&
+          std::ranges::any_of(run_profiles(), allows_both))
         missing.push_back(std::string(kFaults[first].name) + " with " + std::string(second.name));
     }
   }

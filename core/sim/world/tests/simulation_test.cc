@@ -120,7 +120,7 @@ void choose_seeds(std::vector<uint64_t>& seeds) {
 
 thread_local uint64_t simulated_seed = 0;
 
-void print_simulated_seed(const CrashReport& report) {
+void print_simulated_seed(const ottla::CrashReport& report) {
   std::printf("seed %lu: assertion failed: %s (%.*s) at %s:%d\n", static_cast<unsigned long>(simulated_seed),
               report.expression, static_cast<int>(report.context.size()), report.context.data(), report.file,
               report.line);
