@@ -8,6 +8,7 @@
 #include "core/base/crc32c_polynomial.h"
 #include "core/base/endian.h"
 #include "core/io/whole_file.h"
+#include "core/log/files/checkpoints.h"
 #include "core/model/limits.h"
 #include "core/record/batch_check.h"
 
@@ -145,6 +146,23 @@ class GapRestorer {
   const std::map<Offset, Bytes>& donated_;
   DecompressionScratch scratch_;
 };
+
+// A repair makes the journal's manifest look outdated. If it is interrupted, the next one still needs the epochs. So it
+// stores them, and its side file has their checksum in the place of a snapshot's.
+uint32_t checksum_of_epochs(BytesView file, uint32_t change_count) { return crc32c_extend(change_count, file); }
+
+std::string epochs_path(const PartitionDirectory& directory) {
+  return directory.name + "/" + std::string(kLeaderEpochFile);
+}
+
+// Returns none if something else than a repair has written the side file.
+IoResult<LeaderEpochs> read_epochs_of_repair(const PartitionDirectory& directory, const SideFileContent& side_file) {
+  OTTLA_TRY(const auto file, read_if_readable(directory.disk, epochs_path(directory), limits::kLeaderEpochFileSizeMax));
+  if (!file.has_value() || checksum_of_epochs(*file, side_file.change_count) != side_file.snapshot_crc)
+    return LeaderEpochs();
+  const auto epochs = LeaderEpochs::decode(*file);
+  return epochs.ok() ? *epochs : LeaderEpochs();
+}
 
 IoResult<> write_loss_report(Disk& disk, const DamagedLog& log, std::string_view prefix, OffsetRange offsets,
                              BytesView damaged, std::vector<MendJob::Loss>& losses) {
@@ -407,8 +425,8 @@ LoadResult<> SurveyJob::list() {
   if (side_file.has_value() && side_file->change_count >= log.change_count) {
     if (side_file->change_count > log.change_count) {
       log.trusted_end = log.log_start = Offset(0);
-      log.epochs = {};
-      log.segments.clear();
+      OTTLA_TRY(log.epochs, read_epochs_of_repair(directory_, *side_file));
+      if (log.epochs.empty()) log.segments.clear();
     }
     log.change_count = side_file->change_count;
     log.log_start = std::max(log.log_start, side_file->log_start);
@@ -546,6 +564,10 @@ IoResult<> MendJob::note_change() {
   content.change_count = log.change_count + 1;
   content.log_start = log.log_start;
   content.synced_end = log.trusted_end;
+  BytesBuffer epochs;
+  log.epochs.encode(epochs);
+  content.snapshot_crc = checksum_of_epochs(epochs.view(), content.change_count);
+  OTTLA_TRY_DONE(replace_file(directory_.disk, epochs_path(directory_), epochs.view()));
   return write_side_file(directory_, content);
 }
 

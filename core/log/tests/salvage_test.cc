@@ -86,6 +86,22 @@ TEST(Mending, restores_the_batch_that_the_log_start_lies_in) {
   EXPECT_EQ(mended.batches().view().text(), batches.view().text());
 }
 
+TEST(Mending, still_knows_the_epochs_after_an_interruption) {
+  LogWorld world(1);
+  Log& log = world.create();
+  for (const char* value : {"a", "b"}) world.append(log, {value});
+  world.sync_files();
+  ASSERT_TRUE(world.disk.flip_bit("t-0/00000000000000000000.log", batch_format::kLeaderEpoch + 1, 0));
+  world.disk.drop_cache();
+  for (int attempt = 0; attempt < 3; ++attempt) {
+    SurveyJob survey(world.disk, world.marks, {"t-0", log.topic_id(), Offset(0), Offset(2), log.epochs()});
+    run_to_completion(survey);
+    ASSERT_EQ(survey.survey().segments.size(), 1U) << "a damaged epoch goes unnoticed";
+    MendJob mend(world.disk, world.marks, std::move(survey.survey()), {}, world.wall);
+    ASSERT_EQ(mend.step(), Job::Step::more);
+  }
+}
+
 // Mends a compacted log that has these bytes in the place of its offsets 1 and 2, without another replica.
 size_t count_losses(BytesView damaged) {
   LogWorld world(1);
