@@ -214,6 +214,7 @@ STATE_EXEMPT = {
     "ottla::(anonymous namespace)::crash_hook": "a crash has no object to ask",
     "ottla::crc32c_extend(unsigned int, ottla::BytesView)::kernel": "constant after the first call, which asks the CPU",
     "ottla::process_hash_secret()::secret": "constant after the first call",
+    "ottla::sim::exclusions()::all": "a constant table of lists, which GCC 12 cannot build at compile time",
 }
 CONSTANT_SECTIONS = (
     ".rodata",

@@ -277,7 +277,7 @@ TEST_F(Repair, commits_what_followers_confirm_while_the_leader_rewrites_its_log)
   leading.disk().faults().add({.operation = IoOperation::sync, .path_contains = kSegment});
   leading.slow_down_syncs(Duration::from_ms(50), Duration::from_s(1));
   for (const size_t follower : {(leader() + 1) % 3, (leader() + 2) % 3})
-    world_->links().delay(machine(follower).options().node, leading.options().node, Duration::from_ms(150));
+    world_->links().delay(machine(follower).options().node, leading.options().node, Duration::from_ms(300));
   SimClient& client = world_->add_client();
   Producer& producer = client.client().add_producer({.idempotent = false});
   const std::string large(500'000, 'x');  // the journal takes no copy, so the log syncs its own file
