@@ -1,6 +1,7 @@
 #include "core/broker/api/internal_topics.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,16 +21,22 @@ struct Plan {
   std::vector<std::pair<std::string_view, std::string>> configs;
 };
 
-int64_t usable_broker_count(const Services& services) {
-  return std::ranges::count_if(services.image->brokers(), [](const auto& each) {
-    return !each.second->shutting_down && !each.second->directories.empty();
-  });
+bool takes_replicas(const BrokerImage& broker) { return !broker.shutting_down && !broker.directories.empty(); }
+
+// A second replica on one machine would not help.
+int64_t usable_machine_count(const MetadataImage& image) {
+  std::set<std::string_view> machines;
+  int64_t count = 0;
+  for (const auto& [id, broker] : image.brokers()) {
+    if (takes_replicas(*broker) && (broker->machine.empty() || machines.insert(broker->machine).second)) ++count;
+  }
+  return count;
 }
 
 Plan internal_topic_spec(const Services& services, std::string_view topic) {
   const SettingValues& node = *services.settings;
   // The voters tell the size of a cluster whose brokers are still starting. But separate controllers may be fewer.
-  const int64_t replicas_max = std::max(services.voter_count, usable_broker_count(services));
+  const int64_t replicas_max = std::max(services.voter_count, usable_machine_count(*services.image));
   const auto capped = [&](const settings::IntegerSetting& setting) {
     return std::min<int64_t>(node.get(setting), std::max<int64_t>(1, replicas_max));
   };
@@ -82,7 +89,9 @@ const TopicImage* find_internal_topic(const Services& services, std::string_view
 }
 
 bool can_create_internal_topic(const Services& services, std::string_view name) {
-  return usable_broker_count(services) >= internal_topic_spec(services, name).replica_count;
+  const auto& brokers = services.image->brokers();
+  const auto count = std::ranges::count_if(brokers, [](const auto& each) { return takes_replicas(*each.second); });
+  return count >= internal_topic_spec(services, name).replica_count;
 }
 
 ForwardedRequest make_internal_topic_request(const Services& services, std::string_view client_id,

@@ -22,7 +22,7 @@ const TopicImage* find_internal_topic(const Services& services, std::string_view
 bool can_create_internal_topic(const Services& services, std::string_view topic);
 
 // The request that creates `topic`, which is kOffsetsTopic, kTransactionStateTopic, kSchemasTopic or kAuditTopic. Its
-// replication factor is that of its setting, capped at the number of brokers or of voters, whichever is higher.
+// replication factor is that of its setting, capped at the number of machines or of voters, whichever is higher.
 ForwardedRequest make_internal_topic_request(const Services& services, std::string_view client_id,
                                              std::string_view topic, bool validate_only = false);
 
