@@ -532,6 +532,20 @@ TEST(Journal, an_older_journal_without_side_files_overwrites_no_later_batches) {
   EXPECT_TRUE(DiskImage::of(world.disk).files[segment] == image.files[segment]);
 }
 
+TEST(Journal, a_missing_metadata_log_is_lost_although_the_journal_calls_it_new) {
+  for (const bool has_other_log : {false, true}) {
+    LogWorld origin(1, settings_of(true), small_journal());
+    const std::string folder = origin.create_unsynced(std::string(kMetadataTopic)).directory();
+    ASSERT_TRUE(origin.directory().journal.write_frame_now().ok());
+    if (has_other_log) origin.create_unsynced();
+    DiskImage image = DiskImage::of(origin.disk);
+    image.remove_folder(folder);
+    LogWorld world(1, settings_of(true), small_journal());
+    start_on(world, image);
+    EXPECT_EQ(world.directory().has_lost_metadata_log, has_other_log) << "whether the node takes a new voter id";
+  }
+}
+
 TEST(Journal, an_older_journal_does_not_overwrite_the_same_records_of_a_later_epoch) {
   LogWorld origin(15, settings_of(true), small_journal());
   Log& log = origin.create();
