@@ -56,6 +56,7 @@ void write(const ReplicationResponse& value, peer::ReplicationMessage::Builder m
   const auto& [partitions] = value;
   auto list = message.initResponse().initPartitions(count_of(partitions));
   for (uint32_t i = 0; i < list.size(); ++i) {
+    // NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): it loses the binding `partitions` in the second iteration
     const auto& [stream, verdict, epoch_end, log_start, high_watermark, producers] = partitions[i];
     write(stream, list[i].initStream());
     list[i].setVerdict(static_cast<peer::ReplicationVerdict>(verdict));

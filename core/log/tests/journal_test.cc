@@ -536,7 +536,12 @@ TEST(Journal, a_missing_metadata_log_is_lost_although_the_journal_calls_it_new) 
   for (const bool has_other_log : {false, true}) {
     LogWorld origin(1, settings_of(true), small_journal());
     const std::string folder = origin.create_unsynced(std::string(kMetadataTopic)).directory();
-    ASSERT_TRUE(origin.directory().journal.write_frame_now().ok());
+    const uint64_t frame = origin.directory().journal.next_frame();
+    origin.directory().sync_due();
+    while (!origin.directory().journal.is_durable(frame)) {
+      ASSERT_GT(origin.jobs.count(), 0U);
+      if (auto done = origin.jobs.step()) origin.directory().completed(done->first, std::move(done->second));
+    }
     if (has_other_log) origin.create_unsynced();
     DiskImage image = DiskImage::of(origin.disk);
     image.remove_folder(folder);
