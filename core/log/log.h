@@ -121,7 +121,7 @@ class Log {
   LogResult<> truncate_to(Offset end);
   // Drops everything and starts empty at `start`: for a follower whose leader's log begins above the follower's end.
   // `producers` are those of the batches below `start`. When the log is ready again it has all of them durably, or none:
-  // after a crash, or if the disk had no room for them.
+  // after a crash, or if the disk had no space for them.
   LogResult<> restart_at(Offset start, const ProducerState& producers = ProducerState());
   // Raises the log start to `start`, at most log_end. durable_log_start() follows with the next frame, and the host
   // is notified. release_below_log_start() drops the segments below.

@@ -94,7 +94,7 @@ void PartitionFollower::truncate_fully(const ReplicationResponse::Partition& res
   const auto producers = ProducerState::decode_below(response.log_start, response.producers);
   if (!producers.ok()) return retry_with_backoff(now);
   start_inside_batch_.reset();
-  // A disk that has no room for the producers brings the follower here again and again.
+  // A disk that has no space for the producers brings the follower here again and again.
   const bool is_repeated = log.log_start() == response.log_start && log.log_end() == response.log_start;
   if (!log.restart_at(response.log_start, *producers).ok()) return retry_after(now, kErrorBackoff);
   is_repeated ? retry_with_backoff(now) : retry_after(now, Duration());

@@ -121,7 +121,7 @@ TEST(EarlierProducers, survive_a_recovery_that_starts_before_the_newest_snapshot
   }
 }
 
-TEST(EarlierProducers, are_left_out_if_the_disk_has_no_room_for_them) {
+TEST(EarlierProducers, are_left_out_if_the_disk_has_no_space_for_them) {
   for (const char* file : {".snapshot", "ottla.sums"}) {
     LogWorld world(1);
     Log& log = world.create();
