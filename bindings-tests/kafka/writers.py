@@ -46,6 +46,12 @@ def await_true(what, condition):
     return result
 
 
+def describe_difference(found, expected):
+    at = len(os.path.commonprefix([found, expected]))
+    near = slice(max(at - 2, 0), at + 8)
+    return f"{len(found)} records, {len(expected)} expected. Near number {at}: {found[near]}, expected {expected[near]}"
+
+
 def others(leader):
     return [id for id in (1, 2, 3) if id != leader]
 
@@ -315,7 +321,7 @@ class Transactor(Writer):
             :-2
         ] and time.monotonic() < deadline:
             pass
-        assert found == expected
+        assert found == expected, describe_difference(found, expected)
         return f"{self.stored} of {self.number} transactions"
 
 

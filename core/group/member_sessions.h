@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <string_view>
+#include <utility>
 
 #include "core/base/time.h"
 #include "core/group/state/member_state.h"
@@ -17,6 +18,10 @@ class MemberSessions {
   // A rebalance timeout ends a session in spite of heartbeats. A timeout that is running already keeps its deadline.
   void start_rebalance_timeout(const MemberKeyView& member, Instant deadline);
   void cancel_rebalance_timeout(const MemberKeyView& member);
+  // Returns true once for each session. A load starts all sessions anew.
+  bool take_first_heartbeat(const MemberKeyView& member) {
+    return !std::exchange(find_or_add(member).has_heartbeat, true);
+  }
   void erase(const MemberKeyView& member);
   void erase_group(std::string_view group);
 
@@ -30,6 +35,7 @@ class MemberSessions {
   struct Session {
     Instant expires = Instant::never();
     Instant rebalance_deadline = Instant::never();
+    bool has_heartbeat = false;
 
     [[nodiscard]] Instant deadline() const { return std::min(expires, rebalance_deadline); }
   };

@@ -202,6 +202,10 @@ ErrorCode ReconcilingGroups<Protocol>::finish_update(MemberUpdate& update) {
   if (bumps_epoch) on_epoch_bumped(update.group);
   if (update.replaced) sessions_.erase({update.group, *update.replaced});
   renew_session(key);
+  // An election may commit an assignment whose response was never sent. If the same node coordinates the group before and
+  // after that, the member has no reason to ask.
+  update.needs_assignment =
+      sessions_.take_first_heartbeat(key) || update.current.assigned != update.old_assignment.assigned;
   return ErrorCode::none;
 }
 

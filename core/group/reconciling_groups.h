@@ -96,6 +96,7 @@ class ReconcilingGroups : public GroupKind {
     int32_t group_epoch = 0;
     std::optional<Units> new_target;
     CoordinatorRecords records;
+    bool needs_assignment = false;  // the member may not know its current one
 
     [[nodiscard]] bool has_id(std::string_view other) const { return other == id || (replaced && other == *replaced); }
     [[nodiscard]] const std::string& stored_id() const { return replaced ? *replaced : id; }

@@ -147,20 +147,10 @@ class GapRestorer {
   DecompressionScratch scratch_;
 };
 
-// A repair makes the journal's manifest look outdated. If it is interrupted, the next one still needs the epochs. So it
-// stores them, and its side file has their checksum in the place of a snapshot's.
-uint32_t checksum_of_epochs(BytesView file, uint32_t change_count) { return crc32c_extend(change_count, file); }
-
-std::string epochs_path(const PartitionDirectory& directory) {
-  return directory.name + "/" + std::string(kLeaderEpochFile);
-}
-
-// Returns none if something else than a repair has written the side file.
-IoResult<LeaderEpochs> read_epochs_of_repair(const PartitionDirectory& directory, const SideFileContent& side_file) {
-  OTTLA_TRY(const auto file, read_if_readable(directory.disk, epochs_path(directory), limits::kLeaderEpochFileSizeMax));
-  if (!file.has_value() || checksum_of_epochs(*file, side_file.change_count) != side_file.snapshot_crc)
-    return LeaderEpochs();
-  const auto epochs = LeaderEpochs::decode(*file);
+// A repair makes the journal's manifest look outdated. If it is interrupted, the next one still needs the epochs.
+LeaderEpochs epochs_of_repair(const SideFileContent& side_file) {
+  if (!side_file.repair.has_value()) return {};
+  const auto epochs = LeaderEpochs::decode(BytesView::of(side_file.repair->epochs));
   return epochs.ok() ? *epochs : LeaderEpochs();
 }
 
@@ -425,7 +415,7 @@ LoadResult<> SurveyJob::list() {
   if (side_file.has_value() && side_file->change_count >= log.change_count) {
     if (side_file->change_count > log.change_count) {
       log.trusted_end = log.log_start = Offset(0);
-      OTTLA_TRY(log.epochs, read_epochs_of_repair(directory_, *side_file));
+      log.epochs = epochs_of_repair(*side_file);
       if (log.epochs.empty()) log.segments.clear();
     }
     log.change_count = side_file->change_count;
@@ -557,7 +547,7 @@ MendJob::MendJob(Disk& disk, Marks& marks, LogSurvey survey, std::map<Offset, By
       donated_(std::move(donated)),
       last_timestamp_(now) {}
 
-IoResult<> MendJob::note_change() {
+IoResult<> MendJob::note_repair(bool is_finished) {
   const DamagedLog& log = survey_.log;
   SideFileContent content;
   content.topic_id = log.topic_id;
@@ -566,14 +556,13 @@ IoResult<> MendJob::note_change() {
   content.synced_end = log.trusted_end;
   BytesBuffer epochs;
   log.epochs.encode(epochs);
-  content.snapshot_crc = checksum_of_epochs(epochs.view(), content.change_count);
-  OTTLA_TRY_DONE(replace_file(directory_.disk, epochs_path(directory_), epochs.view()));
+  content.repair = {is_finished, std::string(epochs.view().text())};
   return write_side_file(directory_, content);
 }
 
 LoadResult<Job::Step> MendJob::advance() {
   if (!next_.has_value()) {
-    OTTLA_TRY_DONE(note_change());
+    OTTLA_TRY_DONE(note_repair(false));
     // The survey has skipped the segments below the log start, and the import would stop at their damage.
     OTTLA_TRY(const PartitionFiles files, list_partition_directory(directory_));
     for (const LogSurvey::Segment& segment : segments_of(files)) {
@@ -583,7 +572,10 @@ LoadResult<Job::Step> MendJob::advance() {
     next_ = 0;
     return Step::more;
   }
-  if (*next_ == survey_.segments.size()) return Step::done;
+  if (*next_ == survey_.segments.size()) {
+    OTTLA_TRY_DONE(note_repair(true));
+    return Step::done;
+  }
   const LogSurvey::Segment& segment = survey_.segments[*next_];
   const std::string path = directory_.path(segment.base, kLogSuffix);
 

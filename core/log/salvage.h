@@ -10,8 +10,8 @@
 // twice. A loss report in the data directory names these offsets, and keeps the damaged bytes.
 //
 // Each segment is replaced by one rename, after its loss report is durable. Before that, the side file counts a change
-// that the journal does not know, so the next load is an import. After a crash it finds the damage that is left, and all
-// begins again.
+// that the journal does not know, so the next load is an import. An import cannot see all damage. So it quarantines
+// the log again unless the side file says that the repair has finished.
 #pragma once
 
 #include <map>
@@ -181,7 +181,7 @@ class MendJob final : public SalvageJob {
 
  private:
   LoadResult<Step> advance() override;
-  IoResult<> note_change();
+  IoResult<> note_repair(bool is_finished);
   IoResult<> end_segment(const LogSurvey::Segment& segment);
   IoResult<> fill(const Gap& gap);
   IoResult<> report_loss(OffsetRange offsets);

@@ -51,7 +51,7 @@ void CoordinatorRuntime::tick(Instant now, Timestamp wall) {
 }
 
 Instant CoordinatorRuntime::next_deadline() const {
-  if (state_ == State::loading) return read_ready_ ? now_ : Instant::never();
+  if (state_ == State::loading) return std::max(now_, next_read_);
   if (state_ != State::active) return Instant::never();
   return std::min(deferred_replies_.next_deadline(), shard_->next_deadline());
 }
@@ -95,7 +95,7 @@ void CoordinatorRuntime::begin_load() {
   load_end_ = log_->log_end();
   position_ = log_->log_start();
   committed_end_ = log_->committed_end();
-  read_ready_ = true;
+  next_read_ = now_;
   unknown_count_ = 0;
   timeline_ = std::make_unique<Timeline>(memory());
   shard_ = options_.factory->make(*timeline_, *this);
@@ -104,15 +104,16 @@ void CoordinatorRuntime::begin_load() {
 // Reads once a turn, so that a long log does not hold up everything else on this thread.
 void CoordinatorRuntime::load_step() {
   constexpr size_t kReplayedPerUnit = 64;  // bytes
-  if (!budget().has_left() || !std::exchange(read_ready_, false)) return;
+  if (!budget().has_left() || now_ < next_read_) return;
+  next_read_ = Instant::never();
   load_end_ = log_->log_end();
   const Offset end = std::min(committed_end_, load_end_);
   timeline_->commit(end);
   if (position_ < end) {
     const auto records = log_->read(position_, options_.load_step);
-    if (!records.ok()) return fail(std::string(text(records.error().code())));
+    if (!records.ok()) return on_read_error(records.error());
     if (!*records) return;  // readable() is called when they are here
-    read_ready_ = true;
+    next_read_ = now_;
     budget().spend(static_cast<int64_t>((*records)->batches.size() / kReplayedPerUnit));
     if ((*records)->batches.empty()) {
       position_ = end;  // compaction has removed the rest
@@ -129,6 +130,14 @@ void CoordinatorRuntime::load_step() {
                        {{"log", options_.name}, {"end", position_.value()}, {"unknown", unknown_count_}});
   shard_->on_loaded(now_, wall_);
   if (timeline_ != nullptr && timeline_->newest_size() > 0) memory().on_loaded();
+}
+
+// A read also fails while the log recovers from a failed sync, or while the process has no file descriptor left.
+void CoordinatorRuntime::on_read_error(LogError error) {
+  if (error != LogError::io && error != LogError::not_ready) return failed(error);
+  options_.sink->warn("cannot read a coordinator's log, and tries again",
+                      {{"log", options_.name}, {"why", text(error.code())}});
+  next_read_ = now_ + Duration::from_s(1);
 }
 
 bool CoordinatorRuntime::replay_batches(BytesView batches) {
@@ -341,7 +350,7 @@ void CoordinatorRuntime::respond(ReplyPtr reply) {
 void CoordinatorRuntime::committed(Offset end) {
   committed_end_ = std::max(committed_end_, end);
   if (state_ == State::loading) {
-    read_ready_ = true;
+    next_read_ = now_;
     return load_step();
   }
   roll_back_failed_append();
@@ -371,7 +380,7 @@ void CoordinatorRuntime::snapshot_needed(Offset) {
 
 void CoordinatorRuntime::readable(Offset) {
   if (state_ != State::loading) return;
-  read_ready_ = true;
+  next_read_ = now_;
   load_step();
 }
 

@@ -112,6 +112,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   // --- Loading
   void begin_load();
   void load_step();
+  void on_read_error(LogError error);
   bool replay_batches(BytesView batches);
   bool replay_batch(const BatchView& batch);
   bool replay_control_batch(const BatchView& batch);
@@ -136,10 +137,10 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
 
   State state_ = State::idle;
   std::string failure_;
-  LeaderEpoch epoch_ = kNoLeaderEpoch;  // of our leadership, unless idle
-  Offset load_end_{0};                  // where the log ended when we became its leader
-  Offset position_{0};                  // how far the load has come
-  bool read_ready_ = false;
+  LeaderEpoch epoch_ = kNoLeaderEpoch;    // of our leadership, unless idle
+  Offset load_end_{0};                    // where the log ended when we became its leader
+  Offset position_{0};                    // how far the load has come
+  Instant next_read_ = Instant::never();  // never: the load waits for a call of the log
   size_t unknown_count_ = 0;
 
   std::unique_ptr<Timeline> timeline_;

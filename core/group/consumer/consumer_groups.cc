@@ -126,7 +126,7 @@ void ConsumerGroups::send_response(const Request& request, const Update& update,
   const bool is_full_request =
       request.member_epoch == 0 || (request.rebalance_timeout_ms != -1 && request.topic_partitions &&
                                     (request.subscribed_topic_names || request.subscribed_topic_regex));
-  if (is_full_request || update.current.assigned != update.old_assignment.assigned) {
+  if (is_full_request || update.needs_assignment) {
     response.assignment =
         arena.make<Response::Assignment>({partition_lists<Response::TopicPartitions>(update.current.assigned, arena)});
   }

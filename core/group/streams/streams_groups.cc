@@ -324,8 +324,7 @@ void StreamsGroups::send_response(const Request& request, const MemberUpdate& up
   // A member that has missed a response reports its tasks in the next request.
   const Tasks& assigned = update.current.assigned;
   const bool is_behind = update.owned && *update.owned != assigned;
-  if (joins || is_behind || assigned != update.old_assignment.assigned)
-    write_tasks<Response::TaskIds>(response, assigned, arena);
+  if (joins || is_behind || update.needs_assignment) write_tasks<Response::TaskIds>(response, assigned, arena);
   response.endpoint_information_epoch = static_cast<int32_t>(soft.endpoint_changes & INT32_MAX);
   if (joins || request.endpoint_information_epoch != response.endpoint_information_epoch)
     response.partitions_by_user_endpoint = endpoints(update.group, arena);

@@ -40,6 +40,20 @@ TEST(ConsumerGroup, a_partition_goes_to_another_member_only_when_it_was_revoked)
   fixture.expect_replay_matches_at_every_batch();
 }
 
+TEST(ConsumerGroup, a_member_learns_of_an_assignment_that_the_coordinator_has_loaded) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {kTopicA});
+  Consumer b(fixture, "b", {kTopicA});
+  a.join();
+  b.join();
+  a.heartbeat();
+  a.heartbeat();
+  Consumer(b).heartbeat();  // b does not get this response
+  fixture.fail_over();
+  b.heartbeat();
+  EXPECT_EQ(b.owned().size(), 2U) << "it was not told";
+}
+
 TEST(ConsumerGroup, the_heartbeat_interval_is_short_during_a_rebalance) {
   GroupFixture fixture;
   Consumer a(fixture, "a", {kTopicA});

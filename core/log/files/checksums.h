@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "core/base/bytes.h"
@@ -101,6 +102,14 @@ struct SideFileContent {
   Offset snapshot_offset{-1};            // of the producer snapshot that `windows` belong to; -1: none
   uint32_t snapshot_crc = 0;
   Bytes windows;  // ProducerState::encode_windows
+  // A repair has written this file (core/log/salvage.h).
+  struct Repair {
+    bool is_finished = false;
+    std::string epochs;  // LeaderEpochs::encode
+
+    friend bool operator==(const Repair&, const Repair&) = default;
+  };
+  std::optional<Repair> repair;
 
   friend bool operator==(const SideFileContent& a, const SideFileContent& b);
 };

@@ -78,7 +78,7 @@ SegmentSummary read_segment(ByteReader& body) {
 bool operator==(const SideFileContent& a, const SideFileContent& b) {
   return a.topic_id == b.topic_id && a.change_count == b.change_count && a.log_start == b.log_start &&
          a.synced_end == b.synced_end && a.segments == b.segments && a.snapshot_offset == b.snapshot_offset &&
-         a.snapshot_crc == b.snapshot_crc && a.windows.view() == b.windows.view();
+         a.snapshot_crc == b.snapshot_crc && a.windows.view() == b.windows.view() && a.repair == b.repair;
 }
 
 void encode_side_file(const SideFileContent& content, BytesBuffer& out) {
@@ -99,6 +99,11 @@ void encode_side_file(const SideFileContent& content, BytesBuffer& out) {
   append_be(out, content.snapshot_crc);
   append_be(out, static_cast<uint32_t>(content.windows.size()));
   out.append(content.windows);
+  if (content.repair.has_value()) {
+    append_be(out, static_cast<uint8_t>(content.repair->is_finished));
+    append_be(out, static_cast<uint32_t>(content.repair->epochs.size()));
+    out.append(BytesView::of(content.repair->epochs));
+  }
   file.finish();
 }
 
@@ -126,6 +131,11 @@ FormatResult<SideFileContent> decode_side_file(BytesView bytes) {
   content.snapshot_offset = Offset(body.number<int64_t>());
   content.snapshot_crc = body.number<uint32_t>();
   const BytesView windows = body.bytes(body.number<uint32_t>());
+  if (!body.done()) {
+    const auto is_finished = body.number<uint8_t>();
+    content.repair = {is_finished == 1, std::string(body.bytes(body.number<uint32_t>()).text())};
+    if (body.done() && is_finished > 1) return Failure(FormatError::bad_number);
+  }
   if (!body.done()) return Failure(FormatError::size_mismatch);
   if (content.snapshot_offset < Offset(-1) || std::min(content.log_start, content.synced_end) < Offset(0))
     return Failure(FormatError::bad_number);

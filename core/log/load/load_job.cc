@@ -84,7 +84,12 @@ LoadJob::Next LoadJob::prepare() {
     OTTLA_TRY(known_.topic_id, identify_topic(directory_, known_.topic_id, is_synced));
   }
   OTTLA_TRY(side_file_, read_side_file(directory_, known_.topic_id));
-  if (is_recovery() && side_file_.has_value()) compare_with_side_file();
+  if (is_recovery() && side_file_.has_value()) {
+    const bool is_under_repair = side_file_->repair.has_value() && !side_file_->repair->is_finished;
+    if (is_under_repair && side_file_->change_count > known_.status.change_count)
+      return Failure(Damage{"the repair of " + directory_.name + " was interrupted"});
+    compare_with_side_file();
+  }
   if (input_.earlier_producers.has_value()) {
     // A full truncation must succeed on a full disk, too. The follower then asks for the producers again.
     const IoResult<> stored = store_earlier_producers(*input_.earlier_producers);

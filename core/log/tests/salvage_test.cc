@@ -102,6 +102,30 @@ TEST(Mending, still_knows_the_epochs_after_an_interruption) {
   }
 }
 
+// An import would accept the higher epoch of the last batch.
+TEST(Mending, leaves_no_damage_in_service_wherever_the_power_fails) {
+  bool is_done = false;
+  for (int step_count = 1; !is_done; ++step_count) {
+    LogWorld world(1);
+    Log& log = world.create();
+    world.append(log, {"a"});
+    world.sync_files();
+    world.restart();
+    const DamagedLog damaged{"t-0", world.ready().topic_id(), Offset(0), Offset(1), world.ready().epochs()};
+    ASSERT_TRUE(world.disk.flip_bit("t-0/00000000000000000000.log", batch_format::kLeaderEpoch + 1, 0));
+    world.disk.drop_cache();
+    {
+      SurveyJob survey(world.disk, world.marks, damaged);
+      run_to_completion(survey);
+      MendJob mend(world.disk, world.marks, std::move(survey.survey()), {}, world.wall);
+      for (int step = 0; step < step_count; ++step) is_done = mend.step() == Job::Step::done;
+    }
+    world.crash();
+    ASSERT_EQ(world.load().state(), is_done ? LogState::ready : LogState::quarantined) << "after step " << step_count;
+    EXPECT_TRUE(!is_done || world.ready().epochs().latest() == damaged.epochs.latest());
+  }
+}
+
 // Mends a compacted log that has these bytes in the place of its offsets 1 and 2, without another replica.
 size_t count_losses(BytesView damaged) {
   LogWorld world(1);

@@ -158,6 +158,17 @@ TEST(CoordinatorRuntime, serves_once_the_whole_log_is_committed_and_read) {
   EXPECT_EQ(fixture.counters().loaded_count(), 1);
 }
 
+TEST(CoordinatorRuntime, a_load_goes_on_after_a_read_has_failed) {
+  RuntimeFixture fixture;
+  fixture.log.fail_next_read(LogError::io);
+  fixture.log.lead(kFirst);
+  fixture.log.commit();
+  fixture.tick();
+  ASSERT_EQ(fixture.runtime.check(), ErrorCode::coordinator_load_in_progress) << "it has given up";
+  fixture.tick(Instant() + Duration::from_s(1));
+  EXPECT_EQ(fixture.runtime.check(), ErrorCode::none);
+}
+
 TEST(CoordinatorRuntime, a_long_log_is_read_a_step_a_turn) {
   RuntimeFixture fixture(1);  // reads one batch a step
   fixture.lead();

@@ -33,6 +33,10 @@ OTTLA_EXEMPTION(damaged_leader,
 OTTLA_EXEMPTION(compacted_batch_reported_lost,
                 "A node reports the loss of a damaged batch that the other replicas have compacted away",
                 "They are damaged, too, so nobody can know that. No record may be missing")
+OTTLA_EXEMPTION(deleted_records_reported_lost,
+                "A node with a damaged replica reports the loss of records below the log start of another replica",
+                "Retention has deleted the intact copies. The node must not adopt that log start, because the other "
+                "replica may have diverged")
 OTTLA_EXEMPTION(uncommitted_records_reported_lost, "A node reports the loss of uncommitted records after its folder was deleted",
                 "The folder had their only copy, and the node cannot know that they were not committed")
 

@@ -22,6 +22,7 @@ void ReplicaInvariants::observe(size_t node) {
                "has records of leader epoch " + std::to_string(latest.value()) + ", but knows only epoch " +
                    std::to_string(replica->leader_epoch().value()));
       }
+      partition.log_start = std::max(partition.log_start, replica->log_start());
       if (record_commits(*replica, partition)) check_electable(topic, partition, true);
       if (replica->log_end() < partition.committed_end()) check_electable(topic, partition, false);
     }
@@ -38,13 +39,23 @@ void ReplicaInvariants::observe(BrokerId to, const PeerMessage& message) {
   }
 }
 
-bool ReplicaInvariants::is_uncommitted_loss(const ReportedEvent& loss) const {
+const ReplicaInvariants::Partition* ReplicaInvariants::find(const TopicPartition& name) const {
   for (const Topic& topic : topics_) {
     for (const Partition& partition : topic.partitions) {
-      if (partition.name == loss.partition) return loss.first_offset >= partition.committed_end();
+      if (partition.name == name) return &partition;
     }
   }
-  return false;
+  return nullptr;
+}
+
+bool ReplicaInvariants::is_uncommitted_loss(const ReportedEvent& loss) const {
+  const Partition* partition = find(loss.partition);
+  return partition != nullptr && loss.first_offset >= partition->committed_end();
+}
+
+bool ReplicaInvariants::is_deleted_loss(const ReportedEvent& loss) const {
+  const Partition* partition = find(loss.partition);
+  return partition != nullptr && loss.last_offset < partition->log_start;
 }
 
 void ReplicaInvariants::observe_proposals(const AlterPartition& request) {

@@ -31,6 +31,8 @@ class ReplicaInvariants {
   void observe(BrokerId to, const PeerMessage& message);
   // Whether this report of a loss is about a watched partition, and begins above all that was ever committed there.
   [[nodiscard]] bool is_uncommitted_loss(const ReportedEvent& loss) const;
+  // Whether it ends below a log start that a replica has had.
+  [[nodiscard]] bool is_deleted_loss(const ReportedEvent& loss) const;
 
  private:
   struct EpochRange {
@@ -42,6 +44,7 @@ class ReplicaInvariants {
     TopicPartition name;
     std::vector<EpochRange> committed{};       // in order
     LeaderEpoch first_epoch = kNoLeaderEpoch;  // what earlier leaders have committed may be lost
+    Offset log_start{0};                       // the highest of its replicas
     bool is_persisted = false;
     bool is_at_risk = false;
     std::optional<AlterPartition::Partition> proposal{};  // that the controller may still accept
@@ -53,6 +56,7 @@ class ReplicaInvariants {
     std::vector<Partition> partitions{};
   };
 
+  [[nodiscard]] const Partition* find(const TopicPartition& name) const;
   void observe_proposals(const AlterPartition& request);
   void forget_proposals(BrokerId leader);
   void take_newest_image();

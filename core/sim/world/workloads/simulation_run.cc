@@ -40,6 +40,7 @@ SimulationRun::SimulationRun(uint64_t seed, const RunOptions& options, const Dra
       replica_invariants_(world_, monitor_, invariants_) {
   monitor_.explains_loss = [this](const ReportedEvent& loss) {
     if (faults_.damage().explains_loss(loss)) return invariants_.exempt(Exemption::compacted_batch_reported_lost);
+    if (replica_invariants_.is_deleted_loss(loss)) return invariants_.exempt(Exemption::deleted_records_reported_lost);
     return monitor_.deleted.contains({loss.partition, loss.node}) && replica_invariants_.is_uncommitted_loss(loss) &&
            invariants_.exempt(Exemption::uncommitted_records_reported_lost);
   };
