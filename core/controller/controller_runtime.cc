@@ -226,6 +226,8 @@ BrokerId ControllerRuntime::renew_session(const ControllerRequest& request, Exec
   auto* taken = std::get_if<HeartbeatResult>(&executed.response.what);
   if (taken == nullptr) return kNoBroker;
   const auto& heartbeat = std::get<BrokerHeartbeat>(request.what);
+  // A reassignment or an election may have waited for this broker, and no record tells that it has a session now.
+  if (!sessions_.has_session(heartbeat.id, heartbeat.epoch)) reconciled_end_ = Offset(0);
   sessions_.on_request(heartbeat.id, heartbeat.epoch, heartbeat.metadata_end);
   sessions_.on_heartbeat(heartbeat);
   taken->clock = sessions_.compare_clock(heartbeat.id);
@@ -368,7 +370,8 @@ void ControllerRuntime::log_leaderless_partitions() {
     if (!left.is_ready_to_elect(*latest(), *topic.find(key.second), sessions_.clock())) continue;
     left.awaits_operator = true;
     options_.sink->error(
-        "a partition has no leader, because too many disks were lost. If they cannot be brought back, elect a leader "
+        "a partition has no leader, because too many disks were lost. Bring back those that you can. Then elect a "
+        "leader "
         "uncleanly, to continue with the replicas that are left",
         {{"partition", TopicPartition{topic.name, key.second}.text()},
          {"best_replica", best->broker.value()},

@@ -7,6 +7,7 @@
 #include "core/controller/operations/operations.h"
 #include "core/controller/replica_placer.h"
 #include "core/controller/tests/cluster_testing.h"
+#include "core/wire/messages/45_alter_partition_reassignments.h"
 #include "core/wire/messages/94_unregister_controller.h"
 
 namespace ottla {
@@ -382,6 +383,26 @@ TEST_F(Brokers, lead_as_soon_as_a_new_controller_gets_their_heartbeat) {
   cluster.pass(Duration::from_ms(1));
   heartbeat(2, cluster.image().find_broker(BrokerId(2))->epoch);
   for (size_t index = 0; index < 2; ++index) EXPECT_EQ(partition("t", index).leader, BrokerId(2));
+}
+
+TEST_F(Brokers, a_new_controller_completes_a_reassignment_after_the_first_heartbeats) {
+  auto epochs = start_three();
+  create("t", 1, 3);
+  const std::vector<int32_t> wanted{partition("t").replicas().back().value()};
+  wire::AlterPartitionReassignmentsRequest::Partition moved;
+  moved.replicas = wanted;
+  wire::AlterPartitionReassignmentsRequest::Topic topic;
+  topic.name = "t";
+  topic.partitions = std::span(&moved, 1);
+  wire::AlterPartitionReassignmentsRequest request;
+  request.topics = std::span(&topic, 1);
+  cluster.call<wire::AlterPartitionReassignmentsResponse>(request, 0);
+  cluster.restart(LeaderEpoch(9));
+  cluster.pass(Duration::from_ms(1));
+  ASSERT_TRUE(partition("t").is_reassigning());
+  for (const auto& [id, epoch] : epochs) heartbeat(id, epoch);
+  cluster.pass(Duration::from_ms(1'200));
+  EXPECT_FALSE(partition("t").is_reassigning()) << "it waits for an unrelated record";
 }
 
 TEST_F(Brokers, a_new_controller_elects_uncleanly_only_when_those_in_sync_have_had_their_time) {

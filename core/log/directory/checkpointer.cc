@@ -5,6 +5,19 @@
 #include "core/model/limits.h"
 
 namespace ottla {
+namespace {
+
+// A log that has failed syncs nothing any more, although it may have acknowledged records that only the page cache has.
+bool has_unsynced_records(const LogTable& logs) {
+  bool found = false;
+  logs.for_each([&](const Log& log) {
+    const bool has_failed = log.state() == LogState::offline || log.state() == LogState::quarantined;
+    found |= has_failed && !log.settings().persisted && log.log_end() > log.manifest().end();
+  });
+  return found;
+}
+
+}  // namespace
 
 void Checkpointer::begin_shutdown() {
   OTTLA_ASSERT(shutdown_ == Shutdown::none && host_.closing);
@@ -33,6 +46,12 @@ int64_t Checkpointer::advance(Instant now) {
   }
   if (!position_.has_value()) {
     if (!journal.is_idle() || !journal.is_durable(last_frame_)) return 0;
+    if (is_shutdown && !is_requested_ && has_unsynced_records(logs_)) {
+      host_.sink.warn("a failed log could not be synced, so the next start counts as one after a crash",
+                      {{"directory", host_.disk.name()}});
+      shutdown_ = Shutdown::over;
+      return 0;
+    }
     if (is_shutdown && !is_requested_) {
       shutdown_ = Shutdown::exporting;
       export_job_ = jobs_.start(std::make_unique<ExportJob>(host_.disk, std::exchange(offsets_, {})));

@@ -392,14 +392,14 @@ void FaultInjector::keep_disk_full(size_t node, size_t disk, Instant end) {
   world_.clock().after(Duration::from_ms(5), [this, node, disk, end] { keep_disk_full(node, disk, end); });
 }
 
-bool FaultInjector::spares_last_replica(size_t node) {
-  return monitor_.has_last_complete_replica(node) && invariants_.exempt(Exemption::last_replica_spared);
+bool FaultInjector::spares_last_replica(size_t node, bool stays_readable) {
+  return monitor_.has_last_complete_replica(node, stays_readable) && invariants_.exempt(Exemption::last_replica_spared);
 }
 
 // The second disk, which does not hold the metadata log.
 bool FaultInjector::fail_disk(size_t node) {
   SimMachine& machine = world_.machine(node);
-  if (!world_.is_broker(node) || machine.disk_count() == 1 || spares_last_replica(node)) return false;
+  if (!world_.is_broker(node) || machine.disk_count() == 1 || spares_last_replica(node, true)) return false;
   machines_[node].has_failed_disk = true;
   world_.trace().record(id_of(node), "has a failed disk");
   for (const IoOperation operation : {IoOperation::write, IoOperation::sync, IoOperation::create})
@@ -420,7 +420,7 @@ bool FaultInjector::may_lose_files(size_t node) {
     SimMachine& last = world_.machine(*last_wiped_);
     if (!last.ready() || !ClusterMonitor::unhealthy_partition(*last.broker().image()).empty()) return false;
   }
-  return !spares_last_replica(node);
+  return !spares_last_replica(node, false);
 }
 
 bool FaultInjector::is_old_copy_noticeable(size_t node) {

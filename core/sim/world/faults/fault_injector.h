@@ -91,7 +91,7 @@ class FaultInjector {
   bool fill_disk(size_t node);
   void keep_disk_full(size_t node, size_t disk, Instant end);
   bool fail_disk(size_t node);
-  [[nodiscard]] bool spares_last_replica(size_t node);
+  [[nodiscard]] bool spares_last_replica(size_t node, bool stays_readable);
   [[nodiscard]] bool may_lose_files(size_t node);
   [[nodiscard]] bool is_old_copy_noticeable(size_t node);
   bool lose_files(Fault fault, size_t node);

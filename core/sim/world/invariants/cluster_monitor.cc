@@ -218,10 +218,13 @@ void ClusterMonitor::forget_recovered_nodes() {
   }
 }
 
-bool ClusterMonitor::has_last_complete_replica(size_t node) const {
+bool ClusterMonitor::has_last_complete_replica(size_t node, bool stays_readable) const {
   const BrokerId id = world_.machine(node).options().node;
   const auto depends_on_node = [&](const TopicPartition& name, const PartitionImage& partition) {
-    const auto is_other_and_intact = [&](BrokerId other) { return other != id && !is_damaged(name, other); };
+    const auto is_other_and_intact = [&](BrokerId other) {
+      const bool recovers = lost_.contains(name) && lost_.at(name).contains(other);
+      return other != id && !is_damaged(name, other) && !(stays_readable && recovers);
+    };
     return partition.on_disk && partition.replicas().size() > 1 && partition.has_replica(id) &&
            std::ranges::none_of(partition.isr(), is_other_and_intact) &&
            std::ranges::none_of(partition.elr(), is_other_and_intact);

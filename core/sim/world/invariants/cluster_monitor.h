@@ -69,7 +69,9 @@ class ClusterMonitor {
   Replicas deleted;
   void bit_flipped(const TopicPartition& partition, BrokerId node) { damaged_[{partition, node}] = true; }
   // Whether a partition with several replicas depends on this node's disk alone, because the others are lost or damaged.
-  [[nodiscard]] bool has_last_complete_replica(size_t node) const;
+  // If the disk stays readable, a replica that recovers from a power cut does not count either: it may find a torn batch,
+  // and give up its place in the ISR for the longer log on that disk.
+  [[nodiscard]] bool has_last_complete_replica(size_t node, bool stays_readable) const;
   // Whether no acknowledged record may be lost, because fewer than kMinIsr replicas are lost.
   [[nodiscard]] bool tolerates_losses(const TopicPartition& partition) const;
   // What has happened, and how often.

@@ -226,6 +226,35 @@ TEST_F(Repair, reports_the_loss_and_serves_the_rest_if_all_replicas_are_damaged_
   }
 }
 
+// Two replicas wait in the ELR. One of them has lost its records in the last sync before it stopped.
+TEST_F(Repair, trusts_no_replica_whose_sync_has_failed_in_a_shutdown) {
+  for (const bool reboots : {true, false}) {
+    SCOPED_TRACE(reboots ? "after a reboot" : "in the same boot");
+    ASSERT_NO_FATAL_FAILURE(
+        begin(1, {.controller_count = 1, .factor = 2, .settings = {{"ottla.default.durability", "replicated"}}}));
+    stop_writing();
+    SimMachine& intact = machine(World::index_of(partition().replicas()[1]));
+    SimMachine& failing = machine(leader());
+    intact.stop(Duration());
+    ASSERT_TRUE(until([&] { return !intact.running(); }, 60));
+    failing.disk().faults().add({.operation = IoOperation::sync, .permanent = true, .path_contains = kSegment});
+    failing.stop(Duration());
+    ASSERT_TRUE(until([&] { return !failing.running(); }, 60));
+    ASSERT_EQ(logged("took a partition offline"), 1U);
+    failing.disk().faults().clear();
+    EXPECT_FALSE(failing.disk().status(kCleanShutdownFile).ok()) << "the shutdown counts as clean";
+    ASSERT_TRUE(failing.disk().open(kSegment, Access::read_write).value()->truncate(0).ok());
+    if (reboots) failing.cut_power();
+    ASSERT_TRUE(failing.start());
+    world_->run(Duration::from_s(3));
+    const Replica* replica = failing.broker().replica(*image().find_topic("t"), PartitionIndex(0));
+    EXPECT_FALSE(replica->is_leader() && replica->ready()) << "it leads without its records";
+    ASSERT_TRUE(intact.start());
+    ASSERT_TRUE(until([&] { return is_in_sync(); }));
+    expect_all_records();
+  }
+}
+
 TEST_F(Repair, waits_for_a_node_that_may_have_the_damaged_records) {
   ASSERT_NO_FATAL_FAILURE(begin(1, {.settings = {{"log.flush.offset.checkpoint.interval.ms", "100"}}}));
   write_some_pages();
