@@ -55,6 +55,36 @@ def test_an_idempotent_producer_writes_once(cluster, driver, topic):
     assert (fault.hits, len(list(cluster.topic(topic).read()))) == (1, 1)
 
 
+@pytest.mark.parametrize("record_count", [1, 2])
+def test_no_commit_lacks_its_records_after_an_abort_with_a_batch_in_doubt(cluster, confluent, topic, record_count):
+    """librdkafka gives the sequence numbers of that batch to the next records, which look like a retry then."""
+    settings = {"bootstrap.servers": cluster.bootstrap_servers, "transactional.id": topic, "log_level": 0}
+    producer = confluent.Producer(settings | {"retry.backoff.ms": 1000})
+    producer.init_transactions(30)
+    producer.begin_transaction()
+    with cluster.inject("Produce", error="NOT_LEADER_OR_FOLLOWER", applied=True) as fault:
+        producer.produce(topic, b"aborted")
+        eventually(lambda: fault.hits)
+        time.sleep(0.2)  # until the record is back in the client's queue
+        producer.abort_transaction(30)
+
+    def commits():
+        producer.begin_transaction()
+        try:
+            for _ in range(record_count):
+                producer.produce(topic, b"committed")
+            producer.commit_transaction(30)
+        except confluent.KafkaException as problem:
+            assert problem.args[0].txn_requires_abort(), problem
+            producer.abort_transaction(30)
+            return False
+        return True
+
+    assert commits() or commits()
+    records = eventually(lambda: list(cluster.topic(topic).read()))
+    assert [record.value for record in records] == [b"committed"] * record_count
+
+
 def test_a_producer_reports_a_final_error(cluster, driver, topic):
     with cluster.inject("Produce", error="TOPIC_AUTHORIZATION_FAILED"):
         [refused] = driver.produce(topic, TEA)

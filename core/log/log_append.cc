@@ -58,6 +58,8 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
     producer->last_offset = last;
     producer->timestamp = append.max_timestamp;
     if (producer->marker.has_value()) producer->marker->transaction_version = append.transaction_version;
+    if (append.origin == BatchOrigin::client && producers_.reuses_sequence(*producer))
+      return Failure(LogError::reused_sequence);
     const auto check_result = producers_.check(*producer, append.origin, append.guard, append.verification_required);
     if (!check_result.ok()) {
       if (check_result.error() == LogError::out_of_order_sequence) host_.marks.hit(Mark::sequence_gap_rejected);

@@ -17,7 +17,7 @@ ErrorCode error_code(LogError error) {
     case LogError::epoch_too_old: return ErrorCode::fenced_leader_epoch;
     case LogError::batch_malformed: return ErrorCode::corrupt_message;
     case LogError::out_of_order_sequence: return ErrorCode::out_of_order_sequence_number;
-    case LogError::duplicate_sequence: return ErrorCode::duplicate_sequence_number;
+    case LogError::reused_sequence: return ErrorCode::unknown_producer_id;  // clients abort, and bump their epoch
     case LogError::invalid_producer_epoch:
     case LogError::producer_fenced: return ErrorCode::invalid_producer_epoch;
     case LogError::coordinator_fenced: return ErrorCode::transaction_coordinator_fenced;
@@ -41,7 +41,7 @@ std::string_view text(LogError::Code code) {
     case LogError::epoch_too_old: return "batch of an old leader epoch";
     case LogError::batch_malformed: return "batch malformed";
     case LogError::out_of_order_sequence: return "sequence out of order";
-    case LogError::duplicate_sequence: return "sequence appended long before";
+    case LogError::reused_sequence: return "sequence used by an earlier transaction";
     case LogError::invalid_producer_epoch: return "producer epoch too old";
     case LogError::producer_fenced: return "marker of an old producer epoch";
     case LogError::coordinator_fenced: return "marker of an old coordinator";

@@ -29,7 +29,7 @@ class LogError {
     batch_malformed,       // no valid batch has such a header
     // what a producer sent
     out_of_order_sequence,
-    duplicate_sequence,  // appended so long ago that its offset is forgotten
+    reused_sequence,  // of a batch whose transaction has ended
     invalid_producer_epoch,
     producer_fenced,      // a transaction marker of an older epoch than the producer's
     coordinator_fenced,   // a transaction marker of an older coordinator than the last

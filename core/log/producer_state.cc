@@ -112,6 +112,17 @@ LogResult<ProducerCheckResult> ProducerState::check(const ProducerBatch& batch, 
   return ProducerCheckResult{};
 }
 
+bool ProducerState::reuses_sequence(const ProducerBatch& batch) const {
+  if (!batch.transactional || batch.first_sequence == kNoSequence) return false;
+  const Producer* producer = producers_.find(batch.producer_id);
+  if (producer == nullptr || producer->epoch != batch.epoch) return false;
+  const Offset open_from = producer->in_transaction() ? producer->transaction_first_offset : map_end_;
+  return std::ranges::any_of(std::span(producer->window.batches).first(producer->window.count), [&](const Batch& sent) {
+    return sent.last_offset < open_from && sent.last_sequence != kNoSequence &&
+           sequence_before(sent.last_sequence, sent.offset_delta) == batch.first_sequence;
+  });
+}
+
 LogResult<> ProducerState::check_marker(const ProducerBatch& batch) const {
   const Producer* producer = producers_.find(batch.producer_id);
   if (producer == nullptr) return {};

@@ -113,6 +113,9 @@ class ProducerState {
   [[nodiscard]] LogResult<ProducerCheckResult> check(const ProducerBatch& batch, BatchOrigin origin,
                                                      VerificationGuard guard = VerificationGuard(0),
                                                      bool verification_required = false) const;
+  // Whether the batch begins with the sequence of one whose transaction has ended. librdkafka sends new records like that
+  // after it has aborted with a batch in doubt. check() follows Kafka, and may take them for a retry.
+  [[nodiscard]] bool reuses_sequence(const ProducerBatch& batch) const;
   // To be called when the batch was written at its offsets. Allocates only for a new producer.
   std::optional<CompletedTransaction> apply(const ProducerBatch& batch);
 

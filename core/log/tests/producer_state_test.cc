@@ -81,6 +81,19 @@ TEST(ProducerState, coordinators_write_without_sequences) {
   EXPECT_EQ(p.send(1, 0, 0, 1, true), "4-4");
 }
 
+TEST(ProducerState, tells_a_retry_from_the_sequence_of_an_ended_transaction) {
+  Partition p;
+  p.send(1, 0, 0, 2, true);
+  EXPECT_FALSE(p.state.reuses_sequence(p.data(1, 0, 0, 2, true)));
+  p.mark(1, 0, false);
+  EXPECT_TRUE(p.state.reuses_sequence(p.data(1, 0, 0, 2, true))) << "new records pass for a retry";
+  EXPECT_TRUE(p.state.reuses_sequence(p.data(1, 0, 0, 7, true)));
+  EXPECT_FALSE(p.state.reuses_sequence(p.data(1, 1, 0, 2, true))) << "a new epoch starts again";
+  p.send(1, 0, 2, 1, true);
+  EXPECT_TRUE(p.state.reuses_sequence(p.data(1, 0, 0, 2, true)));
+  EXPECT_FALSE(p.state.reuses_sequence(p.data(1, 0, 2, 1, true)));
+}
+
 TEST(ProducerState, hides_the_records_of_open_transactions) {
   Partition p;
   p.send(9, 0, 0, 5);
