@@ -86,7 +86,9 @@ void TransactionCoordinator::rebuild_soft_state() {
   soft_state_.expire_at = now_ + context_.settings.id_check_interval;
   hard_state_.transactions.for_each([&](const std::string& id, const TransactionPtr& transaction) {
     if (transaction->open()) update_soft_state(id);
-    if (transaction->is_prepared()) schedule_at(id, now_);
+    if (!transaction->is_prepared()) return true;
+    soft_state_.pending_markers.at(id).is_inherited = true;
+    schedule_at(id, now_);
     return true;
   });
 }
@@ -457,6 +459,12 @@ void TransactionCoordinator::send_markers(const std::string& id, const Transacti
   PendingMarkers& pending = soft_state_.pending_markers.find(id)->second;
   std::erase_if(pending.unwritten, [&](const TopicPartition& partition) { return is_deleted(partition); });
   if (pending.unwritten.empty()) return complete(id);
+  // Another replica may have the completion, and may lead next. It would write no marker that fences ours, which could then
+  // end the producer's next transaction in the same epoch. A committed record of this coordinator rules that out.
+  if (pending.is_inherited && transaction->client_version < kTransactionsV2) {
+    if (write_prepare_record(id, *transaction) != ErrorCode::none) schedule_at(id, now_ + kMarkerBackoffMax);
+    return;
+  }
   TransactionMarkers markers{.producer = {transaction->producer, transaction->epoch},
                              .commit = transaction->status == TransactionStatus::prepare_commit,
                              .coordinator_epoch = writer_.epoch(),

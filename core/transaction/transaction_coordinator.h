@@ -114,6 +114,7 @@ class TransactionCoordinator final : public CoordinatorShard {
     uint64_t request_id = 0;             // of the marker request in flight; 0: none
     Duration backoff;                    // before the next request, if this one leaves markers unwritten
     CoordinatorMemory::Charge charge;
+    bool is_inherited = false;  // an earlier coordinator may have written the decision
   };
   // Rebuilt from the hard state after a load or a rollback.
   struct SoftState {

@@ -77,6 +77,21 @@ TEST(TransactionMarkers, carry_the_epoch_of_their_coordinator) {
   EXPECT_EQ(fixture.status("t"), "CompleteCommit");
 }
 
+TEST(TransactionMarkers, below_version_2_wait_for_a_committed_record_of_the_next_coordinator) {
+  TransactionFixture fixture(1);
+  const ProducerIdAndEpoch producer = fixture.begin("t", {kA0});
+  fixture.markers.hold = true;
+  fixture.end("t", producer, true);
+  fixture.fail_over();
+  fixture.markers.hold = false;
+  fixture.markers.take_waiting();
+  fixture.runtime->tick(fixture.now, fixture.wall);
+  EXPECT_EQ(fixture.markers.requests().size(), 1U) << "a coordinator that may be replaced has sent markers";
+  fixture.run_until_idle();
+  EXPECT_EQ(fixture.markers.requests().size(), 2U);
+  EXPECT_EQ(fixture.status("t"), "CompleteCommit");
+}
+
 TEST(TransactionMarkers, are_requested_by_the_next_coordinator) {
   for (const bool commits : {true, false}) {
     TransactionFixture fixture;
