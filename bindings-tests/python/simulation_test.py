@@ -252,6 +252,10 @@ def test_the_examples_of_the_commands_docstring_print_a_line_for_each_event():
 def test_the_command_says_what_is_wrong():
     assert "there is no node 4" in shell("ottla sim 'kill 4'", code=1)
     assert "--set: expects NAME=VALUE, not tea" in shell("ottla sim --set tea", code=2)
+    assert "needs --workload" in shell("ottla sim --replication-factor 1", code=2)
+    assert "takes no lines" in shell("ottla sim --workload records lost", code=2)
+    assert "takes no settings" in shell("ottla sim --workload records --set min.insync.replicas=2", code=2)
+    assert "a seed is a number from 0" in shell("ottla sim --workload records --seed -1", code=2)
 
 
 def test_the_command_ends_quietly_when_its_pipe_is_closed():

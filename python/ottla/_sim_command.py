@@ -69,6 +69,10 @@ def main(arguments: Sequence[str]) -> int:
     for setting in options.set:
         if "=" not in setting:
             parser.error(f"--set: expects NAME=VALUE, not {setting}")
+    if options.workload is None and options.replication_factor is not None:
+        parser.error('--replication-factor needs --workload; without it, write "topic orders replication_factor=2"')
+    if options.workload is not None and options.lines:
+        parser.error("--workload takes no lines, because its seed decides each step")
     for number in (signal.SIGPIPE, signal.SIGINT):  # `| head` and Ctrl-C end it at once, and there is nothing to save
         signal.signal(number, signal.SIG_DFL)
     try:
@@ -90,7 +94,7 @@ def main(arguments: Sequence[str]) -> int:
                     printed = _execute(sim, step.strip(), printed, options.all)
     except (Error, ValueError) as error:
         print(f"ottla: {error}", file=sys.stderr)
-        return 1
+        return 1 if options.workload is None else 2  # 1 would mean a violated invariant
     return 0
 
 

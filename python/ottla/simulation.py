@@ -273,6 +273,8 @@ class Simulation:
     ) -> None:
         if replication_factor is not None and workload is None:
             raise ValueError("replication_factor needs a workload; without one, give it to create_topic()")
+        if not 0 <= seed < 2**64:
+            raise ValueError(f"a seed is a number from 0 to 2**64 - 1, not {seed}")
         pairs = list(pairs_of(None, settings, keywords))
         self._set(_native.Simulation(pairs, nodes, seed), seed, nodes)
         if workload is not None:

@@ -677,6 +677,7 @@ LabResult<std::string> Lab::run_workload(Step& step) {
     for (const Workload& known : all_workloads()) names.emplace_back(known.name);
     step.reject("there is no workload " + workload.name + "; there is " + join_list(names));
   }
+  if (!options_.settings.empty()) step.reject("a workload takes no settings, because its seed draws them");
   OTTLA_TRY_DONE(step.end());
   OTTLA_ASSERT(run_workload != nullptr);
   const RunOutcome outcome = run_workload(

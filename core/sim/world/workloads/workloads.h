@@ -67,6 +67,6 @@ std::span<const Workload> all_workloads();
 RunFunction find_workload(std::string_view name);
 
 // The replication factor of a run on so many machines, unless the options set another.
-constexpr int default_replication_factor(size_t machine_count) { return machine_count > 1 ? 3 : 1; }
+constexpr int default_replication_factor(size_t machine_count) { return machine_count >= 3 ? 3 : 1; }
 
 }  // namespace ottla::sim
