@@ -119,7 +119,7 @@ enum ottla_error_codes {
   OTTLA_ERROR_SECURITY_DISABLED = 54,
   /* This part was not attempted, because another part of the request failed. */
   OTTLA_ERROR_OPERATION_NOT_ATTEMPTED = 55,
-  /* The disk under the partition failed; another replica may serve it. */
+  /* The replica is damaged, or its disk is full or has failed; ottla cluster says which. */
   OTTLA_ERROR_KAFKA_STORAGE_ERROR = 56,
   /* The node has no such data directory. */
   OTTLA_ERROR_LOG_DIR_NOT_FOUND = 57,

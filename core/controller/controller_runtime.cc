@@ -371,8 +371,7 @@ void ControllerRuntime::log_leaderless_partitions() {
     left.awaits_operator = true;
     options_.sink->error(
         "a partition has no leader, because too many disks were lost. Bring back those that you can. Then elect a "
-        "leader "
-        "uncleanly, to continue with the replicas that are left",
+        "leader uncleanly, to continue with the replicas that are left",
         {{"partition", TopicPartition{topic.name, key.second}.text()},
          {"best_replica", best->broker.value()},
          {"log_end", best->log.log_end.value()}});

@@ -144,11 +144,22 @@ void Log::set_state(LogState state) {
   host_.notify_changed(*this);
 }
 
+// A persisted log acknowledges only what is synced. But it may have been a replicated one a moment ago.
+bool Log::has_failed_unsynced() const {
+  return has_failed() && log_end_ > manifest_.end() && (!settings_->persisted || !sync_.batches.complete());
+}
+
 void Log::go_offline(std::string what) {
   if (state_ == LogState::offline) return;
   ++host_.io_error_count;
   report_event(host_.sink, NodeEvent::log_offline, {{"partition", directory()}, {"reason", what}});
   enter_failed_state(LogState::offline, std::move(what));
+  if (has_failed_unsynced()) {
+    // The kernel may drop those records. Without a reboot, the next start would have no reason to suspect that.
+    JournalRecord& record = begin_record(RecordKind::status);
+    record.status.may_lack_records = true;
+    append_record(record, Urgency::soon);
+  }
   advance();
 }
 

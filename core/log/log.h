@@ -95,6 +95,8 @@ class Log {
   // end, a bad frame of the journal, or no manifest at all. Committed records may be gone then. The flag stays set until
   // set_complete(), also across restarts.
   [[nodiscard]] bool may_lack_records() const { return manifest_.status.may_lack_records; }
+  // It has failed and syncs nothing any more, although it may have acknowledged records that only the page cache has.
+  [[nodiscard]] bool has_failed_unsynced() const;
   void set_complete();
   // False while a log that was not shut down cleanly has yet to be loaded: log_end() and size() mean nothing then.
   [[nodiscard]] bool ends_known() const { return !segments_.empty() || is_exact_; }

@@ -252,12 +252,6 @@ void Log::on_stale_sync(bool succeeded) {
 // The journal has everything since the last sync up to the manifest's end, and memory has the rest.
 void Log::sync_failed(std::optional<Offset> then_truncate_to) {
   constexpr uint32_t kFailuresMax = 3;  // in a row
-  if (!settings_->persisted) {
-    // The kernel may drop acknowledged records now. Without a reboot, the next start would have no reason to suspect that.
-    JournalRecord& record = begin_record(RecordKind::status);
-    record.status.may_lack_records = true;
-    append_record(record, Urgency::soon);
-  }
   if (!settings_->persisted || !sync_.batches.complete() || ++sync_.failure_count > kFailuresMax) {
     host_.marks.hit(Mark::failed_sync_offline);
     return go_offline("a sync failed");

@@ -554,6 +554,13 @@ IoResult<> MendJob::note_repair(bool is_finished) {
   content.change_count = log.change_count + 1;
   content.log_start = log.log_start;
   content.synced_end = log.trusted_end;
+  // No other file has what producers sent before their last batches.
+  OTTLA_TRY(const auto before, read_side_file(directory_, log.topic_id));
+  if (before.has_value() && before->change_count >= log.change_count) {
+    content.snapshot_offset = before->snapshot_offset;
+    content.snapshot_crc = before->snapshot_crc;
+    content.windows = before->windows;
+  }
   BytesBuffer epochs;
   log.epochs.encode(epochs);
   content.repair = {is_finished, std::string(epochs.view().text())};

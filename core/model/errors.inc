@@ -58,7 +58,7 @@ OTTLA_ERROR(52, transaction_coordinator_fenced, refused, "The markers come from 
 OTTLA_ERROR(53, transactional_id_authorization_failed, fatal, "The principal may not use this transactional id.")
 OTTLA_ERROR(54, security_disabled, refused, "The node has no authorizer, so it has no ACLs.")
 OTTLA_ERROR(55, operation_not_attempted, refused, "This part was not attempted, because another part of the request failed.")
-OTTLA_ERROR(56, kafka_storage_error, refresh, "The disk under the partition failed; another replica may serve it.")
+OTTLA_ERROR(56, kafka_storage_error, refresh, "The replica is damaged, or its disk is full or has failed; ottla cluster says which.")
 OTTLA_ERROR(57, log_dir_not_found, refused, "The node has no such data directory.")
 OTTLA_ERROR(58, sasl_authentication_failed, fatal, "The credentials were not accepted.")
 OTTLA_ERROR(59, unknown_producer_id, abortable, "The partition does not remember this producer.")

@@ -15,6 +15,8 @@ namespace {
 constexpr Duration kRepairInterval = Duration::from_ms(250);
 constexpr Duration kSalvageRetryDelay = Duration::from_s(30);
 constexpr Duration kDonorWaitMax = Duration::from_s(30);  // then another partition has its turn
+// A batch below the log start is good only for recognizing a producer's retry.
+constexpr Duration kDeletedWaitMax = Duration::from_s(2);
 // A replica outside the ISR and the ELR lets those inside report first, because they may have more.
 constexpr Duration kWitnessDelay = Duration::from_s(1);
 // A follower asks every second. If it cannot, the leader may have committed other records since its last response.
@@ -315,8 +317,11 @@ void ReplicaRepair::continue_salvage(Replica& replica, const PartitionImage& par
     if (replica.as_leader_ != nullptr) replica.as_leader_->end_streams(outbox_);
     return owner_.replace_log(log, [&] { logs.reopen(name, true); });
   }
-  std::erase_if(salvage.unanswered,
-                [&](const auto& entry) { return entry.second.empty() || !partition.has_replica(entry.first); });
+  const Offset wanted_from = context_.now - salvage.began < kDeletedWaitMax ? Offset(0) : salvage.survey->log.log_start;
+  std::erase_if(salvage.unanswered, [&](const auto& entry) {
+    const auto& [id, ranges] = entry;
+    return ranges.empty() || ranges.back().end <= wanted_from || !partition.has_replica(id);
+  });
   const bool is_late = context_.now - salvage.began >= kDonorWaitMax;
   if (salvage.unanswered.empty() || (is_late && may_lose)) {
     // The only replica of a partition gives up no records unless an operator allows it. A reassignment changes nothing
@@ -431,7 +436,7 @@ bool ReplicaRepair::completed(JobId id, Job& result) {
     std::vector<OffsetRange> gaps;
     for (const LogSurvey::Segment& segment : salvage.survey->segments) {
       for (const OffsetRange& gap : segment.gaps) {
-        if (gap.end > std::max(gap.start, salvage.survey->log.log_start)) gaps.push_back(gap);
+        if (gap.end > gap.start) gaps.push_back(gap);
       }
     }
     for (auto& [broker, ranges] : salvage.unanswered) ranges = gaps;

@@ -90,7 +90,6 @@ ErrorCode CoordinatorRuntime::check() {
 // Everything that the log holds now has to be committed and read before the shard serves. A new leader keeps all of
 // it, so a decision that took less into account could contradict a record that is about to be committed.
 void CoordinatorRuntime::begin_load() {
-  failure_.clear();
   state_ = State::loading;
   load_end_ = log_->log_end();
   position_ = log_->log_start();
@@ -114,6 +113,8 @@ void CoordinatorRuntime::load_step() {
     if (!records.ok()) return on_read_error(records.error());
     if (!*records) return;  // readable() is called when they are here
     next_read_ = now_;
+    failed_read_count_ = 0;
+    failure_.clear();
     budget().spend(static_cast<int64_t>((*records)->batches.size() / kReplayedPerUnit));
     if ((*records)->batches.empty()) {
       position_ = end;  // compaction has removed the rest
@@ -134,10 +135,12 @@ void CoordinatorRuntime::load_step() {
 
 // A read also fails while the log recovers from a failed sync, or while the process has no file descriptor left.
 void CoordinatorRuntime::on_read_error(LogError error) {
+  constexpr int kReportedFailureCount = 10;
   if (error != LogError::io && error != LogError::not_ready) return failed(error);
   options_.sink->warn("cannot read a coordinator's log, and tries again",
                       {{"log", options_.name}, {"why", text(error.code())}});
   next_read_ = now_ + Duration::from_s(1);
+  if (++failed_read_count_ >= kReportedFailureCount) failure_ = text(error.code());
 }
 
 bool CoordinatorRuntime::replay_batches(BytesView batches) {
@@ -390,6 +393,8 @@ void CoordinatorRuntime::failed(LogError error) { fail(std::string(text(error.co
 
 void CoordinatorRuntime::unload(ErrorCode reason) {
   state_ = State::idle;
+  failed_read_count_ = 0;
+  failure_.clear();
   failed_append_.reset();
   if (std::exchange(batch_open_, false)) builder_.abandon();
   deferred_replies_.refuse_all(refuse_with(reason));

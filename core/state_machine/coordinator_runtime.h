@@ -88,6 +88,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
     return *shard_;
   }
   [[nodiscard]] CoordinatorWriter& writer() { return *this; }
+  // Also set while the reads of a load keep failing.
   [[nodiscard]] const std::string& failure() const { return failure_; }
   [[nodiscard]] size_t waiting_count() const { return deferred_replies_.size(); }
 
@@ -141,6 +142,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
   Offset load_end_{0};                    // where the log ended when we became its leader
   Offset position_{0};                    // how far the load has come
   Instant next_read_ = Instant::never();  // never: the load waits for a call of the log
+  int failed_read_count_ = 0;             // in a row
   size_t unknown_count_ = 0;
 
   std::unique_ptr<Timeline> timeline_;

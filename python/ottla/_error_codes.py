@@ -127,7 +127,7 @@ class ErrorCode(enum.IntEnum):
     SECURITY_DISABLED = 54
     # This part was not attempted, because another part of the request failed.
     OPERATION_NOT_ATTEMPTED = 55
-    # The disk under the partition failed; another replica may serve it.
+    # The replica is damaged, or its disk is full or has failed; ottla cluster says which.
     KAFKA_STORAGE_ERROR = 56
     # The node has no such data directory.
     LOG_DIR_NOT_FOUND = 57

@@ -159,7 +159,7 @@ std::string CoordinatorShards::catch_up(uint64_t round) {
 
 std::string CoordinatorShards::error() const {
   for (const auto& [index, shard] : shards_) {
-    if (shard.runtime->state() != CoordinatorRuntime::State::failed) continue;
+    if (shard.runtime->failure().empty()) continue;
     return std::string(options_.topic) + "-" + std::to_string(index.value()) + ": " + shard.runtime->failure();
   }
   return {};

@@ -5,19 +5,6 @@
 #include "core/model/limits.h"
 
 namespace ottla {
-namespace {
-
-// A log that has failed syncs nothing any more, although it may have acknowledged records that only the page cache has.
-bool has_unsynced_records(const LogTable& logs) {
-  bool found = false;
-  logs.for_each([&](const Log& log) {
-    const bool has_failed = log.state() == LogState::offline || log.state() == LogState::quarantined;
-    found |= has_failed && !log.settings().persisted && log.log_end() > log.manifest().end();
-  });
-  return found;
-}
-
-}  // namespace
 
 void Checkpointer::begin_shutdown() {
   OTTLA_ASSERT(shutdown_ == Shutdown::none && host_.closing);
@@ -46,7 +33,7 @@ int64_t Checkpointer::advance(Instant now) {
   }
   if (!position_.has_value()) {
     if (!journal.is_idle() || !journal.is_durable(last_frame_)) return 0;
-    if (is_shutdown && !is_requested_ && has_unsynced_records(logs_)) {
+    if (is_shutdown && !is_requested_ && has_unsynced_records_) {
       host_.sink.warn("a failed log could not be synced, so the next start counts as one after a crash",
                       {{"directory", host_.disk.name()}});
       shutdown_ = Shutdown::over;
@@ -71,6 +58,7 @@ int64_t Checkpointer::advance(Instant now) {
     }
     log->append_to_checkpoint(is_shutdown);
     if (is_shutdown) {
+      has_unsynced_records_ |= log->has_failed_unsynced();
       offsets_.recovery_points.push_back({log->partition(), log->manifest().end()});
       offsets_.log_starts.push_back({log->partition(), log->manifest().status.log_start});
     }

@@ -41,6 +41,7 @@ class Checkpointer {
   std::optional<TopicPartition> position_;  // of the last log that the checkpoint has, while one is under way
   FrameNumber last_frame_ = 0;              // of the last checkpoint
   Shutdown shutdown_ = Shutdown::none;
+  bool has_unsynced_records_ = false;  // so the shutdown is not clean
   ExportJob::Offsets offsets_;
   std::optional<JobId> export_job_;
 };

@@ -165,8 +165,15 @@ TEST(CoordinatorRuntime, a_load_goes_on_after_a_read_has_failed) {
   fixture.log.commit();
   fixture.tick();
   ASSERT_EQ(fixture.runtime.check(), ErrorCode::coordinator_load_in_progress) << "it has given up";
-  fixture.tick(Instant() + Duration::from_s(1));
+  for (int seconds = 1; seconds < 10; ++seconds) {
+    EXPECT_EQ(fixture.runtime.failure(), "");
+    fixture.log.fail_next_read(LogError::io);
+    fixture.tick(Instant() + Duration::from_s(seconds));
+  }
+  EXPECT_EQ(fixture.runtime.failure(), "disk operation failed");
+  fixture.tick(Instant() + Duration::from_s(10));
   EXPECT_EQ(fixture.runtime.check(), ErrorCode::none);
+  EXPECT_EQ(fixture.runtime.failure(), "");
 }
 
 TEST(CoordinatorRuntime, a_long_log_is_read_a_step_a_turn) {

@@ -68,6 +68,9 @@ class ClusterMonitor {
   std::set<BrokerId> restored;
   Replicas deleted;
   void bit_flipped(const TopicPartition& partition, BrokerId node) { damaged_[{partition, node}] = true; }
+  [[nodiscard]] bool is_damaged(const TopicPartition& partition, BrokerId node) const {
+    return damaged_.contains({partition, node}) && damaged_.at({partition, node});
+  }
   // Whether a partition with several replicas depends on this node's disk alone, because the others are lost or damaged.
   // If the disk stays readable, a replica that recovers from a power cut does not count either: it may find a torn batch,
   // and give up its place in the ISR for the longer log on that disk.
@@ -88,9 +91,6 @@ class ClusterMonitor {
   };
 
   void count_partition_changes(const MetadataImage& image);
-  [[nodiscard]] bool is_damaged(const TopicPartition& partition, BrokerId node) const {
-    return damaged_.contains({partition, node}) && damaged_.at({partition, node});
-  }
   void check_event(const ReportedEvent& event);
   void forget_recovered_nodes();
 

@@ -22,7 +22,7 @@ void ReplicaInvariants::observe(size_t node) {
                "has records of leader epoch " + std::to_string(latest.value()) + ", but knows only epoch " +
                    std::to_string(replica->leader_epoch().value()));
       }
-      partition.log_start = std::max(partition.log_start, replica->log_start());
+      partition.log_starts[broker] = std::max(partition.log_starts[broker], replica->log_start());
       if (record_commits(*replica, partition)) check_electable(topic, partition, true);
       if (replica->log_end() < partition.committed_end()) check_electable(topic, partition, false);
     }
@@ -55,7 +55,11 @@ bool ReplicaInvariants::is_uncommitted_loss(const ReportedEvent& loss) const {
 
 bool ReplicaInvariants::is_deleted_loss(const ReportedEvent& loss) const {
   const Partition* partition = find(loss.partition);
-  return partition != nullptr && loss.last_offset < partition->log_start;
+  const auto has_deleted = [&](const auto& entry) {
+    return entry.first != loss.node && loss.last_offset < entry.second;
+  };
+  return partition != nullptr && monitor_.is_damaged(loss.partition, loss.node) &&
+         std::ranges::any_of(partition->log_starts, has_deleted);
 }
 
 void ReplicaInvariants::observe_proposals(const AlterPartition& request) {

@@ -10,6 +10,7 @@
 // need that second fault.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -31,7 +32,7 @@ class ReplicaInvariants {
   void observe(BrokerId to, const PeerMessage& message);
   // Whether this report of a loss is about a watched partition, and begins above all that was ever committed there.
   [[nodiscard]] bool is_uncommitted_loss(const ReportedEvent& loss) const;
-  // Whether it ends below a log start that a replica has had.
+  // Whether it comes from a damaged replica, and ends below a log start that another one has had.
   [[nodiscard]] bool is_deleted_loss(const ReportedEvent& loss) const;
 
  private:
@@ -44,7 +45,7 @@ class ReplicaInvariants {
     TopicPartition name;
     std::vector<EpochRange> committed{};       // in order
     LeaderEpoch first_epoch = kNoLeaderEpoch;  // what earlier leaders have committed may be lost
-    Offset log_start{0};                       // the highest of its replicas
+    std::map<BrokerId, Offset> log_starts{};   // the highest of each replica
     bool is_persisted = false;
     bool is_at_risk = false;
     std::optional<AlterPartition::Partition> proposal{};  // that the controller may still accept

@@ -41,13 +41,7 @@ TEST_F(Repair, stores_a_missed_deletion_before_it_joins_the_isr) {
   late.pause(Duration::from_s(600));
   ASSERT_TRUE(
       until([&] { return machine(leader_at).broker().image()->find_topic("t")->partitions[0].isr().size() == 2; }));
-  std::optional<ErrorCode> result;
-  SimClient& client = world_->add_client();
-  client.client().admin().delete_records(partitions_[0], Offset(10), Duration::from_s(10),
-                                         [&](const OffsetOutcome& outcome) { result = outcome.error; });
-  client.wakeup();
-  ASSERT_TRUE(until([&] { return result.has_value(); }));
-  ASSERT_EQ(result, ErrorCode::none);
+  ASSERT_EQ(delete_records(Offset(10)), ErrorCode::none);
   late.disk().faults().add({.operation = IoOperation::write,
                             .code = IoError::too_many_files,
                             .permanent = true,
@@ -253,6 +247,20 @@ TEST_F(Repair, trusts_no_replica_whose_sync_has_failed_in_a_shutdown) {
     ASSERT_TRUE(until([&] { return is_in_sync(); }));
     expect_all_records();
   }
+}
+
+// The state of producers is rebuilt from them.
+TEST_F(Repair, restores_batches_below_the_log_start) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {.settings = {{"log.flush.offset.checkpoint.interval.ms", "100"}}}));
+  write_some_pages();
+  stop_writing();
+  const StoredReplica before = read_stored_replica(machine(0), partitions_[0]);
+  ASSERT_EQ(delete_records(before.rbegin()->first), ErrorCode::none);
+  world_->run(Duration::from_ms(500));  // until then the journal has copies, which would repair the damage
+  for (size_t node = 0; node < 3; ++node) damage_records(node, static_cast<int64_t>(node) + 1);
+  ASSERT_TRUE(until([&] { return logged("repaired a damaged replica") == 3 && is_in_sync(); }));
+  const auto is_whole = [&](size_t node) { return read_stored_replica(machine(node), partitions_[0]) == before; };
+  EXPECT_TRUE(is_whole(0) || is_whole(1) || is_whole(2)) << "a deleted batch was left out";
 }
 
 TEST_F(Repair, waits_for_a_node_that_may_have_the_damaged_records) {

@@ -128,6 +128,15 @@ class Repair : public testing::Test {
     return first == read_stored_replica(machine(1), partitions_[0]) &&
            first == read_stored_replica(machine(2), partitions_[0]);
   }
+  std::optional<ErrorCode> delete_records(Offset end) {
+    std::optional<ErrorCode> result;
+    SimClient& client = world_->add_client();
+    client.client().admin().delete_records(partitions_[0], end, Duration::from_s(10),
+                                           [&](const OffsetOutcome& outcome) { result = outcome.error; });
+    client.wakeup();
+    until([&] { return result.has_value(); });
+    return result;
+  }
   void stop_writing() {
     producer_->quiesce();
     ASSERT_TRUE(until([&] { return producer_->idle(); }, 150));
