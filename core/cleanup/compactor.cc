@@ -264,11 +264,10 @@ bool Compactor::handle_result(Log& log, CompactionJob& done, Instant at) {
     return false;
   }
   CompactedGroup group = pass->take_group();
-  if (!log.replace_segments(generation_, group.end, std::move(group.segment)).ok()) {
+  if (!log.replace_segments(generation_, group.end, std::move(group.segment), group.removed_tombstones_end).ok()) {
     states_[partition_].not_before = at + options_.retry_after;
     return false;
   }
-  log.tombstones_removed_below(group.removed_tombstones_end);
   if (at < resume_at_) {
     paused_ = std::move(pass);
   } else {

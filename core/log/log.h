@@ -259,12 +259,13 @@ class Log {
   // Puts `compacted` in the place of the closed segments from its base up to `end`, after the earlier replacements. Its
   // file is durable as "<base>.log.cleaned". The host is notified when it is done. Fails with not_ready when the log's
   // generation is not `generation`, or the first segment is gone: the next pass or startup removes the file.
-  LogResult<> replace_segments(uint64_t generation, Offset end, LoadedSegment compacted);
+  LogResult<> replace_segments(uint64_t generation, Offset end, LoadedSegment compacted, Offset removed_tombstones_end);
   [[nodiscard]] bool is_replacing() const { return !replacements_.empty(); }
   // Compaction may have dropped tombstones and transaction markers below this offset. A replica that ends lower may
   // lack them, and keep what they would have removed. After a restart it is unknown, so it covers all closed segments.
+  // It rises at the moment of each removal, so a reader that remembers it notices what happens during its read.
   [[nodiscard]] Offset removed_tombstones_end() const { return removed_tombstones_end_; }
-  void tombstones_removed_below(Offset end) { removed_tombstones_end_ = std::max(removed_tombstones_end_, end); }
+  void tombstones_removed_below(Offset end) { removed_tombstones_end_ = std::max(removed_tombstones_end_ + 1, end); }
   // Damage was found. Logged once; nothing is served from here on.
   void quarantine(std::string what);
   // The whole disk has failed, and the directory's owner reports that.
@@ -331,7 +332,7 @@ class Log {
   void report_load(const LoadedLog& log);
   void load_failed(IoError error);
   void finish_load();
-  void install_segments(LoadedLog& log, bool is_truncation);
+  void install_segments(LoadedLog& log, bool is_truncation, bool is_rewrite);
   void rewrite_unsynced();
 
   // log_read.cc
@@ -394,6 +395,7 @@ class Log {
   struct Replacement {
     std::unique_ptr<Segment> segment;  // until it is in its place
     Offset end;
+    Offset removed_tombstones_end;
     bool is_done = false;
   };
   std::vector<Replacement> replacements_;

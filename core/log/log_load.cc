@@ -259,7 +259,7 @@ void Log::finish_load() {
   const PendingLoad plan = std::exchange(load_, {});
   load_.is_first = false;
   LoadedLog& log = *plan.result;
-  install_segments(log, plan.truncate_to.has_value());
+  install_segments(log, plan.truncate_to.has_value(), plan.rewrites);
   log_start_ = sync_.log_start = manifest_.status.log_start;
   log_end_ = sync_.end = manifest_.end();
   high_watermark_ =
@@ -294,7 +294,7 @@ void Log::finish_load() {
 }
 
 // Segments that a truncation has not read keep their files, indexes and checked ranges.
-void Log::install_segments(LoadedLog& log, bool is_truncation) {
+void Log::install_segments(LoadedLog& log, bool is_truncation, bool is_rewrite) {
   OTTLA_ASSERT(log.segments.size() == manifest_.segments.size(), log.segments.size(), manifest_.segments.size());
   std::vector<std::unique_ptr<Segment>> segments;
   auto old = segments_.begin();
@@ -316,7 +316,8 @@ void Log::install_segments(LoadedLog& log, bool is_truncation) {
     OTTLA_ASSERT(segments.back()->entry() == manifest_.segments[index], base);
   }
   segments_ = std::move(segments);
-  removed_tombstones_end_ = settings_->compacts && segments_.size() > 1 ? active().base() : Offset(0);
+  // Streams and loads go on after a rewrite, and compare this with what they remember.
+  if (!is_rewrite) removed_tombstones_end_ = settings_->compacts && segments_.size() > 1 ? active().base() : Offset(0);
   // A process that was killed may have reserved space here.
   if (!is_exact_ && active().size() > settings_->reserve_from) active_segment().reserved_end = active().size();
 }
@@ -397,7 +398,8 @@ void Log::end_compaction() {
   advance();
 }
 
-LogResult<> Log::replace_segments(uint64_t generation, Offset end, LoadedSegment compacted) {
+LogResult<> Log::replace_segments(uint64_t generation, Offset end, LoadedSegment compacted,
+                                  Offset removed_tombstones_end) {
   OTTLA_TRY_DONE(check_ready());
   const Segment* first = find_segment(compacted.content.base());
   // Retention may have taken the first segment meanwhile.
@@ -405,7 +407,9 @@ LogResult<> Log::replace_segments(uint64_t generation, Offset end, LoadedSegment
   OTTLA_ASSERT(find_segment(end) != nullptr && first->base() < end && compacted.content.end() <= end, first->base(),
                end);
   compacted.snapshot_crc = first->snapshot_crc;
-  replacements_.push_back({.segment = std::make_unique<Segment>(std::move(compacted)), .end = end});
+  replacements_.push_back({.segment = std::make_unique<Segment>(std::move(compacted)),
+                           .end = end,
+                           .removed_tombstones_end = removed_tombstones_end});
   advance();
   return {};
 }
@@ -438,6 +442,7 @@ void Log::advance_replacement() {
   OTTLA_ASSERT(std::none_of(first, end, [](const auto& segment) { return segment->is_unsynced(); }), base);
   *first = std::move(next.segment);
   segments_.erase(std::next(first), end);
+  if (next.removed_tombstones_end > base) tombstones_removed_below(next.removed_tombstones_end);
   start_job(std::make_unique<ChangeJob>(host_.disk, host_.marks, manifest_, false));
 }
 

@@ -153,7 +153,8 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
     response.producers = log.producers().encode_below(log.log_start());
   if (needs_full_truncation(start, request.log_end, log.log_start()) || lacks_start || !response.producers.empty() ||
       (is_empty && request.log_end > empty_end_max) ||
-      (!is_empty && !state->in_isr_or_elr && request.log_end < log.removed_tombstones_end())) {
+      (!is_empty && !state->in_isr_or_elr && request.log_end < log.log_end() &&
+       request.log_end < log.removed_tombstones_end())) {
     response.verdict = Verdict::needs_full_truncation;
   } else if (!is_empty &&
              (response.epoch_end.epoch != request.last_epoch || response.epoch_end.end_offset < request.log_end)) {

@@ -103,5 +103,33 @@ TEST(CompactorTransactions, keeps_the_last_batch_of_producers_through_shutdowns_
   }
 }
 
+// A coordinator or a follower may begin to read at any step. It may see aborted records, and then miss their marker.
+TEST(RemovedTombstones, are_noticed_by_a_reader_that_began_at_any_step_before) {
+  for (const bool restarts : {false, true}) {
+    for (int steps = 0;; ++steps) {
+      CompactedLog one;
+      one.send(1, {"a=aborted"}, true);
+      one.end_transaction(1, false);
+      for (int pass = 0; pass < 3; ++pass) {  // one removes the record, and one gives the marker its horizon
+        if (pass > 0) one.compact();
+        one.send(1, {std::to_string(pass) + "=kept"});
+        ASSERT_TRUE(one.log().roll().ok());
+        one.world.sync_files();
+      }
+      if (restarts) one.world.restart();
+      ASSERT_EQ(one.markers().size(), 1U);
+      const int64_t size = one.log().size();
+      one.world.wall = one.world.wall + Duration::from_s(2);
+      one.begin_pass(steps);
+      if (one.log().size() < size) break;
+      ASSERT_LT(steps, 100);
+      const Offset remembered = one.log().removed_tombstones_end();
+      one.world.run_until_idle();
+      ASSERT_EQ(one.markers().size(), 0U);
+      ASSERT_GT(one.log().removed_tombstones_end(), remembered) << "the reader goes on after step " << steps;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace ottla::log_testing
