@@ -164,6 +164,8 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
     state->stream = request.stream.number;
     state->log_start = request.log_start;
     state->sent_end = request.log_end;
+    // Even a high watermark of 0 tells the follower that it lacks no records.
+    if (log.log_end() == Offset(0)) state->sent_high_watermark = Offset(-1);
     state->removed_tombstones_end = log.removed_tombstones_end();
   }
   return response;

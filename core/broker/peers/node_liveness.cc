@@ -21,7 +21,9 @@ void NodeLiveness::apply(const MetadataDelta& delta, Instant now) {
 bool NodeLiveness::is_up(const BrokerImage& broker, Instant now) const {
   if (broker.fenced) return false;
   const auto lost = lost_.find(broker.id);
-  return lost == lost_.end() || (lost->second.ended != broker.incarnation && !lost->second.is_suspected(now));
+  if (lost == lost_.end()) return true;
+  const bool has_exited = lost->second.ended == broker.incarnation && now - lost->second.ended_at < kFencingMax;
+  return !has_exited && !lost->second.is_suspected(now);
 }
 
 bool NodeLiveness::is_listed(const BrokerImage& broker, Instant now) const {

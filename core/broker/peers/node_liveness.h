@@ -20,6 +20,9 @@ class NodeLiveness {
   // listed, together with the partitions that the node led, although the same response names their new leaders. They
   // then wait for the next periodic refresh.
   static constexpr Duration kListedMax = Duration::from_s(10);
+  // A refused connection counts as an exit, but a firewall can refuse one, too. The two nodes may have no reason to connect
+  // again. So a process counts as alive again if the controller has not fenced it in this time.
+  static constexpr Duration kFencingMax = Duration::from_s(10);
 
   void link_closed(BrokerId node, Instant now) {
     Lost& lost = lost_[node];
@@ -29,6 +32,7 @@ class NodeLiveness {
   void process_exited(BrokerId node, const Incarnation& process, Instant now) {
     Lost& lost = lost_[node];
     lost.ended = process;
+    lost.ended_at = now;
     lost.awaited_until = lost.suspected_until.value_or(now + kDetectionMax);
   }
   void reconnected(BrokerId node) { lost_.erase(node); }
@@ -42,7 +46,8 @@ class NodeLiveness {
 
  private:
   struct Lost {
-    Incarnation ended;                       // the process that has ended; zero: it may be alive
+    Incarnation ended;  // the process that has ended; zero: it may be alive
+    Instant ended_at;
     std::optional<Instant> suspected_until;  // when it will be known whether the node is alive; empty: it has a link
     Instant awaited_until;                   // by then the partitions of `ended` have new leaders
     [[nodiscard]] bool is_suspected(Instant now) const { return suspected_until && now < *suspected_until; }

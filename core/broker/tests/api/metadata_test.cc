@@ -318,6 +318,17 @@ TEST(Metadata, waits_for_a_new_leader_although_the_node_has_restarted_at_once) {
   EXPECT_EQ(broker.response<Response>().topics[0].partitions[0].leader_id, -1);
 }
 
+TEST(Metadata, names_a_leader_again_that_has_refused_a_link_and_is_not_fenced) {
+  Handlers broker;
+  broker.add_broker({.id = 2});
+  broker.add_topic("t", 1, {2});
+  broker.services.node_liveness->process_exited(
+      BrokerId(2), broker.services.image->find_broker(BrokerId(2))->incarnation, broker.services.now);
+  broker.pass(NodeLiveness::kFencingMax);
+  broker.send(Names({"t"}).request, 13);
+  EXPECT_EQ(broker.response<Response>().topics[0].partitions[0].leader_id, 2) << "it counts as dead for good";
+}
+
 TEST(Metadata, waits_only_a_moment_for_a_new_leader) {
   Handlers broker;
   broker.add_broker({.id = 2});

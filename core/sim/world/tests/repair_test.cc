@@ -263,6 +263,21 @@ TEST_F(Repair, restores_batches_below_the_log_start) {
   EXPECT_TRUE(is_whole(0) || is_whole(1) || is_whole(2)) << "a deleted batch was left out";
 }
 
+// Otherwise it would give up each leadership, even for a replica whose disk has just been lost.
+TEST_F(Repair, tells_a_follower_of_an_empty_partition_that_it_lacks_nothing) {
+  ASSERT_NO_FATAL_FAILURE(begin(1, {.has_producer = false}));
+  world_->run(Duration::from_s(1));
+  SimMachine& follower = machine((leader() + 1) % 3);
+  follower.kill();
+  for (const JournalFile& file : find_journal_files(follower.disk().list("").value()))
+    ASSERT_TRUE(follower.disk().unlink(file.name()).ok());
+  ASSERT_TRUE(follower.start());
+  world_->run(Duration::from_s(5));
+  ASSERT_TRUE(is_in_sync());
+  const Replica* replica = follower.broker().replica(*image().find_topic("t"), PartitionIndex(0));
+  EXPECT_FALSE(replica->log().may_lack_records()) << "it still distrusts its log";
+}
+
 TEST_F(Repair, waits_for_a_node_that_may_have_the_damaged_records) {
   ASSERT_NO_FATAL_FAILURE(begin(1, {.settings = {{"log.flush.offset.checkpoint.interval.ms", "100"}}}));
   write_some_pages();

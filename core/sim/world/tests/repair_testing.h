@@ -30,6 +30,7 @@ class Repair : public testing::Test {
     int32_t partition_count = 1;
     int16_t factor = 3;
     std::map<std::string, std::string> settings{};
+    bool has_producer = true;
   };
 
   void begin(uint64_t seed, const Shape& shape) {
@@ -61,6 +62,7 @@ class Repair : public testing::Test {
     }
     partitions_.clear();
     for (int32_t index = 0; index < shape.partition_count; ++index) partitions_.push_back({"t", PartitionIndex(index)});
+    if (!shape.has_producer) return;
     producer_.emplace(*world_, *invariants_, 1, partitions_, ProducerOptions(), Duration::from_ms(10));
     ASSERT_TRUE(keeps_writing());
   }
