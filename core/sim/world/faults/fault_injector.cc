@@ -358,7 +358,8 @@ void FaultInjector::lose_last_messages(size_t node) {
 
 bool FaultInjector::set_clock_wrong(size_t node) {
   if (std::exchange(has_wrong_clock_, true)) return false;
-  const Duration error = Duration::from_s(int64_t{8} * 24 * 3600);
+  // Each machine has its own error. The controller may still have the last victim's time, and two equal ones are a majority.
+  const Duration error = Duration::from_s((int64_t{8} * 24 + static_cast<int64_t>(node)) * 3600);
   world_.trace().record(id_of(node), "its clock is eight days ahead");
   world_.machine(node).wall_clock().jump(error);
   world_.clock().after(random_ms(1, 6'000), [this, node, error] {
