@@ -591,6 +591,7 @@ LoadResult<Job::Step> MendJob::advance() {
     OTTLA_TRY(out_, directory_.disk.create(path + std::string(kCleanedSuffix)));
     checksum_ = SegmentChecksum(survey_.log, segment.base);
     out_size_ = 0;
+    out_end_ = segment.base;
     next_gap_ = 0;
   }
   for (size_t size = 0; size < kSalvageStepSize;) {
@@ -635,14 +636,22 @@ IoResult<> MendJob::end_segment(const LogSurvey::Segment& segment) {
   return directory_.sync();
 }
 
-IoResult<> MendJob::fill(const Gap& gap) {
+IoResult<> MendJob::fill(Gap gap) {
   last_epoch_ = gap.epoch_before;
   const bool is_compacted = survey_.log.is_compacted;
   Bytes damaged;
   bool had_no_records = false;
   if (is_compacted) {
-    OTTLA_TRY(damaged, reader_->read_skipped());
     const bool ends_file = reader_->end() == gap.start;
+    // The file has all its bytes but a wrong checksum, so its last batch may have moved down and left this gap.
+    if (!reader_->has_skipped() && checksum_.syndrome() != 0) {
+      if (syndrome_ == 0) return {};  // the second pass moves it back
+      const OffsetRange written{survey_.segments[*next_].base, gap.start};
+      OTTLA_TRY_DONE(write_loss_report(directory_.disk, survey_.log, kUnverifiedReportPrefix, written, {}, losses_));
+    }
+    gap.start = std::max(gap.start, out_end_);
+    if (!reader_->has_skipped() && gap.start >= gap.end) return {};
+    OTTLA_TRY(damaged, reader_->read_skipped());
     if (std::ssize(damaged) == reader_->skipped_size()) {
       const std::vector<Bytes> own = GapRestorer(gap, survey_.log.epochs, donated_).restore(damaged, ends_file);
       for (const Bytes& batch : own) OTTLA_TRY_DONE(write(batch));
@@ -718,6 +727,7 @@ IoResult<> MendJob::write(BytesView batch) {
   OTTLA_TRY_DONE(out_->write(out_size_, batch));
   out_size_ += std::ssize(batch);
   const BatchView view = BatchView::only(batch).value();
+  out_end_ = view.next_offset();
   last_epoch_ = view.leader_epoch();
   last_timestamp_ = view.max_timestamp();
   return {};

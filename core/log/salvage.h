@@ -183,7 +183,7 @@ class MendJob final : public SalvageJob {
   LoadResult<Step> advance() override;
   IoResult<> note_repair(bool is_finished);
   IoResult<> end_segment(const LogSurvey::Segment& segment);
-  IoResult<> fill(const Gap& gap);
+  IoResult<> fill(Gap gap);
   IoResult<> report_loss(OffsetRange offsets);
   IoResult<> write_empty(OffsetRange offsets);
   IoResult<> write(BytesView batch);
@@ -195,6 +195,7 @@ class MendJob final : public SalvageJob {
   size_t next_gap_ = 0;
   FilePtr out_;
   int64_t out_size_ = 0;
+  Offset out_end_;
   uint32_t syndrome_ = 0;  // not 0: the segment is written a second time, to correct an offset
   LeaderEpoch last_epoch_ = kNoLeaderEpoch;
   std::vector<Loss> losses_;

@@ -127,13 +127,14 @@ class JournalReplay {
 
 // A batch's checksum leaves out its base offset and its leader epoch. Returns whether the two say that the same records
 // were stored again later. They are damaged instead if no segment can span the distance, as after a torn write, or if
-// the batch in `rest` cannot follow them.
-bool is_stored_again(const BatchView& stored, const BatchView& copy, BytesView rest) {
+// `rest` does not confirm them. A power cut may have torn it, and then only the copies have the acknowledged batches.
+bool is_stored_again(const BatchView& stored, const BatchView& copy, BytesView rest, bool is_last_copy) {
   if (stored.base_offset() < copy.base_offset() || stored.leader_epoch() < copy.leader_epoch()) return false;
   if (stored.base_offset() == copy.base_offset() && stored.leader_epoch() == copy.leader_epoch()) return false;
   if (stored.base_offset() - copy.base_offset() > INT32_MAX || !stored.crc_matches()) return false;
   const auto next = BatchView::first_of(rest);
-  return !next.ok() || (next->base_offset() > stored.last_offset() && next->leader_epoch() >= stored.leader_epoch());
+  if (!next.ok()) return rest.empty() && is_last_copy;
+  return next->base_offset() > stored.last_offset() && next->leader_epoch() >= stored.leader_epoch();
 }
 
 // Whether the first batch that differs from its copy is one that compaction or a later leader has written. No crash
@@ -149,7 +150,7 @@ IoResult<bool> has_later_batch(const File& file, int64_t size, int64_t position,
     if (stored->size() == copy->size() && stored->crc() == copy->crc()) {
       at += copy->size();
       // An import has no checksum of the segment, so it would serve a damaged header that stays.
-      if (!is_import && is_stored_again(*stored, *copy, bytes.view().from(at))) return true;
+      if (!is_import && is_stored_again(*stored, *copy, bytes.view().from(at), at == copies.size())) return true;
       continue;
     }
     return stored->crc_matches() &&

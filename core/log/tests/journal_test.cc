@@ -593,6 +593,26 @@ TEST(Journal, a_damaged_offset_or_epoch_is_repaired_from_its_copy_or_reported) {
   }
 }
 
+TEST(Journal, a_damaged_epoch_before_a_torn_batch_costs_no_copy) {
+  LogWorld origin(19, settings_of(true), small_journal());
+  Log& log = origin.create();
+  for (const char* value : {"a", "b"}) origin.append(log, {value});
+  origin.run_until_idle();
+  const DiskImage whole = DiskImage::of(origin.disk);
+  const std::string segment = "t-0/" + offset_file_name(Offset(0), kLogSuffix);
+  const size_t batch_size = whole.files.at(segment).size() / 2;
+  for (const size_t zeros : {size_t{0}, batch_size}) {
+    DiskImage image = whole;
+    image.files[segment][batch_format::kLeaderEpoch + 3] ^= 4;
+    image.files[segment].resize(batch_size);
+    image.files[segment].resize(batch_size + zeros);
+    LogWorld world(1, settings_of(true), small_journal());
+    start_on(world, image);
+    ASSERT_EQ(world.load().state(), LogState::ready) << "the copies are dropped";
+    EXPECT_TRUE(DiskImage::of(world.disk).files[segment] == whole.files.at(segment));
+  }
+}
+
 TEST(Journal, an_import_keeps_the_bytes_from_a_wrong_batch_on) {
   LogWorld origin(16, settings_of(true), small_journal());
   Log& log = origin.create();

@@ -260,6 +260,20 @@ TEST_F(CompactedMending, moves_a_batch_back_from_offsets_that_compaction_has_fre
   EXPECT_TRUE(is_reported());
 }
 
+TEST_F(CompactedMending, moves_the_last_batch_of_a_file_back_and_takes_no_second_copy) {
+  constexpr size_t kOne = size_t{8} * 7;
+  ASSERT_TRUE(is_restored("", "", {}));
+  for (size_t bit = kOne; bit < kOne + 8; ++bit) {
+    for (const auto& other : {std::vector{deleted_, last_}, std::vector<std::string>()}) {
+      EXPECT_TRUE(mend(first_ + flipped(last_, bit), other) == first_ + last_) << "the last batch has moved: " << bit;
+      EXPECT_TRUE(losses_.empty()) << bit;
+    }
+  }
+  mend(first_ + flipped(flipped(last_, kOne), kOne + 4), {last_});
+  ASSERT_FALSE(losses_.empty());
+  EXPECT_EQ(losses_[0].offsets.start, Offset(0)) << "the report leaves out the batch that has moved";
+}
+
 TEST_F(CompactedMending, restores_the_last_batch_of_a_file) {
   EXPECT_EQ(mend(first_ + flipped(last_, kBodyBit), {deleted_}), first_ + last_);
   EXPECT_TRUE(losses_.empty());
