@@ -158,10 +158,11 @@ TEST_F(CopyRules, a_source_that_was_truncated_and_has_grown_again_is_not_continu
   backup();
   roll_source_back(disks);
   clusters.run(Duration::from_s(1));
-  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("it ends below offset 2"));
+  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr(std::string(kSourceTruncated) + ": it ends below offset 2"));
   write({"other"});
   write({"c"});
-  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("t-0: the source was truncated, or is another log"));
+  EXPECT_THAT(mirror_for_a_while().warnings,
+              HasSubstr("t-0: " + std::string(kSourceTruncated) + ", or is another log"));
   EXPECT_THAT(promote_all().error, HasSubstr("cannot promote partition t-0"));
   EXPECT_EQ(copied(), "0=a1=b") << "two histories are mixed";
   EXPECT_THAT(backup().problems, testing::ElementsAre(HasSubstr("is another log")));
@@ -347,7 +348,8 @@ TEST_F(CopyRules, a_timestamp_in_the_future_does_not_hide_missed_tombstones) {
   pass_days(-8);
   clusters.run(Duration::from_s(20));
   ASSERT_LT(clusters.read(clusters.source, t, false).size(), 5U);
-  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("missed tombstones")) << "missed tombstones are not reported";
+  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("missed " + std::string(kTombstonesMissed)))
+      << "missed tombstones are not reported";
 }
 
 TEST_F(CopyRules, verify_counts_the_records_that_only_one_side_has) {
@@ -475,9 +477,11 @@ TEST_F(CopyRules, a_copy_that_may_lack_tombstones_says_so_and_a_backup_begins_an
   for (const char* value : {"b", "b", "b", "c"}) clusters.run(Duration::from_s(5)), write({value});
   clusters.run(Duration::from_s(5));
   ASSERT_LT(clusters.read(clusters.source, t, false).size(), 5U);
-  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("missed tombstones")) << "missed tombstones are not reported";
-  EXPECT_THAT(promote_all().error, HasSubstr("missed tombstones")) << "missed tombstones are not reported";
-  EXPECT_THAT(backup().problems, testing::ElementsAre(HasSubstr("may lack tombstones")))
+  EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("missed " + std::string(kTombstonesMissed)))
+      << "missed tombstones are not reported";
+  EXPECT_THAT(promote_all().error, HasSubstr("missed " + std::string(kTombstonesMissed)))
+      << "missed tombstones are not reported";
+  EXPECT_THAT(backup().problems, testing::ElementsAre(HasSubstr("may lack " + std::string(kTombstonesMissed))))
       << "missed tombstones are not reported";
   pass_days(1);
   const Manifest renewed = backup();

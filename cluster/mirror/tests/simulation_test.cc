@@ -328,8 +328,8 @@ class CopyRun {
     }
     await_nodes();
     for (const SimProcess& process : clusters_.processes) {
-      require(process.warnings.find("truncated") == std::string::npos &&
-                  process.warnings.find("tombstones") == std::string::npos,
+      require(process.warnings.find(kSourceTruncated) == std::string::npos &&
+                  process.warnings.find(kTombstonesMissed) == std::string::npos,
               "a false alarm: " + process.warnings);
     }
     return processes;

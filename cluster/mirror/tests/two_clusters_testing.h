@@ -16,6 +16,11 @@
 
 namespace ottla::mirror {
 
+// Parts of the warnings that a copy may be wrong. The simulation fails if a user gets one without a cause. The tests of the
+// rules expect the same words, so a new wording cannot turn that check off.
+inline constexpr const char* kSourceTruncated = "the source was truncated";
+inline constexpr const char* kTombstonesMissed = "tombstones and transaction markers";
+
 class TwoClusters;
 
 // It fails, loses answers, and applies requests late. It counts a key that gets other bytes as a violation.
