@@ -17,7 +17,7 @@ ErrorCode error_code(LogError error) {
     case LogError::epoch_too_old: return ErrorCode::fenced_leader_epoch;
     case LogError::batch_malformed: return ErrorCode::corrupt_message;
     case LogError::out_of_order_sequence: return ErrorCode::out_of_order_sequence_number;
-    case LogError::reused_sequence: return ErrorCode::unknown_producer_id;  // clients abort, and bump their epoch
+    case LogError::reused_sequence: return ErrorCode::unknown_producer_id;  // librdkafka aborts, and bumps its epoch
     case LogError::invalid_producer_epoch:
     case LogError::producer_fenced: return ErrorCode::invalid_producer_epoch;
     case LogError::coordinator_fenced: return ErrorCode::transaction_coordinator_fenced;
