@@ -216,6 +216,12 @@ def test_a_run_of_the_simulators_tests_is_repeated():
     run = ottla.Simulation(workload="records", nodes=1, seed=1)
     assert run.explain().startswith("Every invariant held: ")
     assert run.events().columns == ["ms", "who", "what"]
+    assert repr(run) == "<ottla.Simulation seed=1, 1 nodes, after a workload>"
+    for call in (run.lost, run.nodes[0].kill, lambda: run.run(ms=1), lambda: run.at(ms=0)):
+        with pytest.raises(ottla.Error, match="only its events can be listed"):
+            call()
+    with pytest.raises(ValueError, match="a seed is a whole number"):
+        ottla.Simulation(workload="records", seed=1.5)
     with pytest.raises(
         ottla.Error,
         match="there is no workload tea; there is records, groups, transactions, cluster, schemas and queues",
@@ -255,7 +261,7 @@ def test_the_command_says_what_is_wrong():
     assert "needs --workload" in shell("ottla sim --replication-factor 1", code=2)
     assert "takes no lines" in shell("ottla sim --workload records lost", code=2)
     assert "takes no settings" in shell("ottla sim --workload records --set min.insync.replicas=2", code=2)
-    assert "a seed is a number from 0" in shell("ottla sim --workload records --seed -1", code=2)
+    assert "a seed is a whole number from 0" in shell("ottla sim --workload records --seed -1", code=2)
 
 
 def test_the_command_ends_quietly_when_its_pipe_is_closed():

@@ -240,7 +240,7 @@ class Simulation:
     settings   of the nodes, as for ottla.Cluster; keywords, too: min_insync_replicas=2. One that has no effect raises a
                SettingError
     workload   repeats a run of the simulator's own tests, with its faults; explain() says how it ended, and events()
-               what happened. `replication_factor` is that of its partitions
+               what happened. Other calls raise an error. `replication_factor` is that of its partitions
 
     >>> sim = ottla.Simulation(seed=7, nodes=3)
     >>> sim.create_topic("orders", replication_factor=3)
@@ -273,8 +273,8 @@ class Simulation:
     ) -> None:
         if replication_factor is not None and workload is None:
             raise ValueError("replication_factor needs a workload; without one, give it to create_topic()")
-        if not 0 <= seed < 2**64:
-            raise ValueError(f"a seed is a number from 0 to 2**64 - 1, not {seed}")
+        if not 0 <= seed < 2**64 or seed != int(seed):
+            raise ValueError(f"a seed is a whole number from 0 to 2**64 - 1, not {seed}")
         pairs = list(pairs_of(None, settings, keywords))
         self._set(_native.Simulation(pairs, nodes, seed), seed, nodes)
         if workload is not None:
@@ -595,7 +595,8 @@ class Simulation:
         return Console(self, self._native.console_url(), height)
 
     def __repr__(self) -> str:
-        return f"<ottla.Simulation seed={self.seed}, {len(self.nodes)} nodes, at {self.ms:g} ms>"
+        when = f"at {self.ms:g} ms" if self._workload_result is None else "after a workload"
+        return f"<ottla.Simulation seed={self.seed}, {len(self.nodes)} nodes, {when}>"
 
     def __reduce__(self) -> str | tuple[Any, ...]:
         raise TypeError("a simulation cannot be pickled; make another one with the same seed and steps")

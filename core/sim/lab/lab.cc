@@ -29,6 +29,12 @@ LabResult<Reply> dispatch(Lab& lab, const auto& entries, std::string_view line) 
                           "there is no \"" + step.command() + "\" here; there is " + join_list(names)});
 }
 
+// A workload runs in a world of its own, so the lab's other steps and tables would describe an empty cluster.
+LabError workload_has_only_events() {
+  return {ErrorCode::invalid_argument,
+          "a workload's run has ended, and only its events can be listed; for steps, start a simulation without one"};
+}
+
 }  // namespace
 
 std::span<const Lab::Entry<Lab::Command>> Lab::commands() {
@@ -95,10 +101,18 @@ LabResult<std::unique_ptr<Lab>> Lab::open(const LabOptions& options) {
   return lab;
 }
 
-LabResult<std::string> Lab::execute(std::string_view line) { return dispatch<std::string>(*this, commands(), line); }
-LabResult<Table> Lab::table(std::string_view line) { return dispatch<Table>(*this, table_queries(), line); }
+LabResult<std::string> Lab::execute(std::string_view line) {
+  if (workload_run_) return Failure(workload_has_only_events());
+  return dispatch<std::string>(*this, commands(), line);
+}
+
+LabResult<Table> Lab::table(std::string_view line) {
+  if (workload_run_ && Step(line).command() != "events") return Failure(workload_has_only_events());
+  return dispatch<Table>(*this, table_queries(), line);
+}
 
 LabResult<std::unique_ptr<Lab>> Lab::rewind(Duration to) const {
+  if (workload_run_) return Failure(workload_has_only_events());
   if (to < Duration() || to > now()) {
     return Failure(LabError{ErrorCode::invalid_argument, "a simulation can only rewind to the past: from 0 to " +
                                                              Step::text_of(now()) + " ms; to go on, run"});
