@@ -30,6 +30,29 @@ void expect_whole_window(LogWorld& world) {
   }
 }
 
+// A snapshot has only a producer's last batch. So without segments and side file, the others are only in memory.
+TEST(EarlierProducers, outlast_a_truncation_when_no_file_has_them) {
+  LogWorld world(1);
+  Log& log = world.create();
+  for (int32_t sequence = 0; sequence < 5; ++sequence) {
+    world.append(log, {"a"}, sent(sequence));
+    ASSERT_TRUE(log.roll().ok());
+    world.run_until_idle();
+    ASSERT_TRUE(log.seal(world.now, false).has_value());
+    world.run_until_idle();
+  }
+  ASSERT_TRUE(log.raise_log_start(Offset(3)).ok());
+  world.run_until_idle();
+  ASSERT_EQ(log.release_below_log_start(world.now), 3U);
+  world.run_until_idle();
+  ASSERT_TRUE(world.disk.unlink("t-0/ottla.sums").ok());
+  world.truncate(log, Offset(4));
+  for (int32_t sequence = 0; sequence < 4; ++sequence) {
+    const auto retry = world.try_append(log, {"a"}, sent(sequence));
+    ASSERT_TRUE(retry.ok() && retry->duplicate) << "the retry of sequence " << sequence << " is not recognized";
+  }
+}
+
 TEST(EarlierProducers, have_only_the_batches_below_the_start) {
   producer_testing::Partition leader;
   leader.mark(9, 3, false);
