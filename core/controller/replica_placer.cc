@@ -12,6 +12,8 @@ namespace ottla {
 
 namespace {
 
+bool is_active(const BrokerImage& broker) { return !broker.fenced && !broker.shutting_down; }
+
 Prng seeded(Entropy& entropy) {
   uint8_t bytes[8];
   entropy.fill(bytes);
@@ -55,14 +57,14 @@ ReplicaPlacer::ReplicaPlacer(const Operation& operation) : image_(operation.imag
   std::map<std::optional<std::string>, Rack> by_name;
   std::set<std::string_view> machines;
   for (const auto& [id, broker] : operation.image.brokers()) {
-    if (broker->shutting_down || broker->directories.empty()) continue;
+    if (broker->directories.empty()) continue;
     if (is_cordoned(operation.image, id)) {
       ++cordoned_count_;
       continue;
     }
     by_name[broker->rack].brokers.push_back(broker.get());
     ++broker_count_;
-    if (!broker->fenced && (broker->machine.empty() || machines.insert(broker->machine).second)) ++unfenced_count_;
+    if (is_active(*broker) && (broker->machine.empty() || machines.insert(broker->machine).second)) ++active_count_;
   }
   for (auto& [name, rack] : by_name) racks_.push_back(std::move(rack));
   if (broker_count_ < 2) return;
@@ -109,19 +111,19 @@ ApiError ReplicaPlacer::check_replica_limit(std::span<const BrokerId> brokers) {
 int ReplicaPlacer::effective_default_factor(const SettingValues& node) const {
   const auto factor = static_cast<int>(node.get(settings::kDefaultReplicationFactor));
   if (node.source(settings::kDefaultReplicationFactor.name) != ConfigSource::default_config) return factor;
-  return std::min(factor, std::max(1, static_cast<int>(unfenced_count_)));
+  return std::min(factor, std::max(1, static_cast<int>(active_count_)));
 }
 
 // Leaders and followers go round the rack's brokers, each for themselves. After each round the followers skip one, so
 // that the partitions of a broker that fails do not all go to the same other one.
-const BrokerImage* ReplicaPlacer::take(Rack& rack, const std::vector<BrokerId>& taken, bool unfenced_only,
+const BrokerImage* ReplicaPlacer::take(Rack& rack, const std::vector<BrokerId>& taken, bool active_only,
                                        size_t beside_max) {
   const size_t size = rack.brokers.size();
   const size_t first = taken.empty() ? rack.next : rack.follower_count + rack.follower_count / size;
   for (size_t step = 0; step < size; ++step) {
     const size_t at = (first + step) % size;
     const BrokerImage* broker = rack.brokers[at];
-    if (unfenced_only && broker->fenced) continue;
+    if (active_only && !is_active(*broker)) continue;
     if (std::find(taken.begin(), taken.end(), broker->id) != taken.end()) continue;
     const auto is_beside = [&](BrokerId id) {
       const BrokerImage* other = image_.find_broker(id);
@@ -138,28 +140,29 @@ ApiError ReplicaPlacer::place(int replica_count, std::vector<BrokerId>& replicas
   replicas.clear();
   if (replica_count <= 0) return {ErrorCode::invalid_replication_factor, "The replication factor must be positive."};
   const bool has_too_few = static_cast<size_t>(replica_count) > broker_count_;
-  if (has_too_few || unfenced_count_ == 0) {
+  if (has_too_few || active_count_ == 0) {
     const std::string wanted = std::to_string(replica_count);
     std::string why = "The target replication factor of " + wanted + " cannot be reached because only " +
                       std::to_string(broker_count_) + " broker(s) ";
     if (has_too_few && cordoned_count_ > 0) {
       why += "take replicas, and " + std::to_string(cordoned_count_) + " are cordoned (cordoned.log.dirs).";
     } else {
-      why = unfenced_count_ == 0 ? "All brokers are currently fenced." : why + "are registered.";
+      why = active_count_ == 0 ? "All brokers are currently fenced." : why + "are registered.";
     }
     return {ErrorCode::invalid_replication_factor, "Unable to replicate the partition " + wanted + " time(s): " + why};
   }
-  // The leader is from the first rack with an unfenced broker, the other replicas from the racks after it in turn. Each
-  // rack gives its next unfenced broker, and a fenced one only when it has no other. A fenced broker on another
-  // machine comes before one that shares its machine with a replica.
+  // The leader is from the first rack with an active broker, the other replicas from the racks after it in turn. Each
+  // rack gives its next active broker. A broker that is fenced or has stopped is taken only when no other is left, so
+  // that topics can be created during a rolling restart. Such a broker on another machine comes before one that
+  // shares its machine with a replica.
   size_t rack = first_rack_++ % racks_.size();
   size_t beside_max = 0;
   while (replicas.size() < static_cast<size_t>(replica_count)) {
     const BrokerImage* found = nullptr;
-    for (const bool unfenced_only : {true, false}) {
+    for (const bool active_only : {true, false}) {
       for (size_t step = 0; step < racks_.size() && found == nullptr; ++step) {
         Rack& candidate = racks_[(rack + step) % racks_.size()];
-        found = take(candidate, replicas, unfenced_only, beside_max);
+        found = take(candidate, replicas, active_only, beside_max);
         if (found != nullptr) rack = (rack + step + 1) % racks_.size();
       }
       if (found != nullptr) break;
@@ -219,7 +222,7 @@ ApiError check_assignment(const Operation& operation, std::span<const BrokerId> 
 
 bool is_active(const MetadataImage& image, BrokerId broker) {
   const BrokerImage* found = image.find_broker(broker);
-  return found != nullptr && !found->fenced && !found->shutting_down;
+  return found != nullptr && is_active(*found);
 }
 
 std::string address_of(const BrokerImage& broker) {

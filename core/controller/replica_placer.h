@@ -30,7 +30,7 @@ class ReplicaPlacer {
   // How many replicas a partition gets if the request names no factor: default.replication.factor. Where that is not
   // set, a cluster with fewer machines makes do with those.
   [[nodiscard]] int effective_default_factor(const SettingValues& node) const;
-  // Chooses the replicas of the next partition. The first is the preferred leader and is never fenced; others may be.
+  // Chooses the replicas of the next partition. The first is the preferred leader and is active; others may not be.
   ApiError place(int replica_count, std::vector<BrokerId>& replicas);
 
   // One more broker for a partition with these replicas: on another machine, and in another rack if there is one.
@@ -50,13 +50,13 @@ class ReplicaPlacer {
   };
 
   // `beside_max`: how many of the `taken` may be on the broker's machine.
-  const BrokerImage* take(Rack& rack, const std::vector<BrokerId>& taken, bool unfenced_only, size_t beside_max = 0);
+  const BrokerImage* take(Rack& rack, const std::vector<BrokerId>& taken, bool active_only, size_t beside_max = 0);
 
   const MetadataImage& image_;
   std::vector<Rack> racks_;
   size_t broker_count_ = 0;
   size_t cordoned_count_ = 0;  // they are in no rack
-  size_t unfenced_count_ = 0;  // of machines
+  size_t active_count_ = 0;    // of machines
   size_t first_rack_ = 0;
   size_t partition_count_ = 0;  // that check_partition_limit() has accepted
   // The replicas that the operation has added to those of the image.

@@ -438,6 +438,24 @@ TEST(ReplicaPlacer, takes_fenced_brokers_last_and_never_as_leaders) {
   EXPECT_EQ(create("four", 4), ErrorCode::invalid_replication_factor);
 }
 
+// As in every rolling restart.
+TEST(ReplicaPlacer, takes_a_broker_that_has_stopped_like_a_fenced_one) {
+  TestCluster cluster(2);
+  const BrokerHeartbeat stops{BrokerId(3), cluster.start_broker(3), cluster.image().end(), false, true};
+  ASSERT_EQ(cluster.request_and_wait({stops}).error, ErrorCode::none);
+  ASSERT_TRUE(cluster.image().find_broker(BrokerId(3))->shutting_down);
+  const Request::Topic topics[] = {topic_of("two", 6, 2), topic_of("three", 6, 3)};
+  Request request;
+  request.topics = topics;
+  for (const auto& result : cluster.call<Response>(request, 7).topics) ASSERT_EQ(result.error_code, 0);
+  for (const PartitionImage& partition : cluster.image().find_topic("two")->partitions)
+    EXPECT_FALSE(partition.has_replica(BrokerId(3)));
+  for (const PartitionImage& partition : cluster.image().find_topic("three")->partitions) {
+    EXPECT_EQ(partition.replicas().back(), BrokerId(3));
+    EXPECT_EQ(partition.isr().size(), 2U);
+  }
+}
+
 TEST(ReplicaPlacer, fails_without_an_unfenced_broker) {
   TestCluster cluster(0);
   Request::Topic topic = topic_of("a");
