@@ -16,8 +16,7 @@ constexpr size_t kChunkSizeMax = 256 * limits::kKiB;  // of one partition, befor
 constexpr Duration kHighWatermarkDelay = Duration::from_ms(5);
 // After a pause, followers that catch up may get the bytes of this much time at once.
 constexpr Duration kCatchUpBurst = Duration::from_ms(100);
-constexpr int64_t kCatchUpRateMin = 1024;              // Kafka's setting may be 0
-constexpr size_t kCatchUpDebtMax = 16 * limits::kMiB;  // a pause is for so many bytes at most
+constexpr int64_t kCatchUpRateMin = 1024;  // Kafka's setting may be 0
 // The state of one more partition may come on top, and all of it may be in one message.
 constexpr size_t kProducersInFlightSizeMax = limits::kPeerMessageSizeMax / 2;
 static_assert(limits::kProducersMax * 256 < kProducersInFlightSizeMax, "a producer with its window has 175 bytes");
@@ -271,9 +270,16 @@ void ReplicationTraffic::drain_messages(int64_t broker_epoch, std::vector<Replic
 // Round robin: the followers that have had no turn come first next time.
 Instant ReplicationTraffic::serve_followers(ReplicationWindow which, std::vector<ReplicationEnvelope>& out) {
   Sender& sender = senders_[static_cast<size_t>(which)];
-  // A rate that was raised ends the long pause of a lower one.
-  if (sender.throttle.paid_until() > context_.now)
-    sender.throttle.limit_debt(catch_up_time(node_, kCatchUpDebtMax), context_.now);
+  // The bytes that are not paid for yet cost what they would at a raised rate.
+  if (const Duration debt = sender.throttle.debt(context_.now); debt > Duration()) {
+    const Duration cost = catch_up_time(node_, limits::kMiB);
+    if (cost < sender.cost_of_mib) {
+      const double share = static_cast<double>(cost.ns()) / static_cast<double>(sender.cost_of_mib.ns());
+      sender.throttle.set_debt(Duration::from_ns(static_cast<int64_t>(static_cast<double>(debt.ns()) * share)),
+                               context_.now);
+      sender.cost_of_mib = cost;
+    }
+  }
   Instant next = Instant::never();
   for (size_t left = sender.followers.size(); left > 0; --left) {
     if (!may_send(sender)) return std::max(context_.now, sender.throttle.paid_until());
@@ -319,6 +325,7 @@ void ReplicationTraffic::send_batches(BrokerId to, ReplicationWindow which, Wind
       const size_t credit = std::min(context_.catch_up_credit, chunk.next.batches.size());
       context_.catch_up_credit -= credit;
       sender.throttle.take(catch_up_time(node_, chunk.next.batches.size(), credit), kCatchUpBurst, context_.now);
+      sender.cost_of_mib = catch_up_time(node_, limits::kMiB);
       throttled_time_ = throttled_time_ + sender.throttle.debt(context_.now);
     }
     message.partitions.push_back(std::move(chunk.next));

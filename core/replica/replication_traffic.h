@@ -75,6 +75,7 @@ class ReplicationTraffic {
     TurnBudget budget;
     std::deque<BrokerId> followers{};  // for which partitions wait, in the order of their turns
     TokenBucket throttle{};            // of the rates for catching up
+    Duration cost_of_mib{};            // at the rates with which its debt was computed
   };
   struct Received {
     BrokerId from;

@@ -363,6 +363,29 @@ TEST_F(ReplicationTrafficTest, limits_the_rate_for_catching_up_but_not_for_the_i
   EXPECT_EQ(count, 5U + 2U + 3U);
 }
 
+TEST_F(ReplicationTrafficTest, a_raised_throttle_shortens_the_pause_in_proportion) {
+  constexpr std::string_view kRate = "leader.replication.throttled.rate";
+  ASSERT_TRUE(world.node.set(kRate, "1", ConfigSource::dynamic_broker).ok());
+  world.create_topic("t", 1);
+  world.assign("t", 0, {1, 2}, {1});
+  world.settle();
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(world.append("t", 0, {std::string(200'000, 'x')}).ok());
+  follow(1);
+  world.settle();
+  ASSERT_EQ(sent<ReplicationBatches>().size(), 1U);
+  ASSERT_TRUE(world.node.set(kRate, "400000", ConfigSource::dynamic_broker).ok());
+  const auto count_within = [&](int steps) {
+    size_t count = sent<ReplicationBatches>().size();
+    for (int step = 0; step < steps; ++step) {
+      world.pass(Duration::from_ms(100));
+      count += sent<ReplicationBatches>().size();
+    }
+    return count;
+  };
+  EXPECT_EQ(count_within(4), 0U) << "the first batch takes half a second at the new rate";
+  EXPECT_EQ(count_within(3), 1U);
+}
+
 TEST_F(ReplicationTrafficTest, splits_messages_with_many_partitions) {
   world.create_topic("t", 1);
   ReplicationRequest request;
