@@ -132,6 +132,13 @@ bool SharePartition::is_last_attempt(const Range& range) const {
   return rules_.delivery_count_max > 2 && range.status.delivery_count + 1 >= rules_.delivery_count_max;
 }
 
+// Once half of the attempts have failed, each further one halves the records that are delivered together.
+int SharePartition::halvings(const Range& range) const {
+  constexpr int kHalvingsMax = 62;
+  const int unreduced_count = std::max(2, (rules_.delivery_count_max + 1) / 2);
+  return std::clamp(range.status.delivery_count - unreduced_count + 1, 0, kHalvingsMax);
+}
+
 SaveSequence SharePartition::acquire(ShareSessionId session, Offsets batch, Demand& demand,
                                      std::vector<UnfinishedRange>& acquired) {
   OTTLA_ASSERT(batch.first <= next_, batch.first, next_);
@@ -150,6 +157,11 @@ SaveSequence SharePartition::acquire(ShareSessionId session, Offsets batch, Dema
     if (is_last_attempt(available)) {
       if (demand.has_records) break;
       wanted = demand.count = 1;
+    } else if (halvings(available) > 0 && !demand.is_reduced) {
+      if (demand.has_records) break;
+      const int64_t together = std::max(batch.end - batch.first, std::min(available.end - first, demand.count));
+      wanted = demand.count = std::min(wanted, std::max<int64_t>(1, together >> halvings(available)));
+      demand.is_exact = demand.is_reduced = true;
     }
     from = first + std::min(wanted, std::min(available.end, batch.end) - first);
     Range& range = isolate(first, from).front();

@@ -72,6 +72,7 @@ class SharePartition {
     int64_t count = 0;
     bool is_exact = true;  // otherwise the count is rounded up to the end of a batch
     bool has_records = false;
+    bool is_reduced = false;  // for records that have failed often
   };
   // All but the last have the protocol's numbers. `unstarted` is a release that takes the attempt back.
   enum class Verdict : int8_t { gap, accept, release, reject, renew, unstarted };
@@ -182,6 +183,7 @@ class SharePartition {
   void coalesce();
 
   [[nodiscard]] bool is_last_attempt(const Range& range) const;
+  [[nodiscard]] int halvings(const Range& range) const;
   [[nodiscard]] Refusal check(ShareSessionId session, const Acknowledgement& acknowledgement) const;
   void apply(Range& range, Verdict verdict, Instant now);
   void release(Range& range, ShareOutcome why, Instant now);

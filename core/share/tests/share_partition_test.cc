@@ -68,10 +68,16 @@ class History {
     SharePartition::Demand demand{.count = 1 + below(6)};
     const int64_t end = next_ + below(5);
     Counts expected;
-    for (int64_t at = 0; at < end && std::ssize(expected) < demand.count; ++at) {
+    int64_t count = demand.count;
+    bool is_halved = false;
+    for (int64_t at = 0; at < end && std::ssize(expected) < count; ++at) {
       if (at == next_ && std::ssize(records_) < kRules.unfinished_max) records_[next_++] = {};
       if (!records_.contains(at) || records_[at].until > now_) continue;
       const int attempt = records_[at].count + 1;
+      if (attempt == 3 && !std::exchange(is_halved, true)) {
+        if (!expected.empty()) break;
+        count = std::clamp<int64_t>(end / 2, 1, count);
+      }
       if (attempt < 4 || expected.empty()) expected[at] = attempt;
       if (attempt == 4) break;
     }
@@ -80,7 +86,7 @@ class History {
     EXPECT_EQ(counts_of(acquired), expected);
     if (below(5) == 0) return real_.undo(acquired);
     real_.deliver(acquired, now_);
-    for (const auto& [offset, count] : expected) records_[offset] = {count, session, now_ + kRules.lock_duration};
+    for (const auto& [offset, attempt] : expected) records_[offset] = {attempt, session, now_ + kRules.lock_duration};
   }
 
   void acknowledge(ShareSessionId session) {
@@ -131,6 +137,21 @@ TEST(SharePartitionRanges, behave_like_single_records) {
       ASSERT_FALSE(HasFailure()) << "seed " << seed << ", step " << step;
     }
   }
+}
+
+TEST(SharePartitionDelivery, halves_a_batch_that_keeps_failing_until_its_last_attempt_is_alone) {
+  constexpr ShareSessionId kSession(1);
+  SharePartition partition({.next = Offset(0)}, LeaderEpoch(0), {}, {.delivery_count_max = 10});
+  std::vector<size_t> sizes;
+  for (int attempt = 1; attempt <= 10; ++attempt) {
+    SharePartition::Demand demand{.count = 500, .is_exact = false};
+    std::vector<UnfinishedRange> acquired;
+    partition.acquire(kSession, {Offset(0), Offset(512)}, demand, acquired);
+    sizes.push_back(counts_of(acquired).size());
+    partition.deliver(acquired, Instant());
+    partition.end_session(kSession, Instant());
+  }
+  EXPECT_EQ(sizes, (std::vector<size_t>{512, 512, 512, 512, 512, 256, 128, 64, 32, 1}));
 }
 
 }  // namespace
