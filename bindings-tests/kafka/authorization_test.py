@@ -59,8 +59,6 @@ DIFFERENCES = [
     ),
     # Kafka's refusal lists the partitions of the request as if they were being reassigned.
     (r"ListPartitionReassignments", r"(CLUSTER_AUTHORIZATION_FAILED) .*", r"\1"),
-    # A client that has skipped the handshake gets an error code. It is still not authenticated.
-    (r"SaslAuthenticate .* unauthenticated", r"closed", "ILLEGAL_SASL_STATE"),
     # Neither broker lists these APIs, since nothing receives the metrics. Kafka answers them all the same.
     (r"GetTelemetrySubscriptions|PushTelemetry", r"^(?!closed).+", "UNSUPPORTED_VERSION"),
     # Ottla assigns partitions in the first response. Kafka does in a later one.

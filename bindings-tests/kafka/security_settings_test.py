@@ -140,6 +140,7 @@ def test_during_the_delay_only_other_connections_are_served(delaying):
 @pytest.mark.parametrize(("size", "is_served"), [(900, True), (1100, False)])
 def test_a_request_before_the_authentication_has_a_largest_size(delaying, size, is_served):
     with contextlib.closing(Connection(delaying.address)) as connection:
+        connection.call("SaslHandshake", 1, mechanism="SCRAM-SHA-256")
         assert bool(connection.exchange(encode("SaslAuthenticate", 2, {"auth_bytes": "x" * size}))) == is_served
 
 

@@ -102,7 +102,8 @@ def test_a_topics_settings_are_set_shown_and_removed(node):
     shown = configs(node, "--describe", *of_topic)
     assert (
         "cleanup.policy=compact,delete sensitive=false "
-        "synonyms={DYNAMIC_TOPIC_CONFIG:cleanup.policy=compact,delete, DEFAULT_CONFIG:cleanup.policy=delete}" in shown
+        "synonyms={DYNAMIC_TOPIC_CONFIG:cleanup.policy=compact,delete, DEFAULT_CONFIG:log.cleanup.policy=delete}"
+        in shown
     )
     assert "max.message.bytes=2000" in shown
     configs(node, "--alter", *of_topic, "--delete-config", "cleanup.policy")

@@ -38,7 +38,7 @@ def test_a_cluster_shows_its_nodes_and_topics(cluster):
     assert ["orders", "3", "3", "all", "8", "█"] in [[cell.strip("▁") for cell in row] for row in rows(cluster)]
     node = cluster.nodes[1]
     node.kill()
-    assert [row[1] for row in rows(cluster) if row[0] in "123" and len(row) == 5] == ["running", "killed", "running"]
+    assert [row[1] for row in rows(cluster) if row[0] in ("1", "2", "3")] == ["running", "killed", "running"]
     node.restart()
 
 

@@ -61,7 +61,7 @@ Future<UpgradeStatus> ask_all_nodes(Admin admin, const UpgradeStatus& first, con
 
 std::map<std::string, int16_t> features_to_raise(const UpgradeStatus& status) {
   std::map<std::string, int16_t> raised;
-  for (const char* name : {"share.version", "streams.version"}) {
+  for (const char* name : {"group.version", "share.version", "streams.version"}) {
     std::set<int16_t> highest_levels;
     for (const NodeFeatures& node : status.nodes) {
       if (node.supported)

@@ -712,8 +712,9 @@ void Broker::stop(Duration drain, Stop what) {
   p.drain = drain;
   p.drain_until = p.now + drain;
   p.cluster_keeps_running = what == Stop::one_node;
-  p.cluster_keeps_running ? p.registration->begin_controlled_shutdown() : p.registration->skip_controlled_shutdown();
-  if (!p.cluster_keeps_running || p.is_last()) p.connections.set_running(false);
+  const bool hands_over = p.cluster_keeps_running && p.settings->get(settings::kControlledShutdownEnable);
+  hands_over ? p.registration->begin_controlled_shutdown() : p.registration->skip_controlled_shutdown();
+  if (!hands_over || p.is_last()) p.connections.set_running(false);
   p.woken = true;
 }
 

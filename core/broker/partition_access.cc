@@ -23,6 +23,8 @@ PartitionAccess access_replica(Services& services, const TopicImage* topic, Part
   if (access.error != ErrorCode::not_leader_or_follower) return access;
   Replica* replica = services.replicas->find(access.number);
   if (replica == nullptr || replica->leader() == kNoBroker || replica->is_leader_uncertain()) return access;
+  // A leader has refused for a reason, and so has a follower that the client knows to be stale.
+  if (replica->is_leader() || client_epoch > replica->leader_epoch()) return access;
   return {.error = ErrorCode::none, .replica = replica, .number = access.number};
 }
 

@@ -1,5 +1,6 @@
 #include "core/group/group_context.h"
 
+#include "core/metadata/features.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 
@@ -7,6 +8,7 @@ namespace ottla {
 
 void GroupContext::apply(const MetadataDelta& delta) {
   image = delta.after();
+  if (delta.acls_changed()) topics_changed = image->end();
   for (const TopicChange& change : delta.topics()) {
     if (change.before == nullptr) created_topics.emplace_back(image->end(), change.after->name);
     if (created_topics.size() > limits::kCreatedTopicsListedMax) {
@@ -18,6 +20,15 @@ void GroupContext::apply(const MetadataDelta& delta) {
       topics_changed = image->end();
     }
   }
+}
+
+bool GroupContext::serves(OptionalProtocol protocol) const {
+  switch (protocol) {
+    case OptionalProtocol::consumer: return settings.lists_consumer_protocol && image->feature(kGroupVersion) >= 1;
+    case OptionalProtocol::share: return image->feature(kShareVersion) >= share_version::kShareGroups;
+    case OptionalProtocol::streams: return settings.lists_streams_protocol && image->feature(kStreamsVersion) >= 1;
+  }
+  return false;
 }
 
 int64_t GroupContext::metadata_hash(const std::set<std::string_view>& topics) const {
@@ -50,10 +61,17 @@ SettingValues GroupContext::settings_of(std::string_view group) const {
 
 GroupTimeouts GroupContext::consumer_timeouts(std::string_view group) const {
   const ConfigMap* configs = node == nullptr ? nullptr : image->configs(ConfigResource::Type::group, group);
-  if (configs == nullptr) return {settings.consumer_session_timeout, settings.consumer_heartbeat_interval};
-  const SettingValues values = settings_of(group);
-  return {Duration::from_ms(values.get(settings::kConsumerSessionTimeoutMs)),
-          Duration::from_ms(values.get(settings::kConsumerHeartbeatIntervalMs))};
+  if (configs != nullptr)
+    return GroupTimeouts::of(settings_of(group), settings::kConsumerSessionTimeoutMs,
+                             settings::kConsumerHeartbeatIntervalMs);
+  return {settings.consumer_session_timeout, settings.consumer_heartbeat_interval,
+          settings.is_consumer_heartbeat_interval_set};
+}
+
+GroupTimeouts GroupTimeouts::of(const SettingValues& group, const SettingHandle<int64_t>& session_timeout,
+                                const SettingHandle<int64_t>& heartbeat_interval) {
+  return {Duration::from_ms(group.get(session_timeout)), Duration::from_ms(group.get(heartbeat_interval)),
+          group.source(heartbeat_interval.name) != ConfigSource::default_config};
 }
 
 }  // namespace ottla

@@ -20,7 +20,14 @@ namespace ottla {
 struct GroupTimeouts {
   Duration session_timeout;
   Duration heartbeat_interval;
+  bool is_interval_set = false;  // by the operator, so it also holds during a rebalance
+
+  static GroupTimeouts of(const SettingValues& group, const SettingHandle<int64_t>& session_timeout,
+                          const SettingHandle<int64_t>& heartbeat_interval);
 };
+
+// The protocols that a feature level or a setting can turn off.
+enum class OptionalProtocol : uint8_t { consumer, share, streams };
 
 // The values that the image has for a group, on top of the node's. `node` must outlive the result.
 SettingValues group_setting_values(const MetadataImage& image, const SettingValues& node, std::string_view group);
@@ -30,7 +37,9 @@ struct GroupContext {
   GroupSettings settings;
   const SettingValues* node = nullptr;  // without it groups have no settings of their own
   ImagePtr image;
-  Offset topics_changed{0};  // end of the image in which topics were last created, deleted or expanded
+  // The end of the image in which topics were last created, deleted or expanded, or in which ACLs changed. Those decide
+  // which topics a regular expression finds.
+  Offset topics_changed{0};
   Entropy* entropy = nullptr;
   LogSink* sink = nullptr;
   const TimeAdvances* time_advances = nullptr;  // only in a test cluster
@@ -48,6 +57,8 @@ struct GroupContext {
   }
   // Replaces `image` by the one after the delta.
   void apply(const MetadataDelta& delta);
+  // If not, the protocol's requests get UNSUPPORTED_VERSION before anything else is checked.
+  [[nodiscard]] bool serves(OptionalProtocol protocol) const;
   // Changes when one of these topics is created, deleted or expanded.
   [[nodiscard]] int64_t metadata_hash(const std::set<std::string_view>& topics) const;
 

@@ -45,6 +45,11 @@ GroupError GroupCoordinator::check_kind(std::string_view group, const GroupKind&
                                              std::string(expected.type()) + ". Use another group id."};
 }
 
+std::string GroupCoordinator::why_not_found(std::string_view group, const GroupKind& expected) const {
+  if (kind_of(group) == nullptr) return GroupError::not_found(group).message;
+  return "Group " + std::string(group) + " is not a " + std::string(expected.type()) + " group.";
+}
+
 // A share group cannot use committed offsets, so it does not take over a group that has only those.
 GroupError GroupCoordinator::check_share_group(std::string_view group) const {
   if (kind_of(group) != nullptr || !offsets_.has(group)) return check_kind(group, shares_);
@@ -85,6 +90,7 @@ void GroupCoordinator::delete_offsets(const wire::OffsetDeleteRequest& request, 
   const std::string_view id = request.group_id.view();
   ErrorCode validation_error = exists(id) ? ErrorCode::none : ErrorCode::group_id_not_found;
   if (const GroupKind* kind = kind_of(id)) validation_error = kind->check_offset_delete(id);
+  if (id.empty()) validation_error = ErrorCode::invalid_group_id;
   if (validation_error == ErrorCode::none && kind_of(id) == nullptr)
     validation_error = client_error_of_write(classic_.create_empty({std::string(id)}));
   offsets_.remove(request, validation_error, offset_usage(id), std::move(reply));
@@ -140,9 +146,11 @@ void GroupCoordinator::leave(const wire::LeaveGroupRequest& request, GroupReplyP
 void GroupCoordinator::consumer_heartbeat(const wire::ConsumerGroupHeartbeatRequest& request, const GroupClient& client,
                                           GroupReplyPtr reply) {
   const std::string id(request.group_id.view());
-  if (classic_.has(id) && request.member_epoch == 0 && consumers_.is_valid(request, reply->version()))
-    convert_to_consumer_group(id);
-  consumers_.heartbeat(request, client, check_kind(id, consumers_), std::move(reply));
+  GroupError failure = consumers_.validate_request(request, *reply);
+  if (!failure && classic_.has(id) && request.member_epoch == 0) failure = convert_to_consumer_group(id);
+  if (!failure) failure = check_kind(id, consumers_);
+  if (failure) return respond_with_error<wire::ConsumerGroupHeartbeatResponse>(failure, writer_, std::move(reply));
+  consumers_.heartbeat(request, client, std::move(reply));
 }
 
 ErrorCode GroupCoordinator::force_rebalance(std::string_view group) {
@@ -247,7 +255,7 @@ void GroupCoordinator::describe(std::string_view id, wire::Version version, wire
   out.group_state = has_only_offsets ? "Empty" : "Dead";
   if (has_only_offsets || version < kGroupIdNotFoundMinVersion) return;
   out.error_code = static_cast<int16_t>(ErrorCode::group_id_not_found);
-  out.error_message = arena.copy(GroupError::not_found(id).message);
+  out.error_message = arena.copy(why_not_found(id, classic_));
 }
 
 std::vector<ListedGroup> GroupCoordinator::list() const {

@@ -87,13 +87,13 @@ class GroupCoordinator final : public CoordinatorShard {
   void describe(std::string_view group, wire::Version version, wire::Arena& arena,
                 wire::DescribeGroupsResponse::Group& out) const;
   void describe(std::string_view group, wire::Arena& arena, wire::ShareGroupDescribeResponse::Group& out) const {
-    shares_.describe(group, arena, out);
+    describe_as(shares_, group, arena, out);
   }
   void describe(std::string_view group, wire::Arena& arena, wire::ConsumerGroupDescribeResponse::Group& out) const {
-    consumers_.describe(group, arena, out);
+    describe_as(consumers_, group, arena, out);
   }
   void describe(std::string_view group, wire::Arena& arena, wire::StreamsGroupDescribeResponse::Group& out) const {
-    streams_.describe(group, arena, out);
+    describe_as(streams_, group, arena, out);
   }
   // In the order of their ids.
   [[nodiscard]] std::vector<ListedGroup> list() const;
@@ -124,6 +124,12 @@ class GroupCoordinator final : public CoordinatorShard {
   [[nodiscard]] GroupKind* kind_of(std::string_view group) const;
   // group_id_not_found if the group is of another kind.
   [[nodiscard]] GroupError check_kind(std::string_view group, const GroupKind& expected) const;
+  // Why a description of the kind `expected` has no such group.
+  [[nodiscard]] std::string why_not_found(std::string_view group, const GroupKind& expected) const;
+  void describe_as(const auto& kind, std::string_view group, wire::Arena& arena, auto& out) const {
+    kind.describe(group, arena, out);
+    if (!kind.has(group)) out.error_message = arena.copy(why_not_found(group, kind));
+  }
   [[nodiscard]] GroupError check_share_group(std::string_view group) const;
   [[nodiscard]] bool exists(std::string_view group) const { return kind_of(group) != nullptr || offsets_.has(group); }
   [[nodiscard]] ErrorCode check_commit(const Committer& committer) const;
@@ -133,9 +139,9 @@ class GroupCoordinator final : public CoordinatorShard {
   bool expire_some();
 
   // migration.cc
-  bool convert_to_consumer_group(const std::string& group);
+  GroupError convert_to_consumer_group(const std::string& group);
   GroupError claim_for_streams(std::string_view group, bool joins);
-  bool upgrade(const ClassicGroup& group);
+  GroupError upgrade(const ClassicGroup& group);
   bool downgrade_without(std::string_view group, std::string_view leaving);
 
   GroupContext& context_;

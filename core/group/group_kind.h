@@ -57,7 +57,7 @@ class GroupKind {
  public:
   virtual ~GroupKind() = default;
 
-  // Kafka's name: "Classic", "Consumer", "Share" or "Streams".
+  // Kafka's name: "classic", "consumer", "share" or "streams".
   [[nodiscard]] virtual std::string_view type() const = 0;
   [[nodiscard]] virtual bool has(std::string_view group) const = 0;
   // Appends every group.

@@ -40,7 +40,7 @@ void respond_with(const M& response, CoordinatorWriter& writer, GroupReplyPtr re
 // The client that sends a request, as DescribeGroups shows it.
 struct GroupClient {
   std::string_view id;
-  std::string_view host;  // "127.0.0.1"
+  std::string_view host;  // "/127.0.0.1"
 };
 
 // The client that commits offsets: the common fields of OffsetCommit and TxnOffsetCommit.

@@ -23,6 +23,10 @@ std::vector<std::string> words(SettingList list) {
   return words;
 }
 
+bool lists_protocol(const SettingValues& node, std::string_view name) {
+  return std::ranges::count(words(node.get(settings::kGroupCoordinatorRebalanceProtocols)), name) > 0;
+}
+
 bool migration_allows(const SettingValues& node, std::string_view change) {
   std::string policy(node.get(settings::kGroupConsumerMigrationPolicy));
   for (char& c : policy) c = to_lower(c);
@@ -42,10 +46,14 @@ GroupSettings::GroupSettings(const SettingValues& node)
       session_timeout_max(duration_of(node, settings::kGroupMaxSessionTimeoutMs)),
       initial_delay(duration_of(node, settings::kGroupInitialRebalanceDelayMs)),
       size_max(count(node, settings::kGroupMaxSize)),
+      lists_consumer_protocol(lists_protocol(node, "consumer")),
+      lists_streams_protocol(lists_protocol(node, "streams")),
       share_size_max(count(node, settings::kGroupShareMaxSize)),
       streams_size_max(count(node, settings::kGroupStreamsMaxSize)),
       consumer_session_timeout(duration_of(node, settings::kGroupConsumerSessionTimeoutMs)),
       consumer_heartbeat_interval(duration_of(node, settings::kGroupConsumerHeartbeatIntervalMs)),
+      is_consumer_heartbeat_interval_set(node.source(settings::kGroupConsumerHeartbeatIntervalMs.name) !=
+                                         ConfigSource::default_config),
       consumer_size_max(count(node, settings::kGroupConsumerMaxSize)),
       consumer_assignors(words(node.get(settings::kGroupConsumerAssignors))),
       upgrade_enabled(migration_allows(node, "upgrade")),

@@ -25,12 +25,17 @@ struct GroupSettings {
   Duration initial_delay;
   size_t size_max;
 
+  // group.coordinator.rebalance.protocols
+  bool lists_consumer_protocol;
+  bool lists_streams_protocol;
+
   size_t share_size_max;
   size_t streams_size_max;
 
   // The consumer protocol
   Duration consumer_session_timeout;
   Duration consumer_heartbeat_interval;
+  bool is_consumer_heartbeat_interval_set;
   size_t consumer_size_max;
   std::vector<std::string> consumer_assignors;  // the first is the default
 

@@ -12,12 +12,11 @@
 
 namespace ottla {
 
-// A member of the consumer protocol joins a classic group. True: the group was upgraded, or was empty and is removed.
-bool GroupCoordinator::convert_to_consumer_group(const std::string& id) {
+// A member of the consumer protocol joins a classic group. One without members gives way, and its offsets stay.
+GroupError GroupCoordinator::convert_to_consumer_group(const std::string& id) {
   const ClassicGroup& group = *classic_.find(id);
   if (!group.members.empty()) return upgrade(group);
-  const bool is_unused = group.state == ClassicGroupState::empty && group.pending.empty();
-  return (context_.settings.upgrade_enabled || is_unused) && classic_.remove(id) == ErrorCode::none;
+  return {client_error_of_write(classic_.remove(id))};
 }
 
 // Streams groups have no online migration. A classic group without members gives way, and its offsets stay.
@@ -26,11 +25,16 @@ GroupError GroupCoordinator::claim_for_streams(std::string_view group, bool join
   return check_kind(group, streams_);
 }
 
-bool GroupCoordinator::upgrade(const ClassicGroup& group) {
-  if (!context_.settings.upgrade_enabled || !group.uses_consumer_protocol() ||
-      group.members.size() > context_.settings.consumer_size_max) {
-    return false;
-  }
+GroupError GroupCoordinator::upgrade(const ClassicGroup& group) {
+  const auto refuse = [&](const char* why) {
+    return GroupError{ErrorCode::group_id_not_found, "Cannot upgrade classic group " + group.id() +
+                                                         " to consumer group because " + why +
+                                                         ". Stop its members first, or use group.protocol=classic."};
+  };
+  if (!context_.settings.upgrade_enabled) return refuse("group.consumer.migration.policy forbids that");
+  if (!group.uses_consumer_protocol()) return refuse("its members are not consumers");
+  if (group.members.size() > context_.settings.consumer_size_max)
+    return refuse("it has more members than group.consumer.max.size");
   context_.spend(group.charge.size() / 256);
   // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): on_upgrade() destroys the group
   const std::string id = group.id();
@@ -38,16 +42,13 @@ bool GroupCoordinator::upgrade(const ClassicGroup& group) {
   if (hard_state_.classic.find(id) != nullptr) add_classic_tombstone(records, id);
   for (const auto& [member_id, member] : group.members) {
     if (records.is_oversized()) break;
-    if (member.protocols.empty()) return false;
+    if (member.protocols.empty()) return refuse("a member has no subscription");
     const std::string_view chosen = group.protocol ? member.metadata(*group.protocol) : std::string_view();
     const auto subscription =
         read_subscription(chosen.empty() ? member.protocols[0].metadata : chosen, *context_.image);
     const auto assignment = read_assignment(member.assignment, *context_.image);
-    if (!subscription || !assignment) {
-      context_.sink->warn("cannot change a group to the consumer protocol: cannot read a member's subscription",
-                          {{"group", id}, {"member", member_id}});
-      return false;
-    }
+    if (!subscription || !assignment) return refuse("a member's subscription or assignment cannot be read");
+    if (has_user_data(member.assignment)) return refuse("its assignor sends data of its own, which would be lost");
     const MemberKeyView key(id, member_id);
     add_member(records, key,
                ConsumerMember{.instance = member.instance,
@@ -76,12 +77,12 @@ bool GroupCoordinator::upgrade(const ClassicGroup& group) {
   if (const ErrorCode error = writer_.write(records); error != ErrorCode::none) {
     context_.sink->warn("could not write that a group changes to the consumer protocol",
                         {{"group", id}, {"why", error_name(error)}});
-    return false;
+    return refuse("its state could not be written");
   }
   context_.sink->info("changed a group to the consumer protocol", {{"group", id}, {"members", group.members.size()}});
   classic_.on_upgrade(id);
   consumers_.start_sessions(id);
-  return true;
+  return {};
 }
 
 bool GroupCoordinator::downgrade_without(std::string_view group, std::string_view leaving) {

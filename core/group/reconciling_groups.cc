@@ -286,10 +286,11 @@ auto ReconcilingGroups<Protocol>::unreleased(const Units& wanted, const MemberKe
 
 template <class Protocol>
 auto ReconcilingGroups<Protocol>::make_response(const MemberUpdate& update) const -> Response {
-  Duration interval = timeouts(update.group, update.member).heartbeat_interval;
+  const GroupTimeouts configured = timeouts(update.group, update.member);
+  Duration interval = configured.heartbeat_interval;
   const auto bumped = epoch_bumped_at_.find(update.group);
   const bool has_changed = bumped != epoch_bumped_at_.end() && now_ - bumped->second < kRecentChangeWindow;
-  if (has_changed || update.current.state != ReconciliationState::stable)
+  if (!configured.is_interval_set && (has_changed || update.current.state != ReconciliationState::stable))
     interval = std::min(interval, kRebalanceHeartbeatInterval);
   Response response;
   response.member_id = std::string_view(update.id);
@@ -320,6 +321,10 @@ ErrorCode ReconcilingGroups<Protocol>::check_commit(const Committer& committer) 
   // Such a producer does not know the member.
   if (committer.in_transaction && committer.is_standalone()) return ErrorCode::none;
   const MemberKeyView key(committer.group, committer.member);
+  // Only the newer versions can tell a member that its epoch is stale.
+  const Member* member = state_.members.find(key);
+  if (member != nullptr && !is_classic(*member) && !committer.in_transaction && !committer.supports_newer_errors())
+    return ErrorCode::unsupported_version;
   const ErrorCode error = check_member(key, committer.generation);
   if (error != ErrorCode::stale_member_epoch) return error;
   const Assignment& current = assignment_of(key);

@@ -32,14 +32,14 @@ struct ConsumerProtocol {
   using State = ConsumerState;
   using Request = wire::ConsumerGroupHeartbeatRequest;
   using Response = wire::ConsumerGroupHeartbeatResponse;
-  static constexpr std::string_view kGroupType = "Consumer";
+  static constexpr std::string_view kGroupType = "consumer";
   static constexpr std::string_view kProtocolType = "consumer";
 };
 struct StreamsProtocol {
   using State = StreamsState;
   using Request = wire::StreamsGroupHeartbeatRequest;
   using Response = wire::StreamsGroupHeartbeatResponse;
-  static constexpr std::string_view kGroupType = "Streams";
+  static constexpr std::string_view kGroupType = "streams";
   static constexpr std::string_view kProtocolType = "streams";
 };
 
@@ -93,7 +93,7 @@ class ReconcilingGroups : public GroupKind {
     Member member;
     Assignment old_assignment;
     Assignment current;
-    int32_t group_epoch = 0;
+    int32_t group_epoch = kInitialGroupEpoch;
     std::optional<Units> new_target;
     CoordinatorRecords records;
     bool needs_assignment = false;  // the member may not know its current one
@@ -146,8 +146,6 @@ class ReconcilingGroups : public GroupKind {
     out.group_id = group;
     if (!has(group)) {
       out.error_code = static_cast<int16_t>(ErrorCode::group_id_not_found);
-      out.error_message = arena.copy(GroupError::not_found(group).message + " No " +
-                                     std::string(Protocol::kProtocolType) + " group has this id.");
       return false;
     }
     out.group_state = state(group);

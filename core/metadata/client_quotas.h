@@ -57,7 +57,8 @@ Result<QuotaEntity, std::string_view> read_quota_entity(const wire::Array<Part>&
     if (part.entity_name && part.entity_name->empty()) return refuse("The name of an entity is empty.");
     *name = part.entity_name.or_empty().view();
   }
-  if (entity.ip && parts.size() > 1) return refuse("An ip cannot be combined with a user or a client-id.");
+  if (entity.ip && parts.size() > 1)
+    return refuse("Invalid quota entity combination: an ip cannot have a user or a client-id.");
   return entity;
 }
 

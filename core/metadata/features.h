@@ -12,8 +12,7 @@
 
 namespace ottla {
 
-// 1: groups may use the consumer protocol (KIP-848). Clusters made before this feature was listed have it at level 0
-// and may use the protocol all the same, because their clients already do.
+// 1: groups may use the consumer protocol (KIP-848).
 inline constexpr std::string_view kGroupVersion = "group.version";
 
 // 1: records of transactions have tagged fields. 2: a producer gets a new epoch after every transaction (KIP-890).

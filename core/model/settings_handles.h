@@ -79,6 +79,7 @@ inline constexpr IntegerSetting kBrokerSessionTimeoutMs{SettingScope::node, "bro
 inline constexpr IntegerSetting kConnectionFailedAuthenticationDelayMs{SettingScope::node,
                                                                        "connection.failed.authentication.delay.ms"};
 inline constexpr IntegerSetting kConnectionsMaxIdleMs{SettingScope::node, "connections.max.idle.ms"};
+inline constexpr BooleanSetting kControlledShutdownEnable{SettingScope::node, "controlled.shutdown.enable"};
 inline constexpr ListSetting kControllerListenerNames{SettingScope::node, "controller.listener.names"};
 inline constexpr ListSetting kControllerQuorumBootstrapServers{SettingScope::node,
                                                                "controller.quorum.bootstrap.servers"};
@@ -181,6 +182,8 @@ inline constexpr IntegerSetting kGroupConsumerHeartbeatIntervalMs{SettingScope::
                                                                   "group.consumer.heartbeat.interval.ms"};
 inline constexpr IntegerSetting kGroupConsumerMaxSize{SettingScope::node, "group.consumer.max.size"};
 inline constexpr TextSetting kGroupConsumerMigrationPolicy{SettingScope::node, "group.consumer.migration.policy"};
+inline constexpr ListSetting kGroupCoordinatorRebalanceProtocols{SettingScope::node,
+                                                                 "group.coordinator.rebalance.protocols"};
 inline constexpr IntegerSetting kGroupConsumerSessionTimeoutMs{SettingScope::node, "group.consumer.session.timeout.ms"};
 inline constexpr IntegerSetting kGroupInitialRebalanceDelayMs{SettingScope::node, "group.initial.rebalance.delay.ms"};
 inline constexpr IntegerSetting kGroupMaxSessionTimeoutMs{SettingScope::node, "group.max.session.timeout.ms"};

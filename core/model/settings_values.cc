@@ -218,7 +218,12 @@ std::vector<SettingSynonym> SettingValues::synonyms(const Setting& setting) cons
   for (std::string_view name = names.next(); !name.empty() && node != nullptr; name = names.next()) {
     node->add_synonyms(*find_setting(SettingScope::node, name), result);
   }
-  if (const std::optional<ResolvedValue> last = resolve_default(setting)) {
+  // Kafka lists the default of a topic's or a group's setting under the name of the node's.
+  const std::string_view first = scope_ == SettingScope::node ? "" : NameList(setting.fallbacks).next();
+  std::optional<ResolvedValue> last;
+  if (!first.empty()) last = resolve_default(*find_setting(SettingScope::node, first));
+  if (!last) last = resolve_default(setting);
+  if (last && scope_ != SettingScope::client_metrics) {
     result.push_back({std::string(last->name),
                       setting.is_sensitive() ? std::nullopt : std::optional(std::string(last->text)),
                       ConfigSource::default_config});

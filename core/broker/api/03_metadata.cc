@@ -201,7 +201,7 @@ class ResponseBuilder {
     const auto brokers = arena_.array<Response::Broker>(view_.image().brokers().size());
     size_t count = 0;
     view_.for_each_listed([&](const BrokerImage& broker, const ListenerImage& endpoint) {
-      if (request_.ottla_omit_fenced_brokers && broker.fenced && broker.id != services_.self) return;
+      if (broker.fenced && broker.id != services_.self && !context_.is_from_librdkafka()) return;
       auto& result = brokers[count++];
       result.node_id = broker.id.value();
       result.host = std::string_view(endpoint.host);
@@ -418,6 +418,11 @@ std::optional<Bytes> make_auto_create_request(const Services& services, RequestC
   wire::Arena& arena = context.arena();
   const RequestedTopics wanted(request, arena);
   if (!wanted.ids.empty()) return std::nullopt;
+  // For a setting that this broker leaves at its default, -1 lets the controller's value apply.
+  const auto own_value = [&](const settings::IntegerSetting& setting) {
+    return services.settings->source(setting.name) == ConfigSource::default_config ? -1
+                                                                                   : services.settings->get(setting);
+  };
   const auto topics = arena.array<wire::CreateTopicsRequest::Topic>(wanted.names.size());
   size_t count = 0;
   for (const wire::String name : wanted.names) {
@@ -429,8 +434,8 @@ std::optional<Bytes> make_auto_create_request(const Services& services, RequestC
     if (count == limits::kAutoCreatedTopicsMax) break;  // the client requests the others again
     auto& topic = topics[count++];
     topic.name = name;
-    topic.num_partitions = static_cast<int32_t>(services.settings->get(settings::kNumPartitions));
-    topic.replication_factor = -1;  // the controller uses the default
+    topic.num_partitions = static_cast<int32_t>(own_value(settings::kNumPartitions));
+    topic.replication_factor = static_cast<int16_t>(own_value(settings::kDefaultReplicationFactor));
   }
   if (count == 0) return std::nullopt;
   wire::CreateTopicsRequest creation;

@@ -88,7 +88,7 @@ void drop_deleted_topics(Response::Group& result, wire::Arena& arena) {
 }
 
 // A client that asks for all offsets of a group gets those of topics that it may describe. Other topics that it names
-// get TOPIC_AUTHORIZATION_FAILED.
+// get TOPIC_AUTHORIZATION_FAILED. As in Kafka, those and topics with an unknown id come last.
 void filter_unauthorized_topics(const RequestAuthorizer& auth, bool all, wire::Arena& arena, Response::Group& result) {
   const RequestAuthorizer checker = all ? auth.quiet() : auth;
   const auto kept = arena.array<Response::Topic>(result.topics.size());
@@ -106,6 +106,12 @@ void filter_unauthorized_topics(const RequestAuthorizer& auth, bool all, wire::A
     }
     kept[count - 1].partitions = partitions;
   }
+  const auto is_served = [](const Response::Topic& topic) {
+    const ErrorCode error =
+        topic.partitions.empty() ? ErrorCode::none : error_from_wire(topic.partitions[0].error_code);
+    return error != ErrorCode::topic_authorization_failed && error != ErrorCode::unknown_topic_id;
+  };
+  std::stable_partition(kept.begin(), kept.begin() + static_cast<ptrdiff_t>(count), is_served);
   result.topics = kept.first(count);
 }
 

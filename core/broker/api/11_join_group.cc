@@ -19,7 +19,7 @@ void refuse(RequestContext& context, const Request& request, ErrorCode error) {
 }
 
 void act(GroupCoordinator& coordinator, const Request& request, RequestContext& context, GroupReplyPtr reply) {
-  coordinator.join(request, {context.client_id(), context.client_host()}, std::move(reply));
+  coordinator.join(request, group_client(context), std::move(reply));
 }
 
 }  // namespace

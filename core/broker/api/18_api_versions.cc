@@ -5,7 +5,7 @@
 // retry. From version 3 on the client names its software; a malformed name is INVALID_REQUEST. From version 5 on it may
 // say which cluster and node it wants to reach. If that is not this one, it gets REBOOTSTRAP_REQUIRED and begins again
 // from its bootstrap servers. As in Kafka, a cluster without a node is never this one, and a node without a cluster is
-// ignored.
+// ignored. After SaslHandshake, and until the authentication is complete, the request is ILLEGAL_SASL_STATE.
 //
 // Features: those that the binary supports, those that the cluster has finalized, and their epoch, which is the end of
 // the metadata that the broker has read. Migration from ZooKeeper is not supported.
@@ -14,6 +14,7 @@
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/served.h"
+#include "core/broker/auth/sasl_authenticator.h"
 #include "core/broker/services.h"
 #include "core/metadata/features.h"
 #include "core/wire/messages/18_api_versions.h"
@@ -31,6 +32,13 @@ bool is_letter_or_digit(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && 
 bool is_software_name(std::string_view name) {
   return !name.empty() && is_letter_or_digit(name.front()) && is_letter_or_digit(name.back()) &&
          std::all_of(name.begin(), name.end(), [](char c) { return is_letter_or_digit(c) || c == '-' || c == '.'; });
+}
+
+// Its bindings mostly give names of their own, such as confluent-kafka-python or node-rdkafka.
+bool names_librdkafka(const wire::ApiVersionsRequest& request) {
+  const std::string_view name = request.client_software_name.view();
+  return name.starts_with("confluent-kafka") || name.find("rdkafka") != std::string_view::npos ||
+         request.client_software_version.view().find("rdkafka") != std::string_view::npos;
 }
 
 Response::ApiVersion version_range(const wire::ApiInfo& api) {
@@ -58,12 +66,18 @@ ErrorCode check(const Services& services, wire::Version version, const wire::Api
 
 void handle(Services& services, RequestContextPtr context, const wire::ApiVersionsRequest& request) {
   Response response;
+  if (const SaslAuthenticator* sasl = context->authenticator(); sasl != nullptr && sasl->has_begun()) {
+    response.error_code = static_cast<int16_t>(ErrorCode::illegal_sasl_state);
+    context->close_after_response();
+    return context->respond(response);
+  }
   const ErrorCode refusal = check(services, context->version(), request);
   if (refusal != ErrorCode::none) {
     response.error_code = static_cast<int16_t>(refusal);
     return context->respond(response);
   }
 
+  context->set_from_librdkafka(names_librdkafka(request));
   wire::Arena& arena = context->arena();
   const auto served = supported_apis();
   const auto apis = arena.array<Response::ApiVersion>(served.size());

@@ -138,7 +138,8 @@ auto check_topic(const RequestAuthorizer& auth, std::string_view name, bool from
 void act(Services& services, const RequestAuthorizer& auth, const Request::Transaction& transaction, bool from_broker,
          const std::shared_ptr<SharedResponse>& shared, size_t slot) {
   const auto access = auth.find_transaction(permission_for(from_broker), transaction.transactional_id.view());
-  if (access.error != ErrorCode::none) return shared->set_all_errors(slot, access.error);
+  if (access.error == ErrorCode::transactional_id_authorization_failed)
+    return shared->set_all_errors(slot, access.error);
   std::set<std::pair<std::string_view, PartitionIndex>> named;
   for (const auto& topic : transaction.topics) {
     const auto check = check_topic(auth.quiet(), topic.name.view(), from_broker);
@@ -148,6 +149,7 @@ void act(Services& services, const RequestAuthorizer& auth, const Request::Trans
       named.emplace(topic.name.view(), index);
     }
   }
+  if (access.error != ErrorCode::none) return shared->set_all_errors(slot, access.error);
   std::vector<TopicPartition> partitions;
   for (const auto& [topic, index] : named) partitions.push_back({std::string(topic), index});
   const ProducerIdAndEpoch producer{ProducerId(transaction.producer_id), ProducerEpoch(transaction.producer_epoch)};

@@ -110,8 +110,7 @@ class ConfigDescriber {
 
   void describe_broker(const Request::Resource& resource, Response::Resource& result) {
     const std::string_view name = resource.resource_name;
-    if (name.empty())
-      return describe_overrides(ConfigResource::Type::broker, ConfigSource::dynamic_default_broker, resource, result);
+    if (name.empty()) return describe_broker_defaults(resource, result);
     if (names_this_broker(name, result)) describe_all(*services_.settings, SettingScope::node, resource, result);
   }
 
@@ -142,18 +141,24 @@ class ConfigDescriber {
 
   void describe_group(const Request::Resource& resource, Response::Resource& result) {
     if (resource.resource_name.empty()) return refuse(result, ErrorCode::invalid_request, "The group has no name.");
-    SettingValues values(SettingScope::group, services_.settings->profile(), services_.settings);
-    if (const ConfigMap* set = services_.image->configs(ConfigResource::Type::group, resource.resource_name)) {
-      // Settings that this release does not know or take are left out.
-      for (const auto& [name, value] : *set) (void)values.set(name, value, ConfigSource::dynamic_group).ok();
-    }
-    describe_all(values, SettingScope::group, resource, result);
+    describe_stored(ConfigResource::Type::group, SettingScope::group, ConfigSource::dynamic_group, resource, result);
   }
 
   void describe_client_metrics(const Request::Resource& resource, Response::Resource& result) {
     if (resource.resource_name.empty())
       return refuse(result, ErrorCode::invalid_request, "The subscription has no name.");
-    describe_overrides(ConfigResource::Type::client_metrics, ConfigSource::dynamic_client_metrics, resource, result);
+    describe_stored(ConfigResource::Type::client_metrics, SettingScope::client_metrics,
+                    ConfigSource::dynamic_client_metrics, resource, result);
+  }
+
+  void describe_stored(ConfigResource::Type type, SettingScope scope, ConfigSource source,
+                       const Request::Resource& resource, Response::Resource& result) {
+    SettingValues values(scope, services_.settings->profile(), services_.settings);
+    if (const ConfigMap* set = services_.image->configs(type, resource.resource_name)) {
+      // Settings that this release does not know or take are left out.
+      for (const auto& [name, value] : *set) (void)values.set(name, value, source).ok();
+    }
+    describe_all(values, scope, resource, result);
   }
 
   void describe_all(const SettingValues& values, SettingScope scope, const Request::Resource& resource,
@@ -182,20 +187,20 @@ class ConfigDescriber {
     result.configs = configs.first(count);
   }
 
-  // Lists only the values that were set for the resource itself.
-  void describe_overrides(ConfigResource::Type type, ConfigSource source, const Request::Resource& resource,
-                          Response::Resource& result) {
-    const ConfigMap* set = services_.image->configs(type, resource.resource_name);
+  // Lists only the values that were set for all brokers.
+  void describe_broker_defaults(const Request::Resource& resource, Response::Resource& result) {
+    constexpr SettingScope kScope = SettingScope::node;
+    const ConfigMap* set = services_.image->configs(ConfigResource::Type::broker, {});
     if (set == nullptr) return;
-    const SettingScope scope = type == ConfigResource::Type::broker ? SettingScope::node : SettingScope::client_metrics;
-    const Filter filter(resource, scope, arena_);
+    const Filter filter(resource, kScope, arena_);
     const auto configs = arena_.array<Response::Config>(set->size());
     size_t count = 0;
     for (const auto& [name, value] : *set) {
-      const Setting* setting = find_setting(scope, name);
+      const Setting* setting = find_setting(kScope, name);
       if (setting == nullptr || !filter.takes(*setting)) continue;
       Response::Config& config = configs[count++];
-      fill_config(*setting, setting->is_sensitive() ? std::nullopt : std::optional(value), source, config);
+      fill_config(*setting, setting->is_sensitive() ? std::nullopt : std::optional(value),
+                  ConfigSource::dynamic_default_broker, config);
       if (!request_.include_synonyms) continue;
       config.synonyms = arena_.array<Response::Synonym>(1);
       const_cast<Response::Synonym&>(config.synonyms[0]) = {config.name, config.value, config.config_source};

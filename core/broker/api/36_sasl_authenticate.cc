@@ -39,12 +39,12 @@ void respond_with_step(RequestContext& context, const std::string& mechanism, co
 void handle(Services&, RequestContextPtr context, const wire::SaslAuthenticateRequest& request) {
   wire::SaslAuthenticateResponse response;
   SaslAuthenticator* authenticator = context->authenticator();
-  if (authenticator == nullptr || !authenticator->has_begun()) {
+  if (authenticator == nullptr) {
     response.error_code = static_cast<int16_t>(ErrorCode::illegal_sasl_state);
-    response.error_message = authenticator == nullptr ? "This listener does not require authentication."
-                                                      : "SaslHandshake has to name the mechanism first.";
+    response.error_message = "This listener does not require authentication.";
     return context->respond(response);
   }
+  if (!authenticator->has_begun()) return context->close_connection("SaslAuthenticate before SaslHandshake");
   authenticator->evaluate(
       request.auth_bytes.view().text(),
       [mechanism = authenticator->mechanism(), kept = std::make_shared<RequestContextPtr>(std::move(context))](

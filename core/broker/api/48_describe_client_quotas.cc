@@ -37,7 +37,8 @@ class Filter {
       has_empty_name_ |= component.match_type == exact && component.match->empty();
     }
     if (required_.ip && request.components.size() > 1)
-      return {ErrorCode::invalid_request, "An address stands alone in a filter."};
+      return {ErrorCode::invalid_request,
+              "Invalid entity filter component combination: a filter with an ip can have nothing else."};
     if (const auto address = canonical_ip_address(names_.ip.value_or(""))) names_.ip = arena.copy(*address).view();
     return {};
   }

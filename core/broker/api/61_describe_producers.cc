@@ -1,5 +1,5 @@
-// DescribeProducers, version 0: the producers that partitions remember. A partition that is named
-// twice is answered once.
+// DescribeProducers, version 0: the producers that this broker's replicas remember, also where it follows. A partition
+// that is named twice is answered once.
 
 #include <set>
 #include <string_view>
@@ -59,7 +59,7 @@ class ProducerLookup : public PartitionSteps<Request> {
     Response::Partition& result = results_[described.partitions.size()];
     described.partitions = results_.first(described.partitions.size() + 1);
     result.partition_index = index;
-    const PartitionAccess access = access_leader(services_, image, PartitionIndex(index));
+    const PartitionAccess access = access_replica(services_, image, PartitionIndex(index), kNoLeaderEpoch);
     ErrorCode error = allowed ? access.error : ErrorCode::topic_authorization_failed;
     if (error == ErrorCode::none && !access.replica->ready()) {
       waits_.push_back(access.number);

@@ -8,21 +8,19 @@ namespace ottla::api::consumer_group_heartbeat {
 namespace {
 
 using Request = wire::ConsumerGroupHeartbeatRequest;
-
-void refuse(RequestContext& context, const Request&, ErrorCode error) {
-  wire::ConsumerGroupHeartbeatResponse response;
-  response.error_code = static_cast<int16_t>(error);
-  context.respond(response);
-}
+using Response = wire::ConsumerGroupHeartbeatResponse;
 
 void act(GroupCoordinator& coordinator, const Request& request, RequestContext& context, GroupReplyPtr reply) {
-  coordinator.consumer_heartbeat(request, {context.client_id(), context.client_host()}, std::move(reply));
+  coordinator.consumer_heartbeat(request, group_client(context), std::move(reply));
 }
 
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::ConsumerGroupHeartbeatRequest& request) {
-  SingleGroupHandler<Request>::handle<act, refuse>(services, std::move(context), request, false);
+  if (!services.groups->serves(OptionalProtocol::consumer))
+    return refuse_whole<Request, Response>(*context, request, ErrorCode::unsupported_version);
+  SingleGroupHandler<Request>::handle<act, refuse_whole<Request, Response>>(services, std::move(context), request,
+                                                                            false);
 }
 
 }  // namespace ottla::api::consumer_group_heartbeat

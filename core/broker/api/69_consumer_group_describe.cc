@@ -30,7 +30,8 @@ bool are_topics_authorized(const RequestAuthorizer& auth, const Response::Group&
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::ConsumerGroupDescribeRequest& request) {
-  describe_groups_of_kind<Response, are_topics_authorized>(services, std::move(context), request, false);
+  describe_groups_of_kind<OptionalProtocol::consumer, Response, are_topics_authorized>(services, std::move(context),
+                                                                                       request, false);
 }
 
 }  // namespace ottla::api::consumer_group_describe

@@ -10,12 +10,14 @@ using Request = wire::ShareGroupHeartbeatRequest;
 using Response = wire::ShareGroupHeartbeatResponse;
 
 void act(GroupCoordinator& coordinator, const Request& request, RequestContext& context, GroupReplyPtr reply) {
-  coordinator.share_heartbeat(request, {context.client_id(), context.client_host()}, std::move(reply));
+  coordinator.share_heartbeat(request, group_client(context), std::move(reply));
 }
 
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::ShareGroupHeartbeatRequest& request) {
+  if (!services.groups->serves(OptionalProtocol::share))
+    return refuse_whole<Request, Response>(*context, request, ErrorCode::unsupported_version);
   SingleGroupHandler<Request>::handle<act, refuse_whole<Request, Response>>(services, std::move(context), request,
                                                                             false);
 }

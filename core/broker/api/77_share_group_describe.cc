@@ -23,7 +23,8 @@ bool are_topics_authorized(const RequestAuthorizer& auth, const Response::Group&
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::ShareGroupDescribeRequest& request) {
-  describe_groups_of_kind<Response, are_topics_authorized>(services, std::move(context), request, false);
+  describe_groups_of_kind<OptionalProtocol::share, Response, are_topics_authorized>(services, std::move(context),
+                                                                                    request, false);
 }
 
 }  // namespace ottla::api::share_group_describe

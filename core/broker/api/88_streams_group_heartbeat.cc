@@ -18,12 +18,14 @@ void act(GroupCoordinator& coordinator, const Request& request, RequestContext& 
     coordinator.streams().on_topic_creation_ended(request.group_id,
                                                   "The client has used up its controller_mutation_rate.");
   };
-  coordinator.streams().heartbeat(request, {context.client_id(), context.client_host()}, create, std::move(reply));
+  coordinator.streams().heartbeat(request, group_client(context), create, std::move(reply));
 }
 
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::StreamsGroupHeartbeatRequest& request) {
+  if (!services.groups->serves(OptionalProtocol::streams))
+    return refuse_whole<Request, Response>(*context, request, ErrorCode::unsupported_version);
   SingleGroupHandler<Request>::handle<act, refuse_whole<Request, Response>>(services, std::move(context), request,
                                                                             false);
 }

@@ -25,7 +25,8 @@ bool are_topics_authorized(const RequestAuthorizer& auth, const Response::Group&
 }  // namespace
 
 void handle(Services& services, RequestContextPtr context, const wire::StreamsGroupDescribeRequest& request) {
-  describe_groups_of_kind<Response, are_topics_authorized>(services, std::move(context), request, false);
+  describe_groups_of_kind<OptionalProtocol::streams, Response, are_topics_authorized>(services, std::move(context),
+                                                                                      request, false);
 }
 
 }  // namespace ottla::api::streams_group_describe

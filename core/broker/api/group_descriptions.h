@@ -9,19 +9,21 @@
 namespace ottla {
 
 // `are_topics_authorized(auth, group)` says whether the client may know all topics that a description names.
-template <class Response, auto are_topics_authorized, class Request>
+template <OptionalProtocol protocol, class Response, auto are_topics_authorized, class Request>
 void describe_groups_of_kind(Services& services, RequestContextPtr context, const Request& request, bool last_attempt) {
   const RequestAuthorizer auth(services, *context);
   if (!last_attempt && is_any_loading(auth, AclOperation::describe, request.group_ids))
     return wait_for_groups<Request>(services, std::move(context), request,
-                                    &describe_groups_of_kind<Response, are_topics_authorized>);
+                                    &describe_groups_of_kind<protocol, Response, are_topics_authorized>);
   wire::Arena& arena = context->arena();
   std::span<wire::String> names = arena.array<wire::String>(request.group_ids.size());
   std::copy(request.group_ids.begin(), request.group_ids.end(), names.begin());
   names = distinct(names, arena);
   const auto groups = arena.array<typename Response::Group>(names.size());
   for (size_t i = 0; i < groups.size(); ++i) {
-    const GroupCoordinators::Access access = auth.find_group(AclOperation::describe, names[i].view());
+    GroupCoordinators::Access access{.error = ErrorCode::unsupported_version};
+    if (services.groups->serves(protocol)) access = auth.find_group(AclOperation::describe, names[i].view());
+    if (names[i].empty() && access.error == ErrorCode::none) access.error = ErrorCode::invalid_group_id;
     groups[i].group_id = names[i];
     if (access.error == ErrorCode::none) {
       access.coordinator->describe(names[i].view(), arena, groups[i]);

@@ -30,6 +30,15 @@ void refuse_whole(RequestContext& context, const M&, ErrorCode error) {
   context.respond(response);
 }
 
+// The host has a slash in front, as Java writes an address. Kafka's tools show it, and programs parse it.
+inline GroupClient group_client(RequestContext& context) {
+  const std::string_view address = context.client_host();
+  const std::span<char> host = context.arena().array<char>(address.size() + 1);
+  host[0] = '/';
+  std::ranges::copy(address, host.begin() + 1);
+  return {context.client_id(), {host.data(), host.size()}};
+}
+
 template <class M>
 class RequestReply final : public GroupReply {
  public:

@@ -21,7 +21,7 @@ struct Plan {
   std::vector<std::pair<std::string_view, std::string>> configs;
 };
 
-bool takes_replicas(const BrokerImage& broker) { return !broker.shutting_down && !broker.directories.empty(); }
+bool takes_replicas(const BrokerImage& broker) { return !broker.directories.empty(); }
 
 // A second replica on one machine would not help.
 int64_t usable_machine_count(const MetadataImage& image) {

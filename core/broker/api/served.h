@@ -17,6 +17,10 @@ struct Services;
 // Whether a request may be in flight together with others of its connection. Pipelined requests are begun and answered
 // in their order, so a producer's batches are appended as they were sent. An exclusive request begins when all
 // earlier ones are answered, and holds up all later ones.
+//
+// A request that only reads is exclusive. Its response has to wait for the earlier ones anyway, and would be older than
+// they are. Kafka Streams stalls if ListOffsets names an end below the records of the Fetch before it. Metadata and
+// FindCoordinator are the exceptions: they may wait for the controller, and clients expect their responses to be stale.
 enum class ApiOrder : uint8_t { pipelined, exclusive };
 
 struct SupportedApi {

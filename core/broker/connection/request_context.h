@@ -61,6 +61,8 @@ class RequestOwner {
   virtual MemoryAccount* memory() { return nullptr; }
   // The quotas of the request's client. Null if none applies to it.
   virtual ClientThrottle* throttle(const RequestContext&) { return nullptr; }
+
+  bool is_librdkafka = false;  // as the client's ApiVersions says
 };
 
 class RequestObserver {
@@ -94,6 +96,8 @@ class RequestContext {
   [[nodiscard]] ListenerId listener() const { return start_.owner->listener(); }
   [[nodiscard]] ConnectionId connection() const { return start_.owner->id(); }
   [[nodiscard]] bool open() const { return start_.owner->open(); }  // the connection is still there
+  [[nodiscard]] bool is_from_librdkafka() const { return start_.owner->is_librdkafka; }
+  void set_from_librdkafka(bool is) { start_.owner->is_librdkafka = is; }
 
   // The version that the response is encoded in. It is the request's, unless the handler chooses another one, as
   // ApiVersions does for clients of later releases.

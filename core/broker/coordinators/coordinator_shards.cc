@@ -114,7 +114,7 @@ CoordinatorShards::Shard* CoordinatorShards::shard(const TopicImage& topic, Part
 
 CoordinatorShards::Access CoordinatorShards::find(std::string_view key) {
   const TopicImage* topic = image_->find_topic(options_.topic);
-  if (topic == nullptr) return {ErrorCode::coordinator_not_available};
+  if (topic == nullptr) return {ErrorCode::not_coordinator};
   return find(coordinating_partition(key, topic->partitions.size()));
 }
 

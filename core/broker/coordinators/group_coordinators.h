@@ -49,6 +49,7 @@ class GroupCoordinators final : private CoordinatorShardFactory {
   std::string catch_up(uint64_t round) { return shards_.catch_up(round); }
   [[nodiscard]] int64_t turn_work() const { return shards_.turn_work(); }
 
+  [[nodiscard]] bool serves(OptionalProtocol protocol) const { return context_.serves(protocol); }
   Access find(std::string_view group) { return access(shards_.find(group)); }
   void end_transaction(PartitionIndex partition, const TransactionEnd& end, int16_t transaction_version,
                        ReplyPtr reply) {

@@ -4,7 +4,6 @@
 
 #include "core/broker/fetch/cold_reads.h"
 #include "core/broker/partition_access.h"
-#include "core/broker/topic_log_config.h"
 #include "core/log/files/checksums.h"
 
 namespace ottla {
@@ -122,7 +121,7 @@ BrokerId preferred_read_replica(const Services& services, const PartitionImage& 
   return found;
 }
 
-// A follower serves consumers that were sent to it. One that has fallen behind sends them back to the leader. Otherwise
+// A follower serves the consumers that come to it. One that has fallen behind sends them back to the leader. Otherwise
 // they would wait here for records that others have long read. Only the leader needs replica.selector.class, as in Kafka.
 bool serves_as_follower(const Services& services, const TopicImage* topic, PartitionIndex index) {
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(index);
@@ -139,7 +138,7 @@ TopicLookup find_fetched_topic(const FetchLimits& limits, const FetchPartition& 
 }
 
 FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& limits) {
-  constexpr wire::Version kZstdMinVersion = 10;
+  constexpr wire::Version kFollowerMinVersion = 11;
   FetchRead read;
   read.response.partition_index = item.index;
   read.response.records = wire::empty;
@@ -151,7 +150,7 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
     return read;
   }
   const PartitionIndex index(item.index);
-  const bool any_replica = !limits.rack.empty() && serves_as_follower(services, topic, index);
+  const bool any_replica = limits.version >= kFollowerMinVersion && serves_as_follower(services, topic, index);
   const PartitionAccess access =
       (any_replica ? access_replica : access_leader)(services, topic, index, item.current_leader_epoch);
   read.log = access.number;
@@ -205,10 +204,6 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
           true;  // a consumer that cannot read there comes back in the same session without naming the partition
       return read;
     }
-  }
-  if (limits.version < kZstdMinVersion && services.topic_log_config(*topic).compression == CompressionType::zstd) {
-    refuse(read, ErrorCode::unsupported_compression_type, limits);
-    return read;
   }
   const Offset end = replica.readable_end(limits.isolation);
   if (item.offset >= end) return read;

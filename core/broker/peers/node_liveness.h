@@ -16,9 +16,9 @@ class NodeLiveness {
  public:
   // After a link has ended it takes this long at most to learn whether the node is alive.
   static constexpr Duration kDetectionMax = Duration::from_ms(200);
-  // A fenced node stays in the list of brokers for this long. librdkafka (2.14 at least) forgets a node that is not
-  // listed, together with the partitions that the node led, although the same response names their new leaders. They
-  // then wait for the next periodic refresh.
+  // For librdkafka, a fenced node stays in the list of brokers for this long. It forgets a node that is not listed (2.14
+  // at least), together with the partitions that the node led, although the same response names their new leaders. They
+  // then wait for the next periodic refresh. Other clients must not see the node: Java's admin client would wait for it.
   static constexpr Duration kListedMax = Duration::from_s(10);
   // A refused connection counts as an exit, but a firewall can refuse one, too. The two nodes may have no reason to connect
   // again. So a process counts as alive again if the controller has not fenced it in this time.

@@ -316,7 +316,6 @@ std::span<const wire::DescribeQuorumResponse::Listener> QuorumRequestHandler::li
 void QuorumRequestHandler::describe_quorum(wire::Arena& arena, wire::DescribeQuorumResponse::Partition& result) const {
   using State = wire::DescribeQuorumResponse::ReplicaState;
   const Quorum& quorum = *options_.quorum;
-  result.error_message = wire::null;
   result.leader_id = options_.self.value();
   result.leader_epoch = quorum.epoch().value();
   result.high_watermark = quorum.committed_end().value();
@@ -361,7 +360,6 @@ wire::DescribeQuorumResponse QuorumRequestHandler::describe(const wire::Describe
     topics[i].partitions = partitions;
   }
   Response response;
-  response.error_message = wire::null;
   response.topics = topics;
   const std::vector<QuorumNode> known = is_described ? options_.quorum->nodes() : std::vector<QuorumNode>();
   const auto nodes = arena.array<Response::Node>(known.size());

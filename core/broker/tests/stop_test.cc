@@ -96,6 +96,16 @@ TEST(Stop, begins_no_request_when_no_other_broker_is_left) {
   EXPECT_FALSE(host.has_response(client));
 }
 
+TEST(Stop, tells_the_controller_unless_the_controlled_shutdown_is_off) {
+  for (const bool is_controlled : {true, false}) {
+    BrokerHost host(BrokerHost::Settings{{"controlled.shutdown.enable", is_controlled ? "true" : "false"}});
+    host.broker().stop(Duration::from_s(10));
+    host.settle();
+    EXPECT_TRUE(host.broker().stopped());
+    EXPECT_EQ(host.broker().image()->find_broker(BrokerId(1))->shutting_down, is_controlled);
+  }
+}
+
 // The client does not read its response. The broker waits for it as long as the drain time, and no longer.
 TEST(Stop, waits_only_so_long_for_a_client_that_does_not_read) {
   BrokerHost host;

@@ -110,8 +110,6 @@ void ClientMetadata::send_request(BrokerId broker) {
   for (const auto& [topic, tracking] : tracked_topics_) topics[index++].name = std::string_view(topic);
   request.topics = topics;
   request.allow_auto_topic_creation = options_.create_topics;
-  // The requests to a paused broker fail only when it has left the list. Ottla lists a fenced one for ten more seconds.
-  request.ottla_omit_fenced_brokers = network_.any_unresponsive();
   const bool sent = network_.send(broker, request, *version,
                                   [this](const ClientResponse& raw_response) { on_response(raw_response); });
   response_deadline_ = sent ? network_.now() + kUnresponsiveAfter : Instant();

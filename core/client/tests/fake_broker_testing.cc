@@ -99,7 +99,7 @@ Bytes FakeBroker::metadata(const wire::RequestHeader& header, BytesView body) {
     brokers[i].host = wire::String(hosts[i % hosts.size()]);
     brokers[i].port = 9092;
   }
-  response.brokers = brokers.first(nodes.size() - (is_last_node_fenced && request.ottla_omit_fenced_brokers ? 1 : 0));
+  response.brokers = brokers.first(nodes.size() - (is_last_node_fenced ? 1 : 0));
   response.controller_id = 7;
   response.cluster_id = "fake";
   std::vector<std::string_view> names;

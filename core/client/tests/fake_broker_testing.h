@@ -49,7 +49,7 @@ class FakeBroker {
   // The ids of its nodes, which all respond alike, and the one that leads all partitions.
   std::vector<int32_t> nodes = {7};
   int32_t leader = 7;
-  bool is_last_node_fenced = false;  // it is still listed, unless the client asks to leave it out
+  bool is_last_node_fenced = false;  // Metadata leaves it out
   std::vector<std::string> hosts = {"broker"};
   // The error for a partition of a Produce request. It is called before the append, and again after it.
   std::function<ErrorCode(bool appended)> injected_error = [](bool) { return ErrorCode::none; };

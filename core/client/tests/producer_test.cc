@@ -341,7 +341,7 @@ TEST(Network, hedges_requests_when_a_broker_becomes_unresponsive) {
   }
 }
 
-TEST(Network, stops_waiting_for_an_unresponsive_broker_that_is_fenced_but_still_listed) {
+TEST(Network, stops_waiting_for_an_unresponsive_broker_once_it_is_fenced) {
   FakeCluster cluster(7, with_two_addresses());
   cluster.broker().nodes = {7, 8};
   cluster.broker().hosts = {"broker", "other"};

@@ -24,7 +24,8 @@ Result<QuotaEntity, std::string> canonical_entity(const Operation& operation, co
   QuotaEntity entity = *read;
   if (!entity.ip || entity.ip == QuotaEntity::kDefault) return entity;
   const auto address = canonical_ip_address(*entity.ip);
-  if (!address) return Failure("ip: expects an address such as 10.0.0.7 or ::1, not " + std::string(*entity.ip) + ".");
+  if (!address)
+    return Failure(std::string(*entity.ip) + " is not a valid IP; ip expects an address such as 10.0.0.7 or ::1.");
   entity.ip = operation.text(*address).view();
   return entity;
 }

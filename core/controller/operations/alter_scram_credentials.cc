@@ -32,9 +32,9 @@ ApiError check(const ScramRequest::Upsertion& requested) {
                                                     std::to_string(kScramIterationsMax) + ", not " +
                                                     std::to_string(requested.iterations) + "."};
   }
-  const size_t size = requested.mechanism == static_cast<int8_t>(ScramMechanism::sha256) ? 32 : 64;
-  if (requested.salted_password.view().size() != size)
-    return {ErrorCode::unacceptable_credential, "The salted password must have " + std::to_string(size) + " bytes."};
+  // Anybody could compute the keys that follow from an empty one.
+  if (requested.salted_password.view().empty())
+    return {ErrorCode::unacceptable_credential, "The salted password is empty."};
   if (requested.salt.view().empty() || requested.salt.view().size() > limits::kScramSaltMax)
     return {ErrorCode::unacceptable_credential, "The salt is empty or too long."};
   return {};
@@ -78,12 +78,9 @@ ScramResponse alter_scram_credentials(Operation& operation, const ScramRequest& 
   size_t count = 0;
   const auto result = [&](wire::String user, const auto& validate, const auto& change) {
     if (!handled.insert(user.view()).second) return;
-    ApiError error;
-    if (changes[user.view()] > 1) {
+    ApiError error = validate();
+    if (!error && changes[user.view()] > 1)
       error = {ErrorCode::duplicate_resource, "A user may have only one change in a request."};
-    } else {
-      error = validate();
-    }
     if (!error) change();
     users[count].user = user;
     error.write_to(users[count++], operation);

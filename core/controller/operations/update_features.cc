@@ -27,7 +27,7 @@ ApiError check_support(const MetadataImage& image, const FeatureUpdate& requeste
   };
   const auto supported = supported_features();
   const auto known = std::ranges::find(supported, requested.feature.view(), &SupportedFeature::name);
-  if (known == supported.end()) return refuse(requested, "the controller does not know it.");
+  if (known == supported.end()) return refuse(requested, "the controller does not support this feature.");
   const bool removal = requested.max_version_level == 0 && requested.feature.view() != kMetadataVersion;
   const int16_t level = requested.max_version_level;
   if (removal) return {};
@@ -38,7 +38,7 @@ ApiError check_support(const MetadataImage& image, const FeatureUpdate& requeste
     const std::string name = "broker " + std::to_string(id.value());
     const auto range = std::find_if(broker->features.begin(), broker->features.end(),
                                     [&](const FeatureRange& each) { return each.name == requested.feature.view(); });
-    if (range == broker->features.end()) return refuse(requested, name + " does not know it.");
+    if (range == broker->features.end()) return refuse(requested, name + " does not support this feature.");
     if (level < range->first || level > range->last) {
       return refuse(requested, name + " supports " + range_text(range->first, range->last));
     }

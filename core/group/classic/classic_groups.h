@@ -50,7 +50,7 @@ class ClassicGroups final : public GroupKind {
   void on_downgrade(ClassicGroup group);
 
   // --- GroupKind
-  [[nodiscard]] std::string_view type() const override { return "Classic"; }
+  [[nodiscard]] std::string_view type() const override { return "classic"; }
   [[nodiscard]] bool has(std::string_view group) const override { return find(group) != nullptr; }
   void list(std::vector<ListedGroup>& groups) const override;
   [[nodiscard]] bool is_empty(std::string_view group) const override;

@@ -63,6 +63,12 @@ std::optional<Partitions> read_assignment(std::string_view bytes, const Metadata
   return partitions_of(received.assigned_partitions, image);
 }
 
+bool has_user_data(std::string_view assignment) {
+  wire::Arena arena;
+  wire::ConsumerProtocolAssignment received;
+  return read(assignment, arena, received) && !received.user_data.or_empty().view().empty();
+}
+
 std::string write_assignment(const Partitions& partitions, int16_t version, const MetadataImage& image) {
   using Message = wire::ConsumerProtocolAssignment;
   wire::Arena arena;

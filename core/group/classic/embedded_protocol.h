@@ -23,6 +23,8 @@ struct Subscription {
 // Nothing: the bytes cannot be read.
 std::optional<Subscription> read_subscription(std::string_view bytes, const MetadataImage& image);
 std::optional<Partitions> read_assignment(std::string_view bytes, const MetadataImage& image);
+// Whether an assignment also has data of its assignor, as those of Kafka Streams have.
+bool has_user_data(std::string_view assignment);
 
 // Deleted topics have no name and are left out.
 std::string write_assignment(const Partitions& partitions, int16_t version, const MetadataImage& image);

@@ -19,6 +19,8 @@ bool differs(const wire::Nullable<wire::String>& received, std::string_view is) 
 // rest of its assignment, and rejoins when it has revoked them.
 void ConsumerGroups::classic_join(const wire::JoinGroupRequest& request, const GroupClient& client,
                                   GroupReplyPtr reply) {
+  if (!context_.settings.upgrade_enabled && !context_.settings.downgrade_enabled)
+    return send_join_error(writer_, std::move(reply), {}, ErrorCode::inconsistent_group_protocol);
   const std::string new_id = new_member_id(request, client, *context_.entropy);
   if (requires_known_member_id(request, reply->version())) {
     return send_join_error(writer_, std::move(reply), new_id, ErrorCode::member_id_required);
@@ -26,7 +28,7 @@ void ConsumerGroups::classic_join(const wire::JoinGroupRequest& request, const G
   Update update;
   update.client = reply.get();
   if (const ErrorCode error = apply_classic_join(request, client, new_id, update); error != ErrorCode::none) {
-    return send_join_error(writer_, std::move(reply), request.member_id.view(), error);
+    return send_join_error(writer_, std::move(reply), {}, error);
   }
   // The member has to sync within its rebalance timeout.
   sessions_.cancel_rebalance_timeout({update.group, update.id});

@@ -15,17 +15,10 @@ constexpr wire::Version kClientMemberIdMinVersion = 1;  // members choose their 
 
 }  // namespace
 
-void ConsumerGroups::heartbeat(const Request& request, const GroupClient& client, const GroupError& conflict,
-                               GroupReplyPtr reply) {
-  GroupError failure = validate_request(request, reply->version());
-  if (!failure) failure = conflict;
-  if (!failure) failure = check_membership(request);
+void ConsumerGroups::heartbeat(const Request& request, const GroupClient& client, GroupReplyPtr reply) {
+  GroupError failure = check_membership(request);
   if (failure) return refuse(std::move(reply), failure);
   if (request.member_epoch < 0) return leave(request, std::move(reply));
-  for (const wire::String& topic : request.subscribed_topic_names.or_empty()) {
-    if (!reply->is_topic_authorized(GroupReply::TopicUse::subscription, topic.view()))
-      return refuse(std::move(reply), {ErrorCode::topic_authorization_failed});
-  }
   Update update;
   update.client = reply.get();
   if (request.topic_partitions) update.owned = read_partitions(*request.topic_partitions);
@@ -56,9 +49,13 @@ ErrorCode ConsumerGroups::update_assignment(Update& update) {
   return client_error_of_write(error);
 }
 
-GroupError ConsumerGroups::validate_request(const Request& request, wire::Version version) const {
+GroupError ConsumerGroups::validate_request(const Request& request, const GroupReply& client) const {
+  for (const wire::String& topic : request.subscribed_topic_names.or_empty()) {
+    if (!client.is_topic_authorized(GroupReply::TopicUse::subscription, topic.view()))
+      return {ErrorCode::topic_authorization_failed};
+  }
   if (GroupError failure = validate_heartbeat(request)) return failure;
-  if (request.member_id.empty() && version >= kClientMemberIdMinVersion)
+  if (request.member_id.empty() && client.version() >= kClientMemberIdMinVersion)
     return GroupError::invalid("MemberId can't be empty.");
   if (request.subscribed_topic_names.or_empty().size() > limits::kMemberTopicsMax)
     return GroupError::invalid("A member can subscribe to at most " + std::to_string(limits::kMemberTopicsMax) +
@@ -74,7 +71,7 @@ GroupError ConsumerGroups::validate_request(const Request& request, wire::Versio
     if (!request.topic_partitions || !request.topic_partitions->empty()) {
       return GroupError::invalid("TopicPartitions must be empty when (re-)joining.");
     }
-    if (!request.subscribed_topic_names && request.subscribed_topic_regex.or_empty().empty()) {
+    if (!request.subscribed_topic_names && !request.subscribed_topic_regex) {
       return GroupError::invalid("SubscribedTopicNames or SubscribedTopicRegex must be set in first request.");
     }
   }
@@ -83,7 +80,9 @@ GroupError ConsumerGroups::validate_request(const Request& request, wire::Versio
       std::find(assignors.begin(), assignors.end(), request.server_assignor->view()) == assignors.end()) {
     std::string offered;
     for (const std::string& name : assignors) offered += (offered.empty() ? "" : ", ") + name;
-    return {ErrorCode::unsupported_assignor, "The group.consumer.assignors of this node are: " + offered + "."};
+    return {ErrorCode::unsupported_assignor,
+            "ServerAssignor " + std::string(request.server_assignor->view().substr(0, limits::kTopicNameSizeMax)) +
+                " is not supported. Supported assignors: " + offered + "."};
   }
   return {};
 }
@@ -134,10 +133,11 @@ void ConsumerGroups::send_response(const Request& request, const Update& update,
 }
 
 // --- Subscriptions by name and by regular expression. The topics that an expression matches are written to the log, so
-// the next coordinator starts from the same ones. They are resolved again when topics are created or deleted.
+// the next coordinator starts from the same ones. They are resolved again when topics or ACLs change.
 
 // Resolves the group's regular expressions, the requesting member's included. True when the topics differ from what was
 // written. Topics that the requesting member is not authorized to describe are left out, also for the others.
+// So an expression is resolved again when that member has left.
 bool ConsumerGroups::resolve_patterns(Update& update, bool topics_changed,
                                       std::map<std::string, Matches>& matches) const {
   std::set<std::string> used = patterns_in_use(update.group, update.stored_id());
@@ -148,7 +148,8 @@ bool ConsumerGroups::resolve_patterns(Update& update, bool topics_changed,
   for (const std::string& pattern : used) {
     const PatternKeyView key(update.group, pattern);
     const ConsumerPattern* known = patterns_.find(key);
-    if (known != nullptr && !topics_changed) {
+    std::string& resolver = matches[pattern].resolver;
+    if (known != nullptr && !topics_changed && state_.members.find(MemberKeyView(update.group, resolver)) != nullptr) {
       update.patterns[pattern] = known->topics;
       continue;
     }
@@ -157,6 +158,7 @@ bool ConsumerGroups::resolve_patterns(Update& update, bool topics_changed,
       if (known != nullptr) update.patterns[pattern] = known->topics;
       continue;
     }
+    resolver = update.id;
     ConsumerPattern found{.topics = matches[pattern].topics, .image_end = context_.image->end(), .at = wall_};
     std::erase_if(found.topics, [&](const std::string& topic) {
       return !update.client->is_topic_authorized(GroupReply::TopicUse::pattern, topic);
@@ -309,7 +311,9 @@ void ConsumerGroups::describe(std::string_view group, wire::Arena& arena,
   const auto describe_member = [&](Description::Member& described, const MemberKeyView& key,
                                    const ConsumerMember& member) {
     write_consumer_member(described, member, arena);
-    described.assignment.topic_partitions = with_names(assignment_of(key).assigned);
+    if (!member.pattern) described.subscribed_topic_regex = wire::String("");
+    const Assignment& current = assignment_of(key);  // it owns a partition until it has revoked it
+    described.assignment.topic_partitions = with_names(union_of(current.assigned, current.revoking));
     described.target_assignment.topic_partitions = with_names(target_of(key));
     described.member_type = member.classic ? 0 : 1;
     if (member.assignor) assignor = *member.assignor;

@@ -40,12 +40,10 @@ class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
         patterns_(hard_state.consumer_patterns),
         downgrade_(std::move(downgrade)) {}
 
-  // `conflict`: the error for a group id that belongs to another kind.
-  void heartbeat(const Request& request, const GroupClient& client, const GroupError& conflict, GroupReplyPtr reply);
-  // False: the request is invalid whatever the state of the group.
-  [[nodiscard]] bool is_valid(const Request& request, wire::Version version) const {
-    return !validate_request(request, version);
-  }
+  // Checks what does not depend on the state of the group.
+  [[nodiscard]] GroupError validate_request(const Request& request, const GroupReply& client) const;
+  // The request is valid, and no group of another kind has its id.
+  void heartbeat(const Request& request, const GroupClient& client, GroupReplyPtr reply);
 
   // --- Requests of classic members in a consumer group
   void classic_join(const wire::JoinGroupRequest& request, const GroupClient& client, GroupReplyPtr reply);
@@ -69,6 +67,7 @@ class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
     std::vector<std::string> topics;
     std::vector<std::string> candidates;  // names that have yet to be matched
     CoordinatorMemory::Charge charge;
+    std::string resolver;  // the member whose permissions have last filtered them for the group
   };
   // The soft state of a group that has members.
   struct SoftState {
@@ -82,7 +81,6 @@ class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
   };
 
   // ConsumerGroupHeartbeat
-  [[nodiscard]] GroupError validate_request(const Request& request, wire::Version version) const;
   static void apply_request(const Request& request, ConsumerMember& member);
   ErrorCode update_assignment(Update& update);
   void maybe_bump_group_epoch(Update& update);

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "core/group/state/wire_values.h"
-#include "core/metadata/features.h"
 #include "core/model/limits.h"
 #include "core/model/settings_handles.h"
 
@@ -107,7 +106,7 @@ void ShareGroups::heartbeat(const Heartbeat& request, const GroupClient& client,
 }
 
 GroupError ShareGroups::check_group_id(std::string_view group, const GroupError& conflict) const {
-  if (context_.image->feature(kShareVersion) < share_version::kShareGroups)
+  if (!context_.serves(OptionalProtocol::share))
     return {ErrorCode::unsupported_version, "Share groups need share.version 1. Run `ottla upgrade finalize`."};
   if (group.empty() || group.size() > limits::kShareGroupIdSizeMax) {
     return {ErrorCode::invalid_group_id,
@@ -208,7 +207,8 @@ ErrorCode ShareGroups::write_with_next_epoch(CoordinatorRecords& records, std::s
                                              const std::set<std::string_view>& topics) {
   const ShareGroup* known = hard_state_.groups.find(group);
   add_share_group(records, group,
-                  {.epoch = known == nullptr ? 1 : known->epoch + 1, .metadata_hash = context_.metadata_hash(topics)});
+                  {.epoch = (known == nullptr ? kInitialGroupEpoch : known->epoch) + 1,
+                   .metadata_hash = context_.metadata_hash(topics)});
   topics_followed_.erase(std::string(group));
   ++context_.rebalance_count;
   return writer_.write(records);
@@ -266,7 +266,7 @@ void ShareGroups::alter_offsets(const wire::AlterShareGroupOffsetsRequest& reque
   if (!failure) failure = check_room(group, topics, *reply);
   if (!failure && !has(group)) {
     CoordinatorRecords records;
-    add_share_group(records, group, {});
+    add_share_group(records, group, {.epoch = kInitialGroupEpoch});
     failure.error = client_error_of_write(writer_.write(records));
   }
   if (!failure) failure = check_empty(group);
@@ -300,7 +300,6 @@ void ShareGroups::describe(std::string_view id, wire::Arena& arena,
   const ShareGroup* group = hard_state_.groups.find(id);
   if (group == nullptr) {
     out.error_code = static_cast<int16_t>(ErrorCode::group_id_not_found);
-    out.error_message = arena.copy(GroupError::not_found(id).message + " No share group has this id.");
     return;
   }
   out.group_state = state_of(id);

@@ -39,7 +39,7 @@ class ShareGroups final : public GroupKind {
   [[nodiscard]] ShareOffsets& offsets() { return offsets_; }
 
   // --- GroupKind
-  [[nodiscard]] std::string_view type() const override { return "Share"; }
+  [[nodiscard]] std::string_view type() const override { return "share"; }
   [[nodiscard]] bool has(std::string_view group) const override { return hard_state_.groups.find(group) != nullptr; }
   void list(std::vector<ListedGroup>& groups) const override;
   [[nodiscard]] bool is_empty(std::string_view group) const override {

@@ -98,6 +98,8 @@ struct TargetAssignmentMetadata {
   Timestamp computed_at;
 };
 
+// As in Kafka, a new group has this epoch before its first member joins.
+inline constexpr int32_t kInitialGroupEpoch = 1;
 inline constexpr int32_t kLeaveEpoch = -1;
 inline constexpr int32_t kStaticLeaveEpoch = -2;  // a static member that will rejoin
 

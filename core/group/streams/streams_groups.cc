@@ -8,7 +8,6 @@
 #include "core/assignor/sticky_tasks.h"
 #include "core/group/state/membership_records.h"
 #include "core/group/state/wire_values.h"
-#include "core/metadata/features.h"
 #include "core/model/limits.h"
 #include "core/model/quoted.h"
 #include "core/model/settings_handles.h"
@@ -129,8 +128,6 @@ void StreamsGroups::heartbeat(const Request& request, const GroupClient& client,
 }
 
 GroupError StreamsGroups::validate_request(const Request& request) const {
-  if (context_.image->feature(kStreamsVersion) < 1)
-    return {ErrorCode::unsupported_version, "Streams groups need the feature streams.version at level 1."};
   if (GroupError failure = validate_heartbeat(request)) return failure;
   if (request.member_id.empty()) return GroupError::invalid("MemberId can't be empty.");
   const size_t host_size = request.user_endpoint ? request.user_endpoint->host.size() : 0;
@@ -165,8 +162,8 @@ const TopologyPtr& StreamsGroups::topology_of(std::string_view group) const {
 GroupError StreamsGroups::admit(const Request& request, const GroupReply& client, TopologyPtr& topology) const {
   if (!request.topology) return {};
   Topology sent = read_topology(*request.topology);
-  if (auto why = validate_topology(sent)) return {ErrorCode::streams_invalid_topology, std::move(*why)};
   if (GroupError failure = authorize_topics(sent, client)) return failure;
+  if (auto why = validate_topology(sent)) return {ErrorCode::streams_invalid_topology, std::move(*why)};
   if (sent == *topology) return {};
   if (is_empty(request.group_id)) {
     topology = std::make_shared<Topology>(std::move(sent));
@@ -272,6 +269,8 @@ void StreamsGroups::on_topic_creation_ended(std::string_view group, std::string 
 std::vector<StreamsStatus> StreamsGroups::statuses(const MemberUpdate& update, const SoftState& soft) const {
   using Code = StreamsStatus::Code;
   std::vector<StreamsStatus> all;
+  if (now_ < soft.delayed_until)
+    all.push_back({Code::assignment_delayed, "Assignment delayed due to the configured initial rebalance delay."});
   if (update.member.topology_epoch < soft.topology->epoch) {
     all.push_back({Code::stale_topology, "The member's topology has the epoch " +
                                              std::to_string(update.member.topology_epoch) + ", and the group's has " +
@@ -279,12 +278,10 @@ std::vector<StreamsStatus> StreamsGroups::statuses(const MemberUpdate& update, c
   }
   if (soft.configured.problem) all.push_back(*soft.configured.problem);
   if (!soft.configured.missing.empty() && !soft.creation_refusal.empty())
-    all.back().detail.append(" ").append(soft.creation_refusal);
+    all.back().detail.append(". ").append(soft.creation_refusal);
   if (soft.shutdown_requester)
     all.push_back(
         {Code::shutdown_application, "The member " + *soft.shutdown_requester + " asks all members to stop."});
-  if (now_ < soft.delayed_until)
-    all.push_back({Code::assignment_delayed, "The group waits for more members: streams.initial.rebalance.delay.ms."});
   return all;
 }
 
@@ -375,9 +372,8 @@ OffsetUsage StreamsGroups::offset_usage(std::string_view group) const {
 // --- Members and soft state
 
 GroupTimeouts StreamsGroups::timeouts(std::string_view group, const StreamsMember&) const {
-  const SettingValues values = context_.settings_of(group);
-  return {Duration::from_ms(values.get(settings::kStreamsSessionTimeoutMs)),
-          Duration::from_ms(values.get(settings::kStreamsHeartbeatIntervalMs))};
+  return GroupTimeouts::of(context_.settings_of(group), settings::kStreamsSessionTimeoutMs,
+                           settings::kStreamsHeartbeatIntervalMs);
 }
 
 bool StreamsGroups::remove_member(const MemberKeyView& key) {

@@ -180,14 +180,14 @@ ConfiguredTopology check_internal_topics(const Topology& topology, ConfiguredTop
   }
   if (missing.empty()) return configured;
   configured.problem = {StreamsStatus::Code::missing_internal_topics,
-                        "Internal topics are missing: " + first_names(missing) + "."};
+                        "Internal topics are missing: " + first_names(missing)};
   return configured;
 }
 
 // The result completes a sentence about the subtopology.
 std::optional<std::string> validate_subtopology(const Subtopology& part) {
-  if (part.id.empty() || part.id.size() > limits::kSubtopologyIdSizeMax)
-    return "needs an id of 1 to " + std::to_string(limits::kSubtopologyIdSizeMax) + " bytes.";
+  if (part.id.size() > limits::kSubtopologyIdSizeMax)
+    return "needs an id of at most " + std::to_string(limits::kSubtopologyIdSizeMax) + " bytes.";
   if (part.inputs().empty()) return "reads no topic.";
   for (const StreamsTopic& topic : part.changelogs) {
     if (topic.partition_count != 0)
@@ -261,7 +261,7 @@ ConfiguredTopology configure_topology(const Topology& topology, const PartitionC
   }
   if (!missing.empty()) {
     return {.problem = StreamsStatus{StreamsStatus::Code::missing_source_topics,
-                                     "Source topics are missing: " + first_names(missing) + "."}};
+                                     "Source topics " + first_names(missing) + " are missing."}};
   }
   TopologyInputs inputs = inputs_of(topology, partition_count);
   if (auto why = equalize_copartitioned(inputs)) return incorrectly_partitioned(std::move(*why));

@@ -10,10 +10,10 @@ TEST(ConsumerGroup, a_lone_member_gets_all_partitions_at_once) {
   GroupFixture fixture;
   Consumer a(fixture, "a", {kTopicA, kTopicB});
   EXPECT_EQ(a.join(), ErrorCode::none);
-  EXPECT_EQ(a.epoch(), 1);
+  EXPECT_EQ(a.epoch(), 2);
   EXPECT_EQ(a.owned().size(), 8U);
   EXPECT_EQ(fixture.groups().consumers().state("g"), "Stable");
-  EXPECT_EQ(fixture.groups().list()[0].type, "Consumer");
+  EXPECT_EQ(fixture.groups().list()[0].type, "consumer");
   fixture.expect_replay_matches_at_every_batch();
 }
 
@@ -25,13 +25,13 @@ TEST(ConsumerGroup, a_partition_goes_to_another_member_only_when_it_was_revoked)
   b.join();
   EXPECT_TRUE(b.owned().empty());
   EXPECT_EQ(a.heartbeat(false, false), ErrorCode::none) << "learns that it has to revoke two";
-  EXPECT_EQ(a.epoch(), 1) << "does not reach the new epoch before that";
+  EXPECT_EQ(a.epoch(), 2) << "does not reach the new epoch before that";
   b.heartbeat();
   EXPECT_TRUE(b.owned().empty()) << "they are not revoked yet";
   EXPECT_EQ(fixture.groups().consumers().state("g"), "Reconciling");
   a.apply_assignment();
   a.heartbeat();
-  EXPECT_EQ(a.epoch(), 2);
+  EXPECT_EQ(a.epoch(), 3);
   b.heartbeat();
   EXPECT_EQ(a.owned().size(), 2U);
   EXPECT_EQ(b.owned().size(), 2U);
@@ -62,6 +62,52 @@ TEST(ConsumerGroup, the_heartbeat_interval_is_short_during_a_rebalance) {
   fixture.advance_time(Duration::from_s(31));
   a.heartbeat();
   EXPECT_EQ(a.interval_ms(), 5000);
+}
+
+TEST(ConsumerGroup, a_heartbeat_interval_that_is_set_also_holds_during_a_rebalance) {
+  SettingValues node(SettingScope::node, SettingProfile::node);
+  ASSERT_TRUE(node.set("group.consumer.heartbeat.interval.ms", "7000", ConfigSource::static_broker).ok());
+  GroupFixture fixture;
+  fixture.context.settings = GroupSettings(node);
+  Consumer a(fixture, "a", {kTopicA});
+  a.join();
+  EXPECT_EQ(a.interval_ms(), 7000);
+}
+
+TEST(ConsumerGroup, a_member_is_described_with_the_partitions_that_it_has_yet_to_revoke) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {kTopicA});
+  Consumer b(fixture, "b", {kTopicA});
+  a.join();
+  b.join();
+  a.heartbeat(false, false);
+  wire::Arena arena;
+  wire::ConsumerGroupDescribeResponse::Group group;
+  fixture.groups().describe("g", arena, group);
+  EXPECT_EQ(group.members[0].assignment.topic_partitions[0].partitions.size(), 4U);
+  EXPECT_EQ(group.members[0].target_assignment.topic_partitions[0].partitions.size(), 2U);
+}
+
+TEST(ConsumerGroup, a_description_of_another_type_says_that_the_group_exists) {
+  GroupFixture fixture;
+  Consumer(fixture, "a", {kTopicA}).join();
+  wire::Arena arena;
+  for (const auto& [id, message] : {std::pair("g", "Group g is not a share group."), {"h", "Group h not found."}}) {
+    wire::ShareGroupDescribeResponse::Group group;
+    fixture.groups().describe(id, arena, group);
+    EXPECT_EQ(error_from_wire(group.error_code), ErrorCode::group_id_not_found);
+    EXPECT_EQ(group.error_message.or_empty().view(), message);
+  }
+}
+
+TEST(ConsumerGroup, a_member_cannot_commit_with_a_version_that_knows_no_member_epochs) {
+  GroupFixture fixture;
+  Consumer a(fixture, "a", {kTopicA});
+  a.join();
+  const ExchangePtr commit = fixture.commit_offset(a.as_member(), kTopicA, 0, 7, 8);
+  const auto response = commit->read<wire::OffsetCommitResponse>();
+  EXPECT_EQ(error_from_wire(response.topics[0].partitions[0].error_code), ErrorCode::unsupported_version);
+  EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), std::nullopt);
 }
 
 // The heartbeat interval is that of an embedded cluster, and the first member's next heartbeat may be due at any time
@@ -147,7 +193,7 @@ TEST(ConsumerGroup, requests_with_an_old_epoch_are_refused) {
   Member old = a.as_member();
   a.heartbeat();
   a.heartbeat();
-  EXPECT_EQ(a.epoch(), 2);
+  EXPECT_EQ(a.epoch(), 3);
   b.heartbeat();
   const auto stale = fixture.commit_offset(old, kTopicA, b.owned().at(0).partition.value(), 5);
   const auto right = fixture.commit_offset(a.as_member(), kTopicA, 0, 6);
@@ -221,9 +267,9 @@ TEST(ConsumerGroup, a_member_that_missed_a_response_may_retry_its_heartbeat) {
   b.join();
   a.heartbeat();
   a.heartbeat();
-  const auto again = fixture.consumer_heartbeat({.member = "a", .epoch = 1, .topics = {}, .owned = a.owned()});
+  const auto again = fixture.consumer_heartbeat({.member = "a", .epoch = 2, .topics = {}, .owned = a.owned()});
   EXPECT_EQ(again->read<wire::ConsumerGroupHeartbeatResponse>().error_code, 0);
-  EXPECT_EQ(again->read<wire::ConsumerGroupHeartbeatResponse>().member_epoch, 2);
+  EXPECT_EQ(again->read<wire::ConsumerGroupHeartbeatResponse>().member_epoch, 3);
 }
 
 TEST(ConsumerGroup, a_static_member_that_leaves_temporarily_gets_back_its_partitions) {

@@ -134,6 +134,7 @@ ExchangePtr GroupFixture::consumer_heartbeat(const ConsumerHeartbeat& fields) {
     made.topic_partitions = wire::Array<Made::TopicPartitions>(topics);
   }
   DecodedRequest<Made> sent(made, 1);
+  sent.exchange->denied_topic = denied_topic;
   groups().consumer_heartbeat(*sent.request, {"client", "10.0.0.1"}, sent.reply());
   commit();
   return sent.exchange;

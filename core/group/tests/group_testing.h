@@ -29,6 +29,7 @@ inline const std::string kTopicB = metadata_testing::topic_name(1);
 // One request and its response. The test and the coordinator's reply share it.
 struct Exchange {
   wire::Version version = 0;
+  std::optional<std::string> denied_topic;
   int response_count = 0;
   std::optional<ErrorCode> refused;  // by the runtime, instead of the response that was prepared
   Bytes body;
@@ -117,6 +118,7 @@ class GroupFixture final : public coordinator_testing::CoordinatorFixture {
 
   sim::SeededEntropy entropy;
   GroupContext context;
+  std::optional<std::string> denied_topic;  // to the members of the consumer protocol
 
  private:
   std::unique_ptr<CoordinatorShard> make(Timeline& timeline, CoordinatorWriter& writer) override;

@@ -46,7 +46,7 @@ TEST_P(Migration, one_request_removes_members_of_both_protocols_before_the_downg
   run_until_stable(fixture, {&b, &c}, {&a});
   const auto removal = fixture.leave("g", {{"a", {}}, {b.as_member().id, {}}});
   for (const auto& member : removal->read<wire::LeaveGroupResponse>().members) EXPECT_EQ(member.error_code, 0);
-  EXPECT_EQ(fixture.groups().list()[0].type, "Classic");
+  EXPECT_EQ(fixture.groups().list()[0].type, "classic");
   run_until_stable(fixture, {&c}, {});
   EXPECT_EQ(c.owned().size(), 4U);
 }
@@ -60,11 +60,11 @@ TEST_P(Migration, a_group_is_upgraded_member_by_member) {
   b.join();
   run_until_stable(fixture, {&a, &b}, {});
   ASSERT_EQ(owned_by_all({&a, &b}, {}), 8U);
-  EXPECT_EQ(fixture.groups().list()[0].type, "Classic");
+  EXPECT_EQ(fixture.groups().list()[0].type, "classic");
 
   Consumer c(fixture, "c", {kTopicA, kTopicB});
   EXPECT_EQ(c.join(), ErrorCode::none);
-  EXPECT_EQ(fixture.groups().list()[0].type, "Consumer");
+  EXPECT_EQ(fixture.groups().list()[0].type, "consumer");
   run_until_stable(fixture, {&a, &b}, {&c});
   EXPECT_EQ(owned_by_all({&a, &b}, {&c}), 8U);
   EXPECT_GE(c.owned().size(), 2U);
@@ -96,7 +96,7 @@ TEST_P(Migration, a_group_is_downgraded_when_the_last_member_of_the_consumer_pro
   EXPECT_EQ(owned_by_all({&a, &b}, {&c}), 4U);
   EXPECT_GE(a.owned().size(), 1U);
   EXPECT_EQ(c.leave(), ErrorCode::none);
-  EXPECT_EQ(fixture.groups().list()[0].type, "Classic");
+  EXPECT_EQ(fixture.groups().list()[0].type, "classic");
   EXPECT_EQ(fixture.state_of("g"), "PreparingRebalance");
   run_until_stable(fixture, {&a, &b}, {});
   EXPECT_EQ(owned_by_all({&a, &b}, {}), 4U);
@@ -119,7 +119,7 @@ TEST_P(Migration, a_group_is_downgraded_when_the_last_member_of_the_consumer_pro
     fixture.advance_time(Duration::from_ms(500));
     a.step();
   }
-  EXPECT_EQ(fixture.groups().list()[0].type, "Classic");
+  EXPECT_EQ(fixture.groups().list()[0].type, "classic");
   EXPECT_EQ(a.owned().size(), 4U);
   EXPECT_EQ(c.heartbeat(), ErrorCode::group_id_not_found);
   fixture.expect_replay_matches_at_every_batch();
@@ -171,8 +171,43 @@ TEST(MigrationPolicy, decides_whether_upgrade_and_downgrade_are_allowed) {
   EXPECT_EQ(c.join(), ErrorCode::none);
   EXPECT_EQ(fixture.heartbeat(a.as_member()), ErrorCode::rebalance_in_progress);
   EXPECT_EQ(c.leave(), ErrorCode::none);
-  EXPECT_EQ(fixture.groups().list()[0].type, "Consumer") << "although all its members are of the classic protocol";
+  EXPECT_EQ(fixture.groups().list()[0].type, "consumer") << "although all its members are of the classic protocol";
   fixture.expect_replay_matches_at_every_batch();
+}
+
+TEST(MigrationPolicy, keeps_classic_members_out_of_a_consumer_group_if_it_is_disabled) {
+  GroupFixture fixture;
+  fixture.context.settings.upgrade_enabled = fixture.context.settings.downgrade_enabled = false;
+  Consumer c(fixture, "c", {kTopicA});
+  c.join();
+  const JoinParams classic{.protocols = {{"range", subscription_to({kTopicA})}}};
+  EXPECT_EQ(error_of(fixture.join(classic)), ErrorCode::inconsistent_group_protocol);
+  c.leave();
+  EXPECT_EQ(error_of(fixture.join(classic)), ErrorCode::member_id_required) << "an empty group gives way";
+}
+
+// Kafka Streams keeps its tasks there.
+TEST(Upgrade, is_refused_if_the_assignments_have_user_data) {
+  GroupFixture fixture;
+  const JoinParams params{.protocols = {{"stream", subscription_to({kTopicA})}}};
+  const ExchangePtr joined = fixture.join_new(params);
+  fixture.advance_time(Duration::from_s(5));
+  const Member member = member_of(params, joined);
+  fixture.sync(member, {{member.id, std::string("\0\0\0\0\0\0\0\0\0\1x", 11)}});
+  Consumer c(fixture, "c", {kTopicA});
+  EXPECT_EQ(c.join(), ErrorCode::group_id_not_found);
+  EXPECT_NE(c.message().find("data of its own"), std::string::npos) << c.message();
+  EXPECT_EQ(fixture.heartbeat(member), ErrorCode::none);
+}
+
+TEST(Upgrade, is_not_begun_by_a_client_that_may_not_subscribe_to_its_topics) {
+  GroupFixture fixture;
+  ClassicConsumer a(fixture, {kTopicA}, false);
+  a.join();
+  run_until_stable(fixture, {&a}, {});
+  fixture.denied_topic = kTopicA;
+  EXPECT_EQ(Consumer(fixture, "c", {kTopicA}).join(), ErrorCode::topic_authorization_failed);
+  EXPECT_EQ(fixture.groups().list()[0].type, "classic");
 }
 
 TEST(MigrationPolicy, does_not_matter_to_groups_of_other_protocol_types) {

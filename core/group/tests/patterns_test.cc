@@ -3,6 +3,7 @@
 
 #include "core/group/tests/members_testing.h"
 #include "core/metadata/tests/image_testing.h"
+#include "core/wire/records/metadata_security.h"
 
 namespace ottla::group_testing {
 namespace {
@@ -40,7 +41,7 @@ TEST(ConsumerPattern, a_member_follows_topics_that_are_created_and_deleted) {
   fixture.set_image(cluster_of(5, 4));
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   EXPECT_EQ(a.owned().size(), 20U) << "at the very next heartbeat";
-  EXPECT_EQ(a.epoch(), 2);
+  EXPECT_EQ(a.epoch(), 3);
   fixture.set_image(cluster_of(1, 4));
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
@@ -50,6 +51,54 @@ TEST(ConsumerPattern, a_member_follows_topics_that_are_created_and_deleted) {
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   EXPECT_EQ(a.epoch(), epoch) << "nothing that it reads has changed";
   fixture.expect_replay_matches_at_every_batch();
+}
+
+TEST(ConsumerPattern, a_member_follows_the_acls_of_topics) {
+  GroupFixture fixture;
+  uint8_t acl_count = 0;
+  const auto change_acls = [&](std::optional<std::string> denied) {
+    fixture.denied_topic = std::move(denied);
+    wire::AccessControlEntryRecord acl;
+    acl.id = Uuid{{++acl_count}};
+    acl.resource_type = acl.operation = acl.permission_type = 2;
+    acl.pattern_type = 3;
+    acl.resource_name = acl.host = "*";
+    acl.principal = "User:ann";
+    RecordList records;
+    records.add(acl);
+    const ImagePtr before = fixture.context.image;
+    fixture.context.apply(*MetadataDelta::between(before, metadata_testing::applied(before, records)));
+  };
+  change_acls(kTopicB);
+  Consumer a(fixture, "a", {}, {}, "topic-.*");
+  a.join();
+  EXPECT_EQ(topics_of(a).size(), 1U);
+  change_acls(std::nullopt);
+  a.heartbeat();
+  EXPECT_EQ(topics_of(a).size(), 2U);
+  change_acls(kTopicA);
+  a.heartbeat();
+  EXPECT_EQ(topics_of(a), std::set<TopicId>{fixture.context.image->find_topic(kTopicB)->id});
+}
+
+TEST(ConsumerPattern, the_topics_that_one_member_may_not_see_return_when_it_leaves) {
+  GroupFixture fixture;
+  Consumer restricted(fixture, "a", {}, {}, "topic-.*");
+  Consumer other(fixture, "b", {}, {}, "topic-.*");
+  fixture.denied_topic = kTopicB;
+  restricted.join();
+  fixture.denied_topic.reset();
+  other.join();
+  restricted.leave();
+  other.heartbeat();
+  EXPECT_EQ(topics_of(other).size(), 2U);
+  fixture.expect_replay_matches_at_every_batch();
+}
+
+TEST(ConsumerPattern, a_member_may_join_with_an_empty_expression_alone) {
+  GroupFixture fixture;
+  const auto response = fixture.consumer_heartbeat({.member = "a", .owned = Partitions(), .pattern = ""});
+  EXPECT_EQ(response->read<wire::ConsumerGroupHeartbeatResponse>().error_code, 0);
 }
 
 TEST(ConsumerPattern, only_new_topics_are_matched) {
@@ -81,7 +130,7 @@ TEST(ConsumerPattern, the_matching_topics_are_hard_state) {
   fixture.fail_over();
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
   EXPECT_EQ(topics_of(a), std::set<TopicId>{fixture.context.image->find_topic(kTopicB)->id});
-  EXPECT_EQ(a.epoch(), 2) << "the next coordinator finds the topics that were written";
+  EXPECT_EQ(a.epoch(), 3) << "the next coordinator finds the topics that were written";
   EXPECT_EQ(a.leave(), ErrorCode::none);
   EXPECT_TRUE(fixture.groups().hard_state().consumer_patterns.empty()) << "no member subscribes by it any more";
   fixture.expect_replay_matches_at_every_batch();

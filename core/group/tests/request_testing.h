@@ -19,7 +19,9 @@ class TestReply final : public GroupReply {
   TestReply& operator=(const TestReply&) = delete;
   [[nodiscard]] wire::Version version() const override { return exchange_->version; }
   wire::Arena& arena() override { return exchange_->request_arena; }
-  [[nodiscard]] bool is_topic_authorized(TopicUse, std::string_view) const override { return true; }
+  [[nodiscard]] bool is_topic_authorized(TopicUse, std::string_view topic) const override {
+    return topic != exchange_->denied_topic;
+  }
   using GroupReply::prepare;
   void prepare(const wire::Message& message, const void* response) override {
     BytesBuffer out;

@@ -36,7 +36,6 @@ struct Cluster {
   // The first `count` topics of word_count() exist, and the group has no settings.
   void set_topics(size_t count, size_t partitions = 4) {
     fixture.set_image(metadata_testing::cluster_of(count, partitions));
-    apply(wire::FeatureLevelRecord{kStreamsVersion, 1});
   }
   void set(std::string_view name, std::string_view value) {
     apply(wire::ConfigRecord{static_cast<int8_t>(ConfigResource::Type::group), "g", name, value});
@@ -311,8 +310,6 @@ TEST_F(StreamsGroupTest, invalid_requests_change_nothing) {
   expect_invalid(a, "ProcessId", [](Request& r) { r.process_id = "other"; });
   b.topology.subtopologies[1].changelogs[0].partition_count = 4;
   EXPECT_EQ(b.heartbeat(), ErrorCode::streams_invalid_topology);
-  apply(wire::FeatureLevelRecord{kStreamsVersion, 0});
-  EXPECT_EQ(a.heartbeat(), ErrorCode::unsupported_version);
   EXPECT_EQ(fixture.groups().hard_state().dump(), before);
 }
 
@@ -332,7 +329,7 @@ TEST_F(StreamsGroupTest, replaces_an_empty_classic_group_and_back_and_the_offset
   EXPECT_EQ(a.heartbeat(), ErrorCode::group_id_not_found);
   fixture.leave("g", {{classic.id, {}}});
   settle({&a});
-  EXPECT_EQ(fixture.groups().list().at(0).type, "Streams");
+  EXPECT_EQ(fixture.groups().list().at(0).type, "streams");
   EXPECT_EQ(error_of(fixture.join({})), ErrorCode::inconsistent_group_protocol);
   EXPECT_EQ(Consumer(fixture, "c", {kTopicA}).join(), ErrorCode::group_id_not_found);
   a.leave();

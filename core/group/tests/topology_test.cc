@@ -41,8 +41,8 @@ TEST(Topology, a_source_topic_decides_the_count_of_the_topics_that_are_copartiti
 
 TEST(Topology, problems_name_their_topics) {
   Topology topology = join();
-  EXPECT_EQ(problem_of(topology, {}), "1 Source topics are missing: left, right.");
-  EXPECT_EQ(problem_of(topology, {{"left", 8}, {"right", 3}, {"log", 3}}), "3 Internal topics are missing: keyed.");
+  EXPECT_EQ(problem_of(topology, {}), "1 Source topics left, right are missing.");
+  EXPECT_EQ(problem_of(topology, {{"left", 8}, {"right", 3}, {"log", 3}}), "3 Internal topics are missing: keyed");
   EXPECT_EQ(problem_of(topology, {{"left", 8}, {"right", 3}, {"log", 4}}),
             "2 The internal topic log has 4 partitions, but the topology needs 3.");
   EXPECT_EQ(problem_of(topology, {{"left", 20'000}, {"right", 1}}),
@@ -51,7 +51,7 @@ TEST(Topology, problems_name_their_topics) {
   EXPECT_EQ(problem_of(topology, {{"left", 8}, {"right", 3}}),
             "2 The topics keyed and right must have the same number of partitions, but have 5 and 3.");
   topology.subtopologies[0].sources = {"a", "b", "c", "d"};
-  EXPECT_EQ(problem_of(topology, {}), "1 Source topics are missing: a, b, c and 2 more.");
+  EXPECT_EQ(problem_of(topology, {}), "1 Source topics a, b, c and 2 more are missing.");
 }
 
 TEST(Topology, the_cycle_of_a_foreign_key_join_is_valid) {

@@ -89,8 +89,7 @@ node("internal.metadata.delete.delay.millis", int64, "60000",
      "Pause before a metadata file is removed; Kafka's tests change it.").at_least(0)
     .no_effect("metadata files are removed as soon as they are not read any more"),
 
-node("controlled.shutdown.enable", boolean, "true", "Lets a stopping broker hand over its leaderships first.")
-    .no_effect("a stopping broker always does"),
+node("controlled.shutdown.enable", boolean, "true", "Lets a stopping broker hand over its leaderships first."),
 node("unstable.api.versions.enable", boolean, "false", "Offers API versions that are not final.")
     .refused("no unfinished API versions are built"),
 node("unstable.feature.versions.enable", boolean, "false", "Allows feature levels that are not final.")

@@ -1,8 +1,8 @@
 // Consumer groups and committed offsets.
 
-node("group.coordinator.rebalance.protocols", list, "classic,consumer,streams", "Group protocols that clients can use.")
-    .one_of("classic consumer share streams")
-    .no_effect("all protocols are served; the features share.version and streams.version switch theirs off"),
+node("group.coordinator.rebalance.protocols", list, "classic,consumer,streams",
+     "Group protocols that clients can use. The classic one is always served, and share.version decides on share groups.")
+    .one_of("classic consumer share streams"),
 node("group.coordinator.threads", int32, "4", "Threads of the coordinator.").at_least(1).no_effect(kOneLoop),
 node("group.coordinator.background.threads", int32, "2", "Threads that compute assignments.").at_least(1)
     .no_effect(kOneLoop),
@@ -43,7 +43,7 @@ node("group.consumer.min.session.timeout.ms", int32, "45000",
 node("group.consumer.max.session.timeout.ms", int32, "60000",
      "Highest value that a group can set consumer.session.timeout.ms to.").at_least(1),
 node("group.consumer.heartbeat.interval.ms", int32, "5000",
-     "Time between heartbeats of members of a consumer group; at most 500 ms while the group changes.").at_least(1)
+     "Time between heartbeats of members of a consumer group. Unless you set it, it is 500 ms while the group changes.").at_least(1)
     .embedded("500", "the other members notice a new one at their next heartbeat, and in tests five seconds are long"),
 node("group.consumer.min.heartbeat.interval.ms", int32, "5000",
      "Lowest value that a group can set consumer.heartbeat.interval.ms to.").at_least(1)
@@ -58,7 +58,7 @@ node("group.consumer.migration.policy", string, "bidirectional",
     .one_of_ignore_case("bidirectional upgrade downgrade disabled"),
 node("group.consumer.assignment.interval.ms", int32, "1000",
      "Minimum time between two assignments of a consumer group.")
-    .at_least(0)
+    .at_least(0).cluster_wide()
     .no_effect(kAssignsAtOnce),
 node("group.consumer.min.assignment.interval.ms", int32, "0",
      "Lowest value that a group can set consumer.assignment.interval.ms to.").at_least(0)
@@ -67,10 +67,10 @@ node("group.consumer.max.assignment.interval.ms", int32, "15000",
      "Highest value that a group can set consumer.assignment.interval.ms to.").at_least(0)
     .no_effect(kAssignsAtOnce),
 node("group.consumer.assignor.offload.enable", boolean, "true", "Computes assignments on other threads.")
-    .no_effect(kOneLoop),
+    .cluster_wide().no_effect(kOneLoop),
 node("group.consumer.regex.refresh.interval.ms", int32, "600000",
      "Time between new matches of subscriptions by expression against the topics.").at_least(10000)
-    .no_effect("expressions are matched when topics change"),
+    .no_effect("expressions are matched when topics, ACLs or members change"),
 
 node("group.streams.session.timeout.ms", int32, "45000",
      "Time without a heartbeat after which a member is removed from a streams group.").at_least(1),
@@ -96,14 +96,14 @@ node("group.streams.initial.rebalance.delay.ms", int32, "3000",
      "How long the first member of a streams group waits for others.").at_least(0)
     .embedded("0", "as group.initial.rebalance.delay.ms"),
 node("group.streams.assignment.interval.ms", int32, "1000", "Minimum time between two assignments of a streams group.")
-    .at_least(0).no_effect(kAssignsAtOnce),
+    .at_least(0).cluster_wide().no_effect(kAssignsAtOnce),
 node("group.streams.min.assignment.interval.ms", int32, "0",
      "Lowest value that a group can set streams.assignment.interval.ms to.").at_least(0).no_effect(kAssignsAtOnce),
 node("group.streams.max.assignment.interval.ms", int32, "15000",
      "Highest value that a group can set streams.assignment.interval.ms to.").at_least(0).no_effect(kAssignsAtOnce),
 node("group.streams.assignors", list, "sticky", "Task assignors that groups can choose.").no_effect(kOneTaskAssignor),
 node("group.streams.assignor.offload.enable", boolean, "true", "Computes task assignments on other threads.")
-    .no_effect(kOneLoop),
+    .cluster_wide().no_effect(kOneLoop),
 node("group.streams.task.offset.interval.ms", int32, "60000",
      "Time between reports of members about the offsets of their tasks.")
     .at_least(1).no_effect(kNoWarmupTasks),

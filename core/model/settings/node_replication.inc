@@ -91,11 +91,11 @@ node("client.quota.callback.class", class_name, nullptr, "A class that decides q
 node("leader.replication.throttled.rate", int64, kNever,
      "Maximum number of bytes per second that a leader sends to all followers that are not in the ISR, whichever "
      "replicas their topics list as throttled. ottla.replication.catch.up.bytes.per.second holds as well.")
-    .at_least(0).per_broker(),
+    .at_least(0).per_broker().internal(),
 node("follower.replication.throttled.rate", int64, kNever,
      "Maximum number of bytes per second that a node takes from all leaders for its replicas that are not in the ISR, "
      "whichever replicas their topics list as throttled.")
-    .at_least(0).per_broker(),
+    .at_least(0).per_broker().internal(),
 node("replica.alter.log.dirs.io.max.bytes.per.second", int64, kNever,
      "Maximum number of bytes per second for a replica that moves between directories.").at_least(0).per_broker()
-    .not_yet("replicas cannot move between directories yet"),
+    .internal().not_yet("replicas cannot move between directories yet"),

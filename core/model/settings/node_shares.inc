@@ -18,13 +18,13 @@ node("group.share.max.size", int32, "200", "Maximum number of members of a share
     .between(1, 1000),
 node("group.share.assignors", list, "simple", "Assignors for share groups.").no_effect(kShareAssignment),
 node("group.share.assignment.interval.ms", int32, "1000", "Minimum time between two assignments of a share group.")
-    .at_least(0).no_effect(kShareAssignment),
+    .at_least(0).cluster_wide().no_effect(kShareAssignment),
 node("group.share.min.assignment.interval.ms", int32, "0",
      "Lowest value that a group can set share.assignment.interval.ms to.").at_least(0).no_effect(kShareAssignment),
 node("group.share.max.assignment.interval.ms", int32, "15000",
      "Highest value that a group can set share.assignment.interval.ms to.").at_least(0).no_effect(kShareAssignment),
 node("group.share.assignor.offload.enable", boolean, "true", "Computes share assignments on other threads.")
-    .no_effect(kShareAssignment),
+    .cluster_wide().no_effect(kShareAssignment),
 node("group.share.initialize.retry.interval.ms", int32, "30000", "Pause before share state is initialised again.")
     .at_least(1).no_effect(kNoShareCoordinator),
 node("group.share.delivery.count.limit", int32, "5", "Number of deliveries after which the group gives a record up.")

@@ -40,15 +40,13 @@ struct MetadataRequest {
   bool allow_auto_topic_creation = true;
   bool include_cluster_authorized_operations = false;
   bool include_topic_authorized_operations = false;
-  bool ottla_omit_fenced_brokers = false;  // Ottla lists them for a while, and Kafka never does
 
   static constexpr auto fields() {
     using M = MetadataRequest;
     return wire::fields(field<&M::topics>().nullable(since(1)),
                         field<&M::allow_auto_topic_creation>(since(4)),
                         field<&M::include_cluster_authorized_operations>(between(8, 10)),
-                        field<&M::include_topic_authorized_operations>(since(8)),
-                        field<&M::ottla_omit_fenced_brokers>(since(9)).tagged(kFirstOttlaTag));
+                        field<&M::include_topic_authorized_operations>(since(8)));
   }
 };
 

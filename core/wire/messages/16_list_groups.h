@@ -16,7 +16,7 @@ struct ListGroupsRequest {
   static constexpr Api kApi{16, between(0, 5), since(3)};
 
   Array<String> states_filter;  // empty: any state; "Stable", "Empty", ... in any case
-  Array<String> types_filter;   // empty: any type; "Classic", "Consumer", "Share", "Streams"
+  Array<String> types_filter;   // empty: any type; "classic", "consumer", "share", "streams"
 
   static constexpr auto fields() {
     using M = ListGroupsRequest;

@@ -180,8 +180,26 @@ TEST(DescribeConfigs, describes_groups_and_client_metrics) {
             "consumer.session.timeout.ms=45000 (5)");
   EXPECT_EQ(describe(kGroup, "").error_code, static_cast<int16_t>(ErrorCode::invalid_request));
   EXPECT_EQ(text_of(find(describe(kClientMetrics, "m"), "interval.ms")), "interval.ms=1000 (7)");
-  EXPECT_TRUE(describe(kClientMetrics, "other").configs.empty());
+  EXPECT_EQ(text_of(find(describe(kClientMetrics, "other"), "interval.ms")), "interval.ms=300000 (5)");
   EXPECT_EQ(describe(kClientMetrics, "").error_code, static_cast<int16_t>(ErrorCode::invalid_request));
+}
+
+// kafka-reassign-partitions takes a throttle that is listed for one that is set.
+TEST(DescribeConfigs, lists_a_replication_throttle_only_where_it_is_set) {
+  Handlers broker;
+  EXPECT_TRUE(broker.settings.set("leader.replication.throttled.rate", "7", ConfigSource::dynamic_broker).ok());
+  Describe describe(broker);
+  EXPECT_NE(find(describe(kBroker, "1"), "leader.replication.throttled.rate"), nullptr);
+  EXPECT_EQ(find(describe(kBroker, "1"), "follower.replication.throttled.rate"), nullptr);
+}
+
+TEST(DescribeConfigs, names_the_default_of_a_group_after_the_nodes_setting) {
+  Handlers broker;
+  Describe describe(broker);
+  describe.synonyms = true;
+  const Response::Config& timeout = *find(describe(kGroup, "g"), "consumer.session.timeout.ms");
+  ASSERT_EQ(timeout.synonyms.size(), 1U);
+  EXPECT_EQ(timeout.synonyms[0].name.view(), "group.consumer.session.timeout.ms");
 }
 
 TEST(DescribeConfigs, refuses_unknown_types) {
@@ -196,12 +214,14 @@ TEST(DescribeConfigs, describes_each_resource_once_and_not_too_many) {
   Handlers broker;
   broker.add_topic("t", 1);
   std::vector<std::string> names(20'100);
+  const std::vector<wire::String> one_key = {"interval.ms"};
   std::vector<Request::Resource> resources;
   for (size_t i = 0; i < names.size(); ++i) {
     names[i] = i < 50 ? "t" : "g" + std::to_string(i);
     Request::Resource resource;
     resource.resource_type = i < 50 ? kTopic : kClientMetrics;
     resource.resource_name = std::string_view(names[i]);
+    resource.configuration_keys = one_key;
     resources.push_back(resource);
   }
   Request request;

@@ -124,8 +124,7 @@ TEST(FindCoordinator, reports_no_coordinator_for_group_requests_before_that) {
   wire::JoinGroupRequest join;
   join.group_id = "g";
   broker.send(join, 9);
-  EXPECT_EQ(broker.response<wire::JoinGroupResponse>().error_code,
-            static_cast<int16_t>(ErrorCode::coordinator_not_available));
+  EXPECT_EQ(broker.response<wire::JoinGroupResponse>().error_code, static_cast<int16_t>(ErrorCode::not_coordinator));
 }
 
 }  // namespace

@@ -141,7 +141,9 @@ void Handlers::send(int16_t key, wire::Version version, BytesView body) {
   wire::RequestHeader header{key, version, 77, "tester"};
   OTTLA_ASSERT(wire::encode_request_header(header, frame).ok());
   frame.append(body);
+  const bool is_librdkafka = owner_ != nullptr && owner_->is_librdkafka;
   owner_ = std::make_shared<Owner>(*this, listener);
+  owner_->is_librdkafka = is_librdkafka;
   RequestContextPtr context = pool_.take(owner_, frame.freeze(), services.now);
   OTTLA_ASSERT(context != nullptr && find_supported_api(key) != nullptr, key);
   find_supported_api(key)->handle(services, std::move(context));

@@ -55,6 +55,17 @@ TEST(MetadataCreation, creates_a_missing_topic_and_then_responds) {
   EXPECT_EQ(response.topics[0].partitions[0].leader_id, 1);
 }
 
+TEST(MetadataCreation, leaves_to_the_controller_what_the_broker_does_not_set) {
+  Handlers broker;
+  EXPECT_TRUE(broker.settings.set("default.replication.factor", "2", ConfigSource::static_broker).ok());
+  broker.send(Names({"new"}).request, 12);
+  wire::Arena arena;
+  wire::CreateTopicsRequest creation;
+  ASSERT_TRUE(wire::decode(broker.forwarded().body, broker.forwarded().api_version, arena, creation).ok());
+  EXPECT_EQ(creation.topics[0].num_partitions, -1);
+  EXPECT_EQ(creation.topics[0].replication_factor, 2);
+}
+
 TEST(MetadataCreation, passes_on_the_controllers_error_for_a_topic) {
   Handlers broker;
   broker.send(Names({"a.b", "made"}).request, 12);

@@ -6,6 +6,7 @@
 #include "core/broker/metadata_cache.h"
 #include "core/broker/tests/api/handler_testing.h"
 #include "core/wire/messages/03_metadata.h"
+#include "core/wire/messages/18_api_versions.h"
 #include "core/wire/records/metadata_topics.h"
 
 namespace ottla::metadata_test {
@@ -275,11 +276,17 @@ TEST(Metadata, waits_for_the_new_leader_when_a_node_has_just_gone) {
   broker.apply(records);
   const auto response = broker.response<Response>();
   EXPECT_EQ(response.topics[0].partitions[0].leader_id, 1);
-  EXPECT_EQ(response.brokers.size(), 2U) << "librdkafka would lose the partition with its old leader";
-  Names without_fenced({"t"});
-  without_fenced.request.ottla_omit_fenced_brokers = true;
-  broker.send(without_fenced.request, 13);
-  EXPECT_EQ(broker.response<Response>().brokers.size(), 1U) << "Ottla's client would go on waiting for a paused node";
+  EXPECT_EQ(response.brokers.size(), 1U) << "Java's admin client would wait for the fenced node";
+  for (const char* software : {"apache-kafka-java", "librdkafka", "ottla", "confluent-kafka-go"}) {
+    wire::ApiVersionsRequest greeting;
+    greeting.client_software_name = software;
+    greeting.client_software_version = "1";
+    broker.send(greeting, 3);
+    broker.send(Names({"t"}).request, 13);
+    const bool is_librdkafka = software[0] == 'l' || software[0] == 'c';
+    EXPECT_EQ(broker.response<Response>().brokers.size(), is_librdkafka ? 2U : 1U)
+        << software << ": librdkafka would lose the partition with its old leader";
+  }
   broker.pass(NodeLiveness::kListedMax);
   broker.send(Names({"t"}).request, 13);
   EXPECT_EQ(broker.response<Response>().brokers.size(), 1U);

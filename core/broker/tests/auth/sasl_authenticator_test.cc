@@ -22,18 +22,21 @@ constexpr int16_t number(ErrorCode error) { return static_cast<int16_t>(error); 
 class SaslAuthenticatorTest : public testing::Test {
  protected:
   using Alter = wire::AlterUserScramCredentialsRequest;
+  static constexpr std::string_view kSalt = "salt";
 
   SaslAuthenticatorTest() { EXPECT_EQ(set_password("alice", "pencil"), ErrorCode::none); }
 
   ErrorCode set_password(std::string_view user, std::string_view password, int32_t iterations = kScramIterationsMin) {
-    const std::string salt = "salt";
-    const Digest salted = pbkdf2(Sha2::sha512, BytesView::of(password), BytesView::of(salt), iterations);
+    const Digest salted = pbkdf2(Sha2::sha512, BytesView::of(password), BytesView::of(kSalt), iterations);
+    return set_salted_password(user, salted.view(), iterations);
+  }
+  ErrorCode set_salted_password(std::string_view user, BytesView salted, int32_t iterations = kScramIterationsMin) {
     Alter::Upsertion upsertion;
     upsertion.name = user;
     upsertion.mechanism = static_cast<int8_t>(ScramMechanism::sha512);
     upsertion.iterations = iterations;
-    upsertion.salt = wire::Bytes(BytesView::of(salt));
-    upsertion.salted_password = wire::Bytes(salted.view());
+    upsertion.salt = wire::Bytes(BytesView::of(kSalt));
+    upsertion.salted_password = wire::Bytes(salted);
     Alter request;
     request.upsertions = std::span(&upsertion, 1);
     return change(request);
@@ -124,7 +127,15 @@ TEST_F(SaslAuthenticatorTest, accepts_only_sasl_from_an_unauthenticated_client) 
   host.settle();
   EXPECT_TRUE(host.closed(client));
   client = connect();
-  EXPECT_EQ(send_token(client, "n,,n=alice,r=abc").error_code, number(ErrorCode::illegal_sasl_state));
+  host.send(client, wire::SaslAuthenticateRequest(), 2);
+  host.settle();
+  EXPECT_TRUE(host.closed(client));
+  client = connect();
+  EXPECT_EQ(handshake(client), ErrorCode::none);
+  EXPECT_EQ(host.call<wire::ApiVersionsResponse>(client, wire::ApiVersionsRequest(), 0).error_code,
+            number(ErrorCode::illegal_sasl_state));
+  host.settle();
+  EXPECT_TRUE(host.closed(client));
   client = connect();
   const uint8_t large[] = {0, 16, 0, 0, 0, 18, 0, 0};  // a frame of a megabyte
   host.send_raw(client, {large, sizeof large});
@@ -276,10 +287,10 @@ TEST_F(SaslAuthenticatorTest, refuses_credentials_that_cannot_be) {
   EXPECT_EQ(set_password("bob", "x", kScramIterationsMin - 1), ErrorCode::unacceptable_credential);
   EXPECT_EQ(set_password("bob", "x", kScramIterationsMax + 1), ErrorCode::unacceptable_credential);
   EXPECT_EQ(set_password("", "x"), ErrorCode::unacceptable_credential);
+  EXPECT_EQ(set_salted_password("bob", {}), ErrorCode::unacceptable_credential);
   Alter::Deletion twice[2];
   twice[0].name = twice[1].name = "alice";
-  twice[0].mechanism = 1;
-  twice[1].mechanism = 2;
+  twice[0].mechanism = twice[1].mechanism = 2;
   Alter request;
   request.deletions = twice;
   EXPECT_EQ(change(request), ErrorCode::duplicate_resource);

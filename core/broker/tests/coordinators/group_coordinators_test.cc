@@ -1,4 +1,4 @@
-// What happens to requests that wait for a group coordinator to load.
+// What happens to requests before they reach a group coordinator.
 #include "core/broker/coordinators/group_coordinators.h"
 
 #include <gtest/gtest.h>
@@ -8,9 +8,11 @@
 #include <string>
 #include <vector>
 
+#include "core/broker/tests/broker_testing.h"
 #include "core/model/topic_name.h"
 #include "core/replica/tests/replica_testing.h"
 #include "core/sim/seeded_entropy.h"
+#include "core/wire/messages/57_update_features.h"
 
 namespace ottla::group_coordinators_test {
 namespace {
@@ -80,6 +82,29 @@ TEST(GroupCoordinatorLoad, rejects_waiting_requests_when_the_leadership_ends) {
   const GroupCoordinators::Access retried = groups.find("group");
   EXPECT_FALSE(retried.loading);
   EXPECT_EQ(retried.error, ErrorCode::not_coordinator);
+}
+
+template <class Request, class Response>
+ErrorCode heartbeat_error(BrokerHost& host) {
+  Request request;
+  request.group_id = "g";
+  return error_from_wire(host.call<Response>(host.connect(), request, Request::kApi.versions.last).error_code);
+}
+
+TEST(GroupProtocols, are_turned_off_by_the_setting_or_by_their_feature) {
+  const auto consumer = heartbeat_error<wire::ConsumerGroupHeartbeatRequest, wire::ConsumerGroupHeartbeatResponse>;
+  const auto streams = heartbeat_error<wire::StreamsGroupHeartbeatRequest, wire::StreamsGroupHeartbeatResponse>;
+  BrokerHost host(BrokerHost::Settings{{"group.coordinator.rebalance.protocols", "classic,consumer"}});
+  EXPECT_EQ(consumer(host), ErrorCode::not_coordinator) << "nobody has asked for a coordinator yet";
+  EXPECT_EQ(streams(host), ErrorCode::unsupported_version);
+
+  wire::UpdateFeaturesRequest::FeatureUpdate downgrade;
+  downgrade.feature = "group.version";
+  downgrade.upgrade_type = 2;
+  wire::UpdateFeaturesRequest request;
+  request.feature_updates = std::span(&downgrade, 1);
+  ASSERT_EQ(host.call<wire::UpdateFeaturesResponse>(host.connect(), request, 2).error_code, 0);
+  EXPECT_EQ(consumer(host), ErrorCode::unsupported_version);
 }
 
 }  // namespace

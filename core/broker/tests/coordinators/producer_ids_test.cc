@@ -53,7 +53,7 @@ TEST_F(InitProducerId, never_gives_an_id_twice_even_after_a_restart) {
   for (size_t i = 1; i < ids.size(); ++i) EXPECT_GT(ids[i], ids[i - 1]);
   const auto& refused =
       host.call<wire::InitProducerIdResponse>(client, wire::InitProducerIdRequest{.transactional_id = "x"}, 4);
-  EXPECT_EQ(refused.error_code, static_cast<int16_t>(ErrorCode::coordinator_not_available));
+  EXPECT_EQ(refused.error_code, static_cast<int16_t>(ErrorCode::not_coordinator));
 }
 
 }  // namespace

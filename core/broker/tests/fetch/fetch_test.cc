@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/fetch/fetch_testing.h"
+#include "core/wire/messages/02_list_offsets.h"
 
 namespace ottla::fetch_test {
 namespace {
@@ -43,6 +44,21 @@ TEST_F(Fetch, waits_for_records_and_is_woken_by_them) {
   produce("here", 0);
   ASSERT_TRUE(host.has_response(client));
   EXPECT_THAT(records_of(only(host.receive<FetchResponse>(client))), ElementsAre(Pair(0, "here")));
+}
+
+// Kafka Streams asks for its lag like this. It takes an end below its position for an unknown lag, and waits for ever.
+TEST_F(Fetch, is_not_followed_by_an_older_response) {
+  wire::ListOffsetsRequest::Partition latest;
+  latest.timestamp = -1;
+  const wire::ListOffsetsRequest::Topic topic{.name = "t", .partitions = std::span(&latest, 1)};
+  wire::ListOffsetsRequest request;
+  request.topics = std::span(&topic, 1);
+  host.send(client, SinglePartitionFetch("t", 0, 0).request, 12);
+  host.send(client, request, 7);
+  host.settle();
+  produce("here", 0);
+  EXPECT_EQ(only(host.receive<FetchResponse>(client)).high_watermark, 1);
+  EXPECT_EQ(host.receive<wire::ListOffsetsResponse>(client).topics[0].partitions[0].offset, 1) << "the end went back";
 }
 
 TEST_F(Fetch, is_answered_without_records_after_its_maximal_wait) {

@@ -4,6 +4,7 @@
 
 #include "core/broker/tests/fetch/fetch_testing.h"
 #include "core/broker/tests/peers/other_node_testing.h"
+#include "core/wire/messages/61_describe_producers.h"
 
 namespace ottla::preferred_replica_test {
 namespace {
@@ -83,9 +84,20 @@ TEST_F(PreferredReplica, is_named_only_for_records_that_it_has) {
 TEST_F(PreferredReplica, serves_while_it_is_in_sync) {
   host.create_on("t", {2, 1});
   EXPECT_EQ(fetch("t", "here").error_code, 0);
-  EXPECT_EQ(fetch("t", "").error_code, code(ErrorCode::not_leader_or_follower));
+  EXPECT_EQ(fetch("t", "").error_code, 0);
+  SinglePartitionFetch old("t", 0, 0);
+  EXPECT_EQ(only(host.call<wire::FetchResponse>(host.client, old.request, 10)).error_code,
+            code(ErrorCode::not_leader_or_follower));
   host.set_isr("t", {2});
   EXPECT_EQ(fetch("t", "here").error_code, code(ErrorCode::not_leader_or_follower));
+}
+
+TEST_F(PreferredReplica, describes_its_producers) {
+  host.create_on("t", {2, 1});
+  const int32_t index = 0;
+  const wire::DescribeProducersRequest::Topic topic{.name = "t", .partition_indexes = std::span(&index, 1)};
+  const wire::DescribeProducersRequest request{.topics = std::span(&topic, 1)};
+  EXPECT_EQ(host.call<wire::DescribeProducersResponse>(host.client, request, 0).topics[0].partitions[0].error_code, 0);
 }
 
 // A consumer that waits at a follower must not wait there until the follower has caught up.

@@ -66,8 +66,8 @@ OTTLA_EXEMPTION(clients_cut_off, "A client makes no progress while it cannot rea
 // --- Administration
 OTTLA_EXEMPTION(admin_outcome_unknown, "A topic, a reassignment or a voter is not checked after its request has timed out",
                 "The request may or may not take effect")
-OTTLA_EXEMPTION(too_few_brokers, "The creation of a topic is refused for lack of brokers",
-                "The brokers may be fenced or stopping, as in Kafka")
+OTTLA_EXEMPTION(too_few_brokers, "The creation of a topic is refused because no broker could lead it",
+                "Every broker may be fenced or stopping, as in Kafka")
 
 // --- Groups and transactions
 OTTLA_EXEMPTION(two_owners_after_session,
