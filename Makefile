@@ -46,7 +46,7 @@ help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ { printf "\n%s\n", substr($$0, 5) } /^[a-z].*## / { printf "  %-19s %s\n", $$1, $$2 }' Makefile
 
 ##@ Test and check
-.PHONY: test test-thorough test-ci test-all test-safety asan tsan debug format lint
+.PHONY: test test-thorough test-ci test-all test-kafka test-safety asan tsan debug format lint
 
 test: test-env ## Check a checkout: tests of every module and binding, and librdkafka as a foreign client
 	@.ci/build test smoke_tests
@@ -62,6 +62,10 @@ test-ci: test-build all-clients ## Add the slow tests: all clients, Apache Kafka
 test-all: test-build all-clients ## Add the long tests: the large model checks, 2,000 seeds, Apache Kafka 3.9
 	@.ci/build test microbench
 	@.ci/test test-all
+
+test-kafka: program ## Run Apache Kafka's own integration tests against nodes; ONLY='Class set' picks some
+	@.ci/setup python test java kafka-tests
+	@python3 $(KAFKA_TESTS)/apache_suite.py $(foreach name,$(ONLY),'$(name)')
 
 test-safety: ## Run the long simulations and model checks with fresh seeds; SEED repeats a run
 	@.ci/setup build test

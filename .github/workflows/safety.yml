@@ -1,4 +1,4 @@
-# The long simulations and model checks, with fresh seeds: every night, and before a release is drafted.
+# The long simulations and model checks, with fresh seeds, and Kafka's own tests: every night, and before a release is drafted.
 # The log has a line SEED=..., and `make test-safety` with that argument repeats the run.
 name: safety
 on:
@@ -17,3 +17,4 @@ jobs:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make test-safety
+      - run: make test-kafka

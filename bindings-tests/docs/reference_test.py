@@ -13,6 +13,7 @@ import reference_c
 import reference_cli
 import reference_kafka
 import reference_picture
+import reference_suite
 import suite
 from pages import ROOT
 
@@ -70,6 +71,11 @@ def test_the_apis_page_is_current(tmp_path):
 
 def test_the_clients_page_is_current():
     assert_current("clients.md", "the tests in bindings-tests/kafka", reference_kafka, reference_kafka.clients())
+
+
+def test_the_page_of_kafkas_tests_is_current_and_the_readme_has_its_figure():
+    assert_current("kafka-tests.md", "bindings-tests/kafka/shim/suite.toml", reference_suite, reference_suite.render())
+    assert reference_suite.figure() in " ".join((ROOT / "README.md").read_text().split())
 
 
 def test_the_picture_of_the_front_page_is_current():

@@ -58,6 +58,17 @@ def make_old_broker(to):
     copy_jars("Kafka 3.9", "broker-3.9.xml", to)
 
 
+def make_kafka_tests(to):
+    copy_jars("Kafka's tests", "shim/pom.xml", to)
+
+
+def make_shim(to):
+    jars = get("kafka_tests")
+    run("the shim", ["javac", "-proc:none", "-d", to, "-cp", f"{jars}/*", *sorted((HERE / "shim").glob("*.java"))])
+    (to / "META-INF/services").mkdir(parents=True)
+    (to / "META-INF/services/org.junit.jupiter.api.extension.Extension").write_text("shim.Lane\n")
+
+
 def make_python(to):
     requirements = SOURCES / "python" / "requirements.txt"
     run(
@@ -225,6 +236,8 @@ class Group:
 GROUPS = {
     "tools": Group(JARS, ("java", "mvn"), ("../pom.xml",), make_tools),
     "old_broker": Group(BUILD / "kafka-3.9", ("java", "mvn"), ("../broker-3.9.xml",), make_old_broker),
+    "kafka_tests": Group(BUILD / "kafka-tests", ("java", "mvn"), ("../shim/pom.xml",), make_kafka_tests),
+    "shim": Group(CLIENTS / "shim", ("javac", "mvn", "openssl"), ("../shim/pom.xml", "../shim/*.java"), make_shim),
     "python": Group(CLIENTS / "python", (), ("python/requirements.txt",), make_python, lambda: sys.version_info[:2]),
     "java": Group(CLIENTS / "java", ("javac",), ("../pom.xml", "java/*.java"), make_java),
     "avro": Group(CLIENTS / "avro", ("javac", "mvn"), ("../../schemas/avro_java/*",), make_avro),

@@ -187,6 +187,7 @@ nav:
       - reference/json-schema.md
       - reference/protobuf.md
       - reference/clients.md
+      - reference/kafka-tests.md
       - reference/differences.md
       - reference/comparison.md
       - changelog.md
