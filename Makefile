@@ -114,7 +114,7 @@ sim-log: ## Random histories of one log (100,000)
 	@.ci/seeds core_log_test LogHistory.random_histories_violate_no_invariant 100000 1000000
 
 ##@ Stress. COUNT sets the number in parentheses
-.PHONY: mutants fuzz stress-soak stress-hostile stress-faults stress-gray stress-mirror stress-s3 stress-oauth \
+.PHONY: mutants fuzz stress-soak stress-hostile stress-routine stress-faults stress-gray stress-mirror stress-s3 stress-oauth \
         stress-portable stress-kits stress-chaos stress-sql-cases stress-sql-faults stress-flink
 
 STRESS = ulimit -n "$$(ulimit -Hn)"; $(PYTEST) -s -rs -o faulthandler_timeout=0 --stress $(if $(COUNT),--count $(COUNT))
@@ -133,6 +133,9 @@ stress-soak: test-env ## Keep a node under load for (180) seconds
 
 stress-hostile: test-env ## Let a hostile user attack a secure cluster for (600) seconds
 	@$(STRESS) $(KAFKA_TESTS)/hostile_soak.py
+
+stress-routine: test-env java-clients ## Restart, grow, shrink and flood two aged clusters, each for (900) seconds
+	@$(STRESS) $(KAFKA_TESTS)/routine_test.py $(KAFKA_TESTS)/backlog_test.py
 
 stress-faults: test-env java-clients ## Run the fault tests with (20) kills of the leader
 	@$(STRESS) $(KAFKA_TESTS)/fault_test.py $(KAFKA_TESTS)/share_fault_test.py cluster/cli/tests/power_cut_test.py

@@ -40,7 +40,8 @@ ottla_long_test(core_log LogHistory.random_histories_violate_no_invariant OTTLA_
 ottla_long_test(core_raft Quorum.keeps_its_invariants_whatever_fails OTTLA_SEEDS=60)
 ottla_long_test(core_raft Rules.keep_their_invariants_in_every_order OTTLA_STATES=200000)
 ottla_long_test(core_replica Replication.keeps_every_acknowledged_record OTTLA_SEEDS=20)
-foreach(model persisted_topic_with_disk_losses reassignments durability_changes two_records)
+foreach(model persisted_topic_with_disk_losses reassignments reassignments_with_an_unset_min_isr durability_changes
+              two_records)
   ottla_long_test(core_replica ReplicationModel.${model} OTTLA_STATES=500000)
 endforeach()
 ottla_long_test(core_sim_world Simulation.is_a_function_of_its_seed OTTLA_SEEDS=1 OTTLA_SEEDS=12)

@@ -35,7 +35,7 @@ METRIC_SECTIONS = {  # the first pattern that matches a name takes it
     "Mirrors": "ottla_mirror",
     "Quotas": "ottla_quota",
     "Repair and balance": "ottla_(scrub|replicas_(damaged|repaired)|loss|balance|nodes_dead)",
-    "Logs and disks": "ottla_(log|journal|replicas|segment|sync|disk|directories)",
+    "Logs and disks": "ottla_(log|journal|cleaner|replicas|segment|sync|disk|directories)",
     "Metadata and its quorum": "ottla_(metadata|quorum|brokers|version)",
     "Links between nodes": "ottla_link",
     "The schema registry": "ottla_registry",

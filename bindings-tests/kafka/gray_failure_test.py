@@ -397,7 +397,7 @@ def test_storage_that_is_slow_for_all_nodes_causes_at_most_one_election(tmp_path
     lag_ms, seconds = suite.stress((600, 2), (3000, 90))
     flag = tmp_path / "slow"
     with contextlib.ExitStack() as stack:
-        nodes = Fleet(tmp_path, SETTINGS | {"replica.lag.time.max.ms": lag_ms})
+        nodes = Fleet(tmp_path, SETTINGS | {"ottla.replica.stall.timeout.ms": lag_ms})
         stack.callback(nodes.close)
         before = with_environment(hanging_syncs(flag, each_ms=lag_ms * 4 // 3))
         for node in nodes:

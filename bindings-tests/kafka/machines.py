@@ -91,6 +91,20 @@ class Machine(Namespaces):
         for entry in self.disk.iterdir():
             shutil.rmtree(entry) if entry.is_dir() else entry.unlink()
 
+    @contextlib.contextmanager
+    def slow_link(self, mbit):
+        """Until the end of the block, it sends only so much to all other machines together, with a queue of 100 ms."""
+        self.run(
+            "tc qdisc add dev eth0 root handle 1: htb\n"
+            f"tc class add dev eth0 parent 1: classid 1:1 htb rate {mbit}mbit quantum 1514\n"
+            f"tc qdisc add dev eth0 parent 1:1 bfifo limit {max(mbit * 12_500, 100_000)}\n"
+            "tc filter add dev eth0 parent 1: protocol ip u32 match ip dst 10.117.0.0/25 flowid 1:1"
+        )
+        try:
+            yield
+        finally:
+            self.run("tc qdisc del dev eth0 root")
+
     def cut(self, other, is_one_way=False):
         """What the machines send to each other, or only what this one sends, gets lost until the end of the block."""
         return contextlib.closing(Cut([(self, other)] + [(other, self)] * (not is_one_way)))

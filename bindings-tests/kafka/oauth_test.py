@@ -360,6 +360,16 @@ def test_a_node_does_not_start_with_a_wrong_url_of_the_keys(tmp_path, issuer, ur
     assert why in refused_start(tmp_path / "data", issuer.node_settings())
 
 
+def test_describe_configs_hides_a_secret_in_the_url_of_the_keys(tmp_path):
+    name = "sasl.oauthbearer.jwks.endpoint.url"
+    with contextlib.closing(Node(tmp_path / "data", {name: "https://me:hunter2@localhost/keys?key=hunter2"})) as node:
+        resource = {"resource_type": 4, "resource_name": str(node.id), "configuration_keys": [name]}
+        with contextlib.closing(Connection(node.address)) as connection:
+            [result] = connection.call("DescribeConfigs", 2, resources=[resource], include_synonyms=True)["results"]
+    assert result["configs"][0]["value"] == "https://[hidden]@localhost/keys?[hidden]"
+    assert result["configs"][0]["synonyms"] and "hunter2" not in str(result)
+
+
 # --- Our client's tokens
 
 
@@ -377,9 +387,10 @@ def test_our_client_says_why_it_has_no_token(secure, issuer):
         "no valid access_token": lambda request: request.reply(200, {"access_token": "a\1b"}),
         "has expired already": lambda request: request.reply(200, {"access_token": "a", "expires_in": -1}),
         "in its response": endless,
-        'status 401: "denied"': lambda request: request.reply(
-            401, {"error": "denied", "error_description": f"{CLIENT_SECRET} is wrong"}
+        'status 401: "invalid_client"\n': lambda request: request.reply(
+            401, {"error": "invalid_client", "error_description": f"{CLIENT_SECRET[:-1]} is wrong"}
         ),
+        "status 400\n": lambda request: request.reply(400, {"error": CLIENT_SECRET.upper()}),
         "token.endpoint.url does not respond": issuer.hang,
     }.items():
         issuer.faults["token"] = fault

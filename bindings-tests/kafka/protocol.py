@@ -6,10 +6,12 @@ read.
 
 import base64
 import collections
+import contextlib
 import functools
 import hashlib
 import hmac
 import io
+import itertools
 import pathlib
 import re
 import socket
@@ -193,9 +195,9 @@ def batch_of(records, count, attributes, producer_id=-1, epoch=-1, sequence=-1):
 
 
 class Connection:
-    def __init__(self, address, tls=None):
+    def __init__(self, address, tls=None, source=None):
         host, port = address.split(":")
-        self.socket = socket.create_connection((host, int(port)), timeout=60)
+        self.socket = socket.create_connection((host, int(port)), timeout=60, source_address=source and (source, 0))
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_hostname=host)
         self.file = self.socket.makefile("rb")
@@ -215,6 +217,14 @@ class Connection:
     def call(self, api, version, **body):
         return decode(api, version, self.exchange(encode(api, version, body)))
 
+    def call_all(self, api, version, frames):
+        """Sends encoded requests without waiting for each response. Yields the responses."""
+        frames = iter(frames)
+        while some := list(itertools.islice(frames, 100)):
+            self.socket.sendall(b"".join(some))
+            for _ in some:
+                yield decode(api, version, self.file.read(int.from_bytes(self.file.read(4), "big")))
+
     def authenticate(self, user, password):
         """By SCRAM-SHA-256. Returns the error code."""
         self.call("SaslHandshake", 1, mechanism="SCRAM-SHA-256")
@@ -227,3 +237,18 @@ class Connection:
         )
         proof = base64.b64encode(bytes(a ^ b for a, b in zip(key, signature))).decode()
         return self.call("SaslAuthenticate", 2, auth_bytes=f"c=biws,r={nonce},p={proof}")["error_code"]
+
+
+def send_from_new_producers(address, topic, partitions, first_id, count):
+    """Each producer sends one record to each partition. Returns how many records have got each error code."""
+
+    def request(id):
+        records = batch.__wrapped__(id, 0)
+        data = [{"name": topic, "partition_data": [{"index": index, "records": records} for index in partitions]}]
+        return encode("Produce", 7, {"acks": 1, "timeout_ms": 30_000, "topic_data": data})
+
+    with contextlib.closing(Connection(address)) as connection:
+        responses = connection.call_all("Produce", 7, map(request, range(first_id, first_id + count)))
+        return collections.Counter(
+            each["error_code"] for response in responses for each in response["responses"][0]["partition_responses"]
+        )

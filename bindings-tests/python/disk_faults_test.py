@@ -18,7 +18,7 @@ FOR_EVER = 3600
 STEADY = {
     "log.flush.offset.checkpoint.interval.ms": FOR_EVER * 1000,
     "broker.session.timeout.ms": 20_000,
-    "replica.lag.time.max.ms": 20_000,
+    "ottla.replica.stall.timeout.ms": 20_000,
     "offsets.topic.num.partitions": 1,
 }
 POWER_CUTS = suite.count(4, 100)

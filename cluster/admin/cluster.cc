@@ -255,7 +255,10 @@ Future<ClusterDescription> fetch_min_isr(Admin admin, ClusterDescription cluster
         for (const SettingInfo& setting : settings) {
           const auto count = static_cast<size_t>(read_integer(setting.value.value_or("")).value_or(0));
           auto at = std::ranges::lower_bound(cluster.partitions, setting.owner.name, {}, &PartitionInfo::topic);
-          for (; at != cluster.partitions.end() && at->topic == setting.owner.name; ++at) at->min_isr = count;
+          for (; at != cluster.partitions.end() && at->topic == setting.owner.name; ++at) {
+            at->min_isr = count;
+            at->is_min_isr_set = !setting.is_default();
+          }
         }
         return std::move(cluster);
       });
@@ -408,6 +411,13 @@ Future<std::vector<LogDirectory>> describe_log_directories(Admin admin, int32_t 
           directories.back().clock_skew_ms = response.ottla_clock_skew_ms;
           directories.back().broker_epoch = response.ottla_broker_epoch;
           directories.back().scrub_left_count = static_cast<size_t>(result.ottla_scrub_left);
+          for (const auto& found : response.ottla_shortages) {
+            directories.back().shortages.push_back({std::string(found.what.view()), std::string(found.user.view()),
+                                                    found.percent, found.failover_percent});
+          }
+          for (const auto& found : response.ottla_foreign_nodes)
+            directories.back().foreign_nodes.emplace_back(found.view());
+          for (const auto& folder : result.ottla_strays) directories.back().strays.emplace_back(folder.view());
           for (const auto& found : result.ottla_damage) {
             directories.back().damage.push_back({node, std::string(found.partition.view()),
                                                  std::string(found.state.view()), std::string(found.reason.view())});

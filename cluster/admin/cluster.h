@@ -71,6 +71,14 @@ struct ReplicaDamage {
 };
 void write(const ReplicaDamage& damage, JsonWriter& json);
 
+// As in DescribeLogDirsResponse.
+struct MemoryShortage {
+  std::string what;
+  std::string user;
+  int percent = 0;
+  int failover_percent = 0;
+};
+
 struct LogDirectory {
   int32_t node = -1;
   std::string path;
@@ -88,10 +96,13 @@ struct LogDirectory {
   bool is_restored = false;
   int64_t sync_age_ms = 0;
   int64_t slow_sync_ms = 0;
+  std::vector<std::string> strays{};  // some of the folders that were set aside, and have records
   // These are about its node, like broker_epoch.
   bool is_isolated = false;
   bool has_clock_jumped = false;
   int64_t clock_skew_ms = 0;
+  std::vector<MemoryShortage> shortages{};
+  std::vector<std::string> foreign_nodes{};
 };
 void write(const LogDirectory& directory, JsonWriter& json);
 

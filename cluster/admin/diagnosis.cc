@@ -323,6 +323,17 @@ void find_foreign_clusters(const ClusterDescription& cluster, std::vector<Diagno
                      "If the node has started without its volume, stop it, and mount the volume. With ottla.join, a "
                      "node bootstraps no cluster on an empty directory."});
   }
+  if (!cluster.foreign_clusters.empty()) return;
+  std::map<std::string, Nodes> refused;
+  for (const LogDirectory& directory : cluster.directories) {
+    for (const std::string& other : directory.foreign_nodes) refused[other].insert(directory.node);
+  }
+  for (const auto& [other, nodes] : refused) {
+    found.push_back({capital(other) + " belongs to another cluster than " + nodes_text(nodes) +
+                         ". The two clusters were founded separately, and refuse each other.",
+                     "One side has probably started without its volume. Stop that node, and start it with its volume. "
+                     "If the disk is lost, move its new directory away, and start it with --join and its node.id."});
+  }
 }
 
 // How many machines these nodes are on, and how many of them are on the fullest one.
@@ -395,6 +406,13 @@ void find_bad_disks(const ClusterDescription& cluster, std::vector<Diagnosis>& f
                        "Writes wait for such syncs. Look at the device, and at what else uses it.", true});
     }
     for (const ReplicaDamage& damage : directory.damage) by_state[damage.state].push_back(&damage);
+    if (directory.strays.empty()) continue;
+    found.push_back({capital(nodes_text({directory.node})) + " has set records aside, which no client can read: " +
+                         directory.path + "/" + directory.strays.front() +
+                         (directory.strays.size() > 1 ? ", and other folders that end in -stray." : "."),
+                     "The node's log says why. It happens if a topic is deleted or moved while the node is down. "
+                     "`ottla log dump` prints the records. Delete the folders if nobody needs them.",
+                     true});
   }
   const auto add = [&](const char* state, const char* verb, const char* remedy) {
     const std::vector<const ReplicaDamage*>& all = by_state[state];
@@ -415,6 +433,26 @@ void find_bad_disks(const ClusterDescription& cluster, std::vector<Diagnosis>& f
   add("copying", " was damaged", "The node copies it from the leader, and needs no help.");
 }
 
+Diagnosis describe_shortage(const std::string& node, const MemoryShortage& shortage) {
+  const std::string percent = std::to_string(shortage.percent) + " %";
+  if (shortage.what == "producers") {
+    return {capital(node) + " remembers " + percent + " of the producers that it can. At 100 % it makes new ones wait.",
+            "Let applications keep their producers, instead of making one for each task. Or raise "
+            "ottla.memory.budget.bytes."};
+  }
+  const bool are_groups = shortage.what == "groups";
+  const std::string after =
+      shortage.failover_percent == shortage.percent
+          ? ""
+          : ", and would fill " + std::to_string(shortage.failover_percent) + " % after a failover";
+  return {"Groups and transactional ids fill " + percent + " of their memory on " + node + after +
+              ". From 75 % on, new ones are refused. The " + (are_groups ? "groups" : "transactional ids") + " of " +
+              (shortage.user.empty() ? "anonymous clients" : "user " + shortage.user) + " hold most.",
+          std::string(are_groups ? "Delete unused groups with `ottla group delete`, or lower offsets.retention.minutes."
+                                 : "Let applications reuse their ids, and lower transactional.id.expiration.ms.") +
+              " Or raise ottla.memory.budget.bytes."};
+}
+
 void find_sick_nodes(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
   Nodes seen;
   for (const LogDirectory& directory : cluster.directories) {
@@ -426,6 +464,7 @@ void find_sick_nodes(const ClusterDescription& cluster, std::vector<Diagnosis>& 
           {capital(node) + " runs, but is cut off from the other nodes. It sends its clients to them.",
            "Check the network and the firewalls between the nodes, in both directions. It rejoins by itself."});
     }
+    for (const MemoryShortage& shortage : directory.shortages) found.push_back(describe_shortage(node, shortage));
     if (directory.clock_skew_ms == 0) continue;
     const std::string skew = time_text(directory.clock_skew_ms);
     const bool is_ahead = directory.clock_skew_ms > 0;

@@ -14,7 +14,7 @@ struct Diagnosis {
   std::string what;
   std::string remedy;
   // All runs as it was set up, and may stay so: too few voters, replicas or voters that share a machine, nodes that only
-  // this machine cannot resolve or reach, an upgrade that is not finalized, moves, cordons and slow syncs. Advice does not count for a cluster's health.
+  // this machine cannot resolve or reach, an upgrade that is not finalized, moves, cordons, stray folders and slow syncs. Advice does not count for a cluster's health.
   bool is_advice = false;
 };
 void write(const Diagnosis& diagnosis, JsonWriter& json);

@@ -327,7 +327,7 @@ MovePlan make_plan(const ClusterState& state, const MoveGoal& goal) {
       refuse_plan("the leader of partition " + partition.name() +
                   " is damaged, and its repair needs the other replicas. `ottla cluster` tells what it waits for");
     }
-    if (move.replicas.size() < std::min(partition.min_isr, partition.replicas.size())) {
+    if (partition.is_min_isr_set && move.replicas.size() < std::min(partition.min_isr, partition.replicas.size())) {
       refuse_plan("partition " + partition.name() + " would acknowledge writes with " +
                   count_text(move.replicas.size(), "replica") + ", although min.insync.replicas is " +
                   std::to_string(partition.min_isr) + ". Lower that setting of the topic first");

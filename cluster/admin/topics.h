@@ -23,6 +23,7 @@ struct PartitionInfo {
   std::vector<int32_t> isr;
   std::vector<int32_t> offline_replicas;
   size_t min_isr = 0;                            // of its topic; 0: it was not fetched (cluster.h)
+  bool is_min_isr_set = false;                   // otherwise it follows the number of replicas
   std::map<int32_t, int64_t> log_ends{};         // of the replicas whose nodes have responded to fetch_log_ends()
   std::vector<std::optional<Offset>> offsets{};  // of fetch_offsets(), for each timestamp
   bool is_moving = false;  // its ISR lacks only replicas that are to replace others (mark_moves())

@@ -205,7 +205,7 @@ class Ottla(Cluster):
     settings = {  # as Kafka's defaults
         "ottla.default.durability": "replicated",
         "broker.session.timeout.ms": 9000,
-        "replica.lag.time.max.ms": 30_000,
+        "ottla.replica.stall.timeout.ms": 30_000,
     }
     persisted = {"ottla.durability": "persisted"}
 

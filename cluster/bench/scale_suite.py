@@ -333,7 +333,8 @@ def zstd(note, bench, count):
 
 def producers(note, bench, count):
     """So many producers get an id, and each writes one record to the same `replicated` partition, without retries."""
-    with Nodes(bench.folder, 3) as nodes, watched(note, nodes):
+    # They come within seconds, and a partition forgets none within the retry window.
+    with Nodes(bench.folder, 3, {"ottla.producer.retry.window.ms": 0}) as nodes, watched(note, nodes):
         keys, ids = nodes.client.create("one", 1, durability="replicated", replicas=[1, 2, 3]), set()
         nodes.client.write(keys)
         nodes.longest_turn_ms()

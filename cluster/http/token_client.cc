@@ -129,15 +129,12 @@ Result<TokenClient::Token, std::string> TokenClient::request() {
   const std::string provider = http_->url().text() + ": ";
   if (response->status != 200) {
     std::string why = provider + "its response has the status " + std::to_string(response->status);
-    // Some providers repeat the request in their error, which goes into logs.
-    const std::string secrets[] = {endpoint_.client_secret, encoded(endpoint_.client_secret),
-                                   authorization.substr(authorization.find(' ') + 1)};
-    for (const char* name : {"error", "error_description"}) {
-      const std::string_view text = member_text(body, name);
-      if (!text.empty() &&
-          std::ranges::none_of(secrets, [&](const auto& each) { return text.find(each) != text.npos; }))
-        why += ": " + quoted(text);
-    }
+    // Providers repeat the request in their errors, in any encoding. So only the codes of RFC 6749 go into logs.
+    constexpr std::string_view kCodes[] = {"invalid_request",     "invalid_client",         "invalid_grant",
+                                           "unauthorized_client", "unsupported_grant_type", "invalid_scope",
+                                           "access_denied",       "server_error",           "temporarily_unavailable"};
+    if (const std::string_view code = member_text(body, "error"); std::ranges::count(kCodes, code) > 0)
+      why += ": " + quoted(code);
     return Failure(std::move(why));
   }
   const std::string_view token = member_text(body, "access_token");

@@ -19,11 +19,8 @@ namespace ottla {
 
 class BrokerHandler final : public ProtocolHandler, public PeerListener {
  public:
-  using ForeignNodeCallback = std::function<void(const PeerNode& foreign_node)>;
-  // `on_foreign` is called when a node of another cluster treats this one as a member of its cluster.
-  BrokerHandler(Broker& broker, const SettingValues& settings, ForeignNodeCallback on_foreign,
-                const Duration* sync_delay)
-      : broker_(broker), settings_(settings), on_foreign_node_(std::move(on_foreign)), delayed_syncs_(sync_delay) {}
+  BrokerHandler(Broker& broker, const SettingValues& settings, const Duration* sync_delay)
+      : broker_(broker), settings_(settings), delayed_syncs_(sync_delay) {}
 
   // The broker gets the request in its host's next turn.
   void queue_registry_request(HttpCallId id, HttpRequest request, const ClientAddress& address) {
@@ -69,7 +66,9 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
     return address_text(at->host, at->port);
   }
   [[nodiscard]] BrokerId quorum_leader() const override { return described_leader(broker_); }
-  void on_foreign_node(const PeerNode& foreign_node) override { on_foreign_node_(foreign_node); }
+  void on_foreign_node(const PeerNode& node, bool is_caller) override {
+    broker_.on_foreign_node(node.id, node.address, is_caller);
+  }
   void superseded_by(BrokerId peer, Offset later_recovery) override { broker_.superseded_by(peer, later_recovery); }
   void completed(JobId id, JobResult result) override {
     if (delayed_syncs_.applies_to(*result)) return delayed_syncs_.hold(id, std::move(result), monotonic_now());
@@ -97,7 +96,6 @@ class BrokerHandler final : public ProtocolHandler, public PeerListener {
 
   Broker& broker_;
   const SettingValues& settings_;
-  ForeignNodeCallback on_foreign_node_;
   DelayedSyncs delayed_syncs_;
   std::vector<QueuedRequest> registry_requests_;
   std::vector<HttpCallId> abandoned_requests_;

@@ -1,7 +1,6 @@
 #include "cluster/node/node.h"
 
 #include <algorithm>
-#include <filesystem>
 #include <utility>
 
 #include "cluster/net/host.h"
@@ -28,8 +27,6 @@
 
 namespace ottla {
 namespace {
-
-constexpr Duration kStartupPeriod = Duration::from_s(60);  // in which a foreign node can stop this one
 
 StartError cannot_open(const std::string& directory, const IoError& error) {
   if (error == IoError::wrong_kind) {
@@ -92,10 +89,7 @@ struct Node::Components {
   std::function<bool()> awaits_ca_keys;  // null once the node was ready
   const Timestamp started = wall_now();
 
-  std::optional<StartError> claimed;  // another cluster treats this node as its member
-
   void use(SettingValues& settings, LockedDirectory own);
-  void on_foreign_node(const PeerNode& foreign_node, const SettingValues& settings, Instant begun);
   [[nodiscard]] std::vector<Disk*> all_disks() const;
   void listen(const SettingValues& settings, std::vector<BoundListener> clients,
               std::vector<BoundListener> controllers);
@@ -108,25 +102,6 @@ void Node::Components::use(SettingValues& settings, LockedDirectory own) {
   const auto set = settings.set(settings::kLogDirs.name, own.name, ConfigSource::static_broker);
   OTTLA_ASSERT(set.ok(), own.name);
   disks.push_back(std::move(own.disk));
-}
-
-// A node without --join bootstraps a cluster on a new disk, too, although other nodes may have joined it before. They
-// connect to it then. It must not continue as a second cluster that clients mistake for the first. But a foreign node
-// does not stop a cluster that has been running for a while.
-void Node::Components::on_foreign_node(const PeerNode& foreign_node, const SettingValues& settings, Instant begun) {
-  const bool is_starting = origin == NodeOrigin::bootstrapped || monotonic_now() < begun + kStartupPeriod;
-  // A node that has just started may not know yet which nodes its cluster has.
-  if (claimed.has_value() || !is_starting || !broker->ready() || broker->image()->brokers().size() > 1) return;
-  const std::string id = std::to_string(settings.get(settings::kNodeId));
-  const std::string other = "node " + std::to_string(foreign_node.id.value()) + " at " + foreign_node.address;
-  claimed = StartError{other + " belongs to cluster " + foreign_node.cluster + " and takes this node for node " + id +
-                           " of it, but this node has bootstrapped a cluster of its own, " + broker->cluster_id() +
-                           ". To bring it back to the others, move " +
-                           std::filesystem::absolute(disks.front()->name()).string() +
-                           " away and start it with --join " + foreign_node.address + " --set node.id=" + id +
-                           ". What clients wrote to the new cluster is only in that directory. To keep the new "
-                           "cluster, stop the other node",
-                       ErrorCode::bad_setting};
 }
 
 std::vector<Disk*> Node::Components::all_disks() const {
@@ -217,7 +192,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
           ErrorCode::bad_setting});
     }
     // The links within a process do not compare recoveries.
-    if (owner.has_value() && owner->recovery > Offset(0)) {
+    if (owner.has_value() && owner->recovery > Offset(0) && options.cluster->voters.size() > 1) {
       return Failure(StartError{std::string(components->disks.front()->name()) +
                                     ": its metadata quorum was recovered; expects a process for each node",
                                 ErrorCode::bad_setting});
@@ -230,7 +205,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
     if (!components->disks.empty()) {
       for (const auto& [id, address] : read_address_book(*components->disks.front())) {
         options.links->add(id, address);
-        broker.knows_other_nodes = true;
+        broker.known_nodes.push_back(id);
       }
     }
     broker.disks = components->all_disks();
@@ -258,10 +233,7 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
 
   Components& all = *components;
   all.awaits_ca_keys = options.awaits_ca_keys;
-  const auto claimed = [&all, &settings, begun = monotonic_now()](const PeerNode& foreign_node) {
-    all.on_foreign_node(foreign_node, settings, begun);
-  };
-  components->handler.emplace(*components->broker, settings, claimed, options.sync_delay);
+  components->handler.emplace(*components->broker, settings, options.sync_delay);
   components->host = std::make_unique<Host>(loop, *components->handler, *options.threads, &settings, *options.sink);
   for (const BoundListener& client : clients) {
     if (!client.keys.jwks) continue;
@@ -277,7 +249,8 @@ Result<std::unique_ptr<Node>, StartError> Node::start(Loop& loop, const NodeOpti
                         .incarnation = components->broker->incarnation(),
                         .features = {},
                         .address = inter_node_address(settings, controllers, clients),
-                        .recovery = components->broker->recovery()};
+                        .recovery = components->broker->recovery(),
+                        .founding = components->broker->founding()};
     components->peer_address = self.address;
     options.links->start(self, *components->handler);
     components->host->connect_peers(*options.links);
@@ -360,9 +333,7 @@ Node::~Node() {
 
 bool Node::ready() const { return components_->broker->ready(); }
 Readiness Node::readiness() const { return components_->readiness(); }
-const std::optional<StartError>& Node::failed() const {
-  return components_->claimed.has_value() ? components_->claimed : components_->broker->failed();
-}
+const std::optional<StartError>& Node::failed() const { return components_->broker->failed(); }
 
 void Node::stop(Duration drain, Broker::Stop what) {
   components_->host->stop_listening();

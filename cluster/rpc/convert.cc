@@ -94,7 +94,7 @@ void write(const PeerMessage& message, peer::Message::Builder to) {
 }
 
 void write(const PeerNode& node, peer::Node::Builder to) {
-  const auto& [cluster, id, incarnation, first_version, last_version, features, address, recovery] = node;
+  const auto& [cluster, id, incarnation, first_version, last_version, features, address, recovery, founding] = node;
   to.setCluster(text_of(cluster));
   to.setId(id.value());
   write(incarnation, to.initIncarnation());
@@ -104,6 +104,7 @@ void write(const PeerNode& node, peer::Node::Builder to) {
   for (uint32_t i = 0; i < names.size(); ++i) names.set(i, text_of(features[i]));
   to.setAddress(text_of(address));
   to.setRecovery(recovery.value());
+  write(founding, to.initFounding());
 }
 
 // Cap'n Proto checks a pointer when it is followed, and throws if it is wrong.
@@ -129,7 +130,8 @@ std::optional<PeerNode> read(peer::Node::Reader from) {
                       .last_version = from.getLastVersion(),
                       .features = read_list(from.getFeatures(), limits::kSettingListMax, read_text),
                       .address = read_text(from.getAddress()),
-                      .recovery = Offset(from.getRecovery())};
+                      .recovery = Offset(from.getRecovery()),
+                      .founding = read_uuid(from.getFounding())};
   });
   return failure == nullptr ? std::move(result) : std::nullopt;
 }

@@ -169,7 +169,7 @@ auto read_list(const List& from, size_t count_max, Read read_one) {
 inline BrokerId read_id(int32_t id) { return BrokerId(id); }
 
 inline void write(const AlterPartition::Partition& partition, peer::IsrChange::Builder to) {
-  const auto& [topic, index, leader_epoch, partition_epoch, isr, on_disk, failure] = partition;
+  const auto& [topic, index, leader_epoch, partition_epoch, isr, on_disk, failure, directory] = partition;
   write(topic, to.initTopic());
   to.setPartition(index.value());
   to.setLeaderEpoch(leader_epoch.value());
@@ -177,6 +177,7 @@ inline void write(const AlterPartition::Partition& partition, peer::IsrChange::B
   write_list(isr, to.initIsr(count_of(isr)));
   to.setOnDisk(on_disk);
   to.setFailure(static_cast<uint8_t>(failure));
+  write(directory, to.initDirectory());
 }
 inline AlterPartition::Partition read_isr_change(peer::IsrChange::Reader from) {
   return {.topic = read_uuid(from.getTopic()),
@@ -185,7 +186,8 @@ inline AlterPartition::Partition read_isr_change(peer::IsrChange::Reader from) {
           .partition_epoch = from.getPartitionEpoch(),
           .isr = read_list(from.getIsr(), limits::kReplicasMax, read_replica),
           .on_disk = from.getOnDisk(),
-          .failure = std::min(static_cast<ReplicaFailure>(from.getFailure()), ReplicaFailure::ahead)};
+          .failure = std::min(static_cast<ReplicaFailure>(from.getFailure()), ReplicaFailure::ahead),
+          .directory = read_uuid(from.getDirectory())};
 }
 
 inline void write(const DirectoryPosition& value, peer::DirectoryPosition::Builder to) {

@@ -56,8 +56,9 @@ class PeerListener {
   // The address with which a node is registered, "host:port"; empty if the metadata have none.
   [[nodiscard]] virtual std::string registered_address(BrokerId peer) const = 0;
   [[nodiscard]] virtual BrokerId quorum_leader() const = 0;
-  // A node of another cluster wants a link, because it takes this node for one of its own cluster. It was refused.
-  virtual void on_foreign_node(const PeerNode& node) = 0;
+  // A link to a node of another cluster was refused. `is_caller`: that node takes this one for a member of its cluster.
+  // Otherwise it runs at the address of a member of this cluster.
+  virtual void on_foreign_node(const PeerNode& node, bool is_caller) = 0;
   virtual void superseded_by(BrokerId /*peer*/, Offset /*later_recovery*/) {}
 
  protected:

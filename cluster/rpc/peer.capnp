@@ -107,6 +107,7 @@ struct Node {
   features @5 :List(Text);
   address @6 :Text;  # "host:port" at which the node accepts connections; empty: none that others can use
   recovery @7 :Int64;  # the id of its cluster's last forced recovery; 0: none. A link needs the same one at both ends
+  founding @8 :Uuid;  # random, from the node that founded the cluster. It tells two clusters with one id apart
 }
 
 interface PeerService @0x81b2759590b5ee6a {
@@ -425,6 +426,7 @@ struct IsrChange @0xe3ecbdb2c98beacd {
   isr @4 :List(Replica);
   onDisk @5 :Bool;  # all of them have what was acknowledged on their disks
   failure @6 :UInt8;  # not 0: a follower reports that its log is offline (1), damaged (2) or ahead of the leader (3)
+  directory @7 :Uuid;  # not zero: any replica reports that its folder was moved to this data directory
 }
 
 struct PartitionSize {

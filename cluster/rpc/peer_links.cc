@@ -291,6 +291,8 @@ void PeerLinks::on_open_response(PeerConnection& control, peer::OpenResponse::Re
   const auto node = read(response.getNode());
   std::string why = node.has_value() ? compatibility_error(*node, peer.id) : "its response is malformed";
   if (why.empty()) why = identity_error(control, *node);
+  if (node.has_value() && node->id == peer.id && !node->cluster.empty() && node->is_of_other_cluster(self_))
+    listener_->on_foreign_node(*node, false);
   bool retriable = false;
   if (response.isRefused()) {
     why = response.getRefused().getWhy().cStr();
@@ -390,6 +392,10 @@ std::string PeerLinks::compatibility_error(const PeerNode& other, BrokerId wante
     return describe(other) + " belongs to cluster " + other.cluster + ", and " + describe(self_) + " to cluster " +
            self_.cluster;
   }
+  if (other.founding != self_.founding) {
+    return describe(other) + " and " + describe(self_) + " have the cluster id " + self_.cluster +
+           ", but belong to two clusters that were founded separately";
+  }
   if (other.recovery != self_.recovery) {
     const PeerNode& later = other.recovery > self_.recovery ? other : self_;
     return describe(later) + " belongs to recovery " + std::to_string(later.recovery.value()) +
@@ -427,10 +433,11 @@ void PeerLinks::on_open(PeerConnection& control, OpenContext context) {
                   false);
   }
   if (const std::string why = compatibility_error(*caller, caller->id); !why.empty()) {
-    if (caller->cluster != self_.cluster) listener_->on_foreign_node(*caller);
+    const bool is_foreign = caller->is_of_other_cluster(self_);
+    if (is_foreign) listener_->on_foreign_node(*caller, true);
     refuse(why, false);
     // A node that was given a wrong id of a recovery never finds a leader, so it stops nobody.
-    return response.getRefused().setSuperseded(caller->cluster == self_.cluster && caller->recovery < self_.recovery &&
+    return response.getRefused().setSuperseded(!is_foreign && caller->recovery < self_.recovery &&
                                                listener_->quorum_leader() != kNoBroker);
   }
   if (!peers_.contains(caller->id) && peers_.size() >= limits::kPeersMax) {

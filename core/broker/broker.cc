@@ -16,6 +16,7 @@
 #include "core/broker/file_budget.h"
 #include "core/broker/health/clock_check.h"
 #include "core/broker/health/directory_health.h"
+#include "core/broker/health/foreign_nodes.h"
 #include "core/broker/health/isolation_check.h"
 #include "core/broker/limit_monitor.h"
 #include "core/broker/metadata_cache.h"
@@ -136,8 +137,11 @@ Result<std::optional<DirectoryOwner>, StartError> Broker::find_meta_properties(c
   if (!found.ok()) return Failure(start_error(found.error()));
   if (!found->has_value()) return std::optional<DirectoryOwner>();
   const MetaProperties& owner = **found;
-  return std::optional(DirectoryOwner{
-      .cluster_id = owner.cluster_id, .node = owner.node, .joined = owner.joined, .recovery = owner.recovery});
+  return std::optional(DirectoryOwner{.cluster_id = owner.cluster_id,
+                                      .node = owner.node,
+                                      .joined = owner.joined,
+                                      .recovery = owner.recovery,
+                                      .founding = owner.founding});
 }
 
 Result<std::unique_ptr<Broker>, StartError> Broker::start(const BrokerOptions& options, Instant now, Timestamp wall) {
@@ -153,11 +157,14 @@ Result<std::unique_ptr<Broker>, StartError> Broker::start(const BrokerOptions& o
   directories.cluster_id = options.cluster_id;
   directories.joined = options.joined;
   directories.recovery = options.recovery;
+  directories.founding = options.founding;
   directories.is_alone =
-      !options.knows_other_nodes && options.voters.value_or(std::vector{parts->self}) == std::vector{parts->self};
+      options.known_nodes.empty() && options.voters.value_or(std::vector{parts->self}) == std::vector{parts->self};
   directories.logs.checkpoint_interval = milliseconds(node, settings::kLogFlushOffsetCheckpointIntervalMs);
   directories.logs.journal_file_size_max = node.get(settings::kJournalFileBytes);
   directories.logs.expiry_interval = milliseconds(node, settings::kProducerIdExpirationCheckIntervalMs);
+  directories.logs.producers = {.count_max = options.memory.producers_max() / options.disks.size(),
+                                .retry_window = milliseconds(node, settings::kProducerRetryWindowMs)};
   const FileBudget files = FileBudget::of(options.files_open_max, options.disks.size());
   parts->jobs->set_throttled_max(files.reads_max);
   directories.logs.files_open_max = files.pool_max;
@@ -344,6 +351,7 @@ void Broker::tick(Instant now, Timestamp wall) {
   const Timestamp own_wall = std::exchange(wall, p.clock->corrected_wall());
   p.wall = wall;
   p.limit_monitor->tick(now);
+  p.foreign_nodes->tick();
   p.budget.renew();
   p.connections.tick(now);
   p.quorum->tick(now, wall);
@@ -498,6 +506,12 @@ void Broker::peer_closed(BrokerId peer, PeerCloseReason loss) {
   if (loss != PeerCloseReason::process) return;
   p.on_peer_process_exited(peer, p.last_known(peer));
   p.peers.erase(peer);
+}
+
+Uuid Broker::founding() const { return parts_->directories->founding; }
+
+void Broker::on_foreign_node(BrokerId node, std::string_view address, bool is_caller) {
+  parts_->foreign_nodes->add(node, address, is_caller);
 }
 
 Offset Broker::recovery() const { return parts_->directories->recovery; }
@@ -814,6 +828,7 @@ std::string Broker::coordinator_error() const {
 const ImagePtr& Broker::image() const { return parts_->image; }
 const std::string& Broker::cluster_id() const { return parts_->cluster_id; }
 const TimeCatchUp* Broker::time_catch_up() const { return parts_->time_catch_up.get(); }
+size_t Broker::dirty_log_count() const { return parts_->replicas->compaction_stats().backlog.log_count; }
 const Metrics& Broker::metrics() const { return *parts_->metrics; }
 const Incarnation& Broker::incarnation() const { return parts_->incarnation; }
 QuorumView Broker::quorum() const {
@@ -865,7 +880,7 @@ Readiness Broker::readiness() const {
   Parts& p = *parts_;
   if (p.stage > Parts::Stage::ready || p.failure.has_value()) return Readiness::stopping;
   if (p.stage == Parts::Stage::starting) return Readiness::starting;
-  if (p.isolation->is_isolated()) return Readiness::isolated;
+  if (p.isolation->is_isolated() || p.foreign_nodes->is_claimed()) return Readiness::isolated;
   if (p.has_done_its_part) return Readiness::ready;
   if (p.quorum->awaits_vote()) return Readiness::awaits_vote;
   p.has_done_its_part = p.initial_catch_up.is_done(*p.image, p.self);

@@ -63,6 +63,7 @@ struct DirectoryOwner {
   BrokerId node = kNoBroker;
   bool joined = false;  // it joined a running cluster, so it never bootstraps one
   Offset recovery{0};   // as Broker::recovery()
+  Uuid founding{};      // as Broker::founding()
 };
 
 struct BrokerOptions {
@@ -76,8 +77,9 @@ struct BrokerOptions {
   std::optional<std::vector<BrokerId>> voters;
   std::optional<std::string> cluster_id;   // of new directories, if the nodes have agreed on one
   bool joined = false;                     // for new directories
-  bool knows_other_nodes = false;          // the host has addresses of some, even if `voters` has only this one
+  std::vector<BrokerId> known_nodes;       // others whose addresses the host has, even if `voters` has only this one
   Offset recovery{0};                      // for new directories: the recovery id of the cluster that is joined
+  Uuid founding{};                         // the same for its founding id
   std::optional<Incarnation> incarnation;  // set if other nodes know this process already
   // Identifies the machine's current boot. The page cache keeps what a killed process wrote until the next one. Empty:
   // not known, and a process that was killed counts as a power loss.
@@ -173,6 +175,11 @@ class Broker {
   // The link has ended, or none could be opened. Messages in flight are lost.
   void peer_closed(BrokerId peer, PeerCloseReason loss);
   void peer_message(BrokerId from, PeerMessage message);
+  // A random id from the node that has founded the cluster. It tells two clusters with one cluster id apart, and the host
+  // opens a link only to a node with the same one. It is zero in a cluster that was founded within one process.
+  [[nodiscard]] Uuid founding() const;
+  // Reports that the host has refused a link with a node of another cluster (health/foreign_nodes.h).
+  void on_foreign_node(BrokerId node, std::string_view address, bool is_caller);
   // The id of the forced recovery (quorum_recovery.h) that this node belongs to; 0 if there was none. The host opens a
   // link only to a node with the same one.
   [[nodiscard]] Offset recovery() const;
@@ -213,6 +220,7 @@ class Broker {
   [[nodiscard]] const Replica* replica(const TopicImage& topic, PartitionIndex partition) const;
   [[nodiscard]] std::vector<BrokerId> voters() const;  // of the metadata quorum, as far as this node knows
   [[nodiscard]] std::vector<DirectoryPosition> journal_positions() const;
+  [[nodiscard]] size_t dirty_log_count() const;            // that need compaction
   [[nodiscard]] const TimeCatchUp* time_catch_up() const;  // null without BrokerOptions::time_advances
   [[nodiscard]] const Metrics& metrics() const;
   [[nodiscard]] int64_t turn_work() const;      // units that all modules have spent since the last tick

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "core/model/settings_handles.h"
 #include "core/replica/durability_policy.h"
 
 namespace ottla {
@@ -44,7 +45,11 @@ bool apply(SettingValues& node, const ConfigMap* wanted, ConfigSource source, Lo
 bool apply_broker_settings(SettingValues& node, const MetadataImage& image, BrokerId self, LogSink& sink) {
   const ConfigMap* of_all = image.configs(ConfigResource::Type::broker, {});
   const ConfigMap* of_self = image.configs(ConfigResource::Type::broker, std::to_string(self.value()));
-  const bool changed = apply(node, of_all, ConfigSource::dynamic_default_broker, sink);
+  bool changed = apply(node, of_all, ConfigSource::dynamic_default_broker, sink);
+  if (leaves_min_isr_unset(image)) {
+    warn_if_overridden(node, settings::kMinInsyncReplicas.name, "not set", sink);
+    changed |= node.unset(settings::kMinInsyncReplicas.name, ConfigSource::static_broker);
+  }
   return apply(node, of_self, ConfigSource::dynamic_broker, sink) || changed;
 }
 

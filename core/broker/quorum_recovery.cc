@@ -25,15 +25,15 @@ constexpr int64_t kRecoveryProducerIdSkip = 1'000'000'000;
 constexpr int64_t kRecoveryOffsetSkip = 1'000'000'000;  // offsets of the metadata log are also the brokers' epochs
 
 // A locked data directory, and what it knows of the cluster.
-struct StoredMetadata {
+struct StoredMetadata : MetadataLogContent {
   std::unique_ptr<DirectoryLock> lock;
   MetaProperties properties;
   Voter self;
-  VoterSet voters;
-  ImagePtr image;                           // with all records of the log, whether they are committed or not
   LeaderEpoch vote_epoch = kNoLeaderEpoch;  // of quorum-state
-  bool has_unreadable_tail = false;
 };
+
+// The folder that takes the place of a damaged log, until it is complete.
+constexpr std::string_view kSalvagedFolder = "ottla.salvaged";
 
 Failure<std::string> recovery_error(const Disk& disk, const std::string& what) {
   return Failure(std::string(disk.name()) + ": " + what);
@@ -42,6 +42,11 @@ Failure<std::string> recovery_error(const Disk& disk, const std::string& what) {
 std::string metadata_log_folder() { return TopicPartition{std::string(kMetadataTopic), PartitionIndex(0)}.text(); }
 
 Result<void, std::string> lock_and_identify(Disk& disk, StoredMetadata& stored) {
+  // A recovery was interrupted after it had set the damaged log aside.
+  if (!disk.status(metadata_log_folder()).ok() && disk.status(kSalvagedFolder).ok()) {
+    return recovery_error(disk, "a recovery was interrupted. Rename the newest folder " + metadata_log_folder() +
+                                    ".*-stray to " + metadata_log_folder() + ", and run the command again");
+  }
   if (const auto found = disk.status(metadata_log_folder()); !found.ok()) {
     if (found.error() != IoError::not_found) return recovery_error(disk, describe(found.error(), ""));
     return recovery_error(disk, "has no metadata log; expects the first data directory of a node");
@@ -63,46 +68,8 @@ Result<void, std::string> lock_and_identify(Disk& disk, StoredMetadata& stored) 
   return {};
 }
 
-// Applies the batches after the snapshot. Like a start, it stops at a torn batch.
-Result<void, std::string> replay_metadata_log(Disk& disk, MetadataDelta& delta, StoredMetadata& stored) {
-  const std::string folder = metadata_log_folder();
-  const auto entries = disk.list(folder);
-  if (!entries.ok()) return recovery_error(disk, describe(entries.error(), folder));
-  std::map<Offset, std::string> segments;
-  for (const DirectoryEntry& entry : *entries) {
-    const auto name = parse_offset_file_name(entry.name);
-    if (name.has_value() && entry.name.ends_with(".log")) segments[name->base] = folder + "/" + entry.name;
-  }
-  if (segments.empty()) return {};
-  auto next = segments.upper_bound(delta.end());
-  if (next == segments.begin()) return recovery_error(disk, "no good snapshot reaches the start of the metadata log");
-  DecompressionScratch scratch;
-  for (--next; next != segments.end();) {
-    const std::string& path = (next++)->second;
-    const auto bytes = read_whole_file(disk, path, limits::kSegmentSizeMax);
-    if (!bytes.ok()) return recovery_error(disk, describe(bytes.error(), path));
-    // A segment ends where the next one begins. Its file may still have batches that were truncated.
-    const Offset segment_end = next == segments.end() ? Offset(INT64_MAX) : next->first;
-    for (BytesView rest = *bytes; !rest.empty() && delta.end() < segment_end;) {
-      const auto batch = BatchView::first_of(rest);
-      stored.has_unreadable_tail = !batch.ok() || !batch->crc_matches() || batch->base_offset() > delta.end();
-      if (stored.has_unreadable_tail) return {};
-      rest = rest.from(batch->size());
-      if (batch->next_offset() <= delta.end()) continue;
-      if (batch->attributes().control()) {
-        const auto members = voters_in(*batch, scratch);
-        if (!members.ok()) return recovery_error(disk, "the voters in the metadata log cannot be read");
-        if (members->has_value()) stored.voters = (*members)->voters;
-      }
-      const auto applied = delta.apply_batches(batch->bytes(), scratch);
-      if (!applied.ok()) return recovery_error(disk, applied.error().text);
-    }
-  }
-  return {};
-}
-
 Result<StoredMetadata, std::string> read_stored_metadata(Disk& disk) {
-  StoredMetadata stored;
+  StoredMetadata stored{};
   OTTLA_TRY_DONE(lock_and_identify(disk, stored));
   QuorumFilesRead files(disk, metadata_log_folder());
   run_to_completion(files);
@@ -121,10 +88,34 @@ Result<StoredMetadata, std::string> read_stored_metadata(Disk& disk) {
     if (!applied.ok()) return recovery_error(disk, applied.error().text);
     delta.advance_to(newest->end, newest->epoch);
   }
-  OTTLA_TRY_DONE(replay_metadata_log(disk, delta, stored));
   const auto image = delta.finish();
   if (!image.ok()) return recovery_error(disk, image.error().text);
   stored.image = *image;
+  if (const auto replayed = replay_metadata_log(disk, stored); !replayed.ok())
+    return recovery_error(disk, replayed.error());
+  return Result<StoredMetadata, std::string>(std::move(stored));
+}
+
+// As read_stored_metadata(), and makes up for what is lost.
+Result<StoredMetadata, std::string> salvage_stored_metadata(Disk& disk, std::span<Disk* const> others) {
+  OTTLA_TRY(StoredMetadata stored, read_stored_metadata(disk));
+  if (stored.damage.lost.empty()) return Result<StoredMetadata, std::string>(std::move(stored));
+  std::map<Uuid, Disk*> disks{{stored.properties.directory, &disk}};
+  for (Disk* const& other : others) {
+    const auto found = find_meta_properties(std::span(&other, 1));
+    if (!found.ok()) return Failure(found.error().text);
+    if (!found->has_value() || (*found)->cluster_id != stored.properties.cluster_id || (*found)->node != stored.self.id)
+      return recovery_error(*other, "is no data directory of this node");
+    disks.emplace((*found)->directory, other);
+  }
+  const BrokerImage* broker = stored.image->find_broker(stored.self.id);
+  if (broker != nullptr && disks.size() < broker->directories.size()) {
+    return recovery_error(disk, "records of its metadata log are lost, so all " +
+                                    std::to_string(broker->directories.size()) +
+                                    " data directories of the node are needed; expects them in --data, as in log.dirs");
+  }
+  if (const auto made = make_up_for_loss(disks, stored.self.id, stored); !made.ok())
+    return recovery_error(disk, made.error());
   return Result<StoredMetadata, std::string>(std::move(stored));
 }
 
@@ -139,13 +130,16 @@ Result<RecoveryPlan, std::string> make_recovery_plan(const Disk& disk, const Sto
   RecoveryPlan plan;
   plan.node = stored.self.id;
   const bool is_only_voter = stored.voters.empty() || stored.voters == VoterSet{stored.self};
-  plan.is_needed = !is_only_voter || image.end() < stored.properties.recovery;
+  plan.is_needed = !is_only_voter || stored.damage.is_found || image.end() < stored.properties.recovery;
   // The last digits are the node's id. So two nodes that are recovered by mistake get no link to each other.
   const int64_t round_offset = (image.end().value() / kRecoveryOffsetSkip + 2) * kRecoveryOffsetSkip;
   plan.id = Offset(round_offset + plan.node.value() % kRecoveryOffsetSkip);
   plan.log_end = image.end();
   plan.log_epoch = image.epoch();
-  plan.has_unreadable_tail = stored.has_unreadable_tail;
+  plan.has_unreadable_tail = stored.has_torn_tail;
+  plan.damage = stored.damage;
+  plan.has_other_nodes =
+      std::ranges::any_of(image.brokers(), [&](const auto& each) { return each.first != plan.node; });
   plan.raises_version = image.feature(kOttlaVersion) < ottla_version::kQuorumRecovery;
   for (const Voter& voter : stored.voters) {
     if (voter.id == plan.node) continue;
@@ -232,15 +226,41 @@ Result<void, std::string> write_recovery_id(Disk& disk, MetaProperties propertie
   return write_recovery_file(disk, kMetaPropertiesFile, bytes);
 }
 
+// A log directory that is opened only to change its journal runs no jobs, and has nothing to say.
+struct OfflineHost final : Jobs, LogSink, Entropy {
+  JobId start(std::unique_ptr<Job>) override { return JobId(1); }
+  void write(LogLevel, std::string_view, std::span<const LogField>) override {}
+  [[nodiscard]] bool is_enabled(LogLevel) const override { return false; }
+  void fill(std::span<uint8_t> bytes) override { std::ranges::fill(bytes, uint8_t{0}); }
+};
+
+// The damaged log keeps its name until its successor is durable. The journal has to forget it, or the next start would
+// miss its files.
+IoResult<> replace_metadata_log(Disk& disk, const SnapshotId& id, BytesView snapshot) {
+  OfflineHost host;
+  Marks marks;
+  OTTLA_TRY(const auto logs, LogDirectory::start(disk, host, host, marks, host, {}, Instant()));
+  if (!disk.status(kSalvagedFolder).ok()) OTTLA_TRY_DONE(disk.make_directory(kSalvagedFolder));
+  OTTLA_TRY_DONE(replace_file(disk, std::string(kSalvagedFolder) + "/" + snapshot_file_name(id), snapshot));
+  const TopicPartition partition{std::string(kMetadataTopic), PartitionIndex(0)};
+  OTTLA_TRY_DONE(disk.rename(
+      partition.text(), stray_directory_name(partition, unique_of_log(static_cast<uint64_t>(id.end.value()), Uuid()))));
+  logs->journal.append_removal(logs->find(partition)->manifest());
+  OTTLA_TRY_DONE(logs->journal.write_frame_now());
+  OTTLA_TRY_DONE(disk.rename(kSalvagedFolder, partition.text()));
+  return disk.sync_directory("");
+}
+
 }  // namespace
 
-Result<RecoveryPlan, std::string> plan_quorum_recovery(Disk& disk) {
-  OTTLA_TRY(const StoredMetadata stored, read_stored_metadata(disk));
+Result<RecoveryPlan, std::string> plan_quorum_recovery(Disk& disk, std::span<Disk* const> others) {
+  OTTLA_TRY(const StoredMetadata stored, salvage_stored_metadata(disk, others));
   return make_recovery_plan(disk, stored);
 }
 
-Result<void, std::string> recover_quorum(Disk& disk, const RecoveryPlan& plan, Timestamp now) {
-  OTTLA_TRY(const StoredMetadata stored, read_stored_metadata(disk));
+Result<void, std::string> recover_quorum(Disk& disk, const RecoveryPlan& plan, Timestamp now,
+                                         std::span<Disk* const> others) {
+  OTTLA_TRY(StoredMetadata stored, salvage_stored_metadata(disk, others));
   OTTLA_TRY(const RecoveryPlan current, make_recovery_plan(disk, stored));
   if (current != plan) return recovery_error(disk, "has changed meanwhile; run the command again");
   if (!plan.is_needed) return {};
@@ -254,7 +274,12 @@ Result<void, std::string> recover_quorum(Disk& disk, const RecoveryPlan& plan, T
   encode_snapshot(recovered, {.voters = VoterSet{stored.self}}, now, bytes);
   // The id comes first. With the snapshot alone, this node would lead the old voters and replace their metadata.
   OTTLA_TRY_DONE(write_recovery_id(disk, stored.properties, plan.id));
-  return write_recovery_file(disk, metadata_log_folder() + "/" + snapshot_file_name(id), bytes);
+  if (!plan.damage.is_found)
+    return write_recovery_file(disk, metadata_log_folder() + "/" + snapshot_file_name(id), bytes);
+  stored.lock.reset();
+  const auto replaced = replace_metadata_log(disk, id, bytes.view());
+  if (!replaced.ok()) return recovery_error(disk, describe(replaced.error(), metadata_log_folder()));
+  return {};
 }
 
 Result<void, std::string> follow_quorum_recovery(Disk& disk, Offset id, bool is_dry_run) {

@@ -14,6 +14,7 @@
 #include "core/broker/fetch/fetch_sessions.h"
 #include "core/broker/health/clock_check.h"
 #include "core/broker/health/directory_health.h"
+#include "core/broker/health/foreign_nodes.h"
 #include "core/broker/health/isolation_check.h"
 #include "core/broker/limit_monitor.h"
 #include "core/broker/metadata_cache.h"
@@ -65,6 +66,7 @@ Services::Services(BrokerId id, SettingValues& node, LogSink& log_sink, Entropy&
       schema_lookup(std::make_unique<SchemaLookup>(*this)),
       clock(std::make_unique<ClockCheck>(*sink)),
       isolation(std::make_unique<IsolationCheck>(*this)),
+      foreign_nodes(std::make_unique<ForeignNodes>(*this)),
       mirror_reports(std::make_unique<MirrorReports>()),
       audit(std::make_unique<AuditLog>(*this)) {}
 

@@ -30,6 +30,7 @@ class DenialLog;
 class DirectoryHealth;
 struct FetchScratch;
 class FetchSessions;
+class ForeignNodes;
 class GroupCoordinators;
 class HttpAuthenticator;
 class IsolationCheck;
@@ -117,6 +118,7 @@ struct Services {
   const std::unique_ptr<SchemaLookup> schema_lookup;
   const std::unique_ptr<ClockCheck> clock;
   const std::unique_ptr<IsolationCheck> isolation;
+  const std::unique_ptr<ForeignNodes> foreign_nodes;
   const std::unique_ptr<MirrorReports> mirror_reports;
   const std::unique_ptr<AuditLog> audit;
 

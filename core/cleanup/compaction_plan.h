@@ -44,7 +44,7 @@ struct CompactionRange {
     return dirty_size > 0 && (overdue || dirty_ratio() > min_dirty_ratio);
   }
 };
-// `compacted_end` comes from the cleaner checkpoint. If it lies outside the log, everything is dirty. Compaction leaves
+// If `compacted_end` lies outside the log, everything is dirty. Compaction leaves
 // alone what is at or above `last_stable_offset`, the active segment, and what is younger than min.compaction.lag.ms.
 CompactionRange compactable_range(std::span<const SegmentInfo> segments, Offset log_start, Offset last_stable_offset,
                                   Offset compacted_end, const LogSettings& settings, Timestamp now);

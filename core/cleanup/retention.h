@@ -34,8 +34,9 @@ struct RetentionPlan {
 // above the high watermark. A segment below the log start is deleted. Any other is deleted if it is beyond
 // retention.bytes, or if its largest timestamp is more than retention.ms ago; a segment without timestamps never
 // expires. Under `cleanup.policy=compact` alone only the log start counts.
+// Neither size nor time deletes a segment that is younger than `min_age`.
 RetentionPlan plan_retention(std::span<const SegmentInfo> segments, Offset log_start, Offset high_watermark,
-                             const LogSettings& settings, Timestamp now);
+                             const LogSettings& settings, Timestamp now, Duration min_age = Duration());
 
 // Whether a dormant log has a segment that retention would delete, and is worth loading. The oldest segment decides,
 // because it is deleted first. True if that segment is unknown.

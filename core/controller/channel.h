@@ -73,7 +73,8 @@ struct AllocateProducerIds {
 };
 
 // A leader changes the ISRs of its partitions. An ISR without the leader means that its log has failed. A follower
-// whose log has failed reports that itself, and so does one that has committed records which the leader lacks.
+// whose log has failed reports that itself, and so does one that has committed records which the leader lacks. Any
+// replica reports that its folder is in another data directory than the metadata say.
 struct AlterPartition {
   // A replica, with the broker epoch that the leader knows. If the broker has restarted since, it may have lost its
   // tail. -1: the replica is in the ISR already.
@@ -89,6 +90,7 @@ struct AlterPartition {
     std::vector<Replica> isr;
     bool on_disk = false;                           // all of them have what was acknowledged on their disks
     ReplicaFailure failure = ReplicaFailure::none;  // of the sender, which follows
+    Uuid directory{};                               // not zero: the sender's replica was moved there
   };
   BrokerId id = kNoBroker;
   int64_t epoch = -1;

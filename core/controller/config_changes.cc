@@ -175,7 +175,7 @@ void change_policies(Operation& operation, const ConfigResource& resource, const
     DurabilityPolicy now = operation.policies.of(configs);
     if (!is_first) {  // an earlier change of the same request may have taken the topic's own values away
       const DurabilityPolicy usual = operation.policies.of(nullptr);
-      now.min_isr = std::min(now.min_isr, usual.min_isr);
+      if (now.min_isr != usual.min_isr) now.min_isr = std::max<int64_t>(std::min(now.min_isr, usual.min_isr), 1);
       now.persisted &= usual.persisted;
     }
     if (!is_first || now != before.of(configs)) change_policy(operation, topic, before.of(configs), now);
@@ -187,6 +187,7 @@ void change_policies(Operation& operation, const ConfigResource& resource, const
 
 bool is_required_config(const Operation& operation, const ConfigResource& resource, std::string_view name) {
   if (name == settings::kMirrorSource.name || name == settings::kMirrorBootstrapServers.name) return true;
+  if (name == settings::kMinInsyncReplicas.name && leaves_min_isr_unset(operation.image)) return false;
   return resource.type == ConfigResource::Type::broker && resource.name.empty() && is_cluster_wide_setting(name) &&
          operation.image.brokers().size() > 1;
 }
@@ -205,6 +206,8 @@ void write_cluster_wide_settings(Operation& operation) {
   ConfigChanges missing;
   for (const std::string_view name : cluster_wide_settings()) {
     if (existing != nullptr && existing->contains(name)) continue;
+    const bool is_unset = leaves_min_isr_unset(operation.image) || min_isr_of(operation.node) == kUnsetMinIsr;
+    if (name == settings::kMinInsyncReplicas.name && is_unset) continue;
     missing.emplace(name, operation.node.describe(*find_setting(SettingScope::node, name)).value);
   }
   add_changes(operation, all, missing);

@@ -68,6 +68,9 @@ void maybe_complete_reassignment(Operation& operation, const LiveBrokers& live, 
     if (!may_remove_replica(builder.now(), id)) return;
     remove_replica(builder.now(), id);
   }
+  // With more replicas the partition may need a larger ISR. It must not begin to refuse writes for that.
+  const auto in_sync_count = std::ranges::count(builder.now().replicas, true, &ReplicaStatus::in_sync);
+  if (!partition.adding().empty() && static_cast<size_t>(in_sync_count) < builder.now().min_isr_size) return;
   builder.elect(false);
   if (builder.now().leader == kNoBroker) return;
   PartitionChange change = builder.change().value_or(PartitionChange());

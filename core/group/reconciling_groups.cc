@@ -95,8 +95,7 @@ bool ReconcilingGroups<Protocol>::load_member(MemberUpdate& update) const {
   if (const Group* group = state_.groups.find(update.group)) update.group_epoch = group->epoch;
   const MemberKeyView key(update.group, update.stored_id());
   update.old_member = state_.members.find(key);
-  if (update.old_member == nullptr)
-    update.records.admission.growth = has(update.group) ? StateGrowth::addition : StateGrowth::creation;
+  if (update.old_member == nullptr && !has(update.group)) update.records.admission.growth = StateGrowth::creation;
   if (update.old_member == nullptr) return count_members(state_.members, update.group) < size_max();
   update.member = *update.old_member;
   update.old_assignment = assignment_of(key);

@@ -41,6 +41,7 @@ Log::Log(LogHost& host, LogNumber number, LogManifest manifest, LogSettingsPtr s
 
 Log::~Log() {
   --host_.log_count;
+  host_.producers.count -= counted_producers_;
   if (has_failed()) --host_.failed_log_count;
   if (compaction_cancelled_ != nullptr) compaction_cancelled_->store(true);
 }
@@ -217,6 +218,30 @@ void Log::expire_producers(Timestamp now) {
   for (size_t left = producers_.expire(now, settings_->producer_expiration, added); left > 0; --left) {
     host_.marks.hit(Mark::producer_expired);
   }
+  count_producers();
+}
+
+void Log::limit_producers(Instant now) {
+  if (state_ != LogState::ready || producers_.empty()) return;
+  const Offset start = recent_ends_.advance(manifest_.status.retries_start, log_end_, now, host_.producers);
+  if (start > manifest_.status.retries_start) {
+    // A recovery reads the forgotten producers again, and must know that it may forget them at once.
+    JournalRecord& record = begin_record(RecordKind::status);
+    record.status.retries_start = start;
+    append_record(record, Urgency::later);
+  }
+  forget_excess_producers();
+}
+
+void Log::forget_excess_producers() {
+  count_producers();
+  if (!host_.producers.is_scarce()) return;
+  producers_.forget_below(manifest_.status.retries_start, host_.producers.equal_part(host_.log_count));
+  count_producers();
+}
+
+void Log::count_producers() {
+  host_.producers.count += producers_.count() - std::exchange(counted_producers_, producers_.count());
 }
 
 // --- Segments: lookup, and deletion by retention

@@ -190,6 +190,8 @@ class Log {
   // is capped at the log end, which a truncation may have lowered.
   [[nodiscard]] Offset last_high_watermark() const { return std::min(high_watermark_, log_end_); }
   void expire_producers(Timestamp now);
+  // Notes which batches are older than the retry window, and forgets their producers if there are too many.
+  void limit_producers(Instant now);
 
   // --- Durability (log_journal.cc), for the sync rounds
 
@@ -233,6 +235,8 @@ class Log {
   [[nodiscard]] size_t segment_count() const { return segments_.size(); }
   [[nodiscard]] const Segment& segment(size_t index) const { return *segments_[index]; }
   [[nodiscard]] const Segment& active() const { return *segments_.back(); }
+  // The index of the segment that holds `offset`, or of the first after it; segment_count() when there is none.
+  [[nodiscard]] size_t segment_at(Offset offset) const;
   // The closed segments below this offset are synced themselves, and need no copy in the journal.
   [[nodiscard]] Offset flushed_end() const;
   [[nodiscard]] uint64_t generation() const { return generation_; }
@@ -253,14 +257,20 @@ class Log {
   [[nodiscard]] size_t pending_deletion_count() const { return deletions_.count(); }
   [[nodiscard]] Instant unlink_due() const { return deletions_.due(); }  // never(): there is none
   // A compaction pass begins or ends. No truncation runs beside it: the flag becomes true when one waits, and the pass
-  // should end. Null while the last pass still replaces segments.
+  // should end. The last pass must not be replacing segments any more.
   std::shared_ptr<const std::atomic<bool>> begin_compaction();
   void end_compaction();
   // Puts `compacted` in the place of the closed segments from its base up to `end`, after the earlier replacements. Its
   // file is durable as "<base>.log.cleaned". The host is notified when it is done. Fails with not_ready when the log's
   // generation is not `generation`, or the first segment is gone: the next pass or startup removes the file.
   LogResult<> replace_segments(uint64_t generation, Offset end, LoadedSegment compacted, Offset removed_tombstones_end);
+  [[nodiscard]] size_t replacement_count() const { return replacements_.size(); }  // that are not done
   [[nodiscard]] bool is_replacing() const { return !replacements_.empty(); }
+  // Below this offset no key has two records. It must never be too high: later passes do not put these keys into their
+  // map, so they would remove a tombstone before the value that it hides. So it rises only after the replacements that
+  // were handed over, and it becomes 0 when the log is imported or truncated below it. The journal keeps it.
+  [[nodiscard]] Offset compacted_end() const { return manifest_.status.compacted_end; }
+  void set_compacted_end(Offset end);
   // Compaction may have dropped tombstones and transaction markers below this offset. A replica that ends lower may
   // lack them, and keep what they would have removed. After a restart it is unknown, so it covers all closed segments.
   // It rises at the moment of each removal, so a reader that remembers it notices what happens during its read.
@@ -291,11 +301,13 @@ class Log {
   void enter_failed_state(LogState state, std::string why);
   [[nodiscard]] std::string path_of(const Segment& segment) const { return directory() + "/" + segment.file_name(); }
   [[nodiscard]] Segment& active_segment() { return *segments_.back(); }
-  // The index of the segment that holds `offset`, or of the first after it; segment_count() when there is none.
-  [[nodiscard]] size_t segment_at(Offset offset) const;
   [[nodiscard]] Segment* find_segment(Offset base);
 
+  void forget_excess_producers();
+  void count_producers();  // in the host, after they have changed
+
   // log_append.cc
+  [[nodiscard]] bool has_room_for(ProducerId producer);
   LogResult<> write(std::span<const BytesView> parts, int64_t size);
   LogResult<> roll_back_write(File& file, IoError cause);
   void preallocate_ahead(File& file, int64_t end);
@@ -387,6 +399,8 @@ class Log {
   Offset removed_tombstones_end_;
   LeaderEpochs epochs_;
   ProducerState producers_;
+  size_t counted_producers_ = 0;
+  RecentEnds recent_ends_;
 
   // While the log is dormant:
   bool is_exact_ = false;    // its files end where the manifest does
@@ -396,6 +410,7 @@ class Log {
     std::unique_ptr<Segment> segment;  // until it is in its place
     Offset end;
     Offset removed_tombstones_end;
+    Offset compacted_end{};  // if it is the last one of a finished pass
     bool is_done = false;
   };
   std::vector<Replacement> replacements_;

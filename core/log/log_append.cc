@@ -77,6 +77,10 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
                            .timestamp = original.timestamp,
                            .duplicate = true};
     }
+    if (append.origin == BatchOrigin::client && !has_room_for(producer->producer_id)) {
+      report_limit(host_.sink, Limit::producers, directory());
+      return Failure(LogError::no_room_for_producer);
+    }
   }
 
   const auto size = static_cast<int64_t>(batch.size());
@@ -88,6 +92,14 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
   apply_appended(header, producer,
                  append.batch.slice(batch_format::kHeaderSize, batch.size() - batch_format::kHeaderSize));
   return AppendedBatch{.first_offset = first, .last_offset = last, .timestamp = append.max_timestamp};
+}
+
+// At the bound of one partition, every replica forgets the oldest idle producer for a new one.
+bool Log::has_room_for(ProducerId producer) {
+  if (producers_.contains(producer)) return true;
+  forget_excess_producers();
+  if (producers_.displaces_another(producer)) return producers_.can_forget_below(manifest_.status.retries_start);
+  return !host_.producers.refuses(producers_.count(), host_.log_count);
 }
 
 bool Log::has_room(int64_t size, const LeaderAppend& last) const {
@@ -108,7 +120,8 @@ size_t Log::append_together(std::span<const LeaderAppend> appends, std::span<App
     for (size_t at = count; at-- > 0;) {
       if (producers[at] && producers[at]->producer_id == next.producer_id) return continues(*producers[at], next);
     }
-    if (count > 0 && !producers_.find(next.producer_id)) return false;  // it counts against the limit on producers
+    // A new producer counts against the limits.
+    if (count > 0 ? !producers_.contains(next.producer_id) : !has_room_for(next.producer_id)) return false;
     const auto checked = producers_.check(next, append.origin, append.guard, append.verification_required);
     return checked.ok() && !checked->duplicate.has_value();
   };
@@ -209,10 +222,8 @@ void Log::apply_appended(const BatchHeader& header, const std::optional<Producer
   const Offset epoch_start = epochs_.empty() && log_start() == log_end_ ? log_end_ : placed.base_offset;
   if (epoch > epochs_.latest() && epochs_.assign(epoch, epoch_start)) pending_seal_.set_dirty(true);
   log_end_ = placed.last_offset + 1;
-  if (producer.has_value() && producers_.displaces_another(producer->producer_id)) {
-    report_limit(host_.sink, Limit::producers, directory());
-  }
   replay(producer, producers_, segment.content());
+  count_producers();
   producers_.set_map_end(log_end_);
   if (settings_->persisted) {
     sync_.batches.push(header, std::move(body), placed.base_offset);

@@ -54,7 +54,9 @@ LogDirectory::LogDirectory(Disk& data_disk, Jobs& jobs, LogSink& log_sink, Marks
               .turn_work_max = options_.turn_work_max,
               .sync_all_above = options_.sync_all_above}),
       checkpointer_(*this, logs_, rounds_, jobs, logs_per_turn()),
-      folders_(*this, jobs, entropy) {}
+      folders_(*this, jobs, entropy) {
+  producers = options_.producers;
+}
 
 LogDirectory::~LogDirectory() = default;
 
@@ -72,7 +74,9 @@ IoResult<> LogDirectory::recover(Instant now) {
   journal.tick(now_ = now);
   next_sync_ = now + options_.checkpoint_interval;
   next_expiry_ = now + options_.expiry_interval;
-  OTTLA_TRY(RecoveredDirectory found, recover_directory(*this, options_.sync_all_above));
+  producers_walked_at_ = now;
+  OTTLA_TRY(RecoveredDirectory found, recover_directory(*this, options_.sync_all_above, options_.is_elsewhere));
+  moved_logs_ = std::move(found.moved);
   sync_all_failures = disk.sync_all_failure_count();
   for (LogManifest& manifest : found.logs)
     add(std::make_unique<Log>(*this, next_number(), std::move(manifest), options_.settings));
@@ -169,6 +173,21 @@ void LogDirectory::reopen(const TopicPartition& partition, bool is_mended) {
   is_start_synced = false;  // its first load has to sync what it finds
 }
 
+void LogDirectory::adopt(const LogManifest& former) {
+  const Log* log = find(former.partition);
+  if (log == nullptr || !log->manifest().needs_import()) return;
+  LogManifest manifest = log->manifest();
+  manifest.topic_id = former.topic_id;
+  manifest.import_end = former.end();
+  manifest.status.log_start = std::max(manifest.status.log_start, former.status.log_start);
+  manifest.status.high_watermark = former.status.high_watermark;
+  manifest.status.may_lack_records |= former.status.may_lack_records;
+  journal.append_manifest(RecordKind::manifest, manifest, Urgency::now);
+  logs_.erase(*log, 0);
+  add(std::make_unique<Log>(*this, next_number(), std::move(manifest), options_.settings));
+  found_end_ = next_number_;
+}
+
 void LogDirectory::fail() {
   has_failed_ = closing = true;
   logs_.for_each([](Log& log) { log.fail_with_disk(); });
@@ -193,6 +212,14 @@ void LogDirectory::tick(Instant now, Timestamp wall) {
     log.expire_producers(wall);
     return true;
   });
+  if (now >= next_producer_walk()) {
+    producers_walked_at_ = now;
+    producer_walk_.begin();
+  }
+  turn_work_ += producer_walk_.advance(logs_, logs_per_turn(), [&](Log& log) {
+    log.limit_producers(now);
+    return true;
+  });
   const bool is_sync_due = now >= next_sync_;
   if (is_sync_due) seals_.begin_walk();
   turn_work_ += seals_.start(now);
@@ -206,10 +233,17 @@ void LogDirectory::tick(Instant now, Timestamp wall) {
   low_on_disk_space = false;
 }
 
+Instant LogDirectory::next_producer_walk() const {
+  if (producers.count == 0 || producer_walk_.is_running()) return Instant::never();
+  const Duration interval = producers.interval();
+  return producers_walked_at_ + (producers.is_scarce() ? std::min(interval, Duration::from_s(1)) : interval);
+}
+
 Instant LogDirectory::next_deadline() const {
   if (stopping()) return seals_.next_deadline(now_);
-  if (expiry_walk_.is_running()) return now_;
-  return std::min({next_sync_, seals_.next_deadline(now_), rounds_.next_deadline(now_)});
+  if (expiry_walk_.is_running() || producer_walk_.is_running()) return now_;
+  return std::min(
+      {next_sync_, std::max(next_producer_walk(), now_), seals_.next_deadline(now_), rounds_.next_deadline(now_)});
 }
 
 void LogDirectory::sync_due() {

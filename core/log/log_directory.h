@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -42,7 +43,8 @@ struct LogDirectoryOptions {
   size_t many_logs_min = 1024;
   Duration checkpoint_interval = Duration::from_s(60);  // at which all dirty files are synced, and logs are sealed
   Duration expiry_interval = Duration::from_s(600);     // of producers
-  size_t sync_jobs_max = 4;                             // of one round
+  ProducerLimit producers{.retry_window = Duration::from_s(360)};
+  size_t sync_jobs_max = 4;  // of one round
   // How long a closed segment of a lazy log waits for its sync. By then the system has written most of it, or retention
   // has released it.
   Duration closed_sync_delay = Duration::from_s(10);
@@ -52,6 +54,8 @@ struct LogDirectoryOptions {
   // A persisted log with more new bytes in a round syncs its own files, and the journal takes no copy.
   int64_t copy_size_max = 128 * limits::kKiB;
   LogNumber first_number{1};  // each directory of a broker has a range of its own
+  // Whether another data directory of the node has the folder of this log, which is missing here.
+  std::function<bool(const LogManifest&)> is_elsewhere = nullptr;
   // A log uses these settings until it gets those of its topic.
   LogSettingsPtr settings = std::make_shared<const LogSettings>();
 };
@@ -90,6 +94,10 @@ class LogDirectory final : public LogHost {
   // The same, but keeps the files: the partition directory gets Kafka's name for a stray one, and stays for an operator
   // to inspect. Returns that name.
   LogResult<std::string> mark_stray(const TopicPartition& partition);
+  // Returns the logs whose folders the start has found elsewhere, once. The caller removes them from the journal.
+  std::vector<LogManifest> take_moved_logs() { return std::exchange(moved_logs_, {}); }
+  // Before the first turn: a log that is to be imported gets what another directory's journal knew of it.
+  void adopt(const LogManifest& former);
   // --- Damage
   // As mark_stray(), under a name that depends only on the partition and its topic id. If an earlier log has that name,
   // this one is deleted instead: it holds only what was copied since.
@@ -160,6 +168,7 @@ class LogDirectory final : public LogHost {
   Uuid unique_of(const TopicPartition& partition);  // for the name of its detached folder
   bool dispatch(JobId id, JobResult& result);
   void advance_shutdown();
+  [[nodiscard]] Instant next_producer_walk() const;
   LogNumber next_number() { return LogNumber(next_number_++); }
   [[nodiscard]] size_t logs_per_turn() const {
     return static_cast<size_t>(std::max<int64_t>(options_.turn_work_max / 2, 1));
@@ -187,6 +196,7 @@ class LogDirectory final : public LogHost {
   CounterMap<JobId, LogJob> log_jobs_;
   std::optional<JobId> start_sync_job_;
   std::vector<std::string> loss_reports_;
+  std::vector<LogManifest> moved_logs_;
   std::vector<LogNumber> changed_;
 
   Instant now_;
@@ -194,6 +204,8 @@ class LogDirectory final : public LogHost {
   Instant next_sync_;
   Instant next_expiry_;
   LogWalk expiry_walk_;
+  Instant producers_walked_at_;
+  LogWalk producer_walk_;
   bool is_completing_ = false;
   bool has_failed_ = false;
   enum class ShutdownPhase : uint8_t { none, syncing, sealing, checkpointing, stopped };

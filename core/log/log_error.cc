@@ -23,6 +23,7 @@ ErrorCode error_code(LogError error) {
     case LogError::coordinator_fenced: return ErrorCode::transaction_coordinator_fenced;
     case LogError::invalid_transaction: return ErrorCode::invalid_txn_state;
     case LogError::too_many_producers: return ErrorCode::policy_violation;
+    case LogError::no_room_for_producer:  // all clients retry this code
     case LogError::not_enough_replicas: return ErrorCode::not_enough_replicas;
   }
   OTTLA_UNREACHABLE("a log error without a code");
@@ -47,6 +48,7 @@ std::string_view text(LogError::Code code) {
     case LogError::coordinator_fenced: return "marker of an old coordinator";
     case LogError::invalid_transaction: return "batch does not fit the producer's transaction";
     case LogError::too_many_producers: return "too many open transactions in the partition";
+    case LogError::no_room_for_producer: return "too many recent producers";
     case LogError::not_enough_replicas: return "not enough in-sync replicas";
   }
   OTTLA_UNREACHABLE("a log error without a text");

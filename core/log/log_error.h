@@ -31,10 +31,11 @@ class LogError {
     out_of_order_sequence,
     reused_sequence,  // of a batch whose transaction has ended
     invalid_producer_epoch,
-    producer_fenced,      // a transaction marker of an older epoch than the producer's
-    coordinator_fenced,   // a transaction marker of an older coordinator than the last
-    invalid_transaction,  // a batch that the producer's open transaction does not allow
-    too_many_producers,   // the limit is reached, and all of them have an open transaction
+    producer_fenced,       // a transaction marker of an older epoch than the producer's
+    coordinator_fenced,    // a transaction marker of an older coordinator than the last
+    invalid_transaction,   // a batch that the producer's open transaction does not allow
+    too_many_producers,    // the limit is reached, and all of them have an open transaction
+    no_room_for_producer,  // none of the others may be forgotten yet
     // what the partition's replicas allow
     not_enough_replicas,  // fewer replicas than min.insync.replicas would have the batch
   };

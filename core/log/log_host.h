@@ -14,6 +14,7 @@
 #include "core/log/journal/journal.h"
 #include "core/log/log_number.h"
 #include "core/log/marks.h"
+#include "core/log/producer_limit.h"
 #include "core/log/segment/file_pool.h"
 #include "core/model/ids.h"
 #include "core/model/time_advances.h"
@@ -65,6 +66,7 @@ class LogHost {
   // Of the UnsyncedBatches of all logs. The limit does not apply to the metadata log.
   MemoryAccount unsynced_memory;
   size_t unsynced_size_max = SIZE_MAX;
+  ProducerLimit producers;
   size_t job_size_max = SIZE_MAX;  // the memory in which a search by time decompresses
   // The total size of the slices that refer to copies in memory instead of files (ReadRequest::is_kept).
   const std::shared_ptr<std::atomic<int64_t>> copied_size = std::make_shared<std::atomic<int64_t>>(0);

@@ -169,12 +169,15 @@ void Log::changed(const ChangeJob& job) {
   if (job.error().has_value()) return load_failed(*job.error());
   OTTLA_ASSERT(manifest_.status.intent != Intent::none);
   if (manifest_.status.intent == Intent::truncate) deletions_ = {};  // their files are gone, too
-  if (is_replacing()) replacements_.front().is_done = true;
   load_.repeats_intent = false;
   has_auxiliary_files_ = true;
   JournalRecord& record = begin_record(RecordKind::status);
   record.status.intent = Intent::none;
   record.status.replaced = Offset(0);
+  if (is_replacing()) {
+    replacements_.front().is_done = true;
+    record.status.compacted_end = std::max(compacted_end(), replacements_.front().compacted_end);
+  }
   append_record(record, Urgency::now);
   host_.flush_journal(*this);
 }
@@ -282,6 +285,8 @@ void Log::finish_load() {
     log.snapshot->windows = PendingSeal::Snapshot::of(producers_, log_end_).windows;
     pending_seal_ = PendingSeal(std::move(log.snapshot), true);
   }
+  recent_ends_.truncate_to(log_end_);
+  forget_excess_producers();
   // The batch that holds the log start is gone. A log must not continue from an end below its start.
   if (log_end_ < log_start_) {
     load_.restart_at = log_start_;
@@ -388,7 +393,7 @@ bool Log::completed(JobId id, Job& job) {
 // --- Compaction. The log serves and appends meanwhile, because only closed segments change.
 
 std::shared_ptr<const std::atomic<bool>> Log::begin_compaction() {
-  if (is_replacing()) return nullptr;
+  OTTLA_ASSERT(!is_replacing());
   for (size_t index = 0; index + 1 < segments_.size(); ++index) segments_[index]->expect_disk_read();
   return compaction_cancelled_ = std::make_shared<std::atomic<bool>>(false);
 }
@@ -412,6 +417,17 @@ LogResult<> Log::replace_segments(uint64_t generation, Offset end, LoadedSegment
                            .removed_tombstones_end = removed_tombstones_end});
   advance();
   return {};
+}
+
+void Log::set_compacted_end(Offset end) {
+  OTTLA_ASSERT(state_ == LogState::ready && end <= flushed_end(), text(state_), end);
+  if (is_replacing() && !replacements_.back().is_done) {
+    replacements_.back().compacted_end = end;
+    return;
+  }
+  JournalRecord& record = begin_record(RecordKind::status);
+  record.status.compacted_end = end;
+  append_record(record, Urgency::later);
 }
 
 void Log::advance_replacement() {
@@ -440,22 +456,19 @@ void Log::advance_replacement() {
   const auto first = std::ranges::lower_bound(segments_, base, {}, &Segment::base);
   const auto end = std::ranges::lower_bound(segments_, next.end, {}, &Segment::base);
   OTTLA_ASSERT(std::none_of(first, end, [](const auto& segment) { return segment->is_unsynced(); }), base);
+  std::vector<Offset> originals;
+  for (auto other = std::next(first); other != end; ++other) originals.push_back((*other)->base());
   *first = std::move(next.segment);
   segments_.erase(std::next(first), end);
   if (next.removed_tombstones_end > base) tombstones_removed_below(next.removed_tombstones_end);
-  start_job(std::make_unique<ChangeJob>(host_.disk, host_.marks, manifest_, false));
+  start_job(std::make_unique<ChangeJob>(host_.disk, host_.marks, manifest_, std::move(originals)));
 }
 
 // --- Unloading an idle log
 //
-// An unload is a clean shutdown of one log: it writes what a shutdown writes, and memory keeps the manifest. Two things
-// differ, because the process continues:
-//
-//   Readers may still hold slices of the files. If the log were truncated in place after its reload, such a reader would
-//   see batches appended since. So after a reload everything in the files counts as served.
-//
-//   The generation stays the same, since no job from before the unload is left. So the compactor, which remembers by
-//   generation how far it has compacted, need not begin again.
+// An unload is a clean shutdown of one log: it writes what a shutdown writes, and memory keeps the manifest. But the
+// process continues, and readers may still hold slices of the files. If the log were truncated in place after its reload,
+// such a reader would see batches appended since. So after a reload everything in the files counts as served.
 
 bool Log::unload(Instant now) {
   if (state_ == LogState::ready && settings_->persisted) request_flush();
@@ -471,6 +484,7 @@ bool Log::unload(Instant now) {
   segments_ = decltype(segments_)();
   epochs_ = {};
   producers_ = ProducerState(settings_->producers_max);
+  count_producers();
   pending_seal_ = {};
   sync_.batches.clear();
   state_ = LogState::dormant;

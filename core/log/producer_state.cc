@@ -308,6 +308,14 @@ size_t ProducerState::expire(Timestamp now, Duration expiration, const AddedAge&
   return expired;
 }
 
+bool ProducerState::can_forget_below(Offset end) const {
+  return oldest_idle_ != kNoProducer && view(oldest_idle_, *producers_.find(oldest_idle_)).last_offset < end;
+}
+
+void ProducerState::forget_below(Offset end, size_t count_max) {
+  while (count() > count_max && can_forget_below(end)) forget_oldest();
+}
+
 std::vector<ProducerView> ProducerState::late_transactions(Timestamp now, Duration timeout_max) const {
   std::vector<ProducerView> late;
   for (const OpenTransaction& open : open_) {

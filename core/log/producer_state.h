@@ -10,11 +10,11 @@
 // The state depends on the batches applied and on what was forgotten (expire, truncate_start), and on nothing else.
 //
 // Producers without an open transaction are idle. They are ordered by their last batch in the log, and are forgotten
-// only in that order: when a new producer exceeds the bound on their number, and when they expire. Replicas expire
+// only in that order: when there are too many, and when they expire. Replicas expire
 // producers at different moments, but each has only dropped a prefix of the same order. So the bound never makes a
-// replica forget a producer that another replica would keep, and the same holds after a reload or a truncation. A
-// client's new producer is rejected only if the open transactions alone fill the bound. Replication and recovery are
-// never rejected.
+// replica forget a producer that another replica would keep, and the same holds after a reload or a truncation. The
+// log refuses a client's new producer if there is no room for it (producer_limit.h). Replication and recovery are never
+// rejected.
 #pragma once
 
 #include <array>
@@ -148,6 +148,10 @@ class ProducerState {
   // Forgets idle producers whose last batch is `expiration` old, up to the first one whose batch is younger. Returns
   // how many.
   size_t expire(Timestamp now, Duration expiration, const AddedAge& added = nullptr);
+  // Whether the oldest idle producer has no batch at or above `end`.
+  [[nodiscard]] bool can_forget_below(Offset end) const;
+  // Forgets such producers until `count_max` are left.
+  void forget_below(Offset end, size_t count_max);
   // Hanging transactions: they are open, and their last batch is older than `timeout_max`, the longest that a
   // coordinator allows.
   [[nodiscard]] std::vector<ProducerView> late_transactions(Timestamp now, Duration timeout_max) const;
@@ -160,6 +164,7 @@ class ProducerState {
   // The last offset of the producer's last batch below `end`, as far as its batches are remembered; -1 when none is
   // below.
   [[nodiscard]] Offset last_offset_below(ProducerId producer, Offset end) const;
+  [[nodiscard]] bool contains(ProducerId producer) const { return producers_.contains(producer); }
   [[nodiscard]] size_t count() const;
   [[nodiscard]] bool empty() const { return count() == 0; }
   // Whether a batch of this producer would make the state forget another one.

@@ -59,6 +59,7 @@ class GapRestorer {
   }
 
  private:
+  friend Bytes ottla::correct_flipped_bit(BytesView damaged);
   using Copy = std::vector<uint8_t>;
 
   static BatchView view(const Copy& batch) { return BatchView::only(BytesView(batch)).value(); }
@@ -170,6 +171,10 @@ IoResult<> write_loss_report(Disk& disk, const DamagedLog& log, std::string_view
 }
 
 }  // namespace
+
+Bytes correct_flipped_bit(BytesView damaged) {
+  return Bytes::copy_of(BytesView(GapRestorer({}, {}, {}).restore_content(damaged)));
+}
 
 // Reads the intact batches of a segment in order, and skips all other bytes.
 class IntactBatches {

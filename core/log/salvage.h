@@ -96,6 +96,10 @@ class SegmentChecksum {
   uint32_t crc_ = 0;
 };
 
+// Returns the batch that these bytes begin with, if one flipped bit explains their damage. Otherwise it returns nothing.
+// The base offset and the leader epoch are outside the checksum, so they may still be wrong.
+Bytes correct_flipped_bit(BytesView damaged);
+
 class IntactBatches;
 
 // The common part: a job that reads segments, and ends at the first error.

@@ -37,8 +37,11 @@ class MemoryBudget {
     return size_ / 16 * kSixteenths[static_cast<size_t>(share)];
   }
   [[nodiscard]] constexpr size_t of_one_job() const { return of(MemoryShare::jobs) / limits::kUserJobsMax; }
+  // Beside the shares, a quarter of the budget's size is for the producers that replicas remember.
+  [[nodiscard]] constexpr size_t producers_max() const { return size_ / 4 / kProducerSize; }
 
  private:
+  static constexpr size_t kProducerSize = 224;
   static constexpr std::array<size_t, kMemoryShareNames.size()> kSixteenths = {5, 3, 3, 2, 1, 1, 1};
   static_assert(std::accumulate(kSixteenths.begin(), kSixteenths.end(), size_t{0}) == 16);
 

@@ -33,6 +33,8 @@ inline constexpr NodeEventInfo kNodeEvents[] = {
 
 // The field `why` of stray_set_aside, if the metadata do not have the partition.
 inline constexpr std::string_view kNoSuchPartition = "no such partition";
+// The field `why` of isr_shrunk, if the leader has not asked for it.
+inline constexpr std::string_view kRemovedByController = "its node or its disk is unavailable, or it was reassigned";
 
 inline void report_event(LogSink& sink, NodeEvent event, std::initializer_list<LogField> fields = {}) {
   const NodeEventInfo& info = kNodeEvents[static_cast<size_t>(event)];

@@ -8,6 +8,8 @@ OTTLA_EVENT(metadata_log_missing, error,
 OTTLA_EVENT(dead_nodes_rebuilt, info, "rebuilds the replicas of dead nodes on other nodes")
 OTTLA_EVENT(nodes_balanced, info, "moves replicas to balance the nodes")
 OTTLA_EVENT(node_isolated, warn, "is cut off from the cluster, and sends its clients to other nodes")
+OTTLA_EVENT(foreign_node_refused, error,
+            "refuses a node of another cluster. One of the two has probably started without its volume")
 OTTLA_EVENT(clock_wrong, error, "the clock differs from those of the other nodes, so this node deletes nothing by time")
 OTTLA_EVENT(disk_full, error, "a disk is full, so its replicas take no more records from producers")
 OTTLA_EVENT(disk_stalled, error, "the syncs of a disk hang, so other nodes take over what it leads")
@@ -18,11 +20,15 @@ OTTLA_EVENT(older_copy_found, error,
 
 // These have the field `partition`.
 OTTLA_EVENT(folder_missing, warn, "a partition directory is missing")
+OTTLA_EVENT(folder_moved, info, "uses a partition directory that was moved from another data directory")
 OTTLA_EVENT(log_offline, error, "took a partition offline")
 OTTLA_EVENT(log_quarantined, error, "quarantined a partition")
 OTTLA_EVENT(stray_set_aside, warn, "set a stray partition aside")
 OTTLA_EVENT(damaged_replica_set_aside, warn, "set a damaged replica aside, and copies it from the leader")
 OTTLA_EVENT(replica_repaired, info, "repaired a damaged replica")
+// Also `follower`, `why` and `leader_epoch`.
+OTTLA_EVENT(isr_shrunk, info, "a follower has left the ISR")
+OTTLA_EVENT(isr_expanded, info, "a follower has joined the ISR")
 // Also `leader`.
 OTTLA_EVENT(truncation_refused, error,
             "the leader lacks committed records, so this replica keeps them and asks for another leader")

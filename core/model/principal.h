@@ -27,6 +27,8 @@ struct Principal {
   [[nodiscard]] std::string account_name(std::string_view host) const {
     return *this == anonymous() ? text() + "@" + std::string(host) : text();
   }
+  // The name, or nothing for an anonymous client.
+  [[nodiscard]] std::string_view known_name() const { return name == "ANONYMOUS" ? std::string_view() : name; }
   // Whether `other` is this principal, or one of its groups.
   [[nodiscard]] bool matches(const Principal& other) const;
 

@@ -137,6 +137,8 @@ inline constexpr ListSetting kProcessRoles{SettingScope::node, "process.roles"};
 inline constexpr IntegerSetting kProducerIdExpirationCheckIntervalMs{SettingScope::node,
                                                                      "producer.id.expiration.check.interval.ms"};
 inline constexpr IntegerSetting kProducerIdExpirationMs{SettingScope::node, "producer.id.expiration.ms"};
+inline constexpr IntegerSetting kProducerRetryWindowMs{SettingScope::node, "ottla.producer.retry.window.ms"};
+inline constexpr IntegerSetting kReplicaStallTimeoutMs{SettingScope::node, "ottla.replica.stall.timeout.ms"};
 inline constexpr IntegerSetting kReplicaLagTimeMaxMs{SettingScope::node, "replica.lag.time.max.ms"};
 inline constexpr TextSetting kReplicaSelectorClass{SettingScope::node, "replica.selector.class"};
 inline constexpr IntegerSetting kConnectionsMaxReauthMs{SettingScope::node, "connections.max.reauth.ms"};

@@ -31,6 +31,7 @@ inline constexpr std::string_view kTransactionStateTopic = "__transaction_state"
 inline constexpr std::string_view kShareGroupStateTopic = "__share_group_state";
 inline constexpr std::string_view kSchemasTopic = "__schemas";
 inline constexpr std::string_view kAuditTopic = "__audit_log";
+inline constexpr size_t kAuditChangesPartition = 0;  // the other one has refusals, logins and denials
 inline constexpr std::string_view kInternalTopics[] = {kOffsetsTopic, kTransactionStateTopic, kShareGroupStateTopic,
                                                        kSchemasTopic, kAuditTopic};
 constexpr bool is_internal_topic(std::string_view name) {

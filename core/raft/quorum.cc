@@ -263,11 +263,12 @@ void Quorum::advance() {
   if (is_blocked || context_.phase == raft::Phase::failed) return;
   if (log() == nullptr) context_.log.attach(context_.directory.find(context_.log.partition()));
   if (log() != nullptr && (log()->state() == LogState::quarantined || log()->state() == LogState::offline)) {
-    const std::string remedy =
-        log()->state() == LogState::offline
-            ? "Repair the disk, and start the node again"
-            : "If other nodes have the metadata, move the folder " + log()->directory() +
-                  " away and start the node again. It then fetches them before it votes. Otherwise restore a backup";
+    const std::string remedy = log()->state() == LogState::offline
+                                   ? "Repair the disk, and start the node again"
+                                   : "If other nodes have the metadata, move the folder " + log()->directory() +
+                                         " away and start the node again. It then fetches them before it votes. "
+                                         "Otherwise salvage it with `ottla quorum recover --data " +
+                                         std::string(context_.directory.disk.name()) + "`";
     return context_.fail("the metadata log has failed: " + log()->failure_reason() + ". " + remedy);
   }
   if (context_.phase != raft::Phase::running) {

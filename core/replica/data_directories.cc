@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/io/whole_file.h"
+#include "core/log/files/checkpoints.h"
 #include "core/model/data_directory.h"
 #include "core/model/limits.h"
 #include "core/model/node_event.h"
@@ -19,6 +20,7 @@ constexpr int64_t kVersion = 1;
 constexpr std::string_view kJoined = "ottla.joined";
 constexpr std::string_view kRecoveryProperty = "ottla.recovery";
 constexpr std::string_view kVoterProperty = "ottla.voter.id";
+constexpr std::string_view kFoundingProperty = "ottla.founding.id";
 
 // Kafka takes any text for a cluster's id. Ours must be printable, since it appears in responses and in file names of
 // tools.
@@ -75,7 +77,64 @@ Result<std::optional<MetaProperties>, DirectoryError> read(Disk& disk) {
   return std::optional<MetaProperties>();
 }
 
+// The data directory other than `from` that has the folder of this log. An empty log may not have written its topic id.
+std::optional<size_t> find_moved_folder(std::span<Disk* const> disks, size_t from, const LogManifest& log) {
+  const std::string folder = log.partition.text();
+  for (size_t index = 0; index < disks.size(); ++index) {
+    if (index == from || !disks[index]->status(folder).ok()) continue;
+    const auto bytes = read_whole_file(*disks[index], folder + "/" + std::string(kPartitionMetadataFile),
+                                       limits::kPartitionMetadataSizeMax);
+    if (log.topic_id.is_zero() || (!bytes.ok() && log.end() == Offset(0))) return index;
+    if (!bytes.ok()) continue;
+    if (const auto id = decode_partition_metadata(*bytes); id.ok() && *id == log.topic_id) return index;
+  }
+  return std::nullopt;
+}
+
+// The journal of the old directory forgets a log only when the new one knows it. So a crash only repeats this.
+Result<void, DirectoryError> adopt_moved_folders(std::span<Disk* const> disks, std::vector<OpenDirectory>& directories,
+                                                 LogSink& sink) {
+  for (size_t from = 0; from < directories.size(); ++from) {
+    LogDirectory& source = *directories[from].logs;
+    const std::vector<LogManifest> moved = source.take_moved_logs();
+    if (moved.empty()) continue;
+    for (const LogManifest& log : moved) {
+      const std::optional<size_t> to = find_moved_folder(disks, from, log);
+      if (!to.has_value()) return refuse(source.disk, log.partition.text() + " has vanished during the start");
+      if (!log.copies.empty()) {
+        return refuse(source.disk, log.partition.text() + " was moved to " + std::string(disks[*to]->name()) +
+                                       " after a crash, and only this directory's journal may have its last records. "
+                                       "Move it back, start and stop the node, and then move it again");
+      }
+      directories[*to].logs->adopt(log);
+      report_event(sink, NodeEvent::folder_moved, {{"partition", log.partition.text()}, {"to", disks[*to]->name()}});
+    }
+    for (const OpenDirectory& each : directories) {
+      if (each.logs.get() == &source || each.logs->journal.unwritten_size() == 0) continue;
+      if (const auto written = each.logs->journal.write_frame_now(); !written.ok())
+        return fail(each.logs->disk, written.error(), "");
+    }
+    for (const LogManifest& log : moved) source.journal.append_removal(log);
+    if (const auto written = source.journal.write_frame_now(); !written.ok())
+      return fail(source.disk, written.error(), "");
+  }
+  return {};
+}
+
 }  // namespace
+
+std::string lost_first_directory_text(std::span<Disk* const> disks) {
+  const std::string folder = metadata_partition().text();
+  for (Disk* disk : disks.subspan(1)) {
+    if (!disk->status(folder).ok()) continue;
+    return std::string(disk->name()) +
+           ": has the metadata log, which must be in the first data directory: name this one first";
+  }
+  return std::string(disks.front()->name()) +
+         ": is empty, but this node's other data directories are in use, and the first one has to have the metadata. "
+         "Mount its volume. If its disk is lost, start the node with --join and the address of another node, or "
+         "restore a backup. Nothing was changed";
+}
 
 void encode_meta_properties(const MetaProperties& properties, BytesBuffer& out) {
   std::string text = "cluster.id=" + properties.cluster_id + "\ndirectory.id=" + properties.directory.text() +
@@ -86,6 +145,7 @@ void encode_meta_properties(const MetaProperties& properties, BytesBuffer& out) 
     text += std::string(kRecoveryProperty) + "=" + std::to_string(properties.recovery.value()) + "\n";
   }
   if (!properties.voter.is_zero()) text += std::string(kVoterProperty) + "=" + properties.voter.text() + "\n";
+  if (!properties.founding.is_zero()) text += std::string(kFoundingProperty) + "=" + properties.founding.text() + "\n";
   out.append(BytesView::of(text));
 }
 
@@ -117,9 +177,12 @@ Result<MetaProperties, std::string> decode_meta_properties(BytesView bytes) {
   const auto recovery = read_integer(value_of(kRecoveryProperty).value_or("0"));
   if (!recovery.has_value() || *recovery < 0) return Failure(std::string("ottla.recovery is malformed"));
   properties.recovery = Offset(*recovery);
-  const auto voter = Uuid::parse(value_of(kVoterProperty).value_or(Uuid().text()));
-  if (!voter.has_value()) return Failure(std::string(kVoterProperty) + " is malformed");
-  properties.voter = *voter;
+  for (const auto& [name, id] :
+       {std::pair(kVoterProperty, &properties.voter), {kFoundingProperty, &properties.founding}}) {
+    const auto parsed = Uuid::parse(value_of(name).value_or(Uuid().text()));
+    if (!parsed.has_value()) return Failure(std::string(name) + " is malformed");
+    *id = *parsed;
+  }
   return properties;
 }
 
@@ -143,12 +206,16 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
   std::vector<std::optional<MetaProperties>> known;
   open.formatted = true;
   open.recovery = options.recovery;
+  open.founding = options.founding;
   for (size_t index = 0; index < options.disks.size(); ++index) {
     const Disk& disk = *options.disks[index];
     OTTLA_TRY(known.emplace_back(), read(*options.disks[index]));
     if (!known.back().has_value()) continue;
     const MetaProperties& found = *known.back();
-    if (open.formatted) open.recovery = found.recovery;  // the first directory decides
+    if (open.formatted) {  // the first directory decides
+      open.recovery = found.recovery;
+      open.founding = found.founding;
+    }
     open.formatted = false;
     if (found.node != options.node) {
       return refuse(disk, "belongs to node " + std::to_string(found.node.value()) + ", this is node " +
@@ -156,6 +223,10 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
     }
     if (cluster_id.has_value() && *cluster_id != found.cluster_id) {
       return refuse(disk, "belongs to cluster " + found.cluster_id + ", not to " + *cluster_id);
+    }
+    if (found.founding != open.founding) {
+      return refuse(disk, "belongs to another cluster than the directories before it, although both have the id " +
+                              found.cluster_id);
     }
     cluster_id = found.cluster_id;
     for (size_t other = 0; other < index; ++other) {
@@ -165,12 +236,18 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
       }
     }
   }
+  const bool has_lost_first = !known[0].has_value() && !open.formatted;
+  if (has_lost_first && options.is_alone)
+    return Failure(DirectoryError{lost_first_directory_text(options.disks), std::nullopt});
   open.cluster_id = cluster_id.has_value() ? *cluster_id : Uuid::random(entropy).text();
 
   for (size_t index = 0; index < options.disks.size(); ++index) {
     Disk& disk = *options.disks[index];
     LogDirectoryOptions logs = options.logs;
     logs.first_number = first_log_number(index);
+    logs.is_elsewhere = [disks = options.disks, index](const LogManifest& log) {
+      return find_moved_folder(disks, index, log).has_value();
+    };
     auto started = LogDirectory::start(disk, jobs, sink, marks, entropy, std::move(logs), now);
     if (!started.ok()) {
       return fail(disk, started.error(), "");
@@ -180,8 +257,9 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
     }
     open.directories.push_back({.logs = std::move(*started), .id = {}});
   }
+  OTTLA_TRY_DONE(adopt_moved_folders(options.disks, open.directories, sink));
   if (known[0].has_value()) open.voter = known[0]->voter;
-  if (known[0].has_value() && has_lost_metadata_log(*open.directories[0].logs)) {
+  if (has_lost_first || (known[0].has_value() && has_lost_metadata_log(*open.directories[0].logs))) {
     if (options.is_alone) {
       return refuse(*options.disks[0], "the metadata log is missing, and no other node has it. Put " +
                                            metadata_partition().text() +
@@ -203,7 +281,8 @@ Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirector
                             .directory = id,
                             .joined = known[index].has_value() ? known[index]->joined : options.joined,
                             .recovery = open.recovery,
-                            .voter = voter},
+                            .voter = voter,
+                            .founding = open.founding},
                            bytes);
     const auto written = replace_file(*options.disks[index], kMetaPropertiesFile, bytes.view());
     if (written.ok()) continue;

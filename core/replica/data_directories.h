@@ -8,6 +8,7 @@
 //
 // A node that has joined a running cluster has the line `ottla.joined=true`, too. After a forced recovery of the
 // metadata quorum, `ottla.recovery` is the id of that recovery (core/broker/quorum_recovery.h).
+// `ottla.founding.id` tells two clusters with one cluster id apart.
 //
 // A node that has lost its metadata log has forgotten its votes, and is another voter from then on. `ottla.voter.id` is
 // the id under which it votes in place of the directory's.
@@ -17,7 +18,10 @@
 // is added later gets the id of the others. Nothing is changed in any directory before all of them were found to fit.
 //
 // The metadata log lies in the first directory. If it is found in another one, the start is refused: with a new, empty
-// metadata log every partition would look like a stray.
+// metadata log every partition would look like a stray. For the same reason, a node whose first directory is empty while
+// another one is formatted never bootstraps a cluster. It rejoins its cluster, or refuses to start if it knows of none.
+//
+// A partition's folder may be moved to another data directory while the node is stopped.
 #pragma once
 
 #include <memory>
@@ -43,6 +47,7 @@ struct MetaProperties {
   bool joined = false;  // the node came to a running cluster, so it never bootstraps one
   Offset recovery{0};   // 0: there was none
   Uuid voter{};         // zero: it votes under the id of the directory
+  Uuid founding{};      // as Broker::founding()
 
   friend bool operator==(const MetaProperties&, const MetaProperties&) = default;
 };
@@ -59,6 +64,7 @@ struct OpenDirectories {
   bool formatted = false;  // there was no cluster here before
   Offset recovery{0};      // as in MetaProperties
   Uuid voter{};            // the same
+  Uuid founding{};         // the same
   std::vector<OpenDirectory> directories;
 };
 
@@ -68,6 +74,7 @@ struct DataDirectoryOptions {
   std::optional<std::string> cluster_id;  // which all directories must have, if given
   bool joined = false;                    // for new directories
   Offset recovery{0};                     // if all directories are new
+  Uuid founding{};                        // the same
   bool is_alone = false;                  // no other node could give it the metadata log
   LogDirectoryOptions logs;               // first_number is set for each directory
 };
@@ -77,6 +84,8 @@ struct DirectoryError {
 };
 // The meta.properties of the first directory that is formatted. Blocks, and changes nothing.
 Result<std::optional<MetaProperties>, DirectoryError> find_meta_properties(std::span<Disk* const> disks);
+// Why a node does not bootstrap a cluster on these directories, of which only the first one is empty.
+std::string lost_first_directory_text(std::span<Disk* const> disks);
 // Blocks.
 Result<OpenDirectories, DirectoryError> open_data_directories(const DataDirectoryOptions& options, Jobs& jobs,
                                                               LogSink& sink, Marks& marks, Entropy& entropy,

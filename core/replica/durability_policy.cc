@@ -4,6 +4,7 @@
 
 #include "core/log/log_settings.h"
 #include "core/model/settings_handles.h"
+#include "core/replica/replication_rules.h"
 
 namespace ottla {
 
@@ -24,11 +25,38 @@ bool is_cluster_wide_setting(std::string_view node_setting) {
   return std::ranges::find(kClusterWideSettings, node_setting) != std::end(kClusterWideSettings);
 }
 
+bool leaves_min_isr_unset(const MetadataImage& image) {
+  const ConfigMap* configs = image.configs(ConfigResource::Type::broker, {});
+  return configs != nullptr && std::ranges::all_of(kClusterWideSettings, [&](std::string_view name) {
+           return configs->contains(name) != (name == settings::kMinInsyncReplicas.name);
+         });
+}
+
+// The default of an embedded cluster is Kafka's 1.
+int32_t min_isr_of(const SettingValues& values) {
+  const std::string_view name = settings::kMinInsyncReplicas.name;
+  const int64_t value = values.get(settings::IntegerSetting{values.scope(), name});
+  return value > 1 && values.source(name) == ConfigSource::default_config ? kUnsetMinIsr : static_cast<int32_t>(value);
+}
+
+SettingDescription describe_topic_setting(const SettingValues& values, const Setting& setting,
+                                          const TopicImage& topic) {
+  SettingDescription description = values.describe(setting);
+  if (setting.name == settings::kMinInsyncReplicas.name && min_isr_of(values) == kUnsetMinIsr &&
+      !topic.partitions.empty()) {
+    const PartitionImage& first = topic.partitions.front();
+    description.value = std::to_string(effective_min_isr(kUnsetMinIsr, first.replicas().size(), first.adding().size()));
+  }
+  return description;
+}
+
 DurabilityPolicies::DurabilityPolicies(const MetadataImage& image, const SettingValues& node)
     : cluster_wide_(SettingScope::node, node.profile()) {
   const ConfigMap* cluster_defaults = image.configs(ConfigResource::Type::broker, {});
   for (const std::string_view name : kClusterWideSettings) {
-    const auto own = node.describe(*find_setting(SettingScope::node, name)).value;
+    if (name == settings::kMinInsyncReplicas.name && leaves_min_isr_unset(image)) continue;
+    const bool is_set = node.source(name) != ConfigSource::default_config;
+    const auto own = is_set ? node.describe(*find_setting(SettingScope::node, name)).value : std::nullopt;
     if (own) (void)cluster_wide_.set(name, *own, ConfigSource::static_broker);
     if (cluster_defaults == nullptr) continue;
     // A value that only another implementation takes is left out, as by every broker (core/broker/dynamic_settings.h).
@@ -57,7 +85,7 @@ DurabilityPolicy DurabilityPolicies::read(const ConfigMap* configs) const {
       if (own != configs->end()) (void)topic.set(name, own->second, ConfigSource::dynamic_topic);
     }
   }
-  return {.min_isr = topic.get(settings::kMinInsyncReplicas),
+  return {.min_isr = min_isr_of(topic),
           .persisted = LogSettings(topic, cluster_wide_).persisted,
           .unclean_election = topic.get(settings::kUncleanLeaderElectionEnable)};
 }

@@ -3,7 +3,7 @@
 // All nodes must use the same policy. If two leaders had different values of min.insync.replicas, the controller
 // could elect a replica that lacks acknowledged records. So the settings of nodes that topics fall back to are
 // cluster-wide: the metadata log has one value for all brokers as soon as it knows a second one. Until then the node is
-// alone, and its own file counts.
+// alone, and its own file counts. A min.insync.replicas that the first node has not set stays unset for the cluster.
 #pragma once
 
 #include <cstdint>
@@ -18,9 +18,16 @@ namespace ottla {
 // The names of the cluster-wide settings of nodes.
 std::span<const std::string_view> cluster_wide_settings();
 bool is_cluster_wide_setting(std::string_view node_setting);
+// Whether the cluster has its settings, and has left min.insync.replicas unset. A node's own value does not count then.
+bool leaves_min_isr_unset(const MetadataImage& image);
+
+// min.insync.replicas of a topic or a node, or kUnsetMinIsr.
+int32_t min_isr_of(const SettingValues& values);
+// Describes a setting of a topic. An unset min.insync.replicas has the value that applies to its first partition.
+SettingDescription describe_topic_setting(const SettingValues& values, const Setting& setting, const TopicImage& topic);
 
 struct DurabilityPolicy {
-  int64_t min_isr = 1;            // min.insync.replicas
+  int64_t min_isr = 1;            // see min_isr_of()
   bool persisted = false;         // ottla.durability, or flush.messages=1
   bool unclean_election = false;  // unclean.leader.election.enable
 

@@ -10,6 +10,22 @@
 #include "core/replica/data_directories.h"
 
 namespace ottla {
+namespace {
+
+// Whether a round of retention has nothing to do for the log, and need not load it.
+bool can_skip(const Log& log, Timestamp wall) {
+  switch (log.state()) {
+    case LogState::quarantined:
+    case LogState::offline: return true;
+    case LogState::loading: return false;
+    case LogState::ready: return log.size() == 0;
+    case LogState::dormant: break;
+  }
+  if (log.ends_known() && log.size() == 0) return true;
+  return !needs_retention(log, wall) && (!log.settings().compacts || is_compacted(log));
+}
+
+}  // namespace
 
 LogMaintenance::~LogMaintenance() = default;
 
@@ -17,11 +33,9 @@ void LogMaintenance::begin(Instant now) {
   const Compactor::Options options{.map_size_max =
                                        std::min(map_size_max_ / directories_.size(),
                                                 static_cast<size_t>(node_.get(settings::kLogCleanerDedupeBufferSize)))};
-  for (LogDirectory* directory : directories_) {
-    compactors_.push_back(std::make_unique<Compactor>(*directory, jobs_, entropy_, options));
-  }
+  for (LogDirectory* directory : directories_) cleaners_.push_back({Compactor(*directory, entropy_, options)});
   next_retention_ = now + std::min(initial_delay(), retention_interval());
-  next_compaction_ = now + std::min(initial_delay(), compaction_interval());
+  next_search_ = now + std::min(initial_delay(), compaction_interval());
 }
 
 Duration LogMaintenance::initial_delay() const {
@@ -39,41 +53,65 @@ Duration LogMaintenance::compaction_interval() const {
 void LogMaintenance::tick(ReplicaLookup& lookup, const Replicas& replicas, Instant now, Timestamp wall,
                           bool is_clock_trusted) {
   if (stopping_) return;
-  if (now >= next_retention_) {
+  if (now >= next_retention_ || has_loaded_a_log()) {
     if (!scan_.has_value()) scan_ = ScanPosition{};
     scan_logs(lookup, now, wall);
     next_retention_ = now + (scan_.has_value() ? kStep : retention_interval());
   }
-  if (now >= next_compaction_) {
-    next_compaction_ = now + (!is_clock_trusted || compact(replicas, now, wall) ? compaction_interval() : kStep);
+  if (now >= next_search_) {
+    if (is_clock_trusted) search(replicas, now, wall);
+    next_search_ = now + (searched_count_ > 0 ? kStep : compaction_interval());
   }
-  for (const auto& compactor : compactors_) {
-    if (compactor->compacting()) compactor->resume(node_.get(settings::kLogCleanerIoMaxBytesPerSecond), now);
+  for (Cleaner& cleaner : cleaners_) {
+    if (!is_clock_trusted) cleaner.queue.clear();
+    if (cleaner.compactor.compacting() || cleaner.can_start())
+      cleaner.compactor.set_rate_max(node_.get(settings::kLogCleanerIoMaxBytesPerSecond));
+    cleaner.compactor.resume(now);
+    if (cleaner.can_start()) start_pass(lookup, cleaner, now, wall);
+    if (!cleaner.needs_search()) continue;
+    cleaner.has_worked = false;
+    next_search_ = std::min(next_search_, now + kStep);
   }
 }
 
 Instant LogMaintenance::next_deadline() const {
   if (stopping_) return Instant::never();
-  Instant next = std::min(next_retention_, next_compaction_);
-  for (const auto& compactor : compactors_) next = std::min(next, compactor->next_deadline());
+  if (has_loaded_a_log()) return {};
+  Instant next = std::min(next_retention_, next_search_);
+  for (const Cleaner& cleaner : cleaners_) {
+    if (cleaner.can_start() || cleaner.needs_search()) return {};
+    next = std::min(next, cleaner.compactor.next_deadline());
+  }
   return next;
+}
+
+// --- Retention
+
+Log* LogMaintenance::find_log(const TopicPartition& partition) const {
+  for (LogDirectory* directory : directories_) {
+    if (Log* log = directory->find(partition)) return log;
+  }
+  return nullptr;
+}
+
+bool LogMaintenance::has_loaded_a_log() const {
+  return std::ranges::any_of(loading_, [&](const TopicPartition& partition) {
+    const Log* log = find_log(partition);
+    return log == nullptr || log->state() != LogState::loading;
+  });
 }
 
 // Makes a step of the round. A log that has to be loaded first gets its turn when it is, and the round waits for it.
 void LogMaintenance::scan_logs(ReplicaLookup& lookup, Instant now, Timestamp wall) {
-  const auto waits = [&](const TopicPartition& partition) {
-    Log* log = nullptr;
-    for (LogDirectory* directory : directories_) {
-      if (log == nullptr) log = directory->find(partition);
-    }
-    if (log == nullptr) return false;
-    if (log->state() == LogState::loading) return true;
-    if (Replica* replica = log->state() == LogState::ready ? lookup.replica_of(*log) : nullptr) {
+  std::erase_if(loading_, [&](const TopicPartition& partition) {
+    Log* log = find_log(partition);
+    if (log != nullptr && log->state() == LogState::loading) return false;
+    if (Replica* replica = log != nullptr && log->state() == LogState::ready ? lookup.replica_of(*log) : nullptr) {
       enforce_retention(*replica, now, wall);
+      if (log->settings().compacts) next_search_ = std::min(next_search_, now + kStep);
     }
-    return false;
-  };
-  std::erase_if(loading_, [&](const TopicPartition& partition) { return !waits(partition); });
+    return true;
+  });
 
   for (size_t count = 0; count < kLogsPerStepMax && loading_.size() < kLoadingMax;) {
     if (scan_->directory == directories_.size()) {
@@ -98,22 +136,9 @@ void LogMaintenance::scan_logs(ReplicaLookup& lookup, Instant now, Timestamp wal
   }
 }
 
-bool LogMaintenance::can_skip(const Log& log, Timestamp wall) const {
-  switch (log.state()) {
-    case LogState::quarantined:
-    case LogState::offline: return true;
-    case LogState::loading: return false;
-    case LogState::ready: return log.size() == 0;
-    case LogState::dormant: break;
-  }
-  if (log.ends_known() && log.size() == 0) return true;
-  return !needs_retention(log, wall) &&
-         (!log.settings().compacts || compactors_[directory_of(log.number())]->is_compacted(log));
-}
-
-bool LogMaintenance::needs(const Log& log, Offset high_watermark, Timestamp wall) {
+bool LogMaintenance::needs(const Log& log, Offset high_watermark, Timestamp wall, Instant now) {
   if (std::find(loading_.begin(), loading_.end(), log.partition()) != loading_.end()) return true;
-  return log.settings().compacts && compactors_[directory_of(log.number())]->needs_pass(log, high_watermark, wall);
+  return compactor_of(log).find_dirty(log, high_watermark, wall, now).has_value();
 }
 
 bool LogMaintenance::enforce_retention(Replica& replica, Instant now, Timestamp wall) {
@@ -133,13 +158,13 @@ bool LogMaintenance::enforce_retention(Replica& replica, Instant now, Timestamp 
 
 std::string_view LogMaintenance::catch_up(Replica& replica, Instant now, Timestamp wall) {
   if (replica.state() == ReplicaState::failed || replica.leader() == kNoBroker) return {};
-  if (!replica.ready() || compactors_.empty()) return "the recovery";
+  if (!replica.ready() || cleaners_.empty()) return "the recovery";
   Log& log = replica.log();
   const auto is_aged = [&](Offset offset) { return offset < log.log_end() && log.added_age(offset) > Duration(); };
   log.expire_producers(wall);
   if (!is_aged(log.segment(0).base())) return {};
 
-  Compactor& compactor = *compactors_[directory_of(log.number())];
+  Compactor& compactor = compactor_of(log);
   if (compactor.is_compacting(log)) return "the compaction";
   if (is_aged(log.log_end() - 1) && !log.roll().ok()) return "a new segment";
   // A segment is neither released nor compacted before it is synced.
@@ -154,7 +179,7 @@ std::string_view LogMaintenance::catch_up(Replica& replica, Instant now, Timesta
   const bool compacts = log.settings().compacts;
   if (is_behind && (compacts || replica.is_leader())) return "the high watermark";
 
-  if (compacts && compactor.compacting()) return "the compactor";
+  if (compacts && !compactor.is_idle()) return "the compactor";
   if (!enforce_retention(replica, now, wall)) return "the retention";
   // The check brings the log start and the high watermark to the followers without delay.
   (void)replica.request_leadership_check();
@@ -162,38 +187,61 @@ std::string_view LogMaintenance::catch_up(Replica& replica, Instant now, Timesta
   return is_done ? "" : "the compaction";
 }
 
-bool LogMaintenance::compact(const Replicas& replicas, Instant now, Timestamp wall) {
-  std::vector<std::vector<Compactor::Candidate>> candidates(directories_.size());
-  const size_t first = next_candidate_ < replicas.size() ? next_candidate_ : 0;
-  next_candidate_ = std::min(first + kCandidatesPerStepMax, replicas.size());
-  for (const auto& replica : std::span(replicas).subspan(first, next_candidate_ - first)) {
-    if (!replica->ready() || !replica->log().settings().compacts) continue;
-    candidates[directory_of(replica->number())].push_back({.partition = replica->partition(),
-                                                           .high_watermark = replica->high_watermark(),
-                                                           .read_from = replica->read_from()});
+// --- Compaction
+
+Compactor& LogMaintenance::compactor_of(const Log& log) { return cleaners_[directory_of(log.number())].compactor; }
+
+void LogMaintenance::search(const Replicas& replicas, Instant now, Timestamp wall) {
+  for (size_t work = 0; searched_count_ < replicas.size(); ++searched_count_, ++work) {
+    if (work >= kSearchedPerStepMax) return;
+    const Replica& replica = *replicas[searched_count_];
+    const Log& log = replica.log();
+    if (!replica.ready() || !log.settings().compacts) continue;
+    Cleaner& cleaner = cleaners_[directory_of(log.number())];
+    work += log.segment_count();
+    // The compacted end of a log rises when it has replaced its segments. Only a search after that can judge it.
+    if (cleaner.compactor.is_compacting(log)) {
+      cleaner.has_worked = true;
+    } else if (const auto range = cleaner.compactor.find_dirty(log, replica.high_watermark(), wall, now)) {
+      cleaner.found.push_back({range->overdue, range->dirty_ratio(), range->dirty_size, log.number()});
+    }
   }
-  for (size_t index = 0; index < directories_.size(); ++index) {
-    if (candidates[index].empty()) continue;
-    compactors_[index]->resume(node_.get(settings::kLogCleanerIoMaxBytesPerSecond),
-                               now);  // sets the limit for a new pass
-    compactors_[index]->tick(candidates[index], wall, now);
+  searched_count_ = 0;
+  for (Cleaner& cleaner : cleaners_) {
+    cleaner.queue = std::exchange(cleaner.found, {});
+    std::sort(cleaner.queue.begin(), cleaner.queue.end(), std::less<>());
+    cleaner.compactor.forget_removed_logs();
   }
-  return next_candidate_ == replicas.size() || std::ranges::all_of(compactors_, &Compactor::compacting);
+}
+
+void LogMaintenance::start_pass(ReplicaLookup& lookup, Cleaner& cleaner, Instant now, Timestamp wall) {
+  if (Replica* replica = lookup.find(cleaner.queue.back().number); replica != nullptr && replica->ready()) {
+    // The rounds of retention may always meet a busy log while it replaces segments, and then release none.
+    if (replica->log().settings().deletes) enforce_retention(*replica, now, wall);
+    if (!cleaner.compactor.compact({replica->partition(), replica->high_watermark(), replica->read_from()}, wall, now))
+      return;
+    cleaner.has_worked |= cleaner.compactor.compacting();
+  }
+  cleaner.queue.pop_back();
+}
+
+LogMaintenance::CompactionStats LogMaintenance::compaction_stats() const {
+  CompactionStats stats;
+  for (const Cleaner& cleaner : cleaners_) {
+    cleaner.compactor.count_backlog(stats.backlog);
+    stats.passes_count += cleaner.compactor.passes_count();
+    stats.failed_passes_count += cleaner.compactor.failed_passes_count();
+  }
+  return stats;
 }
 
 bool LogMaintenance::completed(JobId id, Job& result, Instant now) {
-  return std::any_of(compactors_.begin(), compactors_.end(),
-                     [&](const auto& compactor) { return compactor->completed(id, result, now); });
+  return std::ranges::any_of(cleaners_, [&](Cleaner& cleaner) { return cleaner.compactor.completed(id, result, now); });
 }
 
 void LogMaintenance::stop() {
-  if (std::exchange(stopping_, true)) return;
-  for (const auto& compactor : compactors_) compactor->stop();
-}
-
-bool LogMaintenance::stopped() const {
-  return stopping_ && std::none_of(compactors_.begin(), compactors_.end(),
-                                   [](const auto& compactor) { return compactor->saving(); });
+  stopping_ = true;
+  for (Cleaner& cleaner : cleaners_) cleaner.compactor.stop();
 }
 
 }  // namespace ottla

@@ -1,14 +1,13 @@
-// Background work on logs: retention, compaction, and checkpoints of log start offsets.
+// Background work on logs: retention and compaction.
 //
 // Retention walks over all logs every log.retention.check.interval.ms, a few at a time. It loads a dormant log if that
-// may have something to delete or to compact, as far as is known without loading it. Compaction looks for the log
-// that needs it most every log.cleaner.backoff.ms, and runs one pass at a time in each directory. Among thousands of
-// logs it chooses from one part after the other.
+// may have something to delete or to compact, as far as is known without loading it.
 //
-// A log start that rose is in the checkpoints about a second later. After a crash before that, the next start either
-// finds the removed segments again or knows that they are gone (retention.h).
+// A search finds the logs that need compaction. Each directory then compacts one after the other, the dirtiest first.
+// The next search follows when they are done, or after log.cleaner.backoff.ms. So the cleaner rests only without work.
 #pragma once
 
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -29,16 +28,18 @@ class LogMaintenance {
    public:
     virtual ~ReplicaLookup() = default;
     virtual Replica* replica_of(Log& log) = 0;
+    virtual Replica* find(LogNumber number) = 0;  // only if it is in use
   };
   using Replicas = std::vector<std::unique_ptr<Replica>>;
+  struct CompactionStats {
+    CompactionBacklog backlog;
+    uint64_t passes_count = 0;
+    uint64_t failed_passes_count = 0;
+  };
 
-  LogMaintenance(const SettingValues& node, std::vector<LogDirectory*> directories, Jobs& jobs, Entropy& entropy,
+  LogMaintenance(const SettingValues& node, std::vector<LogDirectory*> directories, Entropy& entropy,
                  size_t map_size_max)
-      : node_(node),
-        directories_(std::move(directories)),
-        jobs_(jobs),
-        entropy_(entropy),
-        map_size_max_(map_size_max) {}
+      : node_(node), directories_(std::move(directories)), entropy_(entropy), map_size_max_(map_size_max) {}
   ~LogMaintenance();
 
   // Nothing happens before this: the caller must know first which partitions are its own.
@@ -48,31 +49,52 @@ class LogMaintenance {
   void tick(ReplicaLookup& lookup, const Replicas& replicas, Instant now, Timestamp wall, bool is_clock_trusted);
   // A disk is full, so the next round of retention begins soon.
   void hurry(Instant now) {
-    if (!compactors_.empty()) next_retention_ = std::min(next_retention_, now + Duration::from_s(5));
+    if (!cleaners_.empty()) next_retention_ = std::min(next_retention_, now + Duration::from_s(5));
   }
   // Does the next step of what is due for a replica whose records a test has aged. Returns what that waits for, such as
   // "the compaction", or nothing when all is done.
   std::string_view catch_up(Replica& replica, Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
   // Whether this ready log will be worked on soon, so that it should stay in memory.
-  [[nodiscard]] bool needs(const Log& log, Offset high_watermark, Timestamp wall);
+  [[nodiscard]] bool needs(const Log& log, Offset high_watermark, Timestamp wall, Instant now);
+  [[nodiscard]] CompactionStats compaction_stats() const;
   bool completed(JobId id, Job& result, Instant now);
-  // Saves the cleaner checkpoints. A pass that still runs is given up.
+  // A pass that still runs is given up.
   void stop();
-  [[nodiscard]] bool stopped() const;
 
  private:
   static constexpr Duration kStep = Duration::from_ms(100);  // between two steps of a round
   static constexpr size_t kLogsPerStepMax = 256;             // logs in a step
-  static constexpr size_t kCandidatesPerStepMax = 2048;
-  static constexpr size_t kLoadingMax = 4;  // logs that a round has loaded at the same time
+  static constexpr size_t kSearchedPerStepMax = 8192;        // replicas and their segments
+  static constexpr size_t kLoadingMax = 4;                   // logs that a round has loaded at the same time
 
   struct ScanPosition {
     size_t directory = 0;
     TopicPartition after{};  // the last one looked at
   };
 
-  [[nodiscard]] bool can_skip(const Log& log, Timestamp wall) const;
+  struct DirtyLog {
+    bool is_overdue = false;
+    double ratio = 0;
+    int64_t size = 0;
+    LogNumber number;
+
+    friend auto operator<=>(const DirtyLog&, const DirtyLog&) = default;  // the greater one is compacted first
+  };
+  // Of one directory.
+  struct Cleaner {
+    Compactor compactor;
+    std::vector<DirtyLog> queue{};  // from the last search, sorted
+    std::vector<DirtyLog> found{};  // by the running one
+    bool has_worked = false;        // since it last asked for a search
+
+    [[nodiscard]] bool can_start() const { return !queue.empty() && compactor.is_idle(); }
+    // Whether it has run out of work. Its passes may have left some, and producers may have added some meanwhile.
+    [[nodiscard]] bool needs_search() const { return queue.empty() && compactor.is_idle() && has_worked; }
+  };
+
+  [[nodiscard]] Log* find_log(const TopicPartition& partition) const;
+  [[nodiscard]] bool has_loaded_a_log() const;
   // Before the first round, unless rounds come more often.
   [[nodiscard]] Duration initial_delay() const;
   [[nodiscard]] Duration retention_interval() const;
@@ -80,20 +102,21 @@ class LogMaintenance {
   void scan_logs(ReplicaLookup& lookup, Instant now, Timestamp wall);
   // Returns false if it failed.
   bool enforce_retention(Replica& replica, Instant now, Timestamp wall);
-  // Returns false if there are more replicas to look at.
-  bool compact(const Replicas& replicas, Instant now, Timestamp wall);
+  // Makes a step of the search.
+  void search(const Replicas& replicas, Instant now, Timestamp wall);
+  void start_pass(ReplicaLookup& lookup, Cleaner& cleaner, Instant now, Timestamp wall);
+  [[nodiscard]] Compactor& compactor_of(const Log& log);
 
   const SettingValues& node_;
   std::vector<LogDirectory*> directories_;
-  Jobs& jobs_;
   Entropy& entropy_;
-  size_t map_size_max_;                                 // of all compactors
-  std::vector<std::unique_ptr<Compactor>> compactors_;  // one for each directory; none before begin()
-  std::optional<ScanPosition> scan_;                    // how far the round of retention has come, if one runs
-  std::vector<TopicPartition> loading_;                 // the logs that the round waits for
+  size_t map_size_max_;                  // of all compactors
+  std::deque<Cleaner> cleaners_;         // one for each directory; none before begin()
+  std::optional<ScanPosition> scan_;     // how far the round of retention has come, if one runs
+  std::vector<TopicPartition> loading_;  // the logs that the round waits for
   Instant next_retention_ = Instant::never();
-  Instant next_compaction_ = Instant::never();
-  size_t next_candidate_ = 0;  // among the replicas
+  Instant next_search_ = Instant::never();
+  size_t searched_count_ = 0;  // of the replicas, while a search runs
   bool stopping_ = false;
 };
 

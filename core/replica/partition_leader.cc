@@ -41,11 +41,12 @@ bool are_intact(BytesView batches) {
 
 // --- The partition
 
-void PartitionLeader::apply_image(const PartitionImage& image, int64_t min_isr) {
+std::vector<IsrUpdate> PartitionLeader::apply_image(const PartitionImage& image, int64_t min_isr) {
   OTTLA_ASSERT(image.leader == self_, image.leader, self_);
   OTTLA_ASSERT(image.leader_epoch >= leader_epoch_, image.leader_epoch, leader_epoch_);
   const bool is_new_epoch = image.leader_epoch != leader_epoch_;
   if (pending_isr_.has_value() && image.partition_epoch > pending_isr_->partition_epoch) clear_pending_isr();
+  std::vector<IsrUpdate> updates;
   std::vector<Follower> followers;
   std::vector<KnownReplica> known;
   followers.reserve(image.replicas().size() - 1);
@@ -58,8 +59,10 @@ void PartitionLeader::apply_image(const PartitionImage& image, int64_t min_isr) 
     Follower* before = find(id);
     KnownReplica replica = before == nullptr ? KnownReplica() : this->known(*before);
     if (is_new_epoch) replica.ends = ends_in_new_epoch(replica.ends);
-    replica.in_sync = is_in_sync(id);
+    if (std::exchange(replica.in_sync, is_in_sync(id)) != is_in_sync(id) && before != nullptr)
+      updates.push_back({id, replica.in_sync ? IsrUpdate::Cause::caught_up : before->removal_cause});
     followers.push_back(before == nullptr || is_new_epoch ? Follower{.id = id} : *before);
+    if (!pending_isr_.has_value()) followers.back().removal_cause = IsrUpdate::Cause::controller;
     followers.back().in_isr_or_elr = replica.in_sync || std::ranges::find(image.elr(), id) != image.elr().end();
     followers.back().was_electable = followers.back().in_isr_or_elr || (before != nullptr && before->was_electable);
     known.push_back(replica);
@@ -79,6 +82,7 @@ void PartitionLeader::apply_image(const PartitionImage& image, int64_t min_isr) 
   adding_count_ = image.adding().size();
   set_min_isr(min_isr);
   check_invariants();
+  return updates;
 }
 
 void PartitionLeader::set_min_isr(int64_t min_isr) {
@@ -99,7 +103,7 @@ Offset PartitionLeader::next_high_watermark(const LocalState& local) {
   high_watermark_ = local.high_watermark;
   known_.front().ends = local.ends;
   for (Follower& follower : followers_) {
-    if (follower.behind_since == Instant::never()) measure_lag(follower, local);
+    if (!follower.lag.is_behind()) measure_lag(follower, local);
   }
   const Offset next = ottla::next_high_watermark(local.high_watermark, known_, min_isr_, local.persisted);
   OTTLA_ASSERT(next >= local.high_watermark, next, local.high_watermark);
@@ -132,9 +136,8 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
             .in_isr_or_elr = state->in_isr_or_elr,
             .broker_epoch = broker_epoch,
             .queued_in = state->queued_in,
-            .behind_since = state->behind_since,
-            .catch_up_target = state->catch_up_target,
-            .catch_up_target_at = state->catch_up_target_at};
+            .lag = state->lag,
+            .removal_cause = state->removal_cause};
   // It may have lost its tail since its last report.
   known(*state).ends = {};
   // A replica that may lead has the committed records. If it ends at the log start, it only has to delete them, and keeps
@@ -293,6 +296,11 @@ PartitionLeader::Chunk PartitionLeader::next_chunk(BrokerId follower, const Loca
   return chunk;
 }
 
+void PartitionLeader::on_sent(BrokerId follower, ReplicationWindow window, uint64_t count) {
+  Follower& state = *find(follower);
+  state.lag.on_sent(state.sent_end, window, count);
+}
+
 void PartitionLeader::on_appended(std::span<const LeaderAppend> appends, std::span<const AppendedBatch> appended) {
   if (awaited_from() <= appended.back().last_offset) tail_.add(appends, appended);
 }
@@ -318,14 +326,7 @@ Offset PartitionLeader::read_from() const {
 
 void PartitionLeader::measure_lag(Follower& follower, const LocalState& local) {
   const ReplicaEnds& reported = known(follower).ends;
-  const Offset end = local.persisted ? reported.synced_end : reported.log_end;
-  if (end >= local.ends.log_end) {
-    follower.behind_since = Instant::never();
-  } else if (follower.behind_since == Instant::never() || end >= follower.catch_up_target) {
-    follower.behind_since = follower.behind_since == Instant::never() ? local.now : follower.catch_up_target_at;
-    follower.catch_up_target = local.ends.log_end;
-    follower.catch_up_target_at = local.now;
-  }
+  follower.lag.measure(local.persisted ? reported.synced_end : reported.log_end, local.ends.log_end, local.now);
 }
 
 // Below min ISR, a replica in the ELR may have acknowledged records only in memory.
@@ -337,24 +338,36 @@ bool PartitionLeader::all_on_disk(const LocalState& local) const {
   });
 }
 
-void PartitionLeader::maybe_alter_isr(const LocalState& local, Duration lag_max) {
-  if (!begun_ || pending_isr_.has_value()) return;
+void PartitionLeader::maybe_alter_isr(const LocalState& local, const IsrTimeouts& timeouts,
+                                      const SendWindows& windows) {
+  if (!begun_) return;
+  for (Follower& follower : followers_) {
+    if (!follower.lag.is_behind()) continue;
+    const auto link = follower.stream == StreamNumber() ? windows.end() : windows.find(follower.id);
+    follower.lag.watch_link(link == windows.end() ? nullptr : &link->second, follower.sent_end < local.ends.log_end,
+                            local.now);
+  }
+  if (pending_isr_.has_value()) return;
   update_deferred_ = local.now < send_at_;
   if (update_deferred_) return;
   // This runs after every append, and seldom finds anything to do.
   const auto is_settled = [&](const Follower& follower) {
     if (!known(follower).in_sync) return follower.stream == StreamNumber();
-    return follower.behind_since == Instant::never() || local.now - follower.behind_since < lag_max;
+    return local.now < follower.lag.leaves_at(timeouts);
   };
   if ((on_disk_ || !local.persisted) && std::ranges::all_of(followers_, is_settled)) return;
   std::vector<AlterIsrRequest::Member> members{{.id = self_}};
   bool changes = false;
-  for (const Follower& follower : followers_) {
+  for (Follower& follower : followers_) {
     const KnownReplica& replica = known(follower);
-    const bool lags = follower.behind_since != Instant::never() && local.now - follower.behind_since >= lag_max;
+    const bool lags = local.now >= follower.lag.leaves_at(timeouts);
+    follower.removal_cause = !lags                                         ? IsrUpdate::Cause::controller
+                             : local.now >= follower.lag.lags_at(timeouts) ? IsrUpdate::Cause::lags
+                                                                           : IsrUpdate::Cause::stalled;
     const bool has_log_start =
         follower.sent_log_start >= local.log_start && follower.confirmed_check >= follower.log_start_check;
     const bool may_join = follower.stream != StreamNumber() && has_log_start &&
+                          follower.lag.would_stay(timeouts, local.now) &&
                           may_join_isr(replica.ends, local.high_watermark, epoch_start_, local.persisted);
     const bool wanted = replica.in_sync ? !lags : may_join;
     changes |= wanted != replica.in_sync;
@@ -375,14 +388,15 @@ void PartitionLeader::maybe_alter_isr(const LocalState& local, Duration lag_max)
   check_invariants();
 }
 
-Instant PartitionLeader::next_deadline(Duration lag_max) const {
+Instant PartitionLeader::next_deadline(const IsrTimeouts& timeouts) const {
   if (!begun_ || in_flight_) return Instant::never();
   if (pending_isr_.has_value()) return send_at_;
   Instant next = update_deferred_ ? send_at_ : Instant::never();
   for (size_t i = 0; i < followers_.size(); ++i) {
-    const bool is_behind = followers_[i].behind_since != Instant::never();
-    if (known_[i + 1].in_sync && is_behind) next = std::min(next, followers_[i].behind_since + lag_max);
-    if (!known_[i + 1].in_sync && followers_[i].stream != StreamNumber() && !is_behind) next = std::min(next, send_at_);
+    const FollowerLag& lag = followers_[i].lag;
+    if (known_[i + 1].in_sync) next = std::min(next, lag.leaves_at(timeouts));
+    if (!known_[i + 1].in_sync && followers_[i].stream != StreamNumber() && !lag.is_behind())
+      next = std::min(next, send_at_);
   }
   return std::max(next, send_at_);
 }
@@ -447,6 +461,7 @@ void PartitionLeader::on_alter_isr_result(int32_t partition_epoch, AlterIsrResul
   send_at_ = now + kRetryBackoff;
   if (!may_clear_pending_isr(result)) return;
   clear_pending_isr();
+  for (Follower& follower : followers_) follower.removal_cause = IsrUpdate::Cause::controller;
   send_at_ = now + kRejectedBackoff;
 }
 

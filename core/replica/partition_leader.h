@@ -3,8 +3,8 @@
 //
 // The ISR changes only through the controller. The leader sends AlterPartition with the partition epoch that it knows.
 // Until the result is known, the high watermark also waits for the replicas that it wants to add: Kafka's maximal ISR
-// (replication_rules.h). The leader adds a follower as soon as that has caught up, and removes it when it has lagged
-// for replica.lag.time.max.ms.
+// (replication_rules.h). The leader adds a follower that has caught up, and removes one that lags or is stalled
+// (follower_lag.h).
 //
 // After a topic has become persisted, the leader reports when the disks have all acknowledged records. From then on a
 // power loss removes no replica from the ELR.
@@ -18,6 +18,8 @@
 #include "core/log/log.h"
 #include "core/log/read/records_reader.h"
 #include "core/metadata/image.h"
+#include "core/replica/follower_lag.h"
+#include "core/replica/isr_change_log.h"
 #include "core/replica/leader_tail.h"
 #include "core/replica/replication_messages.h"
 #include "core/replica/replication_rules.h"
@@ -38,6 +40,7 @@ struct AlterIsrRequest {
   std::vector<Member> members;
   bool on_disk = false;                           // all of them have what was acknowledged on their disks
   ReplicaFailure failure = ReplicaFailure::none;  // any other: a follower reports it, and there are no members
+  Uuid directory{};  // not zero: any replica reports that its folder was moved there, and nothing else
 };
 
 // What a follower has to be sent, from the least urgent on.
@@ -61,8 +64,9 @@ class PartitionLeader {
   PartitionLeader(BrokerId self, const TopicId& topic, PartitionIndex index, LeaderTail::Memory& tails)
       : self_(self), topic_(topic), index_(index), tail_(tails) {}
 
-  // Applies the next partition epoch, which settles a pending ISR change of an older one.
-  void apply_image(const PartitionImage& image, int64_t min_isr);
+  // Applies the next partition epoch, which settles a pending ISR change of an older one. Returns how the ISR has changed
+  // under this leader.
+  std::vector<IsrUpdate> apply_image(const PartitionImage& image, int64_t min_isr);
   void set_min_isr(int64_t min_isr);
   // The log is ready for this leader epoch. `start` is where it ended when the epoch began.
   void begin_epoch(Offset start, const LocalState& local);
@@ -89,7 +93,7 @@ class PartitionLeader {
       const KnownReplica& replica = known_[i + 1];
       const Offset end = std::max(replica.ends.log_end, replica.in_sync ? local.high_watermark : local.log_start);
       const int64_t records = std::max<int64_t>(local.ends.log_end - end, 0);
-      const Instant since = records == 0 ? local.now : std::min(followers_[i].behind_since, local.now);
+      const Instant since = records == 0 ? local.now : std::min(followers_[i].lag.behind_since(), local.now);
       visit(followers_[i].id, replica.in_sync, records, local.now - since);
     }
   }
@@ -149,6 +153,8 @@ class PartitionLeader {
   };
   // The next thing to send to the follower: about `size_max` bytes, and at least one batch.
   Chunk next_chunk(BrokerId follower, const LocalState& local, Log& log, size_t size_max);
+  // The batches of that chunk have arrived when the window has received `count` bytes.
+  void on_sent(BrokerId follower, ReplicationWindow window, uint64_t count);
   // One write has appended these batches. They stay in memory until they are sent to the ISR.
   void on_appended(std::span<const LeaderAppend> appends, std::span<const AppendedBatch> appended);
   void job_ended(JobId id) { reader_.job_ended(id); }
@@ -158,8 +164,8 @@ class PartitionLeader {
   // --- The ISR
 
   // Decides whether to shrink or expand the ISR. Call it when a follower has reported progress, and at next_deadline().
-  void maybe_alter_isr(const LocalState& local, Duration lag_max);
-  [[nodiscard]] Instant next_deadline(Duration lag_max) const;
+  void maybe_alter_isr(const LocalState& local, const IsrTimeouts& timeouts, const SendWindows& windows);
+  [[nodiscard]] Instant next_deadline(const IsrTimeouts& timeouts) const;
   // The leader's log has failed. Requests an ISR without this broker, so that a complete replica is elected. Returns
   // when to call this again.
   Instant resign(Instant now);
@@ -194,12 +200,8 @@ class PartitionLeader {
     uint64_t log_start_check = 0;                  // it joins the ISR only when it has confirmed this one
     std::optional<ReplicationWindow> queued_in{};  // the window in whose queue it waits
     PendingUpdate queued_with = PendingUpdate::none;
-    // Since when the follower has been behind; never: it has caught up. `catch_up_target` is where the log ended at
-    // `catch_up_target_at`. A follower that reaches it lacks only newer records, so it has been behind only since
-    // `catch_up_target_at`.
-    Instant behind_since = Instant::never();
-    Offset catch_up_target{};
-    Instant catch_up_target_at{};
+    FollowerLag lag{};
+    IsrUpdate::Cause removal_cause = IsrUpdate::Cause::controller;  // in the last request
     // For seek_successor(). A lower min.insync.replicas empties the ELR, and must not end the wait.
     bool was_electable = false;
     std::optional<Offset> compared_end{};  // how far it could extend this log

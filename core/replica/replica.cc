@@ -263,7 +263,8 @@ void Replica::update_role(const PartitionImage& image, bool is_new_epoch) {
   } else {
     if (as_leader_ == nullptr)
       as_leader_ = std::make_unique<PartitionLeader>(context_.self, topic_id_, index, context_.tails);
-    as_leader_->apply_image(image, min_isr_);
+    for (const IsrUpdate& update : as_leader_->apply_image(image, min_isr_))
+      context_.isr_changes.add(partition(), leader_epoch_, update, image.isr().size(), context_.now);
   }
   if (is_leader() || leader_ == kNoBroker) {
     as_follower_.reset();
@@ -294,10 +295,10 @@ void Replica::poll() {
   Instant next = as_follower_ == nullptr ? Instant::never() : as_follower_->next_deadline();
   if (as_leader_ != nullptr) {
     if (resigns) next = as_leader_->resign(context_.now);
-    if (!resigns) as_leader_->maybe_alter_isr(local_state(), context_.lag_max);
+    if (!resigns) as_leader_->maybe_alter_isr(local_state(), context_.isr_timeouts, context_.windows);
     if (auto request = as_leader_->take_request(context_.now))
       context_.alter_isr_requests.push_back(std::move(*request));
-    if (!resigns) next = as_leader_->next_deadline(context_.lag_max);
+    if (!resigns) next = as_leader_->next_deadline(context_.isr_timeouts);
   }
   if (next > context_.now && next < timer_) context_.timers.emplace(timer_ = next, number());
 }

@@ -51,9 +51,13 @@ enum class DiskState : uint8_t {
 
 // What the replicas of one broker share.
 struct ReplicaContext {
+  explicit ReplicaContext(LogSink& sink) : isr_changes(sink) {}
+
   BrokerId self = kNoBroker;
   Instant now;
-  Duration lag_max;                    // replica.lag.time.max.ms
+  IsrTimeouts isr_timeouts;
+  IsrChangeLog isr_changes;
+  SendWindows windows;
   size_t replication_window_size = 0;  // as in ReplicaManager::Options
   LeaderTail::Memory tails;
   bool fetch_from_follower = false;  // as in ReplicaManager::Options

@@ -52,10 +52,11 @@ ReplicaManager::ReplicaManager(const Options& options, std::vector<Directory> di
       sink_(sink),
       directories_(std::move(directories)),
       image_(MetadataImage::empty()),
+      context_(sink),
       budget_(options.turn_work_max),
       file_budget_(options.turn_work_max),
       notice_budget_(options.turn_work_max),
-      maintenance_(*options.node, logs_of(directories_), jobs, entropy, options.memory.size() / 8),
+      maintenance_(*options.node, logs_of(directories_), entropy, options.memory.size() / 8),
       traffic_(*this, context_, *options.node, options.turn_work_max),
       repair_(*this, context_, logs_of(directories_), *options.node, jobs, sink),
       now_(now) {
@@ -65,7 +66,7 @@ ReplicaManager::ReplicaManager(const Options& options, std::vector<Directory> di
   context_.now = now;
   context_.replication_window_size = options.replication_window_size;
   context_.fetch_from_follower = options.fetch_from_follower;
-  context_.lag_max = Duration::from_ms(options.node->get(settings::kReplicaLagTimeMaxMs));
+  context_.isr_timeouts = IsrTimeouts::of(*options.node);
   const size_t share = options.memory.of(MemoryShare::replication);
   context_.tails.size_max = std::min(limits::kLeaderTailsSizeMax, share / 2);
   for (const Directory& directory : directories_) {
@@ -175,6 +176,7 @@ void ReplicaManager::tick(Instant now, Timestamp wall, bool is_clock_trusted) {
   for (TurnBudget* budget : {&budget_, &file_budget_, &notice_budget_}) budget->renew();
   for (const Directory& directory : directories_) directory.logs->tick(now, expiry_time);
   if (stopping_) return;
+  context_.isr_changes.tick(now);
   traffic_.tick(wall);
   if (now >= load_retry_at_) {
     load_retry_at_ = Instant::never();
@@ -204,7 +206,7 @@ std::string_view ReplicaManager::catch_up(const TopicImage& topic, PartitionInde
 
 Instant ReplicaManager::next_deadline() const {
   if (!context_.changed.empty() && !notice_budget_.has_left()) return now_;
-  Instant next = maintenance_.next_deadline();
+  Instant next = std::max(maintenance_.next_deadline(), now_);
   for (const Directory& directory : directories_) next = std::min(next, directory.logs->next_deadline());
   if (stopping_) return next;
   if (is_applying() || to_disconnect_ > 0) return std::min(next, now_);
@@ -233,7 +235,6 @@ bool ReplicaManager::completed(JobId id, JobResult&& result) {
     ours = ours || directory.logs->completed(id, std::move(result));
   }
   if (ours) dispatch_log_notices(id);
-  continue_stopping();
   return ours;
 }
 
@@ -297,13 +298,6 @@ void ReplicaManager::stop() {
     while (pending.next < pending.count) remove(pending.topic, {pending.name, pending.take()});
   }
   maintenance_.stop();
-  continue_stopping();
-}
-
-// The next start trusts the cleaner checkpoint only after a clean shutdown. So that is saved before the directories
-// record the clean shutdown.
-void ReplicaManager::continue_stopping() {
-  if (!stopping_ || !maintenance_.stopped()) return;
   for (const Directory& directory : directories_) directory.logs->stop();
 }
 
@@ -317,7 +311,7 @@ bool ReplicaManager::stopped() const {
 void ReplicaManager::apply(const ImagePtr& image, const MetadataDelta& delta) {
   if (!has_image()) {
     first_image_ = image;
-    maintenance_.begin(now_);  // the cleaner checkpoint describes the logs as they are now
+    maintenance_.begin(now_);
   }
   image_ = image;
   if (const BrokerImage* self = image->find_broker(options_.self)) {
@@ -478,14 +472,18 @@ void ReplicaManager::apply_partition(const TopicId& id, PartitionIndex index, Cr
     if (old.log != nullptr && is_misplaced(image, old.directory))
       mark_stray(old.directory, *old.log, "added again, in another data directory");
   }
-  if (Replica* known = find_as_it_is(id, index)) return apply_image(*known, *topic, image);
+  if (Replica* known = find_as_it_is(id, index)) {
+    report_if_moved(id, index, image, directory_of(known->number()));
+    return apply_image(*known, *topic, image);
+  }
 
   const TopicPartition partition{topic->name, index};
   const int64_t before = file_budget_.spent();
   reconcile(partition);
   budget_.spend(file_budget_.spent() - before);
-  if (Log* log = locate(id, partition).log) {
-    log->set_settings(settings_of(*topic)->log);
+  if (const LogLocation found = locate(id, partition); found.log != nullptr) {
+    found.log->set_settings(settings_of(*topic)->log);
+    report_if_moved(id, index, image, found.directory);
   } else if (!choose_directory(image).has_value()) {
     // Only the next image of the partition can change that, so there is no retry.
     MissingDirectory& lost = missing_directories_[*image.directory_of(options_.self)];
@@ -499,6 +497,16 @@ void ReplicaManager::apply_partition(const TopicId& id, PartitionIndex index, Cr
     (void)create_log(*topic, index);
   }
   if (image.replicas().size() > 1) start_replication(*topic, index);
+}
+
+// The controller has to know which replicas the loss of a disk takes with it.
+void ReplicaManager::report_if_moved(const TopicId& topic, PartitionIndex index, const PartitionImage& image,
+                                     size_t directory) {
+  const Directory& found = directories_[directory];
+  if (!image.has_assigned_directory(options_.self) || image.directory_of(options_.self) == found.id ||
+      found.logs->has_failed())
+    return;
+  context_.alter_isr_requests.push_back({.topic = topic, .index = index, .members = {}, .directory = found.id});
 }
 
 // A sound controller never lowers a leader epoch, but a PartitionRecord can state any.
@@ -736,6 +744,12 @@ void ReplicaManager::drain_messages(std::vector<ReplicationEnvelope>& out) {
 }
 
 void ReplicaManager::on_alter_isr_result(const AlterIsrRequest& request, AlterIsrResult result) {
+  if (!request.directory.is_zero()) {
+    if (result != AlterIsrResult::none) return;
+    to_replicate_.emplace_back(request.topic, request.index);  // which reports it again
+    load_retry_at_ = std::min(load_retry_at_, now_ + kReplicationRetryAfter);
+    return;
+  }
   Replica* replica = find(request.topic, request.index);
   if (replica != nullptr && request.failure != ReplicaFailure::none) return repair_.on_report_result(replica->number());
   if (replica == nullptr || replica->as_leader_ == nullptr || replica->leader_epoch() != request.leader_epoch) return;
@@ -900,7 +914,7 @@ bool ReplicaManager::is_idle(const Log& log, Timestamp wall) {
   const auto idle = Duration::from_ms(options_.node->get(settings::kLogIdleMs));
   if (replica->replicated_ != nullptr || (replica->last_used_.has_value() && now_ - *replica->last_used_ < idle))
     return false;
-  return !maintenance_.needs(log, replica->high_watermark(), wall);
+  return !maintenance_.needs(log, replica->high_watermark(), wall, now_);
 }
 
 }  // namespace ottla

@@ -130,6 +130,7 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
   [[nodiscard]] Instant next_deadline() const;
   // As LogMaintenance::catch_up(). It loads a dormant log, and does nothing for a partition that is not here.
   std::string_view catch_up(const TopicImage& topic, PartitionIndex partition);
+  [[nodiscard]] LogMaintenance::CompactionStats compaction_stats() const { return maintenance_.compaction_stats(); }
   // Begins a sync round in every directory that has writes of persisted topics to sync and runs no round yet.
   void sync();
   // False, and the result is untouched, if the job was not started here.
@@ -228,6 +229,7 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
   [[nodiscard]] bool belongs_to_other_topic(size_t directory, Log& log, const TopicId& topic);
   void warn_of_missing_directories();
   void apply_partition(const TopicId& id, PartitionIndex index, Creation creation);
+  void report_if_moved(const TopicId& topic, PartitionIndex index, const PartitionImage& image, size_t directory);
   void apply_image(Replica& replica, const TopicImage& topic, const PartitionImage& image);
   void remove(const TopicId& topic, const TopicPartition& partition);
   void apply_settings(const MetadataDelta& delta);
@@ -265,7 +267,6 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
   Replica* replica_of(Log& log) override;
   void destroy_replica(LogNumber number);
   void dispatch_log_notices(std::optional<JobId> job);
-  void continue_stopping();
 
   Options options_;
   LogSink& sink_;

@@ -59,8 +59,9 @@ ReplicaEnds ends_to_report(const ReplicaEnds& has, [[maybe_unused]] bool persist
 ReplicaEnds ends_in_new_epoch([[maybe_unused]] const ReplicaEnds& reported) { return ReplicaEnds(); }
 
 size_t effective_min_isr(int64_t min_isr, size_t replicas, size_t adding) {
-  const auto wanted = static_cast<size_t>(std::max<int64_t>(min_isr, 1));
-  return std::min(wanted, std::max<size_t>(replicas - std::min(adding, replicas), 1));
+  const size_t count = std::max<size_t>(replicas - std::min(adding, replicas), 1);
+  if (min_isr <= kUnsetMinIsr) return count >= 3 ? 2 : 1;
+  return std::min(static_cast<size_t>(min_isr), count);
 }
 
 // Only the committed ISR counts. Before the controller adds a pending replica, it may elect one from the ELR that lacks

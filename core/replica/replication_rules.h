@@ -73,6 +73,8 @@ struct KnownReplica {
 
 // What the leader keeps of a replica's reported ends when a new leader epoch begins.
 ReplicaEnds ends_in_new_epoch(const ReplicaEnds& reported);
+// min.insync.replicas where nobody has set it on nodes: 2 from three replicas on, and otherwise 1.
+inline constexpr int32_t kUnsetMinIsr = 0;
 // How many replicas must be in sync so that records are acknowledged. `adding` of the replicas are only being added:
 // until they are there, a partition needs no more than it had before.
 size_t effective_min_isr(int64_t min_isr, size_t replicas, size_t adding);

@@ -102,6 +102,7 @@ void ReplicationTraffic::peer_closed(BrokerId peer) {
   std::erase(to_notify_, peer);
   for (Sender& sender : senders_) std::erase(sender.followers, peer);
   peers_.erase(peer);
+  context_.windows.erase(peer);
 }
 
 // --- Incoming messages
@@ -124,9 +125,9 @@ bool ReplicationTraffic::handle(BrokerId from, const ReplicationMessage& message
       return true;  // the owner handles a RepairMessage
     }
   };
-  if (!std::visit(handle_partitions, message)) return false;
+  // The partitions then know that their batches have arrived.
   if (const auto* progress = std::get_if<ReplicationProgress>(&message)) on_bytes_received(from, *progress);
-  return true;
+  return std::visit(handle_partitions, message);
 }
 
 void ReplicationTraffic::handle(BrokerId from, const ReplicationRequest& request,
@@ -135,8 +136,8 @@ void ReplicationTraffic::handle(BrokerId from, const ReplicationRequest& request
   Replica* replica = replicas_.find(partition.stream.topic, partition.stream.index);
   if (replica != nullptr && replica->hands_over())
     replica->as_leader_->compare_log(from, request.broker_epoch, partition, replica->log());
-  Window& window = peer.windows[static_cast<size_t>(ReplicationWindow::catching_up)];
-  if (window.received >= peer.producers_end) peer.producers_size = 0;
+  SendWindow& window = *peer.windows[static_cast<size_t>(ReplicationWindow::catching_up)].bytes;
+  if (window.received() >= peer.producers_end) peer.producers_size = 0;
   const bool must_wait = partition.lacks_producers &&
                          peer.producers_size >= std::min(kProducersInFlightSizeMax, context_.replication_window_size);
   if (replica == nullptr || !replica->ready() || replica->as_leader_ == nullptr ||
@@ -147,9 +148,9 @@ void ReplicationTraffic::handle(BrokerId from, const ReplicationRequest& request
   peer.responses.partitions.back().high_watermark = replica->high_watermark();
   if (const Bytes& producers = peer.responses.partitions.back().producers; !producers.empty()) {
     receive_budget_.spend(work_for_producers(producers));
-    window.sent += producers.size();
+    window.on_sent(producers.size(), context_.now);
     peer.producers_size += producers.size();
-    peer.producers_end = window.sent;
+    peer.producers_end = window.sent();
   }
   replica->mark_changed();
 }
@@ -188,9 +189,9 @@ void ReplicationTraffic::handle(BrokerId from, const ReplicationProgress&,
 }
 
 void ReplicationTraffic::on_bytes_received(BrokerId follower, const ReplicationProgress& progress) {
-  Peer& peer = peers_[follower];
+  Peer& peer = peer_of(follower);
   for (size_t i = 0; i < kReplicationWindowCount; ++i) {
-    peer.windows[i].received = progress.received[i];
+    peer.windows[i].bytes->on_received(progress.received[i], context_.now);
     schedule(follower, static_cast<ReplicationWindow>(i), peer.windows[i]);
   }
 }
@@ -202,8 +203,18 @@ void ReplicationTraffic::changed(LogNumber number) {
   if (replica != nullptr && !std::exchange(replica->awaits_traffic_, true)) changed_.push_back(number);
 }
 
+ReplicationTraffic::Peer& ReplicationTraffic::peer_of(BrokerId id) {
+  const auto [peer, is_new] = peers_.try_emplace(id);
+  if (is_new) {
+    const SendWindow empty(context_.replication_window_size);
+    auto& windows = context_.windows.insert({id, {empty, empty}}).first->second;
+    for (size_t i = 0; i < kReplicationWindowCount; ++i) peer->second.windows[i].bytes = &windows[i];
+  }
+  return peer->second;
+}
+
 ReplicationTraffic::Peer& ReplicationTraffic::notify(BrokerId id) {
-  Peer& peer = peers_[id];
+  Peer& peer = peer_of(id);
   if (!std::exchange(peer.is_listed, true)) to_notify_.push_back(id);
   return peer;
 }
@@ -219,7 +230,7 @@ void ReplicationTraffic::gather(Replica& replica) {
   if (!replica.ready()) return;
   if (replica.as_leader_ != nullptr) {
     const auto wake = [&](BrokerId follower, ReplicationWindow which, PendingUpdate update, bool is_new) {
-      Window& window = peers_[follower].windows[static_cast<size_t>(which)];
+      Window& window = peer_of(follower).windows[static_cast<size_t>(which)];
       if (is_new) window.waiting.push_back(replica.number());
       const bool can_wait = update == PendingUpdate::high_watermark && !context_.fetch_from_follower;
       window.due = std::min(window.due, can_wait ? context_.now + kHighWatermarkDelay : context_.now);
@@ -306,7 +317,7 @@ void ReplicationTraffic::send_batches(BrokerId to, ReplicationWindow which, Wind
     out.push_back({.to = to, .message = std::exchange(message, {.window = which, .partitions = {}})});
     size = 0;
   };
-  const size_t chunk_size = std::min(kChunkSizeMax, context_.replication_window_size / 4);
+  const size_t chunk_size = std::min(kChunkSizeMax, window.bytes->size() / 4);
   while (can_send(window) && may_send(sender)) {
     const LogNumber number = window.waiting.front();
     window.waiting.pop_front();
@@ -319,7 +330,8 @@ void ReplicationTraffic::send_batches(BrokerId to, ReplicationWindow which, Wind
     }
     if (chunk.what != What::batches) continue;
     if (replica->as_leader_->queued_in(to, which)) window.waiting.push_back(number);
-    window.sent += chunk.next.batches.size();
+    window.bytes->on_sent(chunk.next.batches.size(), context_.now);
+    if (!chunk.next.batches.empty()) replica->as_leader_->on_sent(to, which, window.bytes->sent());
     size += chunk.next.batches.size();
     if (which == ReplicationWindow::catching_up) {
       const size_t credit = std::min(context_.catch_up_credit, chunk.next.batches.size());

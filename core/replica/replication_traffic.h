@@ -52,8 +52,7 @@ class ReplicationTraffic {
 
  private:
   struct Window {
-    uint64_t sent = 0;  // bytes to this follower, and how many of them it has received
-    uint64_t received = 0;
+    SendWindow* bytes = nullptr;     // in ReplicaContext::windows
     std::deque<LogNumber> waiting;   // partitions that have something to send to it
     Instant due = Instant::never();  // when the first of them is due
     bool is_listed = false;          // in Sender::followers
@@ -98,6 +97,7 @@ class ReplicationTraffic {
   void handle(BrokerId from, const ReplicationProgress& progress, const ReplicationProgress::Partition& partition);
   void on_bytes_received(BrokerId follower, const ReplicationProgress& progress);
 
+  Peer& peer_of(BrokerId id);
   // The peer, to which a request, a response or progress is sent at the end of the turn.
   Peer& notify(BrokerId id);
   void schedule(BrokerId follower, ReplicationWindow which, Window& window);
@@ -108,9 +108,7 @@ class ReplicationTraffic {
   [[nodiscard]] bool may_send(const Sender& sender) const {
     return sender.budget.has_left() && sender.throttle.paid_until() <= context_.now;
   }
-  [[nodiscard]] bool can_send(const Window& window) const {
-    return !window.waiting.empty() && window.sent - window.received < context_.replication_window_size;
-  }
+  static bool can_send(const Window& window) { return !window.waiting.empty() && window.bytes->has_room(); }
 
   ReplicaLookup& replicas_;
   ReplicaContext& context_;

@@ -86,7 +86,7 @@ bool Scrubber::continue_log(LogMaintenance::ReplicaLookup& lookup, Instant now) 
   }
 
   // Retention and compaction may have removed the cursor's segment.
-  size_t index = 0;
+  size_t index = log->segment_at(cursor.base);
   const auto is_behind = [&](const Segment& candidate) {
     return candidate.empty() || candidate.base() < cursor.base ||
            (candidate.base() == cursor.base && cursor.position >= candidate.size());

@@ -1,13 +1,13 @@
 #include "core/replica/topic_settings.h"
 
-#include "core/model/settings_handles.h"
+#include "core/replica/durability_policy.h"
 
 namespace ottla {
 
 TopicSettingsPtr topic_settings(const SettingValues& topic, const SettingValues& node) {
   TopicSettings result;
   result.log = std::make_shared<const LogSettings>(topic, node);
-  result.min_isr = static_cast<int32_t>(topic.get(settings::kMinInsyncReplicas));
+  result.min_isr = min_isr_of(topic);
   return std::make_shared<const TopicSettings>(std::move(result));
 }
 

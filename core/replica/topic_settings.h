@@ -14,7 +14,7 @@ namespace ottla {
 
 struct TopicSettings {
   LogSettingsPtr log;
-  int32_t min_isr = 1;  // min.insync.replicas
+  int32_t min_isr = 1;  // see min_isr_of()
 };
 using TopicSettingsPtr = std::shared_ptr<const TopicSettings>;
 

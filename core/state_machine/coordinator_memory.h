@@ -1,25 +1,40 @@
 // The memory of all group and transaction coordinators of a node: MemoryShare::coordinators.
 //
-// Hard state is charged by its TimelineMaps. The runtime measures by how much a write makes it grow, and undoes the
-// write if there is no room. Soft state holds a CoordinatorMemory::Charge. A load is never refused.
+// Hard state is charged by its TimelineMaps, to the user who has made it. The runtime measures by how much a write makes
+// it grow, and undoes the write if there is no room. Soft state holds a CoordinatorMemory::Charge. A load is never refused.
+//
+// There is one rule: a user may hold only a multiple of what is still free. So the user who holds most is refused first,
+// and the others keep some room.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "core/base/memory_account.h"
 
 namespace ottla {
 
-// What makes the state grow. Each kind leaves room for the later ones.
 enum class StateGrowth : uint8_t {
   creation,  // a new group or transactional id
-  addition,  // a new member or subscription in a group that exists
-  progress,  // commits, rebalances and transactions of those that exist
+  progress,  // members, commits and transactions of those that exist
   deletion,  // a record that a deletion needs
 };
+
+// A user's groups and transactional ids count separately, because all anonymous clients are one user.
+enum class StateKind : uint8_t { groups, transactions };
+
+// What the users hold in one coordinator, by their names. That of anonymous clients is empty.
+struct Holding {
+  size_t size = 0;
+  size_t loaded_size = 0;  // when the coordinator began to serve
+};
+using Holdings = std::map<std::string, Holding, std::less<>>;
 
 class CoordinatorMemory {
  public:
@@ -27,7 +42,7 @@ class CoordinatorMemory {
   class Charge {
    public:
     Charge() = default;
-    Charge(CoordinatorMemory& memory, size_t size) : account_(&memory.all), size_(size) { account_->charge(size); }
+    Charge(CoordinatorMemory& memory, size_t size) : account_(&memory.soft_), size_(size) { account_->charge(size); }
     Charge(Charge&& other) noexcept : account_(std::exchange(other.account_, nullptr)), size_(other.size_) {}
     Charge& operator=(Charge other) noexcept {
       std::swap(account_, other.account_);
@@ -43,28 +58,34 @@ class CoordinatorMemory {
     MemoryAccount* account_ = nullptr;
     size_t size_ = 0;
   };
+  struct Holder {
+    std::string user;
+    StateKind kind = StateKind::groups;
+    size_t size = 0;
+  };
 
-  // `size` is what has not been charged yet.
-  [[nodiscard]] bool has_room(StateGrowth growth, size_t size = 0) const {
-    const size_t wanted = all.size() - uncommitted.size() + size;
-    if (growth == StateGrowth::creation) return wanted <= 6 * eighth();
-    if (growth == StateGrowth::addition) return wanted <= 7 * eighth();
-    return growth == StateGrowth::deletion || wanted <= std::max(size_max, loaded_size_ + eighth());
-  }
+  // The holdings count until they are removed.
+  void add(const Holdings& holdings, StateKind kind) { coordinators_.emplace_back(&holdings, kind); }
+  void remove(const Holdings& holdings);
+
+  // `user` is empty for what a coordinator does by itself. `size` has not been charged yet, and will be soft state.
+  [[nodiscard]] bool has_room(StateGrowth growth, StateKind kind, std::optional<std::string_view> user,
+                              size_t size = 0) const;
   // A write that replaces a value needs memory too, until it is committed.
   [[nodiscard]] bool has_room_for_uncommitted() const {
-    return uncommitted.size() <= eighth() || all.size() <= size_max;
+    return uncommitted.size() <= size_max / 8 || all.size() <= size_max;
   }
   // A node may take over more than its limit. Those groups still get room for their progress.
   void on_loaded() { loaded_size_ = all.size(); }
+  [[nodiscard]] Holder largest_holder() const;
 
   size_t size_max = SIZE_MAX;
   MemoryAccount all;
   MemoryAccount uncommitted{&all};  // previous values, which a rollback would restore
 
  private:
-  [[nodiscard]] size_t eighth() const { return size_max / 8; }
-
+  MemoryAccount soft_{&all};
+  std::vector<std::pair<const Holdings*, StateKind>> coordinators_;
   size_t loaded_size_ = 0;
 };
 

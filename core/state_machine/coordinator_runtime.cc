@@ -16,6 +16,21 @@ ErrorCode client_error_of(LogError error) {
   return error == LogError::epoch_too_old ? ErrorCode::not_coordinator : ErrorCode::coordinator_not_available;
 }
 
+// A record names the user who owns its state in this header, unless that is an anonymous client.
+constexpr std::string_view kOwnerHeader = "ottla.user";
+constexpr size_t kOwnerSizeMax = 100;
+
+std::string_view owner_of(const StateAdmission& admission) {
+  return admission.client == nullptr ? std::string_view() : admission.client->owner().substr(0, kOwnerSizeMax);
+}
+
+std::string_view owner_of(const RecordView& record) {
+  for (const HeaderView& header : record.headers()) {
+    if (header.key.text() == kOwnerHeader && header.value) return header.value->text().substr(0, kOwnerSizeMax);
+  }
+  return {};
+}
+
 auto refuse_with(ErrorCode reason) {
   return [reason](const ReplyPtr& reply) { reply->refuse(reason); };
 }
@@ -96,7 +111,7 @@ void CoordinatorRuntime::begin_load() {
   committed_end_ = log_->committed_end();
   next_read_ = now_;
   unknown_count_ = 0;
-  timeline_ = std::make_unique<Timeline>(memory());
+  timeline_ = std::make_unique<Timeline>(memory(), options_.kind);
   shard_ = options_.factory->make(*timeline_, *this);
 }
 
@@ -130,7 +145,7 @@ void CoordinatorRuntime::load_step() {
   options_.sink->debug("loaded a coordinator",
                        {{"log", options_.name}, {"end", position_.value()}, {"unknown", unknown_count_}});
   shard_->on_loaded(now_, wall_);
-  if (timeline_ != nullptr && timeline_->newest_size() > 0) memory().on_loaded();
+  if (timeline_ != nullptr) timeline_->on_loaded();
 }
 
 // A read also fails while the log recovers from a failed sync, or while the process has no file descriptor left.
@@ -174,6 +189,7 @@ bool CoordinatorRuntime::replay_batch(const BatchView& batch) {
     if (record.offset() < position_ || !record.has_key()) continue;  // every record that a shard writes has a key
     ProducerIdAndEpoch transaction;
     if (batch.attributes().transactional()) transaction = {batch.producer_id(), batch.producer_epoch()};
+    timeline_->act_for(owner_of(record));
     replay({.offset = record.offset(),
             .timestamp = record.timestamp(),
             .key = *record.key(),
@@ -194,6 +210,7 @@ bool CoordinatorRuntime::replay_control_batch(const BatchView& batch) {
     if (!type.ok()) return false;
     if (*type != ControlRecordType::abort && *type != ControlRecordType::commit) continue;
     timeline_->advance(record.offset());
+    timeline_->act_for({});
     shard_->replay_end_transaction_marker({batch.producer_id(), batch.producer_epoch()},
                                           *type == ControlRecordType::commit);
   }
@@ -213,9 +230,15 @@ void CoordinatorRuntime::replay(const ReplayedRecord& record) {
 ErrorCode CoordinatorRuntime::write(const CoordinatorRecords& records, const ProducerIdAndEpoch& transaction) {
   OTTLA_ASSERT(state_ == State::active);
   if (records.empty()) return ErrorCode::none;
-  const size_t size = records.size_in_batch();
+  size_t size = records.size_in_batch();
   if (records.is_oversized() || size + batch_format::kHeaderSize > options_.batch_size_max)
     return ErrorCode::message_too_large;
+  timeline_->act_for(owner_of(records.admission));
+  // Records that fill a batch by themselves name no owner.
+  const size_t owners_size = records.size() * (kOwnerHeader.size() + timeline_->user_size_max() + 4);
+  const bool names_owner =
+      timeline_->user_size_max() > 0 && size + owners_size + batch_format::kHeaderSize <= options_.batch_size_max;
+  if (names_owner) size += owners_size;
   if (batch_open_ &&
       (batch_transaction_ != transaction || builder_.uncompressed_size() + size > options_.batch_size_max)) {
     append_batch();
@@ -224,9 +247,11 @@ ErrorCode CoordinatorRuntime::write(const CoordinatorRecords& records, const Pro
   if (failed_append_) return failed_append_->reason;
   if (const ErrorCode error = replay_if_admitted(records, transaction); error != ErrorCode::none) return error;
   if (!batch_open_) begin_batch(transaction);
+  const HeaderView owner{BytesView::of(kOwnerHeader), BytesView::of(timeline_->user())};
   for (size_t index = 0; index < records.size(); ++index) {
     const CoordinatorRecords::View record = records[index];
-    builder_.append({.timestamp = wall_, .key = record.key, .value = record.value});
+    const size_t header_count = names_owner && !timeline_->user().empty() && record.value.has_value() ? 1 : 0;
+    builder_.append({.timestamp = wall_, .key = record.key, .value = record.value, .headers = {&owner, header_count}});
     ++written_end_;
   }
   return ErrorCode::none;
@@ -256,7 +281,9 @@ ErrorCode CoordinatorRuntime::replay_if_admitted(const CoordinatorRecords& recor
 }
 
 ErrorCode CoordinatorRuntime::admit(const StateAdmission& admission, size_t size) {
-  return memory().has_room(admission.growth, size) ? ErrorCode::none : refuse_for_memory(admission);
+  const auto user = admission.client == nullptr ? std::nullopt : std::optional(owner_of(admission));
+  return memory().has_room(admission.growth, options_.kind, user, size) ? ErrorCode::none
+                                                                        : refuse_for_memory(admission);
 }
 
 ErrorCode CoordinatorRuntime::refuse_for_memory(const StateAdmission& admission) const {
@@ -312,6 +339,7 @@ ErrorCode CoordinatorRuntime::end_transaction(TransactionEnd end, int16_t transa
   }
   OTTLA_ASSERT(appended->first_offset == written_end_, appended->first_offset, written_end_);
   timeline_->advance(written_end_);
+  timeline_->act_for({});
   ++written_end_;
   shard_->replay_end_transaction_marker({end.producer_id, end.producer_epoch}, end.type == ControlRecordType::commit);
   respond(std::move(reply));

@@ -46,6 +46,7 @@ class CoordinatorRuntime final : private ReplicatedLog::Observer, private Coordi
     size_t load_step = size_t{256} << 10;  // bytes to read at a time
     TurnBudget* budget = nullptr;  // shared with other runtimes, and renewed by their owner; null: one of its own
     CoordinatorMemory* memory = nullptr;  // shared too, and outlives them; null: there is no limit
+    StateKind kind = StateKind::groups;
     // Called before the runtime gains or loses its leadership, or fails. The owner calls set_time() then.
     std::function<void()> on_activity = {};
   };

@@ -39,6 +39,8 @@ class Reply {
   virtual void refuse(ErrorCode error) = 0;
   // The client, for log lines. Empty if it is not known.
   [[nodiscard]] virtual std::string user() const { return {}; }
+  // The user who owns the state that the operation makes. Empty for an anonymous client.
+  [[nodiscard]] virtual std::string_view owner() const { return {}; }
 };
 using ReplyPtr = std::unique_ptr<Reply>;
 

@@ -2,6 +2,27 @@
 
 namespace ottla {
 
+Timeline::Timeline(CoordinatorMemory& memory, StateKind kind)
+    : memory_(&memory), newest_(&memory.all), previous_(&memory.uncommitted) {
+  memory.add(holdings_, kind);
+}
+
+Timeline::~Timeline() {
+  if (memory_ != nullptr) memory_->remove(holdings_);
+}
+
+void Timeline::on_loaded() {
+  for (auto& [user, holding] : holdings_) holding.loaded_size = holding.size;
+  if (memory_ != nullptr && !holdings_.empty()) memory_->on_loaded();
+}
+
+Timeline::Owner* Timeline::acting_owner() { return &*holdings_.try_emplace(user_).first; }
+
+void Timeline::release(Owner& owner, size_t size) {
+  newest_.release(size);
+  if ((owner.second.size -= size) == 0) holdings_.erase(holdings_.find(owner.first));
+}
+
 void Timeline::commit(Offset end) {
   if (end <= committed_end_) return;
   committed_end_ = end;

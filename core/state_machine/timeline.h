@@ -13,11 +13,14 @@
 // keep nothing, so loading costs no more than with a plain map. Offsets rise. A record may change any number of keys.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -32,7 +35,8 @@ class Timeline {
  public:
   Timeline() = default;
   // The memory outlives the timeline, and is charged for all its maps.
-  explicit Timeline(CoordinatorMemory& memory) : newest_(&memory.all), previous_(&memory.uncommitted) {}
+  Timeline(CoordinatorMemory& memory, StateKind kind);
+  ~Timeline();
   Timeline(const Timeline&) = delete;
   Timeline& operator=(const Timeline&) = delete;
 
@@ -41,6 +45,16 @@ class Timeline {
     OTTLA_ASSERT(at >= current_offset_, at, current_offset_);
     current_offset_ = at;
   }
+  // The following changes come from this user. An entry belongs to the first named user who sets it. Without a name, they
+  // come from the owner of the first entry that they change: a transaction's marker acts for the user of its offsets.
+  void act_for(std::string_view user) {
+    user_ = user;
+    user_size_max_ = std::max(user_size_max_, user.size());
+  }
+  [[nodiscard]] const std::string& user() const { return user_; }
+  [[nodiscard]] size_t user_size_max() const { return user_size_max_; }  // so far
+  // Notes how much each user holds now.
+  void on_loaded();
   // Records below `end` can no longer be rolled back. Before a load, `end` is the end of what will be read.
   void commit(Offset end);
   // Undoes the changes by records at `end` and above. `end` is not below the committed end.
@@ -69,6 +83,15 @@ class Timeline {
     void* entry;
   };
 
+  using Owner = Holdings::value_type;
+  Owner* acting_owner();
+  void charge(Owner& owner, size_t size) {
+    newest_.charge(size);
+    owner.second.size += size;
+  }
+  // The owner is gone if it holds nothing any more.
+  void release(Owner& owner, size_t size);
+
   // Records a change. True: the previous value has to be kept.
   bool record_change(Store* store, void* entry) {
     if (current_offset_ < committed_end_) return false;
@@ -79,6 +102,10 @@ class Timeline {
   Offset current_offset_{0};
   Offset committed_end_{0};
   std::deque<Change> changes_;  // those that are not committed, in their order
+  CoordinatorMemory* memory_ = nullptr;
+  Holdings holdings_;
+  std::string user_;
+  size_t user_size_max_ = 0;
   MemoryAccount newest_;
   MemoryAccount previous_;
 };
@@ -110,7 +137,11 @@ class TimelineMap final : private Timeline::Store {
     auto found = entries_.find(key);
     if (found == entries_.end()) {
       found = entries_.emplace(K(key), Entry()).first;
-      timeline_.newest_.charge(size_of_key(found->first));
+      timeline_.charge(*(found->second.owner = timeline_.acting_owner()), size_of_key(found->first));
+    } else if (Entry& entry = found->second; entry.owner->first.empty() && !timeline_.user_.empty()) {
+      const size_t size = size_of_key(found->first) + owned_size(entry.value);
+      timeline_.release(*entry.owner, size);
+      timeline_.charge(*(entry.owner = timeline_.acting_owner()), size);
     }
     put(*found, std::move(value));
   }
@@ -151,6 +182,7 @@ class TimelineMap final : private Timeline::Store {
   struct Entry {
     std::optional<V> value;
     std::unique_ptr<UndoLog> undo_log;
+    Timeline::Owner* owner = nullptr;
   };
   using Entries = std::map<K, Entry, Less>;
   using Node = typename Entries::value_type;
@@ -178,13 +210,13 @@ class TimelineMap final : private Timeline::Store {
   void swap_newest(Entry& entry, std::optional<V>& value) {
     size_ += value.has_value() ? 1 : 0;
     size_ -= entry.value.has_value() ? 1 : 0;
-    timeline_.newest_.release(owned_size(entry.value));
     std::swap(entry.value, value);
-    timeline_.newest_.charge(owned_size(entry.value));
+    timeline_.charge(*entry.owner, owned_size(entry.value) - owned_size(value));  // it wraps around if that is less
   }
 
   void put(Node& node, std::optional<V> value) {
     Entry& entry = node.second;
+    if (timeline_.user_.empty() && !entry.owner->first.empty()) timeline_.user_ = entry.owner->first;
     swap_newest(entry, value);
     if (timeline_.record_change(this, &node)) {
       if (entry.undo_log == nullptr) entry.undo_log = std::make_unique<UndoLog>();
@@ -220,7 +252,7 @@ class TimelineMap final : private Timeline::Store {
   }
   void erase_if_empty(const Node& node) {
     if (node.second.value.has_value() || node.second.undo_log != nullptr) return;
-    timeline_.newest_.release(size_of_key(node.first));
+    timeline_.release(*node.second.owner, size_of_key(node.first));
     entries_.erase(entries_.find(node.first));
   }
 

@@ -241,7 +241,9 @@ void TransactionCoordinator::init_producer_id(std::string_view id, Duration time
   next.status = TransactionStatus::empty;
   next.partitions.clear();
   next.started_at = Timestamp::none();
-  const ErrorCode error = write(id, next, {StateGrowth::creation, reply.get(), ErrorCode::policy_violation});
+  const ErrorCode error =
+      write(id, next,
+            {txn == nullptr ? StateGrowth::creation : StateGrowth::progress, reply.get(), ErrorCode::policy_violation});
   if (error != ErrorCode::none) return respond(std::move(reply), error);
   respond(std::move(reply), TransactionResult{error, {next.producer, next.epoch}});
 }

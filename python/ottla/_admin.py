@@ -225,7 +225,7 @@ class Admin(AttributeHints):
 
     @blocking
     async def delete_user(self, user: str) -> None:
-        """Deletes the password of a user."""
+        """Deletes the password of a user. Its ACLs stay, and apply to any token or certificate with that name."""
         await self._connection._admin("delete_user", user=user)
 
     @blocking

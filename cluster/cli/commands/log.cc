@@ -67,14 +67,6 @@ void dump_offset_file(Disk& disk, std::string_view name, const OffsetFileName& p
   return dump_producer_snapshot(parts.base, *bytes, dump);
 }
 
-void dump_cleaner_sum_file(Disk& disk, std::string_view name, FileDump& dump) {
-  const auto bytes = read_whole_file(disk, name, limits::kCheckpointFileSizeMax);
-  if (!bytes.ok()) return dump.problem(bytes.error());
-  const auto checkpoint = read_whole_file(disk, kCleanerFile, limits::kCheckpointFileSizeMax);
-  if (!checkpoint.ok() && checkpoint.error() != IoError::not_found) return dump.problem(checkpoint.error());
-  dump_cleaner_sum(*bytes, checkpoint.ok() ? &*checkpoint : nullptr, dump);
-}
-
 // Returns whether the file is intact.
 bool dump_file(const std::string& path, DumpOptions options) {
   FileDump dump(path, options);
@@ -83,11 +75,10 @@ bool dump_file(const std::string& path, DumpOptions options) {
   const std::string_view name = std::string_view(path).substr(slash == std::string::npos ? 0 : slash + 1);
   const auto offset_file = parse_offset_file_name(name);
   const NamedFile* named = find_named_file(name);
-  const bool cleaner_sum = name == kCleanerChecksumFile;
   const std::optional<JournalFile> journal = JournalFile::parse(name);
   const bool is_archived = name.ends_with(mirror::kObjectSuffix);
   if (name == kSpareJournalFile) return true;  // its content means nothing, and a shell's pattern may name it
-  if (!offset_file && named == nullptr && !cleaner_sum && !journal && !is_archived) {
+  if (!offset_file && named == nullptr && !journal && !is_archived) {
     dump.problem(std::nullopt, "No file of a log has such a name.");
     return false;
   }
@@ -102,8 +93,6 @@ bool dump_file(const std::string& path, DumpOptions options) {
   } else if (is_archived) {
     const auto file = (*disk)->open(name, Access::read);
     file.ok() ? dump_segment(**file, std::nullopt, dump) : dump.problem(file.error());
-  } else if (cleaner_sum) {
-    dump_cleaner_sum_file(**disk, name, dump);
   } else {
     const auto bytes = read_whole_file(**disk, name, limits::kCheckpointFileSizeMax);
     bytes.ok() ? named->dump(*bytes, dump) : dump.problem(bytes.error());

@@ -3,7 +3,8 @@
 //   ottla quorum                 lists voters and observers
 //   ottla quorum add 3           makes node 3 a voter
 //   ottla quorum remove 3        removes it from the voters
-//   ottla quorum recover         makes a stopped node the only voter, after a majority was lost for good
+//   ottla quorum recover         makes a stopped node the only voter, after a majority was lost for good, or
+//                                salvages its damaged metadata log
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -86,7 +87,7 @@ void change_voter(const QuorumOptions& options, bool adds) {
 }
 
 struct RecoverOptions {
-  std::string data = kDefaultData;
+  std::vector<std::string> data{kDefaultData};
   std::optional<int64_t> follow;
   bool dry_run = false;
   bool yes = false;
@@ -109,7 +110,34 @@ bool confirm_recovery(const RecoverOptions& options) {
 
 void print_recovery_risk(const std::string& text) { std::fputs(wrapped("* ", text).c_str(), stdout); }
 
+void print_metadata_damage(const MetadataDamage& damage, const std::string& node) {
+  if (damage.lost.empty())
+    return print_wrapped("The metadata log of " + node + " is damaged, but all its records can be restored.");
+  print_wrapped("The metadata log of " + node + " is damaged:");
+  std::string offsets;
+  for (const auto& [first, last] : damage.lost)
+    offsets += (offsets.empty() ? "" : ", ") + std::to_string(first.value()) + " to " + std::to_string(last.value());
+  print_recovery_risk("The records at the offsets " + offsets +
+                      " are lost. They may have changed topics, settings, users or ACLs. To check the settings before "
+                      "retention deletes anything, start the node with --set log.initial.task.delay.ms=86400000.");
+  if (damage.dropped_count > 0)
+    print_recovery_risk("So are " + count_text(damage.dropped_count, "later record") + " that depend on them.");
+  std::string topics;
+  for (const std::string& topic : damage.rebuilt_topics) topics += " " + topic;
+  if (!topics.empty())
+    print_recovery_risk(
+        "These topics get partitions back from their folders. One that has lost its settings keeps all records until "
+        "you set its retention and cleanup.policy again:" +
+        topics);
+  if (damage.denies_access)
+    print_recovery_risk(
+        "A removal of a user or a permission may be lost, so new ACLs deny everything to User:*. Check the users and "
+        "the ACLs as a super user, and then remove those. `ottla user reset admin` gives the admin a new password.");
+}
+
 void print_recovery_plan(const RecoveryPlan& plan, const std::string& node) {
+  if (plan.damage.is_found) print_metadata_damage(plan.damage, node);
+  if (!plan.has_other_nodes && plan.other_voters.empty()) return;
   print_wrapped("The metadata log of " + node + " ends at offset " + std::to_string(plan.log_end.value()) +
                 " in epoch " + std::to_string(plan.log_epoch.value()) +
                 ". Recover only the surviving node with the highest epoch, and then the highest offset.");
@@ -160,15 +188,24 @@ void follow_recovery(const RecoverOptions& options, Disk& disk) {
 }
 
 void run_recovery(const RecoverOptions& options) {
-  const auto disk = PosixDisk::open(options.data);
-  if (!disk.ok()) throw CommandError("--data: " + describe(disk.error(), options.data));
-  if (options.follow.has_value()) return follow_recovery(options, **disk);
-  const RecoveryPlan plan = recovery_result(plan_quorum_recovery(**disk));
+  std::vector<std::unique_ptr<Disk>> disks;
+  std::vector<Disk*> others;
+  for (const std::string& directory : options.data) {
+    auto opened = PosixDisk::open(directory);
+    if (!opened.ok()) throw CommandError("--data: " + describe(opened.error(), directory));
+    if (!disks.empty()) others.push_back(opened->get());
+    disks.push_back(std::move(*opened));
+  }
+  Disk& disk = *disks.front();
+  if (options.follow.has_value()) return follow_recovery(options, disk);
+  const RecoveryPlan plan = recovery_result(plan_quorum_recovery(disk, others));
   const std::string node = "node " + std::to_string(plan.node.value());
-  if (!plan.is_needed) return print_wrapped("There is nothing to recover: " + node + " is the only voter already.");
+  if (!plan.is_needed)
+    return print_wrapped("There is nothing to recover: " + node +
+                         " is the only voter already, and its metadata log is intact.");
   if (!options.force) refuse_if_voters_run(plan);
   print_recovery_plan(plan, node);
-  const SecretsDirectory secrets(options.data);
+  const SecretsDirectory secrets(options.data.front());
   if (secrets.exists() && !(secrets.has(secure_file::kNodeCa) && secrets.has(secure_file::kClientCa))) {
     std::fflush(stdout);
     throw CommandError(node + " lacks the CA keys, so the secure cluster could admit no node. Copy " +
@@ -176,20 +213,30 @@ void run_recovery(const RecoverOptions& options) {
                        " of a voter to " + secrets.path("") + ", or recover a voter");
   }
   if (!confirm_recovery(options)) return;
-  recovery_result(recover_quorum(**disk, plan, wall_now()));
+  recovery_result(recover_quorum(disk, plan, wall_now(), others));
+  if (!plan.has_other_nodes && plan.other_voters.empty())
+    return print_wrapped(
+        "The metadata are salvaged, and the damaged log is kept in a folder that ends in -stray. Start the node.");
   const std::string id = std::to_string(plan.id.value());
   print_wrapped("Recovery " + id + " has made " + node +
                 " the only voter. Start it, and replace each lost node by one with its node.id and an empty directory. "
                 "Until then, partitions below min.insync.replicas commit nothing, and may hide their last records.");
+  std::printf(
+      "To take writes with a single copy meanwhile, run this, and later set it to 2 again:\n"
+      "  ottla config set node all min.insync.replicas=1\n");
   std::printf("On each other node that has survived, run:\n  ottla quorum recover --follow %s --data DIRECTORY\n",
               id.c_str());
 }
 
 void add_recover_command(CLI::App& quorum) {
-  CLI::App* command = quorum.add_subcommand(
-      "recover", "Makes a stopped node the only voter, after a majority was lost for good. This can lose data.");
+  CLI::App* command = quorum.add_subcommand("recover",
+                                            "Makes a stopped node the only voter, after a majority was lost for good "
+                                            "or its metadata log was damaged. This can lose data.");
   auto options = std::make_shared<RecoverOptions>();
-  command->add_option("--data", options->data, "The first data directory of the node.")->capture_default_str();
+  command->add_option("--data", options->data, "The data directories of the node, as in log.dirs.")
+      ->delimiter(',')
+      ->type_name("DIRS")
+      ->default_str(kDefaultData);
   command->add_option("--follow", options->follow,
                       "The id of another node's recovery. This node joins that cluster with its data instead.");
   CLI::Option* dry_run = command->add_flag("--dry-run", options->dry_run, "Only show what may be lost.");

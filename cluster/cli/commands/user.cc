@@ -166,8 +166,9 @@ void add_user(const UserOptions& options) {
 
 void remove_user(const UserOptions& options) {
   ClusterClient(options).call(admin::delete_user, options.name);
-  print_message(options,
-                "User " + options.name + " can no longer authenticate. Its ACLs stay; `ottla acl list` shows them.");
+  print_message(options, "User " + options.name +
+                             " has no password any more. Its ACLs stay, and apply to any token or certificate with "
+                             "that name. `ottla acl list` shows them.");
 }
 
 void list_users(const UserOptions& options) {

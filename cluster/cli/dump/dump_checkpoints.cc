@@ -86,16 +86,4 @@ void dump_side_file(BytesView bytes, FileDump& dump) {
   }
 }
 
-void dump_cleaner_sum(BytesView bytes, const Bytes* checkpoint, FileDump& dump) {
-  const auto sum = decode_cleaner_checksum(bytes);
-  if (!sum.ok()) return dump.problem(sum.error());
-  DumpLine line = dump.line("cleanerChecksum");
-  line.number("crc", *sum);
-  dump.print(std::move(line));
-  if (checkpoint != nullptr && crc32c(*checkpoint) != *sum) {
-    dump.problem(std::nullopt, "The checksum of " + std::string(kCleanerFile) + " is " +
-                                   std::to_string(crc32c(*checkpoint)) + ": no log counts as compacted.");
-  }
-}
-
 }  // namespace ottla::cli

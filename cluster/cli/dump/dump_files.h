@@ -34,7 +34,5 @@ void dump_offset_checkpoint(BytesView bytes, FileDump& dump);
 void dump_partition_metadata(BytesView bytes, FileDump& dump);
 void dump_clean_shutdown(BytesView bytes, FileDump& dump);
 void dump_side_file(BytesView bytes, FileDump& dump);
-// `checkpoint` is the cleaner's, and its checksum is compared. It may be null.
-void dump_cleaner_sum(BytesView bytes, const Bytes* checkpoint, FileDump& dump);
 
 }  // namespace ottla::cli

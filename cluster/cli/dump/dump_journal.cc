@@ -46,6 +46,8 @@ void dump_journal_record(const FrameReader::Frame& frame, const JournalRecord& r
     line.number("logEnd", record.segments.back().end.value());
   line.number("highWatermark", status.high_watermark.value());
   if (!record.batches.empty()) line.number("copiedSize", std::ssize(record.batches.front()));
+  if (status.compacted_end > Offset(0)) line.number("compactedEnd", status.compacted_end.value());
+  if (status.retries_start > Offset(0)) line.number("retriesStart", status.retries_start.value());
   line.number("changes", status.change_count);
   line.boolean("intent", status.intent != Intent::none);
   line.boolean("new", status.is_new);

@@ -60,16 +60,16 @@ def with_environment(variables):
 
 
 class Member:
-    def __init__(self, folder, id):
+    def __init__(self, folder, id, host="127.0.0.1"):
         folder.mkdir()
         self.id, self.folder, self.data = id, folder, folder / "data"
         self.port, self.controller_port, self.probe_port = stable_port(), stable_port(), stable_port()
-        self.address = f"127.0.0.1:{self.port}"
+        self.host, self.address = host, f"{host}:{self.port}"
         self.settings, self.program, self.process = {}, OTTLA, None
         self.before = []  # a command that runs the node's command line
 
     def command(self):
-        settings = {"node.id": self.id, "ottla.metrics.listener": f"127.0.0.1:{self.probe_port}", **self.settings}
+        settings = {"node.id": self.id, "ottla.metrics.listener": f"{self.host}:{self.probe_port}", **self.settings}
         words = (word for name, value in settings.items() for word in ("--set", f"{name}={value}"))
         return [*self.before, self.program, "node", "--data", self.data, *words]
 
@@ -92,7 +92,12 @@ class Member:
         return (self.folder / "log").read_text()
 
     def probe(self, which):
-        return get(f"http://127.0.0.1:{self.probe_port}/health/{which}")
+        return get(f"http://{self.host}:{self.probe_port}/health/{which}")
+
+    def run(self, *words, input=None):
+        """Runs a command that knows only this node."""
+        command = [OTTLA, *words, "--bootstrap-server", self.address]
+        return subprocess.run(command, input=input, capture_output=True, text=True, timeout=120)
 
     def is_ready(self):
         assert self.process.poll() is None, self.log()
@@ -102,7 +107,7 @@ class Member:
         assert eventually(self.is_ready), (self.probe("ready"), self.log())
 
     def metrics(self):
-        status, page = get(f"http://127.0.0.1:{self.probe_port}/metrics")
+        status, page = get(f"http://{self.host}:{self.probe_port}/metrics")
         assert status == 200, page
         return samples(page)
 

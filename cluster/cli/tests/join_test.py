@@ -159,22 +159,6 @@ def test_a_node_with_a_duplicate_id_names_the_other_node(shell):
     )
 
 
-def test_a_node_with_a_new_disk_explains_how_to_rejoin(shell):
-    first_node = shell.start(*FREE_PORT)
-    port = ready(first_node)[1]
-    joiner = ready(shell.start("--join", f"localhost:{port}"))
-    first_node.kill()
-    first_node.wait()
-    (shell.folder / "ottla-data").rename(shell.folder / "lost")
-    first_node = shell.start("--set", f"listeners=PLAINTEXT://127.0.0.1:{port}")
-    assert first_node.wait(20) == 1
-    help = re.search(
-        r"move /\S*ottla-data away and start it with --join (\S+) --set node\.id=1\. What clients wrote",
-        log_of(first_node),
-    )
-    assert help and joiner[0] == 2
-
-
 def free_port():
     with socket.socket() as it:
         it.bind(("127.0.0.1", 0))

@@ -386,29 +386,11 @@ def test_our_checksums_are_printed_and_their_chunks_on_request(write):
     ]
 
 
-CLEANED = b"0\n2\n__consumer_offsets 49 0\norders 7 4711\n"
-
-
-def test_the_cleaner_checksum_is_printed_and_compared_with_the_cleaner_checkpoint(write):
-    file = write("ottla.cleaned", sealed(b"otcl", struct.pack(">I", crc32c(CLEANED))))
-    line = {"type": "cleanerChecksum", "crc": 0x8D837FD5}  # as docs/internals/log-format.md has it
-    assert lines(file) == ([line], "")
-    write("cleaner-offset-checkpoint", CLEANED)
-    assert lines(file) == ([line], "")
-    assert dump(file)[0].splitlines() == [str(file), "       CRC", "2374205397"]
-    write("cleaner-offset-checkpoint", CLEANED.replace(b"4711", b"4712"))
-    found, errors = lines(file, ok=False)
-    assert found[0] == line
-    assert found[1]["type"] == "problem"
-    assert "no log counts as compacted" in errors
-
-
-@pytest.mark.parametrize("name", ["ottla.cleaned", "ottla.sums"])
 @pytest.mark.thorough
-def test_any_flip_in_our_small_files_is_found(name, write):
-    data = checksums() if name == "ottla.sums" else sealed(b"otcl", struct.pack(">I", 7))
+def test_any_flip_in_the_side_file_is_found(write):
+    data = checksums()
     for at in range(len(data)):
-        assert [o["type"] for o in lines(write(name, flipped(data, at)), ok=False)[0]] == ["problem"], at
+        assert [o["type"] for o in lines(write("ottla.sums", flipped(data, at)), ok=False)[0]] == ["problem"], at
 
 
 def flipped(data, at):

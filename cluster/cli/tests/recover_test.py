@@ -59,7 +59,8 @@ def test_the_survivor_serves_its_records_and_the_cluster_grows_again(fleet):
     code, text = answered(survivor.data, b"yes\n")
     assert code == 0 and "Recovery 2000000003 has made node 3 the only voter." in text
     assert before.keys() <= files(survivor.data).keys()
-    assert recover(survivor.data, "--yes") == (0, "There is nothing to recover: node 3 is the only voter already.")
+    code, text = recover(survivor.data, "--yes")
+    assert code == 0 and text.startswith("There is nothing to recover: node 3 is the only voter already")
 
     survivor.start().await_ready()
     assert "starts as the only voter after a forced recovery" in survivor.log()

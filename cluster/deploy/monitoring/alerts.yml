@@ -113,6 +113,13 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: {{ $value | humanizePercentage }} of {{ $labels.directory }} on {{ $labels.instance }} is free."
 
+      - alert: OttlaCleanerBehind
+        expr: ottla_cleaner_backlog_seconds > 15 * 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: a log on {{ $labels.instance }} has needed compaction for {{ $value | humanizeDuration }}."
+
       - alert: OttlaSyncsHang
         expr: ottla_directories_stalled > 0 or ottla_sync_oldest_seconds > 5
         for: 1m
@@ -143,11 +150,13 @@ groups:
           summary: "{{ $labels.job }}: {{ $labels.instance }} runs on an older copy of its data, or has refused a leader that does."
 
       - alert: OttlaSeveralClusters
-        expr: count by (job) (count by (job, cluster_id) (ottla_node_info)) > 1
+        expr: >-
+          count by (job) (count by (job, cluster_id) (ottla_node_info)) > 1
+          or max by (job) (ottla_foreign_nodes) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: the nodes belong to {{ $value }} different clusters."
+          summary: "{{ $labels.job }}: the nodes belong to different clusters."
 
       # The errors of one failover leave the range before the alert fires.
       - alert: OttlaProduceErrors
@@ -221,6 +230,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: {{ $labels.instance }} has entries of the audit log that are not stored."
+
+      - alert: OttlaMemoryShort
+        expr: >-
+          ottla_memory_failover_bytes / ottla_memory_budget_bytes > 0.7
+          or ottla_memory_producers / ottla_memory_producers_max > 0.9
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} has little room for groups, transactional ids or producers."
 
       - alert: OttlaLimitReached
         expr: increase(ottla_limit_reached_total[15m]) > 0

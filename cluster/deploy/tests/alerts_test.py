@@ -17,6 +17,7 @@ from containers import DEPLOY, KEYED, RECORDS, run
 from fleet import Fleet, get, hanging_syncs, shifted_clock
 from full_disk_test import SmallDisk
 from node_program import OTTLA, Node, eventually, stable_port
+from protocol import send_from_new_producers
 from raw_client import RawClient, batch, string
 
 RULES = DEPLOY / "monitoring/alerts.yml"
@@ -277,6 +278,32 @@ def test_a_second_disk_fails(nodes, fire):
 def restart(node, environment=None):
     node.stop()
     node.start(environment).await_ready()
+
+
+@causes("CleanerBehind")
+def test_the_cleaner_is_throttled(nodes, fire):
+    nodes.run("config", "set", "node", "all", "log.cleaner.io.max.bytes.per.second=1")
+    nodes.run("topic", "create", "dirty", "--set", "cleanup.policy=compact", "--set", "segment.ms=1")
+    for _ in range(2):
+        nodes.run("produce", "dirty", *KEYED, input=RECORDS)
+    assert eventually(lambda: nodes.total("ottla_cleaner_backlog_logs") > 0)
+    fire()
+    nodes.run("topic", "delete", "dirty")
+
+
+@causes("MemoryShort")
+def test_producers_fill_their_memory(nodes, fire):
+    node, settings = nodes[1], nodes[1].settings
+    node.settings = settings | {"ottla.memory.budget.bytes": 128 << 20}
+    restart(node)
+    nodes.run("topic", "create", "crowded", "--partitions", "1", "--replication-factor", "1")
+    nodes.run("topic", "reassign", "crowded", "--partition", "0", "--replicas", "1")
+    assert eventually(lambda: send_from_new_producers(node.address, "crowded", [0], 0, 1) == {0: 1})
+    send_from_new_producers(node.address, "crowded", [0], 1, int(node.metrics()["ottla_memory_producers_max"]))
+    fire()
+    nodes.run("topic", "delete", "crowded")
+    node.settings = settings
+    restart(node)
 
 
 @causes("SyncsHang")

@@ -75,6 +75,7 @@ Result<NodeOrigin, StartError> find_membership(Loop& loop, const NodeOptions& op
   PeerNode self;
   self.cluster = owner.has_value() ? owner->cluster_id : "";
   self.recovery = owner.has_value() ? owner->recovery : Offset(0);
+  self.founding = owner.has_value() ? owner->founding : Uuid();
   self.id = known_id(node, owner, joins);
   self.incarnation = options.incarnation.value_or(Uuid::random(*options.entropy));
   self.address = inter_node_address(node, controllers, clients);
@@ -83,7 +84,8 @@ Result<NodeOrigin, StartError> find_membership(Loop& loop, const NodeOptions& op
       .self = self,
       .contacts = std::move(contacts),
       .joins = joins,
-      .has_metadata = broker.knows_other_nodes || (owner.has_value() && has_metadata_records(*broker.disks.front())),
+      .has_metadata = !broker.known_nodes.empty() || (owner.has_value() && has_metadata_records(*broker.disks.front())),
+      .known_nodes = broker.known_nodes,
       .new_cluster_id = std::string(node.find(settings::kClusterId).value_or("")),
       .directory = std::string(node.get(settings::kLogDirs).next().value_or("")),
       .entropy = options.entropy,

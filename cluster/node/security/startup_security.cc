@@ -7,6 +7,7 @@
 #include "cluster/node/security/secure_discovery.h"
 #include "core/model/settings_handles.h"
 #include "core/os/named_file.h"
+#include "core/replica/data_directories.h"
 
 namespace ottla {
 namespace {
@@ -48,6 +49,16 @@ void replace_voters_by_join(SettingValues& node, const SecretsDirectory& secrets
   node.unset(settings::kControllerQuorumBootstrapServers.name, ConfigSource::static_broker);
   if (secrets.has(secure_file::kInvited))
     OTTLA_ASSERT(node.set(settings::kJoin.name, others, ConfigSource::static_broker).ok());
+}
+
+// A node that has only lost sight of its first directory must not make the keys of a new cluster there.
+Result<void, StartError> check_other_directories_are_new(const SettingValues& node) {
+  OTTLA_TRY(const auto opened, open_disks(node, open_posix_disk));
+  std::vector<Disk*> disks;
+  for (const auto& disk : opened) disks.push_back(disk.get());
+  const auto is_formatted = [](Disk* disk) { return disk->status(kMetaPropertiesFile).ok(); };
+  if (std::ranges::any_of(disks, is_formatted)) return config_error(lost_first_directory_text(disks));
+  return {};
 }
 
 Result<void, StartError> make_files(SecuritySetup& files, Entropy& entropy) {
@@ -105,6 +116,7 @@ Result<StartupSecurity, StartError> prepare_startup(SettingValues& node, const S
         "secure; others join it with empty directories");
   }
   const bool has_data = start.directory.disk->status("meta.properties").ok();
+  if (!has_data && !joins && initial_voters(node).empty()) OTTLA_TRY_DONE(check_other_directories_are_new(node));
   if (has_secret && !has_token && !has_data && !secrets.exists())
     start.contacts = joins ? join_addresses(node) : voter_addresses(node);
   if (!start.contacts.empty()) {

@@ -79,11 +79,10 @@ TEST_F(JoinedNodes, keep_what_a_wiped_disk_had_offline) {
   ASSERT_EQ(leader, 1);
   nodes_[0]->kill();
   std::filesystem::remove_all(directory_ / "data-0");
-  // With its empty disk it bootstraps another cluster, and stops when the others connect to it.
-  if (nodes_[0]->start()) {
-    EXPECT_EQ(nodes_[0]->await_exit(), kNodeFailed);
-  }
+  // With its empty disk it bootstraps another cluster, which the others refuse.
+  ASSERT_TRUE(nodes_[0]->start());
   expect_all_topics(1);
+  nodes_[0]->kill();
 
   std::filesystem::remove_all(directory_ / "data-0");
   nodes_[0] = std::make_unique<NodeProcess>(

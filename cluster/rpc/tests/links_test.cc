@@ -579,5 +579,17 @@ TEST_F(HostileLinks, survive_calls_that_are_truncated_or_damaged) {
   expect_peer_is_served();
 }
 
+TEST_F(LinksTest, nodes_of_two_foundings_refuse_and_report_each_other_under_one_cluster_id) {
+  const auto one = node(1, 1, 0, [](PeerNode& self) { self.founding = Uuid{{1}}; });
+  const auto two = node(2, 1, 0, [](PeerNode& self) { self.founding = Uuid{{2}}; });
+  two->add_peer(*one);
+  two->send(1, 1);
+  expect_line(*two, "lost the link to 1");
+  EXPECT_THAT(two->sink.lines, testing::ElementsAre(testing::HasSubstr("founded separately")));
+  EXPECT_TRUE(one->recorder.lines.empty());
+  EXPECT_FALSE(one->recorder.foreign_clusters.empty());
+  EXPECT_FALSE(two->recorder.foreign_clusters.empty());
+}
+
 }  // namespace
 }  // namespace ottla

@@ -32,7 +32,9 @@ class PeerRecorder final : public PeerListener {
   void peer_message(BrokerId from, PeerMessage message) override;
   [[nodiscard]] std::string registered_address(BrokerId) const override { return registered; }
   [[nodiscard]] BrokerId quorum_leader() const override { return BrokerId(7); }
-  void on_foreign_node(const PeerNode& foreign_node) override { foreign_clusters.push_back(foreign_node.cluster); }
+  void on_foreign_node(const PeerNode& foreign_node, bool) override {
+    foreign_clusters.push_back(foreign_node.cluster);
+  }
 
   // Responds to requests for an id with 5.
   void respond_to_id_requests_via(Links* links) { responder_ = links; }
@@ -41,7 +43,7 @@ class PeerRecorder final : public PeerListener {
   std::vector<std::string> lines;
   std::vector<uint64_t> numbers;              // the numbers of the messages, in the order in which they came
   std::vector<Bytes> batches;                 // of partitions, in the same order
-  std::vector<std::string> foreign_clusters;  // the clusters of nodes that take this one for theirs
+  std::vector<std::string> foreign_clusters;  // of the nodes that were refused as foreign
   std::string registered;                     // the address of every node that is not known otherwise
 
  private:

@@ -30,6 +30,7 @@
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/connection/request_context.h"
 #include "core/broker/coordinators/transaction_check.h"
+#include "core/broker/health/foreign_nodes.h"
 #include "core/broker/metrics.h"
 #include "core/broker/parking.h"
 #include "core/broker/partition_access.h"
@@ -385,6 +386,10 @@ void ProduceOperation::append(PartitionStatus& part) {
   }
   if (request_->acks == kAcksAll && !access.replica->has_min_isr()) {
     return fail(part, ErrorCode::not_enough_replicas);
+  }
+  if (services_->foreign_nodes->is_claimed()) {
+    return fail(part, ErrorCode::not_enough_replicas,
+                "This node has founded a new cluster, and nodes of another one claim it. See `ottla cluster`.");
   }
   if (const std::string full = services_->replicas->full_disk_of(*access.replica); !full.empty()) {
     return fail(part, ErrorCode::kafka_storage_error, context_->arena().copy(full).view());

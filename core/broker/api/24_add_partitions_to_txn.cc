@@ -78,6 +78,7 @@ class SharedResponse {
     set_errors(transaction, [=](std::string_view) { return [=](PartitionIndex) { return error; }; });
   }
   [[nodiscard]] std::string user() const { return context_->account_name(); }
+  [[nodiscard]] std::string_view owner() const { return context_->principal().known_name(); }
 
  private:
   struct Topic {
@@ -109,6 +110,7 @@ class AddPartitionsReply final : public TransactionReply {
   }
   void refuse(ErrorCode error) override { shared_->set_all_errors(transaction_, error); }
   [[nodiscard]] std::string user() const override { return shared_->user(); }
+  [[nodiscard]] std::string_view owner() const override { return shared_->owner(); }
 
  private:
   Services& services_;

@@ -19,6 +19,7 @@
 #include "core/model/limit_report.h"
 #include "core/model/limits.h"
 #include "core/model/topic_name.h"
+#include "core/replica/durability_policy.h"
 #include "core/wire/messages/32_describe_configs.h"
 
 namespace ottla::api::describe_configs {
@@ -105,7 +106,7 @@ class ConfigDescriber {
     }
     const TopicImage* topic = auth_.find_topic(AclOperation::describe_configs, resource.resource_name.view()).image;
     if (topic == nullptr) return refuse(result, ErrorCode::unknown_topic_or_partition, wire::null);
-    describe_all(services_.topic_settings(*topic), SettingScope::topic, resource, result);
+    describe_all(services_.topic_settings(*topic), SettingScope::topic, resource, result, topic);
   }
 
   void describe_broker(const Request::Resource& resource, Response::Resource& result) {
@@ -162,7 +163,7 @@ class ConfigDescriber {
   }
 
   void describe_all(const SettingValues& values, SettingScope scope, const Request::Resource& resource,
-                    Response::Resource& result) {
+                    Response::Resource& result, const TopicImage* topic = nullptr) {
     const Filter filter(resource, scope, arena_);
     size_t count = 0;
     for (const Setting& setting : all_settings()) count += filter.takes(setting) ? 1 : 0;
@@ -170,7 +171,8 @@ class ConfigDescriber {
     count = 0;
     for (const Setting& setting : all_settings()) {
       if (!filter.takes(setting)) continue;
-      const SettingDescription description = values.describe(setting);
+      const SettingDescription description =
+          topic != nullptr ? describe_topic_setting(values, setting, *topic) : values.describe(setting);
       if (setting.is_internal && description.source == ConfigSource::default_config) continue;
       Response::Config& config = configs[count++];
       fill_config(setting, description.value, description.source, config);
@@ -180,7 +182,7 @@ class ConfigDescriber {
       const auto synonyms = arena_.array<Response::Synonym>(found.size());
       for (size_t i = 0; i < synonyms.size(); ++i) {
         const SettingSynonym& synonym = found[i];
-        synonyms[i] = {arena_.copy(synonym.name), copy(synonym.value), static_cast<int8_t>(synonym.source)};
+        synonyms[i] = {arena_.copy(synonym.name), shown(setting, synonym.value), static_cast<int8_t>(synonym.source)};
       }
       config.synonyms = synonyms;
     }
@@ -211,7 +213,7 @@ class ConfigDescriber {
   void fill_config(const Setting& setting, const std::optional<std::string>& value, ConfigSource source,
                    Response::Config& config) {
     config.name = setting.name;
-    config.value = copy(value);
+    config.value = shown(setting, value);
     config.is_default = source == ConfigSource::default_config;
     config.config_source = static_cast<int8_t>(source);
     config.is_sensitive = setting.is_sensitive();
@@ -224,8 +226,16 @@ class ConfigDescriber {
     }
   }
 
-  wire::Nullable<wire::String> copy(const std::optional<std::string>& text) {
-    return text ? wire::Nullable<wire::String>(arena_.copy(*text)) : wire::null;
+  // A URL may have a secret in its query, or before its host.
+  wire::Nullable<wire::String> shown(const Setting& setting, const std::optional<std::string>& value) {
+    if (!value) return wire::null;
+    if (!setting.name.ends_with(".url")) return arena_.copy(*value);
+    std::string url = *value;
+    if (const size_t query = url.find_first_of("?#"); query != url.npos) url.replace(query + 1, url.npos, "[hidden]");
+    const size_t scheme_end = url.find("://");
+    if (const size_t at = url.rfind('@'); at != url.npos && scheme_end < at)
+      url.replace(scheme_end + 3, at - scheme_end - 3, "[hidden]");
+    return arena_.copy(url);
   }
   wire::String join(std::string_view a, std::string_view b, std::string_view c = {}) {
     std::string text(a);

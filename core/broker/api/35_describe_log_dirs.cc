@@ -12,9 +12,12 @@
 
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/health/clock_check.h"
 #include "core/broker/health/directory_health.h"
+#include "core/broker/health/foreign_nodes.h"
 #include "core/broker/health/isolation_check.h"
+#include "core/broker/health/memory_check.h"
 #include "core/broker/request_steps.h"
 #include "core/controller/replica_placer.h"
 #include "core/model/topic_name.h"
@@ -100,6 +103,10 @@ class DirectoryListing {
       response.ottla_is_isolated = services_->isolation->is_isolated();
       response.ottla_clock_skew_ms = services_->clock->skew().ms();
       response.ottla_has_clock_jumped = services_->clock->has_jumped();
+      response.ottla_shortages = find_shortages();
+      std::vector<wire::String> foreign;
+      for (const std::string& node : services_->foreign_nodes->list()) foreign.push_back(context_->arena().copy(node));
+      response.ottla_foreign_nodes = move_to_arena(foreign);
     }
     context_->respond(response);
   }
@@ -115,6 +122,25 @@ class DirectoryListing {
 
   void end_topic() {
     if (!partitions_.empty()) topics_.push_back({context_->arena().copy(last_.topic), move_to_arena(partitions_)});
+  }
+
+  std::span<Response::Shortage> find_shortages() {
+    const auto percent = [](size_t part, size_t whole) {
+      return static_cast<int8_t>(std::min(part, whole) * 100 / whole);
+    };
+    const MemoryCheck check = MemoryCheck::of(*services_);
+    std::vector<Response::Shortage> found;
+    if (!check.could_take_failover()) {
+      const CoordinatorMemory::Holder holder = services_->groups->memory().largest_holder();
+      found.push_back({holder.kind == StateKind::groups ? wire::String("groups") : wire::String("transactions"),
+                       context_->arena().copy(holder.user), percent(check.size, check.size_max),
+                       percent(check.failover_size, check.size_max)});
+    }
+    if (!check.has_room_for_producers()) {
+      const int8_t used = percent(check.producer_count, check.producers_max);
+      found.push_back({"producers", {}, used, used});
+    }
+    return move_to_arena(found);
   }
 
   void add_health(size_t directory, Response::LogDir& result) {
@@ -135,6 +161,10 @@ class DirectoryListing {
     for (const DamageReport& report : services_->replicas->repair().reports(directory))
       damage.push_back({arena.copy(report.partition), text(report.state), arena.copy(report.reason)});
     result.ottla_damage = move_to_arena(damage);
+    std::vector<wire::String> strays;
+    for (const std::string& folder : directories_[directory].logs->folders().list_with_records())
+      strays.push_back(arena.copy(folder));
+    result.ottla_strays = move_to_arena(strays);
   }
 
   void end_directory() {

@@ -67,6 +67,7 @@ class RequestReply final : public GroupReply {
   }
   void refuse(ErrorCode error) override { refuse_request_(*context_, request_, error); }
   [[nodiscard]] std::string user() const override { return context_->account_name(); }
+  [[nodiscard]] std::string_view owner() const override { return context_->principal().known_name(); }
 
  private:
   const Services& services_;

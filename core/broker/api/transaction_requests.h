@@ -39,6 +39,7 @@ class TransactionRequest final : public TransactionReply {
   }
   void refuse(ErrorCode error) override { respond_(*context_, request_, {error}); }
   [[nodiscard]] std::string user() const override { return context_->account_name(); }
+  [[nodiscard]] std::string_view owner() const override { return context_->principal().known_name(); }
 
  private:
   Services& services_;

@@ -18,7 +18,6 @@ namespace {
 
 constexpr std::string_view kAuditEventNames[] = {"change", "console", "login", "denial", "offsets"};
 constexpr std::string_view kAuditOutcomeNames[] = {"success", "partial", "unknown", "failure", "denied"};
-constexpr size_t kChangesPartition = 0;
 constexpr size_t kEntrySizeUsual = 400;  // without the request, and with a short response
 constexpr Duration kAuditRetryDelay = Duration::from_ms(200);
 constexpr Duration kAuditWarningInterval = Duration::from_s(60);
@@ -92,12 +91,20 @@ void AuditLog::charge(Rate& rate, size_t size) const {
                    services_.now);
 }
 
+void AuditLog::charge_change(const Principal& principal, std::string_view client, size_t size) {
+  constexpr Duration kBurst = Duration::from_s(limits::kAuditAllBurstSize / limits::kAuditAllBytesPerSecond);
+  charge(rate_of(AuditEvent::change, principal.account_name(client)), size);
+  all_changes_.take(TokenBucket::cost(static_cast<double>(size), limits::kAuditAllBytesPerSecond), kBurst,
+                    services_.now);
+}
+
 Instant AuditLog::next_admission(const Principal& principal, std::string_view client) {
-  return rate_of(AuditEvent::change, principal.account_name(client)).tokens.paid_until();
+  return std::max(rate_of(AuditEvent::change, principal.account_name(client)).tokens.paid_until(),
+                  all_changes_.paid_until());
 }
 
 size_t AuditLog::admit(const Principal& principal, std::string_view client, size_t size) {
-  charge(rate_of(AuditEvent::change, principal.account_name(client)), kEntrySizeUsual + size);
+  charge_change(principal, client, kEntrySizeUsual + size);
   return kEntrySizeUsual + size;
 }
 
@@ -127,7 +134,7 @@ void AuditLog::add(const AuditEntry& entry) {
 void AuditLog::add_admitted(const AuditEntry& entry, size_t paid_size) {
   std::string text = format(entry, 0);
   paid_size = std::min(paid_size, text.size());
-  charge(rate_of(AuditEvent::change, entry.principal.account_name(entry.client)), text.size() - paid_size);
+  charge_change(entry.principal, entry.client, text.size() - paid_size);
   enqueue(entry, std::move(text));
 }
 
@@ -180,7 +187,7 @@ std::string AuditLog::format(const AuditEntry& entry, uint64_t suppressed_count)
 
 void AuditLog::enqueue(const AuditEntry& entry, std::string text) {
   const bool is_change = entry.event <= AuditEvent::console && entry.outcome < AuditOutcome::failure;
-  const size_t partition = is_change ? kChangesPartition : 1;
+  const size_t partition = is_change ? kAuditChangesPartition : 1;
   if (is_change) services_.sink->info("audit", {{"entry", text}});
   Queue& queue = queues_[partition];
   if (is_stopped_) return lose(partition, text, "the node stops");
@@ -192,7 +199,7 @@ void AuditLog::enqueue(const AuditEntry& entry, std::string text) {
 
 void AuditLog::lose(size_t partition, std::string_view text, std::string_view why) {
   const uint64_t count = ++counts_[static_cast<size_t>(Fate::lost)];
-  if (partition != kChangesPartition && !loss_log_.try_acquire(services_.now)) return;
+  if (partition != kAuditChangesPartition && !loss_log_.try_acquire(services_.now)) return;
   services_.sink->error("an entry may be missing from the audit log",
                         {{"why", why}, {"count", count}, {"entry", text}});
 }

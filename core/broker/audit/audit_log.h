@@ -1,7 +1,7 @@
 // A node's part of the audit log. It writes entries as JSON into the topic __audit_log, which it creates for the first
 // one. The node that has the client makes the entry, so a request that is forwarded has only one.
 //
-// A flood must not hide a change. Each user has a rate for each kind of event. Above it, changes wait before they begin
+// A flood must not hide a change. Each user has a rate for each kind of event, and all changes have one together. Above it, changes wait before they begin
 // (admit()), and other events are only counted. Changes that may have taken effect have a partition and a queue of
 // their own, so refused requests and logins do not push them out.
 //
@@ -73,6 +73,7 @@ class AuditLog {
 
   Rate& rate_of(AuditEvent event, std::string account);
   void charge(Rate& rate, size_t size) const;
+  void charge_change(const Principal& principal, std::string_view client, size_t size);
   [[nodiscard]] std::string format(const AuditEntry& entry, uint64_t suppressed_count) const;
   void enqueue(const AuditEntry& entry, std::string text);
   void lose(size_t partition, std::string_view text, std::string_view why);
@@ -83,6 +84,7 @@ class AuditLog {
   Services& services_;
   unsigned events_ = 0;                                       // a bit for each that is recorded
   std::map<std::pair<AuditEvent, std::string>, Rate> rates_;  // by the user
+  TokenBucket all_changes_;
   Instant prune_at_;
   std::array<Queue, 2> queues_;       // by partition
   std::array<uint64_t, 3> counts_{};  // by Fate

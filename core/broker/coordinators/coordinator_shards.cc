@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/model/limits.h"
+#include "core/model/topic_name.h"
 
 namespace ottla {
 namespace {
@@ -93,16 +94,18 @@ CoordinatorShards::Shard* CoordinatorShards::shard(const TopicImage& topic, Part
   if (Shard* found = find_shard(index)) return found;
   Replica* replica = options_.replicas->find(topic, index);
   if (replica == nullptr) return nullptr;
-  CoordinatorRuntime::Options runtime{.name = replica->partition().text(),
-                                      .factory = options_.factory,
-                                      .log = &replica->replicated(),
-                                      .sink = options_.sink,
-                                      .batch_size_max = limits::kMaxMessageBytesDefault,
-                                      .compression = options_.compression,
-                                      .commit_timeout = options_.commit_timeout,
-                                      .budget = &budget_,
-                                      .memory = options_.memory,
-                                      .on_activity = [this, index] { activate(index, shards_.at(index)); }};
+  CoordinatorRuntime::Options runtime{
+      .name = replica->partition().text(),
+      .factory = options_.factory,
+      .log = &replica->replicated(),
+      .sink = options_.sink,
+      .batch_size_max = limits::kMaxMessageBytesDefault,
+      .compression = options_.compression,
+      .commit_timeout = options_.commit_timeout,
+      .budget = &budget_,
+      .memory = options_.memory,
+      .kind = options_.topic == kOffsetsTopic ? StateKind::groups : StateKind::transactions,
+      .on_activity = [this, index] { activate(index, shards_.at(index)); }};
   Shard& made = shards_[index];
   made.number = replica->number();
   made.runtime = std::make_unique<CoordinatorRuntime>(std::move(runtime), now_, wall_);

@@ -16,7 +16,7 @@ namespace ottla {
 DirectoryHealth::DirectoryHealth(Services& services, bool is_ephemeral) : services_(services) {
   for (const OpenDirectory& directory : services.directories->directories) {
     if (!is_ephemeral) disks_.emplace_back(*directory.logs, *services.settings, *services.jobs, services.now);
-    stalls_.emplace_back(Duration::from_ms(services.settings->get(settings::kReplicaLagTimeMaxMs)));
+    stalls_.emplace_back(IsrTimeouts::of(*services.settings).stall);
   }
 }
 

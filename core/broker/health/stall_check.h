@@ -1,7 +1,7 @@
 // Notices that the syncs of a data directory hang.
 //
-// A directory is stalled when one sync is still unfinished replica.lag.time.max.ms after another replica was seen to
-// have synced more than this node, or when slow syncs follow each other for that long. Storage that is slow for all
+// A directory is stalled when one sync is still unfinished ottla.replica.stall.timeout.ms after another replica was
+// seen to have synced more than this node, or when slow syncs follow each other for that long. Storage that is slow for all
 // nodes may stall several of them, and then the controller moves no more leaders (remove_stalled_leader()). The stall
 // ends when the syncs have been quick for kRecoveryTime. Until then a second hung disk looks like slow storage, so that
 // time is short.
@@ -20,8 +20,8 @@ class StallCheck {
   static constexpr Duration kSlowSyncMin = Duration::from_s(1);
   static constexpr Duration kRecoveryTime = Duration::from_s(5);
 
-  explicit StallCheck(Duration lag_max)
-      : lag_max_(lag_max), interval_(std::clamp(lag_max / 4, Duration::from_ms(10), Duration::from_ms(250))) {}
+  explicit StallCheck(Duration timeout)
+      : timeout_(timeout), interval_(std::clamp(timeout / 4, Duration::from_ms(10), Duration::from_ms(250))) {}
 
   // `sync_began`: of the oldest unfinished sync; never() if there is none. `has_synced_less()` says whether another replica
   // has synced more. It is called only while a sync is slow. Returns whether is_stalled() has changed.
@@ -29,13 +29,13 @@ class StallCheck {
   bool tick(Instant now, Instant sync_began, HasSyncedLess has_synced_less) {
     if (sync_began != sync_began_) on_other_sync(now, sync_began);
     if (sync_began != Instant::never() && now - sync_began >= kSlowSyncMin) reported_ = {sync_began, now};
-    is_slow_ = sync_began != Instant::never() && now - sync_began >= lag_max_ / 3;
+    is_slow_ = sync_began != Instant::never() && now - sync_began >= timeout_ / 3;
     if (is_slow_) slow_at_ = now;
     if (now >= next_deadline(sync_began)) {
       looked_at_ = now;
       if (!is_stalled_) behind_since_ = has_synced_less() ? std::min(behind_since_, now) : Instant::never();
     }
-    const bool lags = is_slow_ && behind_since_ != Instant::never() && now - behind_since_ >= lag_max_;
+    const bool lags = is_slow_ && behind_since_ != Instant::never() && now - behind_since_ >= timeout_;
     const bool is_stalled = is_stalled_ ? now - slow_at_ < kRecoveryTime : lags;
     return std::exchange(is_stalled_, is_stalled) != is_stalled;
   }
@@ -63,12 +63,12 @@ class StallCheck {
   void on_other_sync(Instant now, Instant sync_began) {
     const Instant before = std::exchange(sync_began_, sync_began);
     const bool goes_on =
-        before == Instant::never() ? sync_began - changed_at_ < interval_ : now - before >= lag_max_ / 2;
+        before == Instant::never() ? sync_began - changed_at_ < interval_ : now - before >= timeout_ / 2;
     if (!goes_on) behind_since_ = Instant::never();
     changed_at_ = now;
   }
 
-  Duration lag_max_;
+  Duration timeout_;
   Duration interval_;
   Instant sync_began_ = Instant::never();
   Instant changed_at_;  // when sync_began_ was set

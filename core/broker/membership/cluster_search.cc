@@ -39,6 +39,7 @@ void FoundCluster::configure(BrokerOptions& broker) const {
   broker.joined = joins;
   broker.voters = voters;
   broker.recovery = self.recovery;
+  broker.founding = self.founding;
   if (!self.cluster.empty()) broker.cluster_id = self.cluster;
 }
 
@@ -124,11 +125,20 @@ bool ClusterSearch::check(size_t at, const NodeDescription& description) {
   const bool has_own_id =
       node.id == self().id && node.incarnation != self().incarnation && (node.id != kNoBroker || !options_.joins);
   const auto duplicate = description.others.find(self().id);
-  if (options_.joins && !node.cluster.empty() && !self().cluster.empty() && node.cluster != self().cluster) {
+  const bool is_foreign = !node.cluster.empty() && !self().cluster.empty() && node.is_of_other_cluster(self());
+  if (is_foreign && options_.joins &&
+      std::ranges::all_of(options_.known_nodes, [&](BrokerId id) { return id == node.id; })) {
+    const std::string own =
+        node.cluster == self().cluster ? "another cluster with that id" : "cluster " + self().cluster;
     fail("the node at " + contact.at.address + " belongs to cluster " + node.cluster + ", and the data in " +
-         options_.directory + " to cluster " + self().cluster +
+         options_.directory + " to " + own +
          ". One of the two nodes may have lost its disk and bootstrapped a new cluster, so find out which has your "
          "records before you remove anything. To join that cluster, use another directory (log.dirs)");
+  } else if (is_foreign && is_member_) {  // the other members may still run
+    contact.problem = "belongs to another cluster";
+    options_.sink->warn("a contact belongs to another cluster than this node's data",
+                        {{"address", contact.at.address}, {"directory", options_.directory}});
+    poll_at_ = std::max(poll_at_, now_ + Duration::from_s(1));
   } else if (has_own_id && options_.joins && !node.cluster.empty()) {
     on_duplicate_id(contact, contact.at.address);
   } else if (has_own_id) {
@@ -157,9 +167,11 @@ void ClusterSearch::learn(size_t contact, const NodeDescription& description) {
   has_seen_cluster_ = true;
   found_.has_existed |= options_.joins || description.leader != kNoBroker;
   // A cluster without a leader may lose its name with one disk. A node without an id has to wait for a leader anyway.
-  if (self().cluster.empty() && (self().id != kNoBroker || description.leader != kNoBroker))
+  if (self().cluster.empty() && (self().id != kNoBroker || description.leader != kNoBroker)) {
     found_.self.cluster = node.cluster;
-  if (!is_member_ && node.cluster == self().cluster) found_.self.recovery = std::max(self().recovery, node.recovery);
+    found_.self.founding = node.founding;
+  }
+  if (!is_member_ && !node.is_of_other_cluster(self())) found_.self.recovery = std::max(self().recovery, node.recovery);
   found_.addresses[node.id] = address;
   for (const auto& [id, other] : description.others) {
     if (found_.addresses.emplace(id, other).second && options_.joins) contacts_.push_back({{.address = other}});
@@ -243,6 +255,7 @@ bool ClusterSearch::is_founder() const {
 
 // Without the ids of all initial voters, the node leaves itself out, so that it bootstraps no quorum of a part of them.
 void ClusterSearch::finish() {
+  if (!is_member_ && !has_seen_cluster_) found_.self.founding = self().incarnation;
   const bool knows_all = std::ranges::none_of(contacts_, [](const Contact& each) { return each.at.id == kNoBroker; });
   for (const Contact& contact : contacts_) {
     if (contact.at.id == kNoBroker || (!knows_all && contact.at.id == self().id)) continue;

@@ -8,6 +8,8 @@
 //                   its disk makes no second cluster. The id is only a name: core/raft/bootstrap.cc founds the quorum.
 //   nodes to join   It never bootstraps. If it has no id, the controller admits it with a free one.
 //
+// The node that names the cluster also gives it a founding id, which the others learn with the name.
+//
 // A secure cluster describes itself only to members, so the controller has to admit every new node. A node that has
 // metadata already does not wait long for responses, because it knows enough to rejoin.
 #pragma once
@@ -47,12 +49,13 @@ class ClusterSearch {
   struct Options {
     PeerNode self;  // with its id and its cluster, as far as it has them
     std::vector<VoterAddress> contacts{};
-    bool joins = false;            // otherwise the contacts are the initial voters
-    bool has_metadata = false;     // so it knows the voters, and need not wait for its contacts
-    bool is_secure = false;        // and this node is new
-    std::string new_cluster_id{};  // if this node has to name the cluster; empty: a random one
-    std::string directory{};       // for messages
-    Entropy* entropy = nullptr;    // this and the sink outlive the search, until it has an outcome
+    bool joins = false;                   // otherwise the contacts are the initial voters
+    bool has_metadata = false;            // so it knows the voters, and need not wait for its contacts
+    std::vector<BrokerId> known_nodes{};  // the others of its cluster, as far as it has their addresses
+    bool is_secure = false;               // and this node is new
+    std::string new_cluster_id{};         // if this node has to name the cluster; empty: a random one
+    std::string directory{};              // for messages
+    Entropy* entropy = nullptr;           // this and the sink outlive the search, until it has an outcome
     LogSink* sink = nullptr;
   };
   // Each gets one response, within a timeout of the host.

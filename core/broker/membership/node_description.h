@@ -20,6 +20,11 @@ struct PeerNode {
   std::vector<std::string> features;
   std::string address;  // "host:port", where it accepts connections; empty: nowhere
   Offset recovery{0};   // as Broker::recovery()
+  Uuid founding{};      // as Broker::founding()
+
+  [[nodiscard]] bool is_of_other_cluster(const PeerNode& other) const {
+    return cluster != other.cluster || founding != other.founding;
+  }
 
   friend bool operator==(const PeerNode&, const PeerNode&) = default;
 };

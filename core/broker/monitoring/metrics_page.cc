@@ -9,7 +9,9 @@
 #include "core/broker/fetch/fetch_sessions.h"
 #include "core/broker/health/clock_check.h"
 #include "core/broker/health/directory_health.h"
+#include "core/broker/health/foreign_nodes.h"
 #include "core/broker/health/isolation_check.h"
+#include "core/broker/health/memory_check.h"
 #include "core/broker/monitoring/prometheus_page.h"
 #include "core/broker/produce/schema_lookup.h"
 #include "core/broker/registry/schema_registry.h"
@@ -248,6 +250,15 @@ void write_storage_metrics(std::string& text, const Services& services, const Au
   page.one("ottla_directories_full", "gauge", "Data directories that have only their reserve left.",
            self == nullptr ? 0 : self->full.size());
   page.one("ottla_directories_failed", "gauge", "Data directories whose disk has failed.", failed_count);
+  const LogMaintenance::CompactionStats cleaner = replicas.compaction_stats();
+  page.one("ottla_cleaner_backlog_logs", "gauge", "Logs that need compaction, or are being compacted.",
+           cleaner.backlog.log_count);
+  page.one("ottla_cleaner_backlog_bytes", "gauge", "Size of their dirty segments.", cleaner.backlog.dirty_size);
+  page.one("ottla_cleaner_backlog_seconds", "gauge", "The longest time for which one of them has needed compaction.",
+           services.now - std::min(cleaner.backlog.oldest_since, services.now));
+  page.one("ottla_cleaner_passes_total", "counter", "Finished passes of compaction.", cleaner.passes_count);
+  page.one("ottla_cleaner_failures_total", "counter", "Passes that have failed, and are tried again.",
+           cleaner.failed_passes_count);
   page.one("ottla_scrub_bytes_total", "counter", "Bytes that scrubs have checked.", scrubbed_size);
   page.one("ottla_scrub_passes_total", "counter", "Periodic scrubs of a whole data directory.", scrub_count);
   page.one("ottla_replicas_damaged_total", "counter", "Replicas in which this node has found damage.",
@@ -285,6 +296,8 @@ void write_health_metrics(std::string& text, const Services& services) {
            services.now - oldest);
   page.one("ottla_isolated", "gauge", "Whether this node is cut off from its cluster, and sends its clients away.",
            services.isolation->is_isolated() ? 1 : 0);
+  page.one("ottla_foreign_nodes", "gauge", "Nodes of other clusters with which this node has just refused a link.",
+           services.foreign_nodes->list().size());
   page.one("ottla_clock_skew_seconds", "gauge",
            "By how much this node's clock is ahead of the majority's, or has jumped. It is 0 up to a minute. Otherwise "
            "the node deletes nothing by time.",
@@ -375,6 +388,14 @@ void write_memory_metrics(std::string& text, const Services& services, const Con
       "the registry's waiting requests here, and not the buffers of the ports.");
   for (size_t at = 0; at < std::size(used); ++at)
     page.value("ottla_memory_used_bytes", label("share", kMemoryShareNames[at]), used[at]);
+  const MemoryCheck check = MemoryCheck::of(services);
+  page.describe("ottla_memory_failover_bytes", "gauge",
+                "An estimate of what a share would hold if another broker failed.");
+  page.value("ottla_memory_failover_bytes", label("share", "coordinators"), check.failover_size);
+  page.one("ottla_memory_producers", "gauge",
+           "Producers that the replicas remember; each counts once in each partition.", check.producer_count);
+  page.one("ottla_memory_producers_max", "gauge", "From this number on, leaders refuse new producers.",
+           check.producers_max);
 }
 
 void write_load_metrics(std::string& text, const JobQueue& jobs, const LimitMonitor& monitor) {

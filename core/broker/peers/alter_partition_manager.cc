@@ -44,7 +44,8 @@ void AlterPartitionManager::turn(int64_t broker_epoch) {
                                   .partition_epoch = proposal.partition_epoch,
                                   .isr = std::move(members),
                                   .on_disk = proposal.on_disk,
-                                  .failure = proposal.failure});
+                                  .failure = proposal.failure,
+                                  .directory = proposal.directory});
   }
   in_flight_.emplace(controller_.send({.what = std::move(request)}), std::move(proposals));
 }

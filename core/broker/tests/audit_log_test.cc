@@ -233,6 +233,27 @@ TEST_F(Audit, delays_the_changes_of_a_user_who_floods_it_and_leaves_none_out) {
                                              AllOf(HasSubstr("DeleteTopics"), HasSubstr("User:alice"))));
 }
 
+TEST_F(Audit, has_one_rate_for_the_changes_of_all_users) {
+  host_.create_topic("t", 1);
+  for (size_t size = 0; size <= limits::kAuditAllBurstSize + limits::kAuditAllBytesPerSecond; size += 900'000)
+    send_deletion(connect("user-" + std::to_string(size)), "none", 900'000);
+  send_deletion(connect("alice"), "t");
+  EXPECT_TRUE(exists("t")) << "the flood goes on";
+  host_.pass(Duration::from_s(30));
+  EXPECT_FALSE(exists("t"));
+}
+
+TEST(AuditTopic, cannot_be_blocked_by_a_topic_whose_name_collides) {
+  BrokerHost host;
+  for (const char* name : {"__audit.log", "_.audit_log", "__consumer.offsets"}) {
+    wire::CreateTopicsRequest::Topic topic{name, 1, 1, {}, {}};
+    const wire::CreateTopicsRequest creation{.topics = std::span(&topic, 1)};
+    EXPECT_EQ(host.call<wire::CreateTopicsResponse>(host.connect(), creation, 7).topics[0].error_code,
+              code(ErrorCode::invalid_topic_exception))
+        << "the attack succeeded with " << name;
+  }
+}
+
 TEST_F(Audit, drops_a_delayed_request_when_its_user_gets_a_new_password) {
   send_password(root_, "alice", "stolen");
   const ConnectionId thief = log_in("alice", "stolen");

@@ -31,7 +31,7 @@ void CompactedLog::compact(Duration after) {
   const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, log().log_end()};
   const uint64_t passes = compactor_->passes_count();
   for (int tick = 0; tick < 60 && compactor_->passes_count() == passes && world.disk.has_power(); ++tick) {
-    compactor_->tick({&candidate, 1}, world.wall, world.now);
+    compactor_->compact(candidate, world.wall, world.now);
     world.run_until_idle();
   }
 }
@@ -40,7 +40,7 @@ bool CompactedLog::begin_pass(int steps) {
   const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, log().log_end()};
   for (int tick = 0; tick < 10 && !compactor_->compacting(); ++tick) {
     world.run_jobs();
-    compactor_->tick({&candidate, 1}, world.wall, world.now);
+    compactor_->compact(candidate, world.wall, world.now);
   }
   for (int step = 0; step < steps && world.jobs.count() > 0; ++step) {
     auto done = world.jobs.step();

@@ -43,9 +43,7 @@ class CompactedLog {
     world.run_until_idle();
   }
 
-  void begin() {
-    compactor_ = std::make_unique<Compactor>(world.directory(), world.jobs, entropy_, Compactor::Options{});
-  }
+  void begin() { compactor_ = std::make_unique<Compactor>(world.directory(), entropy_, Compactor::Options{}); }
   Log& log() { return *world.directory().find({"t", PartitionIndex(0)}); }
   Log& ready() {
     begin();
@@ -65,7 +63,7 @@ class CompactedLog {
   void compact(Duration after = Duration());
   // Begins a pass and lets it make so many steps. False when it was over before.
   bool begin_pass(int steps);
-  [[nodiscard]] Offset compacted_end() const { return compactor_->compacted_end({"t", PartitionIndex(0)}); }
+  [[nodiscard]] Offset compacted_end() { return log().compacted_end(); }
   // Allows larger segments from here on, so that compaction merges those that are there.
   void merge_up_to(int64_t size) {
     LogSettings changed = *world.settings();

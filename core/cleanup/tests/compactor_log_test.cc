@@ -1,8 +1,8 @@
 // The compactor and retention over whole logs, with syncs, checkpoints and crashes around them.
 #include <gtest/gtest.h>
 
-#include <cstdio>
 #include <map>
+#include <set>
 #include <string>
 
 #include "core/cleanup/compactor.h"
@@ -36,9 +36,7 @@ class CompactorWorld {
     begin();
   }
 
-  void begin() {
-    compactor = std::make_unique<Compactor>(world.directory(), world.jobs, entropy_, Compactor::Options{});
-  }
+  void begin() { compactor = std::make_unique<Compactor>(world.directory(), entropy_, Compactor::Options{}); }
 
   Log& log() { return *world.directory().find({"t", PartitionIndex(0)}); }
 
@@ -91,7 +89,7 @@ class CompactorWorld {
     // A tick may have to bring a segment's indexes into memory first.
     const uint64_t passes = compactor->passes_count();
     for (int tick = 0; tick < 60 && compactor->passes_count() == passes && world.disk.has_power(); ++tick) {
-      compactor->tick({&candidate, 1}, world.wall, world.now);
+      compactor->compact(candidate, world.wall, world.now);
       run_until_idle();
     }
     world.now = world.now + Duration::from_s(61);
@@ -104,6 +102,7 @@ class CompactorWorld {
     records = 0;
     Log& ready = world.ready();
     DecompressionScratch scratch;
+    std::set<std::string> compacted_keys;
     for (Offset offset = ready.log_start(); offset < ready.log_end();) {
       const auto read = world.read_once(ready, {.offset = offset, .end = ready.log_end(), .size_max = 1 << 20});
       if (!read.ok() || read->records.size == 0) break;
@@ -116,6 +115,8 @@ class CompactorWorld {
         RecordView record;
         while (iterator.next(record).value()) {
           ++records;
+          EXPECT_TRUE(record.offset() >= ready.compacted_end() || compacted_keys.emplace(record.key()->text()).second)
+              << "the compacted end is too high, at " << record.offset().value();
           if (record.has_value()) {
             values[std::string(record.key()->text())] = std::string(record.value()->text());
           } else {
@@ -149,80 +150,39 @@ TEST(Compactor, compacts_a_log_without_changing_its_values) {
   EXPECT_EQ(world.compactor->passes_count(), 1U);
   EXPECT_LT(world.log().size(), size / 2);
   EXPECT_EQ(world.newest(), world.model);
-  EXPECT_EQ(world.compactor->compacted_end({"t", PartitionIndex(0)}), world.log().active().base());
+  EXPECT_EQ(world.log().compacted_end(), world.log().active().base());
 }
 
-TEST(Compactor, remembers_compacted_ends_over_a_clean_shutdown_but_not_over_a_crash) {
+TEST(Compactor, remembers_the_compacted_end_over_a_shutdown_and_a_crash) {
   CompactorWorld world(1);
   world.put_many(500, 20);
   world.run_until_idle();
   world.compact();
-  const Offset compacted = world.compactor->compacted_end({"t", PartitionIndex(0)});
+  const Offset compacted = world.log().compacted_end();
   ASSERT_GT(compacted, Offset(0));
-  world.world.restart();
-  world.begin();
-  EXPECT_EQ(world.compactor->compacted_end({"t", PartitionIndex(0)}), compacted);
-  EXPECT_EQ(world.newest(), world.model);
-  world.world.crash();
-  world.begin();
-  EXPECT_EQ(world.compactor->compacted_end({"t", PartitionIndex(0)}), Offset(0));
-  EXPECT_EQ(world.newest(), world.model);
-}
-
-// After the crash, the broker shut down cleanly before it had looked at any log. That makes the old checkpoint no
-// better.
-TEST(Compactor, forgets_compacted_ends_over_a_crash_even_if_a_clean_shutdown_follows) {
-  CompactorWorld world(1);
-  world.put_many(500, 20);
-  world.run_until_idle();
-  world.compact();
-  const TopicPartition partition{"t", PartitionIndex(0)};
-  ASSERT_GT(world.compactor->compacted_end(partition), Offset(0));
-  world.world.crash();
-  world.world.restart();
-  ASSERT_TRUE(world.world.directory().started_clean);
-  world.begin();
-  EXPECT_EQ(world.compactor->compacted_end(partition), Offset(0));
-}
-
-// A compacted end that became greater on the disk is worse than none. A tombstone below it is removed when it expires,
-// and if the value that it hides was never removed, that value comes back.
-TEST(Compactor, ignores_a_damaged_checkpoint) {
-  CompactorWorld world(1);
-  world.put_many(500, 20);
-  world.run_until_idle();
-  world.compact();
-  const TopicPartition partition{"t", PartitionIndex(0)};
-  const Offset compacted = world.compactor->compacted_end(partition);
-  ASSERT_GT(compacted, Offset(0));
-  world.world.restart();
-  int cases = 0;
-  const auto trusted_after = [&](std::string_view path, const std::string& bytes) {
-    const Bytes intact = read_whole_file(world.world.disk, path, 1 << 20).value();
-    EXPECT_TRUE(replace_file(world.world.disk, path, BytesView::of(bytes)).ok());
+  for (const auto end_process : {&LogWorld::crash, &LogWorld::restart}) {
+    (world.world.*end_process)();
     world.begin();
-    EXPECT_TRUE(replace_file(world.world.disk, path, intact).ok());
-    ++cases;
-    return world.compactor->compacted_end(partition);
-  };
-  for (const std::string_view path : {kCleanerFile, kCleanerChecksumFile}) {
-    const std::string intact(read_whole_file(world.world.disk, path, 1 << 20).value().view().text());
-    EXPECT_EQ(trusted_after(path, intact), compacted);
-    for (size_t at = 0; at < intact.size(); ++at) {
-      EXPECT_EQ(trusted_after(path, intact.substr(0, at)), Offset(0));
-      for (unsigned bit = 0; bit < 8; ++bit) {
-        std::string flipped = intact;
-        flipped[at] = static_cast<char>(flipped[at] ^ (1 << bit));
-        EXPECT_EQ(trusted_after(path, flipped), Offset(0)) << path << " at " << at;
-      }
-    }
-    EXPECT_EQ(trusted_after(path, std::string(intact.size(), '\0')), Offset(0));
-    ASSERT_TRUE(world.world.disk.unlink(path).ok());
-    world.begin();
-    EXPECT_EQ(world.compactor->compacted_end(partition), Offset(0));
-    ASSERT_TRUE(replace_file(world.world.disk, path, BytesView::of(intact)).ok());
+    EXPECT_EQ(world.newest(), world.model);
+    EXPECT_EQ(world.log().compacted_end(), compacted);
+    world.compact();
+    EXPECT_EQ(world.compactor->passes_count(), 0U);
   }
-  std::printf("cleaner-offset-checkpoint and ottla.cleaned: %d cases\n", cases);
+}
+
+// Without the journal, the files may be those from before a pass.
+TEST(Compactor, an_imported_log_counts_as_not_compacted) {
+  CompactorWorld world(1);
+  world.put_many(500, 20);
+  world.run_until_idle();
+  world.compact();
+  ASSERT_TRUE(replace_file(world.world.disk, kHighWatermarkFile, BytesView::of("0\n0\n")).ok());
+  ASSERT_TRUE(replace_file(world.world.disk, kCleanerFile, BytesView::of("0\n1\nt 0 400\n")).ok());
+  world.world.restart();
+  world.begin();
+  EXPECT_EQ(world.newest(), world.model);
+  EXPECT_EQ(world.log().compacted_end(), Offset(0));
+  EXPECT_FALSE(world.world.disk.status(kCleanerFile).ok()) << "it would mislead Kafka after a truncation";
 }
 
 TEST(Compactor, drops_its_result_when_the_log_was_truncated_meanwhile) {
@@ -230,7 +190,7 @@ TEST(Compactor, drops_its_result_when_the_log_was_truncated_meanwhile) {
   world.put_many(300, 20);
   world.run_until_idle();
   const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, world.log().log_end()};
-  world.compactor->tick({&candidate, 1}, world.world.wall, world.world.now);
+  world.compactor->compact(candidate, world.world.wall, world.world.now);
   ASSERT_TRUE(world.compactor->compacting());
   ASSERT_TRUE(world.log().truncate_to(Offset(40)).ok());
   world.run_until_idle();
@@ -313,8 +273,8 @@ TEST(CompactorLog, a_shutdown_completes_a_truncation_that_waits_for_a_pass) {
     world.put_many(400, 20);
     world.run_until_idle();
     const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, world.log().log_end()};
-    world.compactor->resume(2000, world.world.now);
-    world.compactor->tick({&candidate, 1}, world.world.wall, world.world.now);
+    world.compactor->set_rate_max(2000);
+    world.compactor->compact(candidate, world.world.wall, world.world.now);
     if (is_paused) world.world.run_jobs();
     ASSERT_TRUE(world.compactor->compacting());
     const Offset end = world.log().log_end() - 1;
@@ -338,11 +298,11 @@ TEST(CompactorLog, a_pass_pauses_until_its_rate_is_within_the_limit) {
   world.run_until_idle();
   const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, world.log().log_end()};
   const double rate = 2000;
+  world.compactor->set_rate_max(rate);
   const Instant began = world.world.now;
   const auto is_done = [&] { return world.compactor->passes_count() > 0; };
   for (int turn = 0; turn < 10'000 && !is_done(); ++turn) {
-    world.compactor->resume(rate, world.world.now);
-    world.compactor->tick({&candidate, 1}, world.world.wall, world.world.now);
+    world.compactor->compact(candidate, world.world.wall, world.world.now);
     world.run_until_idle();
     if (world.compactor->next_deadline() != Instant::never()) world.world.now = world.compactor->next_deadline();
   }
@@ -350,6 +310,25 @@ TEST(CompactorLog, a_pass_pauses_until_its_rate_is_within_the_limit) {
   // The pass reads the closed segments at least once.
   const auto closed_size = static_cast<double>(world.log().segment(0).size());
   EXPECT_GT(static_cast<double>((world.world.now - began).ms()), closed_size / rate * 1000);
+  EXPECT_EQ(world.newest(), world.model);
+}
+
+// Each group that waits has a file beside its originals, and a shutdown has to complete all of them.
+TEST(CompactorLog, a_pass_waits_for_the_log_to_take_its_groups_over) {
+  CompactorWorld world(1);
+  world.put_many(3000, 2000);
+  world.run_until_idle();
+  ASSERT_GT(world.log().segment_count(), 100U);
+  world.compactor->compact({{"t", PartitionIndex(0)}, world.log().log_end()}, world.world.wall, world.world.now);
+  size_t most = 0;
+  while (world.world.jobs.count() > 0) {
+    auto done = world.world.jobs.step();
+    if (done && !world.compactor->completed(done->first, *done->second, world.world.now))
+      world.world.directory().completed(done->first, std::move(done->second));
+    most = std::max(most, world.log().replacement_count());
+  }
+  EXPECT_EQ(world.compactor->passes_count(), 1U);
+  EXPECT_LE(most, 4U);
   EXPECT_EQ(world.newest(), world.model);
 }
 

@@ -2,7 +2,9 @@
 // records. It names the partition epoch that it knows, so a late or duplicate request changes nothing. A leader that
 // requests an ISR without itself cannot lead any more, and is replaced if another replica can be elected. A
 // follower whose log has failed reports that, and leaves the ISR at once. One that has committed records which the
-// leader lacks reports that, and the leader is replaced.
+// leader lacks reports that, and the leader is replaced. A replica whose folder an operator has moved reports its new data
+// directory.
+#include <algorithm>
 #include <set>
 
 #include "core/controller/operations/operations.h"
@@ -56,11 +58,30 @@ ErrorCode replace_leader(Operation& operation, const LiveBrokers& live, const To
   return ErrorCode::none;
 }
 
+ErrorCode assign_directory(Operation& operation, const TopicImage& topic, BrokerId broker,
+                           const AlterPartition::Partition& report) {
+  const PartitionImage& partition = *topic.find(report.index);
+  if (!partition.has_assigned_directory(broker) ||
+      !std::ranges::binary_search(operation.image.find_broker(broker)->directories, report.directory))
+    return ErrorCode::invalid_request;
+  if (partition.directory_of(broker) == report.directory) return ErrorCode::none;
+  std::vector<Uuid> directories(partition.directories().begin(), partition.directories().end());
+  directories[static_cast<size_t>(std::ranges::find(partition.replicas(), broker) - partition.replicas().begin())] =
+      report.directory;
+  wire::PartitionChangeRecord record;
+  record.topic_id = topic.id;
+  record.partition_id = report.index.value();
+  record.directories = directories;
+  operation.records.add(record);
+  return ErrorCode::none;
+}
+
 ErrorCode alter_isr(Operation& operation, const LiveBrokers& live, BrokerId leader,
                     const AlterPartition::Partition& requested) {
   const TopicImage* topic = operation.image.find_topic(requested.topic);
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(requested.index);
   if (partition == nullptr) return ErrorCode::unknown_topic_or_partition;
+  if (!requested.directory.is_zero()) return assign_directory(operation, *topic, leader, requested);
   if (requested.failure != ReplicaFailure::none) return fail_follower(operation, live, *topic, leader, requested);
   if (partition->leader != leader || partition->leader_epoch != requested.leader_epoch) {
     return ErrorCode::fenced_leader_epoch;

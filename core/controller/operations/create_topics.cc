@@ -84,11 +84,15 @@ class TopicCreator {
     for (const NewTopic& requested : request.topics) {
       if (!names.insert(requested.name).second) duplicate_names_.insert(requested.name);
     }
-    if (!operation.disk_ignores_case) return;
-    collision_rules_.push_back(
-        {other_case, "Their folders would have one name, because the file system ignores case."});
-    collision_rules_.back().add(kMetadataTopic);
-    for (const std::string_view name : kInternalTopics) collision_rules_.back().add(name);
+    if (operation.disk_ignores_case) {
+      collision_rules_.push_back(
+          {other_case, "Their folders would have one name, because the file system ignores case."});
+    }
+    // An internal topic is created at its first use, so no topic may stand in its way before.
+    for (CollisionRule& rule : collision_rules_) {
+      rule.add(kMetadataTopic);
+      for (const std::string_view name : kInternalTopics) rule.add(name);
+    }
   }
 
   wire::CreateTopicsResponse run() {
@@ -276,15 +280,16 @@ class TopicCreator {
     result.num_partitions = static_cast<int32_t>(topic.partitions.size());
     result.replication_factor = static_cast<int16_t>(topic.partitions.front().replicas().size());
     if (changes.empty()) {
-      // All topics without settings of their own share this list.
-      if (!defaults_) defaults_ = describe(changes);
-      result.configs = *defaults_;
+      // All topics without settings of their own, and with as many replicas, share this list.
+      auto [shared, is_new] = defaults_.try_emplace(result.replication_factor);
+      if (is_new) shared->second = describe(topic, changes);
+      result.configs = shared->second;
     } else {
-      result.configs = describe(changes);
+      result.configs = describe(topic, changes);
     }
   }
 
-  [[nodiscard]] wire::Array<NewTopicConfig> describe(const ConfigChanges& changes) const {
+  [[nodiscard]] wire::Array<NewTopicConfig> describe(const TopicImage& topic, const ConfigChanges& changes) const {
     SettingValues values(SettingScope::topic, operation_.node.profile(), &operation_.node);
     for (const auto& [name, value] : changes) {
       const auto set = values.set(name, *value, ConfigSource::dynamic_topic);
@@ -298,7 +303,7 @@ class TopicCreator {
     std::sort(rows.begin(), rows.end(), [](const Setting* a, const Setting* b) { return a->name < b->name; });
     const std::span<NewTopicConfig> configs = operation_.arena.array<NewTopicConfig>(rows.size());
     for (size_t index = 0; index < rows.size(); ++index) {
-      const SettingDescription description = values.describe(*rows[index]);
+      const SettingDescription description = describe_topic_setting(values, *rows[index], topic);
       NewTopicConfig& config = configs[index];
       config.name = rows[index]->name;
       config.value = wire::null;
@@ -315,7 +320,7 @@ class TopicCreator {
   ReplicaPlacer placer_;
   std::set<std::string_view> duplicate_names_;
   std::vector<CollisionRule> collision_rules_{{other_separator, "Their metrics would have one name."}};
-  std::optional<wire::Array<NewTopicConfig>> defaults_;
+  std::map<int16_t, wire::Array<NewTopicConfig>> defaults_;
 };
 
 }  // namespace

@@ -213,9 +213,9 @@ ErrorCode ClassicGroups::admit_member(ClassicGroup& group, const wire::JoinGroup
     report_limit(*context_.sink, Limit::coordinator_memory, client.user());
     return ErrorCode::group_max_size_reached;
   }
-  const bool exists = hard_state_.classic.find(group.id()) != nullptr || hard_state_.has_offsets(group.id());
-  const StateGrowth of_new_member = exists ? StateGrowth::addition : StateGrowth::creation;
-  return writer_.admit({known == nullptr ? of_new_member : StateGrowth::progress, &client}, after - before);
+  const bool exists =
+      known != nullptr || hard_state_.classic.find(group.id()) != nullptr || hard_state_.has_offsets(group.id());
+  return writer_.admit({exists ? StateGrowth::progress : StateGrowth::creation, &client}, after - before);
 }
 
 // In PreparingRebalance only members whose JoinGroup waits count. So a limit that was lowered rejects the last to join.

@@ -31,15 +31,13 @@ void ConsumerGroups::heartbeat(const Request& request, const GroupClient& client
 }
 
 ErrorCode ConsumerGroups::update_assignment(Update& update) {
-  StateAdmission& admission = update.records.admission;
-  admission.client = update.client;
+  update.records.admission.client = update.client;
   const ConsumerMember* old = update.old_member;
-  if (old == nullptr || old->topics != update.member.topics || old->pattern != update.member.pattern) {
-    admission.growth = std::min(admission.growth, StateGrowth::addition);
-    if (has_too_many_subscriptions(update)) {
-      report_limit(*context_.sink, Limit::coordinator_memory, update.client->user());
-      return ErrorCode::group_max_size_reached;
-    }
+  const bool subscribes =
+      old == nullptr || old->topics != update.member.topics || old->pattern != update.member.pattern;
+  if (subscribes && has_too_many_subscriptions(update)) {
+    report_limit(*context_.sink, Limit::coordinator_memory, update.client->user());
+    return ErrorCode::group_max_size_reached;
   }
   add_member_records(update);
   maybe_bump_group_epoch(update);

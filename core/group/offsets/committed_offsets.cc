@@ -65,16 +65,9 @@ void CommittedOffsets::commit(const Request& request, ErrorCode validation_error
       add_offset(records, {request.group_id.view(), image->name, index}, offset);
     }
   }
-  // Only offsets of an ordinary size get the room that is kept for progress.
-  constexpr size_t kOrdinaryRecordSizeMax = 1024;
-  const bool is_member = request.generation_id_or_member_epoch >= 0;
-  records.admission = {StateGrowth::addition, reply.get(), ErrorCode::invalid_commit_offset_size};
-  if (!is_member && !has(request.group_id.view())) {
-    records.admission.growth = StateGrowth::creation;
-  } else if ((is_member || transaction.producer != kNoProducer) &&
-             records.size_in_batch() <= records.size() * kOrdinaryRecordSizeMax) {
-    records.admission.growth = StateGrowth::progress;
-  }
+  const bool exists = request.generation_id_or_member_epoch >= 0 || has(request.group_id.view());
+  records.admission = {exists ? StateGrowth::progress : StateGrowth::creation, reply.get(),
+                       ErrorCode::invalid_commit_offset_size};
   context_.spend(records.size());
   const ErrorCode written =
       client_error_of_write(writer_.write(records, transaction), ErrorCode::invalid_commit_offset_size);

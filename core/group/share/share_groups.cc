@@ -134,7 +134,7 @@ GroupError ShareGroups::check_room(std::string_view group, const std::set<std::s
   if (new_count > 0 || !has(group)) {
     const size_t size =
         new_count * (kTreeNodeOverhead + sizeof(SharePartitionKey) + group.size() + sizeof(StoredShareState));
-    const ErrorCode error = writer_.admit({has(group) ? StateGrowth::addition : StateGrowth::creation, &client}, size);
+    const ErrorCode error = writer_.admit({has(group) ? StateGrowth::progress : StateGrowth::creation, &client}, size);
     if (error != ErrorCode::none) return {error};
     context_.spend(new_count);
   }
@@ -170,7 +170,7 @@ ErrorCode ShareGroups::update_member(const Heartbeat& request, const GroupClient
   if (request.subscribed_topic_names) member.topics = as_set(read_strings(*request.subscribed_topic_names));
   if (known != nullptr && *known == member && has(key.group)) return ErrorCode::none;
   CoordinatorRecords records;
-  records.admission = {StateGrowth::addition, &reply};
+  records.admission.client = &reply;
   add_share_member(records, key, member);
   std::set<std::string_view> topics = subscribed_topics(key.group, key.member);
   topics.insert(member.topics.begin(), member.topics.end());

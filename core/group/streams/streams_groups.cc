@@ -190,8 +190,6 @@ GroupError StreamsGroups::apply_request(const Request& request, MemberUpdate& up
   if (request.user_endpoint)
     member.endpoint = {std::string(request.user_endpoint->host.view()), request.user_endpoint->port};
   if (request.client_tags) member.tags = read_key_values(*request.client_tags);
-  if (update.old_member != nullptr && update.old_member->tags != member.tags)
-    update.records.admission.growth = StateGrowth::addition;
   return {};
 }
 

@@ -234,4 +234,17 @@ Member member_of(const JoinParams& params, const ExchangePtr& joined) {
   return {params.group, std::string(reply_body.member_id.view()), reply_body.generation_id, params.instance};
 }
 
+void GroupFixture::end_transaction(int64_t producer, bool commits) {
+  const auto exchange = std::make_shared<Exchange>();
+  ReplyPtr reply = plain_reply(exchange);
+  const TransactionEnd end{.type = commits ? ControlRecordType::commit : ControlRecordType::abort,
+                           .marker = {},
+                           .producer_id = ProducerId(producer),
+                           .producer_epoch = ProducerEpoch(0),
+                           .timestamp = wall};
+  ASSERT_EQ(runtime->end_transaction(end, 0, reply), ErrorCode::none);
+  commit();
+  EXPECT_TRUE(exchange->has_response());
+}
+
 }  // namespace ottla::group_testing

@@ -102,6 +102,7 @@ class GroupFixture final : public coordinator_testing::CoordinatorFixture {
                             wire::Version version = 9, const std::string& metadata = "");
   ExchangePtr commit_in_transaction(int64_t producer, const Member& member, const std::string& topic, int32_t partition,
                                     int64_t offset);
+  void end_transaction(int64_t producer, bool commits);
   // Commits with and without a transaction. Both must be accepted, or both be refused because of the member epoch.
   bool accepts_commits(const Member& member, const std::string& topic, int32_t partition);
   // Nothing: no offset is committed. kUnstable: an open transaction may change it.

@@ -9,6 +9,8 @@
 namespace ottla::group_testing {
 namespace {
 
+const std::string kMetadata(2000, 'm');
+
 class GroupMemoryTest : public testing::Test {
  protected:
   ErrorCode commit(const Member& member, int32_t partition, const std::string& metadata = "") {
@@ -30,6 +32,15 @@ class GroupMemoryTest : public testing::Test {
     fixture.commit();
     return sent.exchange;
   }
+  // Makes groups of a user until one is refused. Returns how many.
+  int fill_as(const std::string& user) {
+    requesting_user = user;
+    int count = 0;
+    while (count < 1000 && commit(outsider(user + std::to_string(count)), 0, kMetadata) == ErrorCode::none) ++count;
+    EXPECT_LT(count, 1000) << "nothing was refused";
+    return count;
+  }
+  void TearDown() override { requesting_user.clear(); }
   static Member outsider(std::string group) { return {std::move(group), ""}; }
 
   GroupFixture fixture;
@@ -68,49 +79,78 @@ TEST(GroupMemory, the_charge_is_about_what_unloading_frees) {
   }
 }
 
-TEST_F(GroupMemoryTest, at_the_limit_nothing_is_added_and_existing_groups_go_on) {
+TEST_F(GroupMemoryTest, at_the_limit_no_group_is_made_and_existing_groups_go_on) {
   memory.size_max = 100'000;
   const std::vector<Member> classic = fixture.stable_group(2, {.group = "classic"});
   Consumer a(fixture, "a", {kTopicA});
-  Consumer b(fixture, "b", {kTopicA});
   a.join();
-  b.join();
-  const std::string metadata(2000, 'm');
-  int count = 0;
-  while (count < 100 && commit(outsider(std::to_string(count)), 0, metadata) == ErrorCode::none) ++count;
-  ASSERT_LT(count, 100) << "nothing was refused";
+  const int count = fill_as("");
   EXPECT_EQ(fixture.sink.count_of("reached a limit"), 1U);
-  for (int i = 0; i < count; ++i) commit(outsider(std::to_string(i)), 1, metadata);
-  for (int i = 0; i < count; ++i) commit(outsider(std::to_string(i)), 2);
-  EXPECT_EQ(commit(outsider("0"), 3), ErrorCode::invalid_commit_offset_size);
-  EXPECT_EQ(fixture.fetch_offset("0", kTopicA, 3), std::nullopt);
-  EXPECT_EQ(error_of(fixture.join({.group = "new"})), ErrorCode::group_max_size_reached);
-  EXPECT_EQ(Consumer(fixture, "c", {kTopicA}).join(), ErrorCode::group_max_size_reached);
+  EXPECT_NEAR(static_cast<double>(memory.all.size()), 75'000, 3000);
+  EXPECT_EQ(commit(outsider("new"), 0, kMetadata), ErrorCode::invalid_commit_offset_size);
+  EXPECT_EQ(fixture.fetch_offset("new", kTopicA, 0), std::nullopt);
+  EXPECT_EQ(error_of(fixture.join({.group = "new", .protocols = {{"range", kMetadata + kMetadata}}})),
+            ErrorCode::group_max_size_reached);
 
-  EXPECT_EQ(commit(outsider("0"), 0, metadata), ErrorCode::none);
+  EXPECT_EQ(commit(outsider("0"), 1, kMetadata), ErrorCode::none);
   EXPECT_EQ(commit(classic[0], 0), ErrorCode::none);
+  Consumer b(fixture, "b", {kTopicA});
+  EXPECT_EQ(b.join(), ErrorCode::none);
   for (Consumer* member : {&a, &a, &b}) EXPECT_EQ(member->heartbeat(), ErrorCode::none);
   EXPECT_EQ(b.owned().size(), 2U);
   fixture.leave("classic", {{classic[1].id, std::nullopt}});
-  const JoinParams again{.group = "classic", .member = classic[0].id, .protocols = {{"range", metadata}}};
+  const JoinParams again{.group = "classic", .member = classic[0].id, .protocols = {{"range", kMetadata}}};
   const Member leader = member_of(again, fixture.join(again));
-  const ExchangePtr synced = fixture.sync(leader, {{leader.id, metadata}});
+  const ExchangePtr synced = fixture.sync(leader, {{leader.id, kMetadata}});
   fixture.commit();
   EXPECT_EQ(error_of(synced), ErrorCode::none);
-  EXPECT_LE(memory.all.size(), memory.size_max);
 
   for (int i = 0; i < count; ++i) EXPECT_EQ(fixture.delete_group(std::to_string(i)), ErrorCode::none);
   EXPECT_EQ(commit(outsider("new"), 0), ErrorCode::none);
   fixture.expect_replay_matches_at_every_batch();
 }
 
-TEST_F(GroupMemoryTest, more_than_the_limit_is_loaded_and_served) {
+TEST_F(GroupMemoryTest, the_user_who_holds_most_is_refused_first_also_after_a_failover) {
+  memory.size_max = 400'000;
+  const int count = fill_as("mallory");
+  for (int round = 0; round < 3; ++round) {
+    requesting_user = "alice";
+    EXPECT_EQ(commit(outsider("of alice " + std::to_string(round)), 0), ErrorCode::none);
+    fixture.fail_over();
+    requesting_user = "mallory";
+    EXPECT_EQ(commit(outsider("more"), 0, kMetadata), ErrorCode::invalid_commit_offset_size);
+    EXPECT_EQ(memory.largest_holder().user, "mallory");
+  }
+  // Its existing groups grow further, and then get an error that clients retry.
+  ErrorCode error = ErrorCode::none;
+  for (int i = 0; i < count && error == ErrorCode::none; ++i)
+    error = commit(outsider("mallory" + std::to_string(i)), 1, kMetadata);
+  EXPECT_EQ(error, ErrorCode::coordinator_not_available);
+  EXPECT_LE(memory.all.size(), memory.size_max);
+  requesting_user = "alice";
+  EXPECT_EQ(commit(outsider("of alice 0"), 1, kMetadata), ErrorCode::none);
+  EXPECT_EQ(commit(outsider("another"), 0), ErrorCode::none);
+}
+
+TEST_F(GroupMemoryTest, offsets_of_a_transaction_belong_to_its_user) {
+  requesting_user = "alice";
+  fixture.commit_in_transaction(1, outsider("g"), kTopicA, 0, 1);
+  requesting_user = "";
+  fixture.end_transaction(1, true);
+  for (int load = 0; load < 2; ++load, fixture.fail_over()) {
+    EXPECT_EQ(memory.largest_holder().user, "alice");
+    EXPECT_EQ(memory.largest_holder().size, memory.all.size());
+  }
+}
+
+TEST_F(GroupMemoryTest, more_than_the_limit_is_loaded_and_existing_groups_take_members) {
   const Member member = fixture.stable_group(1)[0];
-  for (int i = 0; i < 20; ++i) commit(outsider(std::to_string(i)), 0, std::string(2000, 'm'));
-  memory.size_max = 10'000;
+  for (int i = 0; i < 100; ++i) commit(outsider(std::to_string(i)), 0, kMetadata);
+  memory.size_max = 100'000;
   fixture.fail_over();
   EXPECT_EQ(fixture.fetch_offset("19", kTopicA, 0), 1);
   EXPECT_EQ(commit(member, 0), ErrorCode::none);
+  EXPECT_EQ(fixture.stable_group(2, {.group = "19"}).size(), 2U);
   EXPECT_EQ(commit(outsider("new"), 0), ErrorCode::invalid_commit_offset_size);
 }
 

@@ -193,19 +193,6 @@ TEST(GroupOffsets, leave_a_group_that_never_had_members_until_it_is_deleted_or_e
 }
 
 // Writes the marker that ends the transaction.
-void end_transaction(GroupFixture& fixture, int64_t producer, bool commit) {
-  const auto exchange = std::make_shared<Exchange>();
-  ReplyPtr reply = fixture.plain_reply(exchange);
-  const TransactionEnd end{.type = commit ? ControlRecordType::commit : ControlRecordType::abort,
-                           .marker = {},
-                           .producer_id = ProducerId(producer),
-                           .producer_epoch = ProducerEpoch(0),
-                           .timestamp = fixture.wall};
-  ASSERT_EQ(fixture.runtime->end_transaction(end, 0, reply), ErrorCode::none);
-  fixture.commit();
-  EXPECT_TRUE(exchange->has_response());
-}
-
 TEST(GroupOffsets, in_a_transaction_are_visible_once_it_is_committed) {
   GroupFixture fixture;
   fixture.commit_offset(kStandalone, kTopicA, 0, 1);
@@ -216,10 +203,10 @@ TEST(GroupOffsets, in_a_transaction_are_visible_once_it_is_committed) {
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), 1);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0, true), GroupFixture::kUnstable);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 2, true), std::nullopt);
-  end_transaction(fixture, 7, true);
+  fixture.end_transaction(7, true);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0, true), 10);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 1, true), GroupFixture::kUnstable);
-  end_transaction(fixture, 8, false);
+  fixture.end_transaction(8, false);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 1, true), std::nullopt);
   fixture.expect_replay_matches_at_every_batch();
   fixture.fail_over();
@@ -266,7 +253,7 @@ TEST(GroupOffsets, of_all_partitions_are_unstable_where_a_transaction_brings_the
   fixture.commit();
   EXPECT_EQ(errors(false), std::vector{ErrorCode::none});
   EXPECT_EQ(errors(true), (std::vector{ErrorCode::unstable_offset_commit, ErrorCode::none}));
-  end_transaction(fixture, 7, true);
+  fixture.end_transaction(7, true);
   EXPECT_EQ(errors(true), (std::vector{ErrorCode::none, ErrorCode::none}));
 }
 
@@ -275,10 +262,10 @@ TEST(GroupOffsets, in_two_transactions_are_unstable_until_both_have_ended) {
   fixture.commit_in_transaction(7, kStandalone, kTopicA, 0, 10);
   fixture.commit_in_transaction(8, kStandalone, kTopicA, 0, 20);
   fixture.commit();
-  end_transaction(fixture, 8, true);
+  fixture.end_transaction(8, true);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0, true), GroupFixture::kUnstable);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), 20);
-  end_transaction(fixture, 7, true);
+  fixture.end_transaction(7, true);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0, true), 20) << "it was staged later";
   fixture.expect_replay_matches_at_every_batch();
 }
@@ -294,7 +281,7 @@ TEST(GroupOffsets, that_were_deleted_do_not_come_back_when_a_transaction_ends) {
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0, true), GroupFixture::kUnstable);
   EXPECT_EQ(fixture.delete_group("g"), ErrorCode::none);
   EXPECT_EQ(fixture.groups().hard_state().dump(), "");
-  end_transaction(fixture, 7, true);
+  fixture.end_transaction(7, true);
   EXPECT_EQ(fixture.groups().hard_state().dump(), "");
   fixture.commit_in_transaction(8, kStandalone, kTopicA, 1, 10);
   fixture.groups().on_topics_deleted({kTopicA});
@@ -317,7 +304,7 @@ TEST(GroupOffsets, do_not_expire_while_an_open_transaction_has_an_offset_for_the
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), 5);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 1), std::nullopt);
   EXPECT_EQ(fixture.state_of("g"), "Empty");
-  end_transaction(fixture, 7, false);
+  fixture.end_transaction(7, false);
   fixture.advance_time(Duration::from_s(20));
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), std::nullopt);
   EXPECT_EQ(fixture.state_of("g"), "Dead");
@@ -350,7 +337,7 @@ TEST(GroupOffsets, committed_after_those_of_a_transaction_were_staged_stay_when_
   fixture.commit_in_transaction(7, kStandalone, kTopicA, 0, 10);
   fixture.commit_offset(kStandalone, kTopicA, 0, 30);
   fixture.commit();
-  end_transaction(fixture, 7, true);
+  fixture.end_transaction(7, true);
   EXPECT_EQ(fixture.fetch_offset("g", kTopicA, 0), 30);
 }
 

@@ -10,6 +10,8 @@
 
 namespace ottla::group_testing {
 
+inline std::string requesting_user;  // of all requests; empty: anonymous
+
 class TestReply final : public GroupReply {
  public:
   explicit TestReply(ExchangePtr exchange) : exchange_(std::move(exchange)) {}
@@ -19,6 +21,7 @@ class TestReply final : public GroupReply {
   TestReply& operator=(const TestReply&) = delete;
   [[nodiscard]] wire::Version version() const override { return exchange_->version; }
   wire::Arena& arena() override { return exchange_->request_arena; }
+  [[nodiscard]] std::string_view owner() const override { return owner_; }
   [[nodiscard]] bool is_topic_authorized(TopicUse, std::string_view topic) const override {
     return topic != exchange_->denied_topic;
   }
@@ -36,6 +39,7 @@ class TestReply final : public GroupReply {
 
  private:
   ExchangePtr exchange_;
+  const std::string owner_ = requesting_user;
 };
 
 // A request as the coordinator gets it: decoded, in the arena of its exchange.

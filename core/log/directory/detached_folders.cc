@@ -87,11 +87,38 @@ void DetachedFolders::delete_expired(Timestamp wall) {
   }
 }
 
+std::vector<std::string> DetachedFolders::list_with_records() {
+  constexpr size_t kListedMax = 2;
+  constexpr size_t kReadsMax = 64;
+  std::vector<std::string> found;
+  size_t read_count = 0;
+  for (auto next = strays_.begin(); next != strays_.end() && found.size() < kListedMax && read_count < kReadsMax;) {
+    const auto folder = next++;
+    if (empty_strays_.contains(*folder) || truncation_time(*folder).has_value()) continue;
+    ++read_count;
+    const auto entries = host_.disk.list(*folder);
+    const auto has_records = [&](const DirectoryEntry& entry) {
+      if (!entry.name.ends_with(".log")) return false;
+      const auto status = host_.disk.status(*folder + "/" + entry.name);
+      return !status.ok() || status->size > 0;
+    };
+    if (!entries.ok() && entries.error() == IoError::not_found) {
+      strays_.erase(folder);
+    } else if (entries.ok() && std::ranges::none_of(*entries, has_records)) {
+      empty_strays_.insert(*folder);
+    } else {
+      found.push_back(*folder);
+    }
+  }
+  return found;
+}
+
 void DetachedFolders::delete_stray(const std::string& folder) {
   const std::string renamed = deleted_directory_name({"ottla.stray", PartitionIndex(0)}, Uuid::random(entropy_));
   const auto done = host_.disk.rename(folder, renamed);
   if (!done.ok() && done.error() != IoError::not_found)
     host_.sink.warn("cannot delete a partition directory", {{"error", describe(done.error(), folder)}});
+  empty_strays_.erase(folder);
   strays_.erase(folder);
   if (!done.ok()) return;
   to_delete_.emplace_back(0, renamed);

@@ -37,6 +37,9 @@ class DetachedFolders {
   // Deletes the folders with truncated batches that are older than kTruncatedRetention.
   void delete_expired(Timestamp wall);
   void delete_stray(const std::string& folder);
+  // Lists a few of the folders that were set aside and have records. Those with truncated batches have loss reports, so
+  // it leaves them out. Blocks, because an operator may have deleted some.
+  std::vector<std::string> list_with_records();
 
   static constexpr Duration kTruncatedRetention = Duration::from_s(int64_t{7} * 24 * 3600);
 
@@ -45,6 +48,7 @@ class DetachedFolders {
   Jobs& jobs_;
   Entropy& entropy_;
   std::set<std::string> strays_;
+  std::set<std::string> empty_strays_;                         // those of them that are known to have no records
   std::deque<std::pair<FrameNumber, std::string>> to_delete_;  // each with the frame that it waits for
   std::optional<JobId> deletion_job_;
 };

@@ -19,7 +19,8 @@ constexpr std::string_view kOldCheckpointFile = "ottla.checkpoint";
 
 class DirectoryRecovery {
  public:
-  explicit DirectoryRecovery(LogHost& host) : host_(host) {}
+  DirectoryRecovery(LogHost& host, std::function<bool(const LogManifest&)> is_elsewhere)
+      : host_(host), is_elsewhere_(std::move(is_elsewhere)) {}
 
   IoResult<RecoveredDirectory> run(size_t sync_all_above) {
     OTTLA_TRY(entries_, disk_.list(""));
@@ -140,6 +141,8 @@ class DirectoryRecovery {
       } else if (partition.topic == kMetadataTopic) {
         host_.has_lost_metadata_log = true;
         host_.journal.append_removal(log.manifest);
+      } else if (is_elsewhere_ && is_elsewhere_(log.manifest)) {
+        found_.moved.push_back(std::move(log.manifest));
       } else {
         report_event(host_.sink, NodeEvent::folder_missing, {{"partition", partition.text()}});
         log.is_in_doubt = log.manifest.status.may_lack_records = true;
@@ -252,7 +255,8 @@ class DirectoryRecovery {
       OTTLA_TRY_DONE(disk_.sync_directory(""));
     }
     bool has_removed = false;
-    for (const std::string_view file : {kCleanShutdownFile, kRecoveryPointFile, kLogStartFile, kOldCheckpointFile}) {
+    for (const std::string_view file :
+         {kCleanShutdownFile, kRecoveryPointFile, kLogStartFile, kCleanerFile, kOldCheckpointFile}) {
       if (has(file)) OTTLA_TRY_DONE(disk_.unlink(file));
       has_removed |= has(file);
     }
@@ -260,6 +264,7 @@ class DirectoryRecovery {
   }
 
   LogHost& host_;
+  const std::function<bool(const LogManifest&)> is_elsewhere_;
   Disk& disk_ = host_.disk;
   std::vector<DirectoryEntry> entries_;
   std::map<TopicPartition, RecoveredLog> known_;  // until their directories are found
@@ -269,8 +274,9 @@ class DirectoryRecovery {
 
 }  // namespace
 
-IoResult<RecoveredDirectory> recover_directory(LogHost& host, size_t sync_all_above) {
-  return DirectoryRecovery(host).run(sync_all_above);
+IoResult<RecoveredDirectory> recover_directory(LogHost& host, size_t sync_all_above,
+                                               const std::function<bool(const LogManifest&)>& is_elsewhere) {
+  return DirectoryRecovery(host, is_elsewhere).run(sync_all_above);
 }
 
 }  // namespace ottla

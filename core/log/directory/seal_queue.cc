@@ -82,7 +82,9 @@ int64_t SealQueue::start(Instant now) {
   const int64_t walk_work = has_room ? walk_.advance(logs_, options_.logs_per_turn, visit) : 0;
 
   // A truncation of the metadata log must not wait for the seals of others.
-  const bool are_few = seals.size() * SealJob::kSyncCount < options_.sync_all_above;
+  size_t sync_count = 0;
+  for (const SealAllJob::Seal& seal : seals) sync_count += seal.job->sync_count();
+  const bool are_few = sync_count < options_.sync_all_above;
   const JobPriority priority = host_.closing ? JobPriority::request : JobPriority::background;
   std::vector<SealAllJob::Seal> shared;
   std::vector<Log*> sharing;

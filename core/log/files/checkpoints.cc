@@ -60,19 +60,6 @@ FormatResult<std::vector<OffsetCheckpointLine>> decode_offset_checkpoint(BytesVi
   return lines;
 }
 
-void encode_cleaner_checksum(BytesView cleaner_checkpoint, BytesBuffer& out) {
-  FramedFileWriter file("otcl", 1, out);
-  append_be(out, crc32c(cleaner_checkpoint));
-  file.finish();
-}
-
-FormatResult<uint32_t> decode_cleaner_checksum(BytesView bytes) {
-  OTTLA_TRY(ByteReader body, open_framed_file("otcl", 1, limits::kCheckpointFileSizeMax, bytes));
-  const auto sum = body.number<uint32_t>();
-  if (!body.done()) return Failure(FormatError::size_mismatch);
-  return sum;
-}
-
 void encode_partition_metadata(const TopicId& topic_id, BytesBuffer& out) {
   OTTLA_ASSERT(!topic_id.is_zero());
   append_text(out, kMetadataVersion);

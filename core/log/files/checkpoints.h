@@ -18,10 +18,9 @@ namespace ottla {
 
 inline constexpr std::string_view kRecoveryPointFile = "recovery-point-offset-checkpoint";
 inline constexpr std::string_view kLogStartFile = "log-start-offset-checkpoint";
-// Apache Kafka's brokers write this file whenever they run, and Ottla's start removes it.
+// Apache Kafka's brokers write these two files, the first one whenever they run. Ottla's start removes them.
 inline constexpr std::string_view kHighWatermarkFile = "replication-offset-checkpoint";
 inline constexpr std::string_view kCleanerFile = "cleaner-offset-checkpoint";
-inline constexpr std::string_view kCleanerChecksumFile = "ottla.cleaned";
 inline constexpr std::string_view kCleanShutdownFile = ".kafka_cleanshutdown";
 inline constexpr std::string_view kLeaderEpochFile = "leader-epoch-checkpoint";
 inline constexpr std::string_view kPartitionMetadataFile = "partition.metadata";
@@ -76,14 +75,6 @@ struct OffsetCheckpointLine {
 void encode_offset_checkpoint(const std::vector<OffsetCheckpointLine>& lines, BytesBuffer& out);
 // Rejects illegal topic names, a partition that comes twice, and a wrong count.
 FormatResult<std::vector<OffsetCheckpointLine>> decode_offset_checkpoint(BytesView bytes);
-
-// --- ottla.cleaned: the checksum of cleaner-offset-checkpoint
-//
-// An offset in that file that damage has raised is worse than a missing one. Tombstones below it would be removed
-// before the values that they hide.
-
-void encode_cleaner_checksum(BytesView cleaner_checkpoint, BytesBuffer& out);
-FormatResult<uint32_t> decode_cleaner_checksum(BytesView bytes);
 
 // --- partition.metadata: "version: 0\ntopic_id: <id>"
 

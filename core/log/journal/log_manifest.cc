@@ -15,21 +15,28 @@ constexpr uint8_t kIntentMask = 3;
 constexpr uint8_t kIsNewFlag = 4;
 constexpr uint8_t kMayLackRecordsFlag = 8;
 constexpr uint8_t kIsClosedFlag = 16;
+constexpr uint8_t kIsCompactedFlag = 32;
+constexpr uint8_t kHasRetriesStartFlag = 64;
 constexpr size_t kEncodedEpochSize = 12;
 constexpr size_t kEncodedCopySize = 28;
 
 Offset read_offset(ByteReader& in) { return Offset(in.number<int64_t>()); }
 
 void write_head(RecordKind kind, ManifestId id, const LogStatus& status, BytesBuffer& out) {
+  const bool is_compacted = status.compacted_end > Offset(0);
+  const bool has_retries_start = status.retries_start > Offset(0);
   append_be(out, static_cast<uint8_t>(kind));
   append_be(out, id.value());
   append_be(out, static_cast<uint8_t>(static_cast<uint8_t>(status.intent) | (status.is_new ? kIsNewFlag : 0) |
                                       (status.may_lack_records ? kMayLackRecordsFlag : 0) |
-                                      (status.is_closed ? kIsClosedFlag : 0)));
+                                      (status.is_closed ? kIsClosedFlag : 0) | (is_compacted ? kIsCompactedFlag : 0) |
+                                      (has_retries_start ? kHasRetriesStartFlag : 0)));
   append_be(out, status.change_count);
   append_be(out, status.log_start.value());
   append_be(out, status.high_watermark.value());
   if (status.intent == Intent::replace) append_be(out, status.replaced.value());
+  if (is_compacted) append_be(out, status.compacted_end.value());
+  if (has_retries_start) append_be(out, status.retries_start.value());
 }
 
 bool read_status(ByteReader& in, LogStatus& status) {
@@ -42,7 +49,12 @@ bool read_status(ByteReader& in, LogStatus& status) {
   status.log_start = read_offset(in);
   status.high_watermark = read_offset(in);
   if (status.intent == Intent::replace) status.replaced = read_offset(in);
-  return flags < 2 * kIsClosedFlag && status.intent <= Intent::replace &&
+  const auto read_optional = [&](uint8_t flag, Offset& offset) {
+    return (flags & flag) == 0 || (offset = read_offset(in)) > Offset(0);
+  };
+  return read_optional(kIsCompactedFlag, status.compacted_end) &&
+         read_optional(kHasRetriesStartFlag, status.retries_start) && flags < 2 * kHasRetriesStartFlag &&
+         status.intent <= Intent::replace &&
          std::min({status.log_start, status.high_watermark, status.replaced}) >= Offset(0);
 }
 
@@ -154,8 +166,11 @@ bool remove_segments(Offset first, const SegmentEntry& next, LogManifest& manife
   std::erase_if(manifest.copies, is_removed);
   if (manifest.needs_import()) return true;
   if (manifest.segments.back().base < next.base) manifest.segments.push_back(next);
-  std::erase_if(manifest.segments, is_removed);
-  const auto found = std::ranges::lower_bound(manifest.segments, first, {}, &SegmentEntry::base);
+  const auto at = [&](Offset base) {
+    return std::ranges::lower_bound(manifest.segments, base, {}, &SegmentEntry::base);
+  };
+  if (next.base < first) return false;
+  const auto found = manifest.segments.erase(at(first), at(next.base));
   return found->base == next.base && (found == manifest.segments.begin() || std::prev(found)->end <= first);
 }
 

@@ -66,6 +66,8 @@ struct LogStatus {
   uint32_t change_count = 0;  // of all intents so far
   Intent intent = Intent::none;
   Offset replaced;                // with Intent::replace: the base of the segment that compaction has written
+  Offset compacted_end{};         // see Log::compacted_end()
+  Offset retries_start{};         // no producer repeats a batch below this any more (producer_limit.h)
   bool is_new = false;            // the name of the partition directory may not be durable
   bool may_lack_records = false;  // see Log::may_lack_records()
   bool is_closed = false;         // a clean shutdown wrote this, and the files end where the manifest does
@@ -98,7 +100,7 @@ enum class RecordKind : uint8_t {
   manifest,  // the result of a load, or a part of a checkpoint
   truncate,  // an intent: the files are to be as this manifest says
   // These hold a status, and perhaps more.
-  status,   // a higher log start or high watermark, or the end of an intent
+  status,   // a higher log start, high watermark or compacted end, or the end of an intent
   synced,   // more bytes are synced, and older copies are needed no more
   batches,  // a copy of a segment's next bytes
   release,  // the segments below the given one have left the log

@@ -12,6 +12,13 @@ ChangeJob::ChangeJob(Disk& disk, Marks& marks, LogManifest manifest, bool is_rep
   OTTLA_ASSERT(manifest_.status.intent != Intent::none && !manifest_.needs_import(), directory_.name);
 }
 
+// It does not list the directory, because a pass replaces each of thousands of segments.
+ChangeJob::ChangeJob(Disk& disk, Marks& marks, LogManifest manifest, std::vector<Offset> originals)
+    : ChangeJob(disk, marks, std::move(manifest), false) {
+  to_unlink_ = std::move(originals);
+  phase_ = Phase::sync_name;
+}
+
 Job::Step ChangeJob::step() {
   const IoResult<Phase> next = advance();
   if (!next.ok()) error_ = next.error();
@@ -22,6 +29,10 @@ Job::Step ChangeJob::step() {
 IoResult<ChangeJob::Phase> ChangeJob::advance() {
   switch (phase_) {
     case Phase::list: return list();
+    case Phase::sync_name:
+      // An import, without the journal, would find neither the originals nor what has replaced them.
+      if (!to_unlink_.empty()) OTTLA_TRY_DONE(directory_.sync());
+      return Phase::unlink;
     case Phase::unlink:
       if (to_unlink_.empty()) return manifest_.status.intent == Intent::truncate ? Phase::cut : Phase::sync;
       OTTLA_TRY_DONE(unlink_segment(directory_.disk, directory_.name, to_unlink_.back()));
@@ -71,11 +82,10 @@ IoResult<ChangeJob::Phase> ChangeJob::list() {
     if (base >= first && base < end && !std::ranges::binary_search(manifest_.segments, base, {}, &SegmentEntry::base))
       to_unlink_.push_back(base);
   }
-  // An import, without the journal, would find neither the originals nor what has replaced them.
-  if (status.intent == Intent::replace && !to_unlink_.empty()) OTTLA_TRY_DONE(directory_.sync());
+  if (status.intent == Intent::replace) return Phase::sync_name;
   for (const Offset at : files.snapshots) {
     const SegmentEntry& last = manifest_.segments.back();
-    if (status.intent == Intent::truncate && (at > last.end || (at == last.base && last.snapshot_crc == 0)))
+    if (at > last.end || (at == last.base && last.snapshot_crc == 0))
       OTTLA_TRY_DONE(unlink_if_exists(directory_.disk, directory_.path(at, kSnapshotSuffix)));
   }
   return Phase::unlink;
@@ -115,6 +125,9 @@ IoResult<> ChangeJob::note_change() {
   // Appends go on during a replacement, so the manifest's end may not be durable yet.
   const bool is_truncation = manifest_.status.intent == Intent::truncate;
   content.synced_end = is_truncation ? manifest_.end() : manifest_.status.replaced;
+  // Otherwise each replacement would write the summaries of all segments. The seal after the pass restores them.
+  constexpr size_t kRewrittenSummariesMax = 256;
+  if (!is_truncation && content.segments.size() > kRewrittenSummariesMax) content.segments.clear();
   return write_side_file(directory_, content);
 }
 

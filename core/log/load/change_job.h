@@ -23,13 +23,15 @@ class ChangeJob final : public Job {
 
   // `is_repeated`: an earlier process has announced the change.
   ChangeJob(Disk& disk, Marks& marks, LogManifest manifest, bool is_repeated);
+  // For a replacement in a running log, which has renamed compaction's file. `originals` are the segments to delete.
+  ChangeJob(Disk& disk, Marks& marks, LogManifest manifest, std::vector<Offset> originals);
 
   Step step() override;
   [[nodiscard]] std::string_view name() const override { return kName; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
 
  private:
-  enum class Phase : uint8_t { list, unlink, cut, sync, note, over };
+  enum class Phase : uint8_t { list, sync_name, unlink, cut, sync, note, over };
   IoResult<Phase> advance();
   IoResult<Phase> list();
   IoResult<> cut_last_segment();

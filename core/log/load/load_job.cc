@@ -434,6 +434,8 @@ LoadJob::Next LoadJob::finish() {
   LogStatus& status = manifest.status;
   status.log_start = std::max(status.log_start, plan_.front().base);
   status.high_watermark = std::min(status.high_watermark, end);  // other records may take the place of those above
+  if (known_.needs_import() || end < status.compacted_end) status.compacted_end = Offset(0);
+  status.retries_start = known_.needs_import() ? Offset(0) : std::min(status.retries_start, end);
   status.is_new = false;
   manifest.epochs.truncate_end(log_.needs_truncation ? end : end + 1);
   manifest.epochs.truncate_start(status.log_start);

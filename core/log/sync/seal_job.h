@@ -5,8 +5,8 @@
 // one of them torn, it does not match its checksum, and is written again. The snapshot follows the side file, which has
 // its windows. Otherwise a load could start from it, and know only the last batch of each producer.
 //
-// Sealing one log takes a handful of syncs, each a wait for the device. So many logs that need a seal get it
-// in one job (SealAllJob). It writes every file under a temporary name, makes all of them durable with one
+// Sealing one log takes a handful of syncs, each a wait for the device. So many logs, or many
+// segments at a shutdown, are sealed in one job (SealAllJob). It writes every file under a temporary name, makes all of them durable with one
 // sync_all(), and then renames the side files and the others, with a sync_all() after each kind. If that fails, it does the
 // seals one by one.
 #pragma once
@@ -51,8 +51,10 @@ class SealJob final : public Job {
 
   [[nodiscard]] size_t unlinked_count() const { return unlinked_; }  // also after an error
 
+  // About how many syncs it takes: two for each of three files, and at a shutdown one for each index.
+  [[nodiscard]] size_t sync_count() const { return 6 + 2 * (input_.durable ? input_.indexes.size() : 1); }
+
   // --- For SealAllJob: the same in parts, without syncs
-  static constexpr size_t kSyncCount = 8;  // the approximate number of syncs in one seal
   IoResult<> write_all();
   IoResult<> rename_side_file();
   IoResult<> rename_auxiliary_files();

@@ -231,10 +231,10 @@ Log& fill(LogWorld& world) {
 
 void compact(LogWorld& world, Log& log) {
   sim::SeededEntropy entropy(1);
-  Compactor compactor(world.directory(), world.jobs, entropy, {.map_size_max = 1 << 12});
+  Compactor compactor(world.directory(), entropy, {.map_size_max = 1 << 12});
   world.external_job_handler = [&](JobId id, Job& job) { return compactor.completed(id, job, world.now); };
   const Compactor::Candidate candidate{.partition = log.partition(), .high_watermark = log.log_end()};
-  compactor.tick({&candidate, 1}, world.wall, world.now);
+  compactor.compact(candidate, world.wall, world.now);
   world.run_jobs();
   world.external_job_handler = nullptr;
 }

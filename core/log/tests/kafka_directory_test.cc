@@ -79,12 +79,12 @@ void write_and_compact(LogWorld& world, Log& log) {
   world.run_until_idle();
 
   sim::SeededEntropy entropy(1);
-  Compactor compactor(world.directory(), world.jobs, entropy, {});
+  Compactor compactor(world.directory(), entropy, {});
   world.external_job_handler = [&](JobId id, Job& job) { return compactor.completed(id, job, world.now); };
   const Compactor::Candidate candidate{log.partition(), log.log_end()};
   const int64_t size = log.size();
   for (int tick = 0; tick < 60 && compactor.passes_count() == 0; ++tick) {
-    compactor.tick({&candidate, 1}, world.wall, world.now);
+    compactor.compact(candidate, world.wall, world.now);
     world.run_until_idle();
   }
   world.external_job_handler = nullptr;

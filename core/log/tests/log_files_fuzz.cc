@@ -174,10 +174,6 @@ void journal_frames(BytesView bytes) {
   }
 }
 
-void cleaner_sum(BytesView bytes) {
-  if (decode_cleaner_checksum(bytes).ok()) OTTLA_ASSERT(bytes.size() == 14, bytes.size());
-}
-
 void side_file(BytesView bytes) {
   const auto content = decode_side_file(bytes);
   if (!content.ok()) return;
@@ -246,7 +242,7 @@ void producer_batch(BytesView bytes) {
 constexpr void (*kReaders[])(BytesView) = {offset_index,      time_index,         aborted_index,   leader_epochs,
                                            offset_checkpoint, partition_metadata, journal_records, side_file,
                                            producer_snapshot, producer_windows,   names,           producer_batch,
-                                           journal_frames,    cleaner_sum};
+                                           journal_frames};
 
 // The positions of a file's checksum, of the first byte that it covers, and of the end of those bytes.
 struct Checksum {
@@ -255,7 +251,7 @@ struct Checksum {
   size_t end = SIZE_MAX;
 };
 constexpr Checksum checksum_of(size_t kind) {
-  if (kind == 7 || kind == 13) return {4, 8};
+  if (kind == 7) return {4, 8};
   if (kind == 12) return {4, 8, kFrameHeaderSize};
   if (kind == 8) return {2, 6};
   return {0, 0};

@@ -81,7 +81,7 @@ node("log.message.timestamp.after.max.ms", int64, "3600000",
     .at_least(0).cluster_wide(),
 node("min.insync.replicas", int32, "1",
      "Minimum number of in-sync replicas for writes with acks=all. The bootstrapping node's value holds for the whole cluster.")
-    .at_least(1).cluster_wide(),
+    .at_least(1).on_node("2", kTwoCopies).cluster_wide(),
 node("compression.type", string, "producer", "Compression of stored batches; producer: as the producer sent them.")
     .one_of("uncompressed zstd lz4 snappy gzip producer").cluster_wide(),
 node("compression.gzip.level", int32, "-1", "Level of gzip where the broker compresses; -1: the library's default.")

@@ -4,8 +4,8 @@ node("default.replication.factor", int32, "1", "Number of replicas of topics tha
     .at_least(1).ours("3", "a record survives the loss of a node. Where nobody sets this, a cluster with fewer nodes has "
                            "as many replicas as nodes"),
 node("replica.lag.time.max.ms", int64, "30000",
-     "Time without catching up after which a follower leaves the ISR.")
-    .at_least(1).ours("3000", "producers wait for a slow follower for that long"),
+     "Time without catching up after which a follower leaves the ISR. Until then it slows producers down.")
+    .at_least(1),
 node("replica.socket.timeout.ms", int32, "30000", "Longest wait for a response from a leader.").at_least(1)
     .not_yet(kOneNode),
 node("replica.socket.receive.buffer.bytes", int32, "65536", "Receive buffer of the connection to a leader.")

@@ -104,9 +104,17 @@ node("ottla.replication.catch.up.bytes.per.second", int64, kNever,
     .at_least(1024)
     .on_node("104857600", "a new replica must leave the network and the disks to producers")
     .cluster_wide(),
+node("ottla.producer.retry.window.ms", int64, "360000",
+     "How long a partition remembers a producer at least, however many there are. It should exceed the producers' "
+     "delivery.timeout.ms.")
+    .at_least(0),
+node("ottla.replica.stall.timeout.ms", int64, "3000",
+     "Time without any progress after which a follower leaves the ISR, and a leader whose syncs hang is replaced. A lower "
+     "replica.lag.time.max.ms takes its place.")
+    .at_least(1),
 node("ottla.replication.window.bytes", int32, "4194304",
-     "Bytes that a leader sends to a follower before it waits for progress. A follower gets at most one window in each "
-     "round trip, and may hold two windows of each leader in memory.")
+     "Bytes that a leader sends to a follower before it waits for progress; on a slow link it sends less. A follower gets "
+     "at most one window in each round trip, and may hold two windows of each leader in memory.")
     .between(65536, 67108864),
 node("ottla.schema.registry.listener", string, nullptr,
      "Address of the schema registry, as host:port, or off. By default it has port 8081, or a free one if that is taken: "

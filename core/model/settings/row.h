@@ -29,6 +29,8 @@ inline constexpr std::string_view kAssignsAtOnce =
     "a new assignment is computed during the heartbeat that makes it necessary";
 inline constexpr std::string_view kNoWarmupTasks = "tasks move at once; there are no warm-up tasks";
 inline constexpr std::string_view kOneTaskAssignor = "the sticky task assignor is the only one, and it reads no tags";
+inline constexpr std::string_view kTwoCopies =
+    "acks=all then means two copies. Where nobody sets this, a partition with fewer than three replicas needs only one";
 
 // Parts that will be built.
 inline constexpr std::string_view kOneNode = "the nodes of a cluster do not use it yet";

@@ -41,7 +41,7 @@ topic("unclean.leader.election.enable", boolean, "false",
       "Lets an out-of-sync replica become the leader when no other is left. Records can be lost.")
     .falls_back_to("unclean.leader.election.enable"),
 topic("min.insync.replicas", int32, "1", "Minimum number of in-sync replicas for writes with acks=all.").at_least(1)
-    .falls_back_to("min.insync.replicas"),
+    .on_node("2", kTwoCopies).falls_back_to("min.insync.replicas"),
 topic("compression.type", string, "producer", "Compression of stored batches; producer: as the producer sent them.")
     .one_of("uncompressed zstd lz4 snappy gzip producer").falls_back_to("compression.type"),
 topic("compression.gzip.level", int32, "-1", "Level of gzip where the broker compresses; -1: the library's default.")

@@ -101,10 +101,78 @@ TEST(LogMaintenance, compacts_and_remembers_how_far) {
   const Values before = world.values("t");
   EXPECT_EQ(before.rbegin()->second, "k2=29");
   world.restart();
-  EXPECT_TRUE(world.disk().status("cleaner-offset-checkpoint").ok());
   EXPECT_EQ(world.values("t"), before);
   world.crash();
   EXPECT_EQ(world.values("t"), before);
+  EXPECT_EQ(world.ready("t").log().compacted_end(), Offset(29));
+}
+
+const replica_testing::Configs kCompacted = {{"cleanup.policy", "compact"}, {"segment.ms", "1000"}};
+
+// Gives the partition so many more segments, each with a record of the same key.
+void add_segments(ReplicaWorld& world, int32_t partition, int count) {
+  for (int i = 0; i < count; ++i) {
+    world.wall = world.wall + Duration::from_s(2);
+    ASSERT_TRUE(world.append("t", partition, {"k=" + std::to_string(i)}).ok());
+  }
+}
+
+// Runs the turns that the replicas ask for. The disk takes no time.
+void run_for(ReplicaWorld& world, Duration time) {
+  for (const Instant end = world.now + time; world.now < end; world.settle())
+    world.pass(std::clamp(world.replicas().next_deadline(), world.now, end) - world.now);
+}
+
+void sync_segments(ReplicaWorld& world) {
+  world.directory().sync_files();
+  world.settle();
+}
+
+TEST(LogMaintenance, compacts_one_log_after_the_other_without_a_pause_and_none_again_after_a_kill) {
+  ReplicaWorld world(25);
+  world.create_topic("t", 100, kCompacted);
+  for (int32_t partition = 0; partition < 100; ++partition) add_segments(world, partition, 4);
+  sync_segments(world);
+  run_for(world, Duration::from_s(16));
+  EXPECT_EQ(world.replicas().compaction_stats().passes_count, 100U);
+  EXPECT_EQ(world.replicas().compaction_stats().backlog.log_count, 0U);
+  for (int32_t partition = 0; partition < 100; ++partition) EXPECT_EQ(world.values("t", partition).size(), 2U);
+  world.kill();
+  run_for(world, Duration::from_s(60));
+  EXPECT_EQ(world.replicas().compaction_stats().passes_count, 0U);
+}
+
+TEST(LogMaintenance, loads_and_compacts_dormant_logs_as_fast_as_the_disk_allows) {
+  ReplicaWorld world(26);
+  world.create_topic("t", 200, kCompacted);
+  for (int32_t partition = 0; partition < 200; ++partition) add_segments(world, partition, 3);
+  world.restart();
+  run_for(world, Duration::from_s(31));  // log.initial.task.delay.ms is 30 s
+  EXPECT_EQ(world.replicas().compaction_stats().passes_count, 200U);
+}
+
+TEST(LogMaintenance, compacts_the_dirtiest_log_first_and_reports_the_backlog) {
+  ReplicaWorld world(27, {.node = {{"log.cleaner.io.max.bytes.per.second", "100"}}});
+  world.create_topic("t", 3, kCompacted);
+  add_segments(world, 0, 4);
+  add_segments(world, 1, 12);
+  add_segments(world, 2, 8);
+  sync_segments(world);
+  run_for(world, Duration::from_s(20));
+  const CompactionBacklog backlog = world.replicas().compaction_stats().backlog;
+  EXPECT_EQ(backlog.log_count, 3U);
+  EXPECT_EQ(backlog.dirty_size, 21 * world.ready("t").log().segment(0).size() + 1);  // one value has two digits
+  EXPECT_EQ(world.now - backlog.oldest_since, Duration::from_s(5));
+  std::vector<int32_t> order;
+  for (int second = 0; second < 100; ++second) {
+    run_for(world, Duration::from_s(1));
+    for (const int32_t partition : {0, 1, 2}) {
+      if (world.ready("t", partition).log().compacted_end() > Offset(0) && std::ranges::count(order, partition) == 0)
+        order.push_back(partition);
+    }
+  }
+  EXPECT_EQ(order, (std::vector<int32_t>{1, 2, 0}));
+  EXPECT_EQ(world.replicas().compaction_stats().backlog.log_count, 0U);
 }
 
 TEST(LogMaintenance, loses_nothing_when_the_broker_stops_during_a_compaction) {

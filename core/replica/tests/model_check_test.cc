@@ -29,6 +29,10 @@ TEST(ReplicationModel, reassignments) { expect_model_holds({.reassignments = tru
 
 TEST(ReplicationModel, min_isr_changes) { expect_model_holds({.power_cuts = false, .min_changes = true}); }
 
+TEST(ReplicationModel, reassignments_with_an_unset_min_isr) {
+  expect_model_holds({.power_cuts = false, .reassignments = true, .is_min_isr_unset = true});
+}
+
 TEST(ReplicationModel, durability_changes) { expect_model_holds({.durability_changes = true}); }
 
 TEST(ReplicationModel, noticed_restores) {

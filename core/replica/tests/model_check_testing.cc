@@ -305,6 +305,9 @@ class World {
       bool may_leave = true;
       Partition next = changed([&](auto& state) {
         if (!leaves) return;
+        // As in maybe_complete_reassignment(), the replicas that stay decide an unset minimum.
+        if (options_.is_min_isr_unset)
+          state.min_isr_size = effective_min_isr(kUnsetMinIsr, size(partition.assigned) - 1, 0);
         may_leave = may_remove_replica(state, id(b));
         remove_replica(state, id(b));
       });
@@ -564,7 +567,7 @@ explore_testing::SearchResult check_model(const ModelOptions& options, uint64_t 
                        .persisted = options.persisted,
                        .in_sync = kAllBrokers,
                        .in_elr = 0,
-                       .min_isr = 2,
+                       .min_isr = static_cast<uint8_t>(options.is_min_isr_unset ? kUnsetMinIsr : 2),
                        .assigned = kAllBrokers,
                        .on_disk = options.persisted,
                        .last_unclean_epoch = 0};

@@ -48,7 +48,8 @@ struct ModelOptions {
   bool disk_losses = false;    // a node comes back with an empty directory
   bool reassignments = false;  // the assignment changes
   bool durability_changes = false;
-  bool min_changes = false;  // min.insync.replicas becomes 1, and 2 again
+  bool min_changes = false;       // min.insync.replicas becomes 1, and 2 again
+  bool is_min_isr_unset = false;  // it follows the number of replicas
   Restores restores = Restores::none;
   bool unclean_elections = false;
   bool delays = true;  // without them, metadata, reports, requests for an ISR and restarts take effect at once

@@ -13,7 +13,7 @@ using replica_testing::ReplicaWorld;
 using Verdict = ReplicationResponse::Verdict;
 
 constexpr LeaderEpoch kEpoch{0};  // of the log, too
-constexpr Duration kLagMax = Duration::from_s(3);
+constexpr IsrTimeouts kTimeouts{.lag = Duration::from_s(30), .stall = Duration::from_s(3)};
 
 class PartitionLeaderTest : public testing::Test {
  protected:
@@ -64,13 +64,23 @@ class PartitionLeaderTest : public testing::Test {
   }
   // The ISR that the leader requests now.
   std::vector<int32_t> requested_isr() {
-    leader_.maybe_alter_isr(own(), kLagMax);
+    leader_.maybe_alter_isr(own(), kTimeouts, windows_);
     std::vector<int32_t> ids;
     if (const auto request = leader_.take_request(now_)) {
       for (const AlterIsrRequest::Member& member : request->members) ids.push_back(member.id.value());
       reported_on_disk_ = request->on_disk;
     }
     return ids;
+  }
+  // The in-sync window of the link to broker 3.
+  SendWindow& link() {
+    return windows_.insert({BrokerId(3), {SendWindow(1 << 20), SendWindow(1 << 20)}}).first->second[0];
+  }
+  // Each second the log grows by two records, which broker 2 gets at once.
+  void pass_a_second() {
+    now_ = now_ + Duration::from_s(1);
+    append(2);
+    report(2, 1, log().log_end().value(), log().log_end().value());
   }
   using Ids = std::vector<int32_t>;
 
@@ -80,6 +90,7 @@ class PartitionLeaderTest : public testing::Test {
   bool persisted_ = false;
   bool reported_on_disk_ = false;  // by its last request
   LeaderTail::Memory tails_;
+  SendWindows windows_;
   PartitionLeader leader_{BrokerId(1), TopicId(), PartitionIndex(0), tails_};
 };
 
@@ -128,7 +139,7 @@ TEST_F(PartitionLeaderTest, waits_for_a_follower_as_soon_as_it_is_in_the_pending
   EXPECT_EQ(report(2, 1, 5), Offset(5));
 }
 
-TEST_F(PartitionLeaderTest, removes_a_lagging_follower_from_the_isr) {
+TEST_F(PartitionLeaderTest, removes_a_silent_follower_from_the_isr) {
   open(2, 1, 0);
   open(3, 1, 0);
   report(2, 1, 4);
@@ -137,9 +148,9 @@ TEST_F(PartitionLeaderTest, removes_a_lagging_follower_from_the_isr) {
   EXPECT_EQ(requested_isr(), Ids());
   append(1);
   EXPECT_EQ(report(2, 1, 5), Offset(4));
-  now_ = now_ + kLagMax - Duration::from_ms(1);
+  now_ = now_ + kTimeouts.stall - Duration::from_ms(1);
   EXPECT_EQ(requested_isr(), Ids());
-  EXPECT_EQ(leader_.next_deadline(kLagMax), now_ + Duration::from_ms(1));
+  EXPECT_EQ(leader_.next_deadline(kTimeouts), now_ + Duration::from_ms(1));
   now_ = now_ + Duration::from_ms(1);
   EXPECT_EQ(requested_isr(), (Ids{1, 2}));
   EXPECT_EQ(report(2, 1, 5), Offset(4));  // the controller may not have written it yet
@@ -158,6 +169,98 @@ TEST_F(PartitionLeaderTest, keeps_a_follower_that_keeps_up_with_a_log_that_grows
     now_ = now_ + Duration::from_ms(500);
     EXPECT_EQ(requested_isr(), Ids());
   }
+}
+
+TEST_F(PartitionLeaderTest, keeps_a_slow_follower_until_it_lags_for_the_longer_timeout) {
+  open(2, 1, 0);
+  open(3, 1, 0);
+  append(100);
+  for (int64_t second = 1; second < 30; ++second) {
+    pass_a_second();
+    report(3, 1, second / 2);
+    ASSERT_EQ(requested_isr(), Ids()) << second;
+  }
+  now_ = now_ + Duration::from_s(2);
+  report(3, 1, 20);
+  EXPECT_EQ(requested_isr(), (Ids{1, 2}));
+}
+
+TEST_F(PartitionLeaderTest, keeps_a_follower_whose_batches_wait_for_a_link_that_delivers_others) {
+  open(2, 1, 0);
+  open(3, 1, 0);
+  link().on_sent(100'000, now_);
+  for (uint64_t second = 1; second <= 20; ++second) {
+    pass_a_second();
+    link().on_received(second * 1000, now_);
+    ASSERT_EQ(requested_isr(), Ids()) << second;
+  }
+  // The link is congested, so it gets six seconds for retransmissions.
+  for (int second = 1; second <= 9; ++second) {
+    pass_a_second();
+    EXPECT_EQ(requested_isr(), second < 9 ? Ids() : (Ids{1, 2})) << "the link is silent for " << second;
+  }
+}
+
+TEST_F(PartitionLeaderTest, removes_a_follower_that_receives_its_batches_and_never_syncs_them) {
+  persisted_ = true;
+  open(2, 1, 0);
+  open(3, 1, 0);
+  for (int second = 0; second <= 3; ++second) {
+    ASSERT_EQ(leader_.next_chunk(BrokerId(3), own(), log(), 1 << 20).what, PartitionLeader::Chunk::What::batches);
+    link().on_sent(1000, now_);
+    leader_.on_sent(BrokerId(3), ReplicationWindow::in_sync, link().sent());
+    link().on_received(link().sent(), now_);
+    report(3, 1, log().log_end().value(), 0);
+    EXPECT_EQ(requested_isr(), second < 3 ? Ids() : (Ids{1, 2})) << second;
+    pass_a_second();
+  }
+}
+
+// Below min ISR the high watermark stands still, so a follower may have reached it and lag all the same.
+TEST_F(PartitionLeaderTest, adds_no_follower_that_it_would_remove_at_once) {
+  open(3, 1, 0);
+  apply_image({1}, 11);
+  append(100);
+  for (int64_t second = 1; second <= 40; ++second) {
+    now_ = now_ + Duration::from_s(1);
+    report(3, 1, second <= 20 ? 0 : second / 20);
+    if (second > 1) {
+      ASSERT_EQ(requested_isr(), Ids()) << second;
+    }
+  }
+  report(3, 1, 104);
+  EXPECT_EQ(requested_isr(), (Ids{1, 3}));
+}
+
+TEST(SendWindow, grows_on_a_fast_link_and_holds_a_short_queue_on_a_slow_one) {
+  SendWindow window(4 << 20);
+  Instant now;
+  const auto fill_and_deliver = [&](int64_t bytes_per_second) {
+    while (window.has_room()) window.on_sent(window.size() / 4, now);
+    now =
+        now + Duration::from_us(static_cast<int64_t>(window.sent() - window.received()) * 1'000'000 / bytes_per_second);
+    window.on_received(window.sent(), now);
+  };
+  for (int round = 0; round < 4; ++round) fill_and_deliver(1'000'000'000);
+  EXPECT_EQ(window.size(), 4U << 20);
+  for (int round = 0; round < 20; ++round) {
+    fill_and_deliver(500'000);
+    if (round == 0) continue;
+    EXPECT_LT(window.round_trip(), Duration::from_ms(600));
+    EXPECT_GT(window.round_trip(), Duration::from_ms(200));
+  }
+}
+
+TEST(IsrChangeLog, writes_ten_lines_in_an_interval_and_then_a_sum) {
+  sim::SimLog lines;
+  lines.set_min_level(LogLevel::info);
+  IsrChangeLog log(lines);
+  for (int32_t index = 0; index < 1000; ++index)
+    log.add({"t", PartitionIndex(index)}, kEpoch, {BrokerId(2), IsrUpdate::Cause::stalled}, 2, Instant());
+  log.tick(Instant() + Duration::from_s(10));
+  const std::string text = lines.text();
+  EXPECT_EQ(std::ranges::count(text, '\n'), 11) << text;
+  EXPECT_NE(text.find("followers_removed=990"), std::string::npos) << text;
 }
 
 // The topic becomes persisted. What was acknowledged before is only in the page caches.
@@ -181,7 +284,7 @@ TEST_F(PartitionLeaderTest, reports_when_all_disks_have_what_was_acknowledged) {
 
   leader_.on_alter_isr_result(10, AlterIsrResult::refused, now_);
   EXPECT_EQ(requested_isr(), Ids()) << "not at once";
-  const Instant later = leader_.next_deadline(kLagMax);
+  const Instant later = leader_.next_deadline(kTimeouts);
   ASSERT_NE(later, Instant::never());
   now_ = later;
   EXPECT_EQ(requested_isr(), (Ids{1, 2, 3}));

@@ -35,6 +35,14 @@ TEST(ReplicaRules, keep_the_effective_min_isr_while_replicas_are_added) {
   EXPECT_EQ(effective_min_isr(2, 2, 2), 1U);
 }
 
+TEST(ReplicaRules, need_two_replicas_from_three_on_if_nobody_has_set_min_isr) {
+  EXPECT_EQ(effective_min_isr(kUnsetMinIsr, 1, 0), 1U);
+  EXPECT_EQ(effective_min_isr(kUnsetMinIsr, 2, 0), 1U);
+  EXPECT_EQ(effective_min_isr(kUnsetMinIsr, 3, 1), 1U);
+  EXPECT_EQ(effective_min_isr(kUnsetMinIsr, 3, 0), 2U);
+  EXPECT_EQ(effective_min_isr(kUnsetMinIsr, 5, 0), 2U);
+}
+
 TEST(ReplicaRules, truncate_fully_where_nothing_can_be_compared) {
   EXPECT_TRUE(needs_full_truncation(Offset(0), Offset(4), Offset(5)));
   EXPECT_TRUE(needs_full_truncation(Offset(0), Offset(5), Offset(5)));

@@ -92,6 +92,7 @@ struct DescribeLogDirsResponse {
     bool ottla_is_stalled = false;   // its syncs hang, or did a moment ago
     bool ottla_is_restored = false;  // it was an older copy when the broker started
     int64_t ottla_slow_sync_ms = 0;  // how long a slow sync has taken a moment ago
+    Array<String> ottla_strays;      // some of the folders that were set aside, and have records
 
     static constexpr auto fields() {
       using M = LogDir;
@@ -107,7 +108,21 @@ struct DescribeLogDirsResponse {
                           field<&M::ottla_sync_age_ms>(since(2)).tagged(kFirstOttlaTag + 3),
                           field<&M::ottla_is_stalled>(since(2)).tagged(kFirstOttlaTag + 4),
                           field<&M::ottla_is_restored>(since(2)).tagged(kFirstOttlaTag + 5),
-                          field<&M::ottla_slow_sync_ms>(since(2)).tagged(kFirstOttlaTag + 6));
+                          field<&M::ottla_slow_sync_ms>(since(2)).tagged(kFirstOttlaTag + 6),
+                          field<&M::ottla_strays>(since(2)).tagged(kFirstOttlaTag + 7));
+    }
+  };
+
+  // Memory of the broker that is short.
+  struct Shortage {
+    String what;                  // "groups" or "transactions", whichever the largest holder has; or "producers"
+    String user;                  // that holder; empty: anonymous clients
+    int8_t percent = 0;           // that is used, at most 100
+    int8_t failover_percent = 0;  // that would be, if another broker failed
+
+    static constexpr auto fields() {
+      using M = Shortage;
+      return wire::fields(field<&M::what>(), field<&M::user>(), field<&M::percent>(), field<&M::failover_percent>());
     }
   };
 
@@ -118,6 +133,8 @@ struct DescribeLogDirsResponse {
   bool ottla_is_isolated = false;
   int64_t ottla_clock_skew_ms = 0;      // by how much its clock is ahead; 0 unless that counts as wrong
   bool ottla_has_clock_jumped = false;  // the skew is that of a jump, and no majority has compared the clock
+  Array<Shortage> ottla_shortages;
+  Array<String> ottla_foreign_nodes;  // of other clusters, which it refuses; each as "node 1 at host:port"
 
   static constexpr auto fields() {
     using M = DescribeLogDirsResponse;
@@ -127,7 +144,9 @@ struct DescribeLogDirsResponse {
                         field<&M::ottla_broker_epoch>(since(2)).tagged(kFirstOttlaTag),
                         field<&M::ottla_is_isolated>(since(2)).tagged(kFirstOttlaTag + 1),
                         field<&M::ottla_clock_skew_ms>(since(2)).tagged(kFirstOttlaTag + 2),
-                        field<&M::ottla_has_clock_jumped>(since(2)).tagged(kFirstOttlaTag + 3));
+                        field<&M::ottla_has_clock_jumped>(since(2)).tagged(kFirstOttlaTag + 3),
+                        field<&M::ottla_shortages>(since(2)).tagged(kFirstOttlaTag + 4),
+                        field<&M::ottla_foreign_nodes>(since(2)).tagged(kFirstOttlaTag + 5));
   }
 };
 

@@ -59,7 +59,7 @@ class ClusterFaults(FaultApi):
     def slow_follower(self, node: Node | int, delay: Seconds) -> Fault:
         """Delays the records that a node replicates. Those on their way are lost if their leader is killed.
 
-        Writes with acks=all wait for the node, until it leaves their ISR after replica.lag.time.max.ms (3 s).
+        Writes with acks=all wait for the node, until it leaves their ISR after ottla.replica.stall.timeout.ms (3 s).
         """
         self._await_unhindered_sends()
         return Fault(self, self._fault("slow_follower", node=node, delay_ms=duration_ms("delay", delay)))

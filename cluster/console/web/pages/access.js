@@ -126,7 +126,9 @@ export default function access(page) {
   const deleteUser = (/** @type {string} */ user) =>
     openDialog(page, {
       title: `Delete ${user}`,
-      text: "The user can no longer authenticate, and its connections end. Its ACLs stay.",
+      text:
+        "The user loses its password, and its connections end. " +
+        "Its ACLs stay, and apply to any token or certificate with that name.",
       confirm: user,
       command: () => format.command("user", "remove", user),
       verb: "Delete",

@@ -195,7 +195,7 @@ void ScriptedRun::compact(const std::string& topic) {
     const Compactor::Candidate candidate{{topic, PartitionIndex(0)}, log->log_end()};
     for (int tick = 0; tick < 10 && compactor_->passes_count() == 0; ++tick) {
       world_.now = world_.now + Duration::from_s(20);
-      compactor_->tick({&candidate, 1}, world_.wall, world_.now);
+      compactor_->compact(candidate, world_.wall, world_.now);
       world_.run_until_idle();
     }
   }

@@ -59,9 +59,7 @@ class ScriptedRun {
     return options;
   }
 
-  void begin() {
-    compactor_ = std::make_unique<Compactor>(world_.directory(), world_.jobs, entropy_, Compactor::Options{});
-  }
+  void begin() { compactor_ = std::make_unique<Compactor>(world_.directory(), entropy_, Compactor::Options{}); }
   Log* ready(const std::string& topic);
 
   // --- The steps of the script

@@ -217,8 +217,7 @@ TEST_F(TornTail, of_transactions_across_rolls_before_the_sync) {
 
 class TornTailOfCompacted : public TornTail {
  protected:
-  TornTailOfCompacted()
-      : scenario(compacted()), entropy_(1), compactor_(scenario.world.directory(), scenario.world.jobs, entropy_, {}) {
+  TornTailOfCompacted() : scenario(compacted()), entropy_(1), compactor_(scenario.world.directory(), entropy_, {}) {
     scenario.world.external_job_handler = [this](JobId id, Job& job) {
       return compactor_.completed(id, job, scenario.world.now);
     };
@@ -237,7 +236,7 @@ class TornTailOfCompacted : public TornTail {
     scenario.checkpoint();
     const Compactor::Candidate candidate{{"t", PartitionIndex(0)}, scenario.log().log_end()};
     const int64_t size = scenario.log().size();
-    compactor_.tick({&candidate, 1}, scenario.world.wall, scenario.world.now);
+    compactor_.compact(candidate, scenario.world.wall, scenario.world.now);
     scenario.world.run_until_idle();
     EXPECT_EQ(compactor_.passes_count(), 1U);
     EXPECT_LT(scenario.log().size(), size);

@@ -106,14 +106,5 @@ TEST(CleanShutdown, is_written_as_kafka_does) {
   }
 }
 
-TEST(CleanerSum, has_the_checksum_and_is_rejected_when_truncated_or_flipped) {
-  const BytesView checkpoint = BytesView::of("0\n1\norders 7 4711\n");
-  const std::string bytes = written_by([&](BytesBuffer& out) { encode_cleaner_checksum(checkpoint, out); });
-  EXPECT_EQ(*decode_cleaner_checksum(BytesView::of(bytes)), crc32c(checkpoint));
-  expect_truncations_rejected(bytes, decode_cleaner_checksum);
-  log_testing::expect_flips_rejected(bytes, decode_cleaner_checksum);
-  EXPECT_FALSE(decode_cleaner_checksum(BytesView::of(bytes + "x")).ok());
-}
-
 }  // namespace
 }  // namespace ottla

@@ -174,7 +174,7 @@ void HistoryRun::compact(const Operation& operation) {
     }
     const Compactor::Candidate candidate{.partition = partition_, .high_watermark = high_watermark()};
     const uint64_t passes = cleaner_->passes_count();
-    cleaner_->tick({&candidate, 1}, now(), clock_.now());
+    cleaner_->compact(candidate, now(), clock_.now());
     if (!blocking) return;
     run_while([&] { return cleaner_->is_compacting(*log); }, events_max);
     if (cleaner_->passes_count() > passes) return;

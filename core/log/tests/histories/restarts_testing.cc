@@ -31,7 +31,7 @@ bool HistoryRun::start() {
   auto started = LogDirectory::start(disk_, *jobs_, lines_, marks_, entropy_, options_, clock_.now());
   if (!started.ok()) return false;
   directory_ = std::move(*started);
-  cleaner_ = std::make_unique<Compactor>(*directory_, *jobs_, entropy_, Compactor::Options{.map_size_max = 1 << 12});
+  cleaner_ = std::make_unique<Compactor>(*directory_, entropy_, Compactor::Options{.map_size_max = 1 << 12});
   return true;
 }
 
@@ -95,7 +95,7 @@ bool HistoryRun::run_to_stop() {
   if (over() || !disk_.has_power()) return false;
   cleaner_->stop();
   directory_->stop();
-  const auto stopped = [this] { return directory_->stopped() && !cleaner_->saving(); };
+  const auto stopped = [this] { return directory_->stopped(); };
   if (!step_until(stopped) || !disk_.has_power()) return false;
   Log* found = log();
   return found != nullptr && found->state() == LogState::ready && found->synced_end() == found->log_end();

@@ -27,7 +27,10 @@ void draw_machine(const FaultPlan& plan, Prng prng, SimMachine::Options& machine
   if (has(Fault::short_turns)) machine.turn_work_max = prng.between(1, 50);
   if (has(Fault::few_descriptors)) machine.files_open_max = limits::kFilesOpenMin;
   machine.descriptors_max = machine.files_open_max;
-  if (has(Fault::short_lag_time)) set("replica.lag.time.max.ms", prng.between(50, 500));
+  if (has(Fault::short_lag_time)) {
+    const int64_t timeout_ms = prng.between(50, 500);
+    set(timeout_ms % 2 == 0 ? "replica.lag.time.max.ms" : "ottla.replica.stall.timeout.ms", timeout_ms);
+  }
   if (has(Fault::small_metadata_messages)) machine.metadata_append_size_max = 1;
   if (has(Fault::small_replication_window)) machine.replication_window_size = size_t{100} << prng.below(7);
   if (has(Fault::no_disk_reserve)) set("ottla.disk.reserve.bytes", 0);

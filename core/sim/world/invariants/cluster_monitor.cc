@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/log/files/checkpoints.h"
+#include "core/replica/follower_lag.h"
 
 namespace ottla::sim {
 namespace {
@@ -21,6 +22,11 @@ ReportedEvent read_event(BrokerId node, NodeEvent kind, std::span<const LogField
     case NodeEvent::stray_set_aside: event.is_unknown_partition = field("why", false).text == kNoSuchPartition; break;
     case NodeEvent::truncation_refused:
       event.leader = BrokerId(static_cast<int32_t>(field("leader", true).number));
+      break;
+    case NodeEvent::isr_shrunk:
+      if (field("why", false).text == kRemovedByController) return event;
+      event.follower = BrokerId(static_cast<int32_t>(field("follower", true).number));
+      event.leader_epoch = LeaderEpoch(static_cast<int32_t>(field("leader_epoch", true).number));
       break;
     case NodeEvent::records_lost:
       event.first_offset = Offset(field("first_offset", true).number);
@@ -100,6 +106,7 @@ void ClusterMonitor::check_event(const ReportedEvent& event) {
       under_repair_.erase(replica);
       if (damaged_.contains(replica)) damaged_[replica] = false;
       break;
+    case NodeEvent::isr_shrunk: return check_isr_removal(event);
     case NodeEvent::older_copy_found: is_right = restored.contains(event.node); break;
     case NodeEvent::truncation_refused:
       is_right = is_damaged(event.partition, event.leader) && invariants_.exempt(Exemption::damaged_leader);
@@ -118,6 +125,18 @@ void ClusterMonitor::check_event(const ReportedEvent& event) {
   invariants_.report_violation("no fault explains that " + SimTrace::name(event.node) + " reports " +
                                std::string(kNodeEvents[static_cast<size_t>(event.kind)].name) +
                                (event.partition.topic.empty() ? "" : " of " + event.partition.text()));
+}
+
+// An ISR does not flap: a follower that has rejoined stays for at least half of the shorter timeout.
+void ClusterMonitor::check_isr_removal(const ReportedEvent& event) {
+  if (event.follower == kNoBroker) return;
+  const Instant now = world_.clock().now();
+  const auto [last, is_first] = isr_removals_.try_emplace(event, now);
+  const Duration since = now - std::exchange(last->second, now);
+  SimMachine& leader = world_.machine(static_cast<size_t>(event.node.value() - 1));
+  if (is_first || since >= IsrTimeouts::of(leader.settings()).stall / 2) return;
+  invariants_.report_violation("the ISR of " + event.partition.text() + " flaps: " + SimTrace::name(event.follower) +
+                               " has left it twice in " + std::to_string(since.ms()) + " ms");
 }
 
 std::string ClusterMonitor::disagreement() {

@@ -21,6 +21,8 @@ struct ReportedEvent {
   BrokerId node;
   TopicPartition partition{};
   BrokerId leader = kNoBroker;
+  BrokerId follower = kNoBroker;  // that its leader has asked to remove from the ISR
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;
   Offset first_offset{-1};
   Offset last_offset{-1};
   bool is_unknown_partition = false;
@@ -92,6 +94,7 @@ class ClusterMonitor {
 
   void count_partition_changes(const MetadataImage& image);
   void check_event(const ReportedEvent& event);
+  void check_isr_removal(const ReportedEvent& event);
   void forget_recovered_nodes();
 
   World& world_;
@@ -101,6 +104,7 @@ class ClusterMonitor {
   std::set<ReportedEvent> loss_reports_;
   std::map<std::pair<TopicPartition, BrokerId>, bool> damaged_;  // ever; and whether no repair has followed
   Replicas under_repair_;
+  std::map<ReportedEvent, Instant> isr_removals_;  // the latest of each follower in each leader epoch
   EventCounts event_counts_;
   // The nodes that count as lost, with the registration that has ended.
   std::map<TopicPartition, std::map<BrokerId, int64_t>> lost_;

@@ -116,6 +116,7 @@ class SimMachine {
   void slow_down_syncs(Duration delay, Duration duration);
   // The next start takes the node's id, its cluster and the voters from here, and not from the options.
   void set_cluster(FoundCluster found);
+  [[nodiscard]] const SettingValues& settings() const { return *settings_; }  // of the running process
   // Writes into the node's settings file, which is read at the next start.
   void write_setting(const std::string& name, const std::string& value) { options_.settings[name] = value; }
 

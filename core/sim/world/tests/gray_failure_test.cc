@@ -338,7 +338,7 @@ TEST_F(GrayFailure, a_leader_whose_syncs_hang_is_replaced_and_leads_again_later)
   }
 }
 
-// No single sync lasts replica.lag.time.max.ms, but a write that waits for two would time out again and again.
+// No single sync lasts ottla.replica.stall.timeout.ms, but a write that waits for two would time out again and again.
 TEST_F(GrayFailure, a_leader_whose_syncs_are_all_slow_is_replaced) {
   ASSERT_NO_FATAL_FAILURE(begin(1, {}));
   const size_t slow = (controller() + 1) % 3;

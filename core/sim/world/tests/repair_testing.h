@@ -31,12 +31,14 @@ class Repair : public testing::Test {
     int16_t factor = 3;
     std::map<std::string, std::string> settings{};
     bool has_producer = true;
+    int64_t link_bytes_per_second = 0;
   };
 
   void begin(uint64_t seed, const Shape& shape) {
     producer_.reset();
     invariants_ = std::make_unique<Invariants>(seed);
     WorldOptions options{.machine_count = shape.node_count, .controller_count = shape.controller_count};
+    options.link_bytes_per_second = shape.link_bytes_per_second;
     options.trace = trace_from_environment();
     options.machine.disk_count = shape.disk_count;
     options.machine.settings = shape.settings;

@@ -239,7 +239,8 @@ class Cluster {
                                               {"process.roles", node.is_controller() ? "controller" : "broker", 0},
                                               {"log.dirs", "sim", 0},
                                               {"listeners", "PLAINTEXT://127.0.0.1:9092", 0},
-                                              {"replica.lag.time.max.ms", "3600000", 0}};
+                                              {"replica.lag.time.max.ms", "3600000", 0},
+                                              {"ottla.replica.stall.timeout.ms", "3600000", 0}};
     const SettingReport settings = load_settings(node.settings, properties);
     if (!settings.ok()) return fail(settings.errors.front().text);
     BytesBuffer owner;

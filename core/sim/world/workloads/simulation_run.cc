@@ -3,9 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/io/whole_file.h"
-#include "core/log/files/checkpoints.h"
 #include "core/model/topic_name.h"
+#include "core/replica/replica.h"
 #include "core/sim/world/faults/cluster_shape.h"
 #include "core/wire/messages/10_find_coordinator.h"
 
@@ -131,15 +130,12 @@ void SimulationRun::create_coordinator_topics() {
 uint64_t SimulationRun::compacted_count(std::string_view topic) {
   uint64_t count = 0;
   for (size_t node = 0; node < world_.machine_count(); ++node) {
-    SimMachine& machine = world_.machine(node);
-    for (size_t i = 0; i < machine.disk_count(); ++i) {
-      const auto file = read_whole_file(machine.disk(i), kCleanerFile, 1 << 20);
-      if (!file.ok()) continue;  // nothing on this disk was compacted yet
-      const auto lines = decode_offset_checkpoint(file.value().view());
-      if (!lines.ok()) continue;
-      for (const OffsetCheckpointLine& line : lines.value()) {
-        if (line.partition.topic == topic && line.offset > Offset(0)) ++count;
-      }
+    if (!world_.machine(node).ready()) continue;
+    const Broker& broker = world_.machine(node).broker();
+    const TopicImage* image = broker.image()->find_topic(topic);
+    for (int32_t index = 0; image != nullptr && index < std::ssize(image->partitions); ++index) {
+      const Replica* replica = broker.replica(*image, PartitionIndex(index));
+      if (replica != nullptr && replica->log().compacted_end() > Offset(0)) ++count;
     }
   }
   return count;
@@ -155,7 +151,7 @@ RunOutcome SimulationRun::run() {
     wait([&] { return monitor_.has_formed(); }, "not all brokers are ready");
   for (const auto phase : {&SimulationRun::begin, &SimulationRun::start_faults, &SimulationRun::run_with_faults,
                            &SimulationRun::finish_work, &SimulationRun::inject_last_fault,
-                           &SimulationRun::check_operators, &SimulationRun::check}) {
+                           &SimulationRun::check_operators, &SimulationRun::check, &SimulationRun::check_backlogs}) {
     if (!violated()) (this->*phase)();
   }
   finish();
@@ -263,6 +259,15 @@ void SimulationRun::check_operators() {
   if (voter_admin_.has_value()) {
     counts[Fault::voter_change] = voter_admin_->change_count();
     wait([&] { return voter_admin_->check(); }, "DescribeQuorum gets no response");
+  }
+}
+
+// The followers' backlogs have drained in wait_until_healthy().
+void SimulationRun::check_backlogs() {
+  for (size_t node = 0; node < world_.machine_count(); ++node) {
+    SimMachine& machine = world_.machine(node);
+    wait([&] { return !machine.ready() || machine.broker().dirty_log_count() == 0; },
+         "the backlog of compaction does not drain");
   }
 }
 

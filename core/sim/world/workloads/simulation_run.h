@@ -68,7 +68,7 @@ class SimulationRun {
                      wire::Version highest = wire::kVersionLast, const ClientTarget& to = {});
   [[nodiscard]] bool violated() const { return !invariants_.violation().empty(); }
   void check_responses();
-  // Partitions of the topic that have been compacted, by the broker's own checkpoints.
+  // Replicas of the topic that have been compacted.
   uint64_t compacted_count(std::string_view topic);
 
   [[nodiscard]] bool is_cluster() const { return world_.machine_count() > 1; }
@@ -90,6 +90,7 @@ class SimulationRun {
   void inject_last_fault();
   bool wait_until_healthy();
   void check_operators();
+  void check_backlogs();
   void finish();
 
   ReplicaInvariants replica_invariants_;

@@ -1,0 +1,250 @@
+"""Volumes that are not mounted, folders that an operator has moved, and a damaged metadata log."""
+
+import contextlib
+import re
+import shutil
+import signal
+import struct
+
+import pytest
+from fleet import Fleet
+from node_program import eventually, ottla
+from recover_test import files, recover
+
+NUMBERS = [str(number) for number in range(100)]
+METADATA = "__cluster_metadata-0/00000000000000000000.log"
+
+
+def words(text):
+    return " ".join(text.split())
+
+
+def diagnosis(nodes):
+    return words(nodes.run("cluster", check=False).stdout)
+
+
+@contextlib.contextmanager
+def founded_by_the_first(folder, count, settings=None):
+    """Each node has the data directories `a` and `b`. All but the first have ottla.join."""
+    with contextlib.closing(Fleet(folder, settings, count)) as nodes:
+        for node in nodes:
+            node.a, node.b = node.folder / "a", node.folder / "b"
+            node.data = f"{node.a},{node.b}"
+            del node.settings["controller.quorum.bootstrap.servers"]
+            if node.id > 1:
+                node.settings["ottla.join"] = nodes[1].address
+            node.start().await_ready()
+        yield nodes
+
+
+def write_numbers(nodes, *options):
+    nodes.run("topic", "create", "t", "--partitions", "2", *options)
+    for partition in (0, 1):
+        nodes.run("produce", "t", "--partition", str(partition), input="\n".join(NUMBERS[partition::2]))
+
+
+def read_numbers(nodes, *options):
+    return sorted(nodes.run("consume", "t", *options).split(), key=int)
+
+
+@contextlib.contextmanager
+def unmounted(directory):
+    mounted = directory.rename(directory.with_suffix(".volume"))
+    directory.mkdir()
+    yield
+    shutil.rmtree(directory)
+    mounted.rename(directory)
+
+
+def refused_start(node):
+    assert node.start().process.wait(30) > 0
+    return words(node.log())
+
+
+@pytest.mark.parametrize(("count", "settings"), [(1, {}), (3, {}), (1, {"ottla.secure": "true"})])
+def test_a_node_whose_first_directory_is_empty_refuses_and_changes_nothing(tmp_path, count, settings):
+    with founded_by_the_first(tmp_path, count) as nodes:
+        write_numbers(nodes)
+        first = nodes[1]
+        first.stop()
+        before, usual = files(first.b), first.settings
+        with unmounted(first.a):
+            first.settings = usual | ({"listeners": f"SASL_SSL://{first.address}", **settings} if settings else {})
+            assert f"{first.a}: is empty, but this node's other data directories are in use" in refused_start(first)
+            assert files(first.b) == before and not any(files(first.a).values())
+        first.settings = usual
+        first.start().await_ready()
+        assert read_numbers(nodes) == NUMBERS
+        assert eventually(lambda: "Nothing is wrong" in diagnosis(nodes)), diagnosis(nodes)
+
+
+def test_a_node_that_has_lost_its_first_disk_rejoins(tmp_path):
+    with founded_by_the_first(tmp_path, 3) as nodes:
+        write_numbers(nodes)
+        nodes[1].stop()
+        shutil.rmtree(nodes[1].a)
+        nodes[1].settings["ottla.join"] = nodes[2].address
+        nodes[1].start().await_ready()
+        assert eventually(lambda: "Nothing is wrong" in diagnosis(nodes)), diagnosis(nodes)
+        nodes[2].stop()
+        assert read_numbers(nodes) == NUMBERS
+
+
+@pytest.mark.parametrize("settings", [{}, {"ottla.cluster.id": "AAECAwQFBgcICQoLDA0ODw"}], ids=["new id", "same id"])
+def test_two_foundings_refuse_and_report_each_other(tmp_path, settings):
+    with founded_by_the_first(tmp_path, 3, settings) as nodes:
+        write_numbers(nodes)
+        assert eventually(lambda: "Nothing is wrong" in diagnosis(nodes))
+        first = nodes[1]
+        first.stop()
+        with unmounted(first.a), unmounted(first.b):
+            first.start()
+            assert eventually(lambda: first.probe("live")[0] == 200 and first.metrics()["ottla_foreign_nodes"] > 0)
+            assert eventually(lambda: nodes[2].metrics()["ottla_foreign_nodes"] + nodes[3].metrics()["ottla_foreign_nodes"])
+            assert eventually(lambda: "belongs to another cluster than node 1" in words(first.run("cluster").stdout))
+            assert re.search("[Aa]nother cluster", words(nodes[2].run("cluster").stdout))
+            refused = first.run("produce", "t", "--set", "delivery.timeout.ms=2000", "--set", "request.timeout.ms=1000", input="100")
+            assert refused.returncode != 0 and not first.is_ready()
+            nodes[3].stop()
+            nodes[3].start().await_ready()  # although ottla.join names the other cluster
+            assert len(nodes.running()) == 3
+            first.stop()
+        first.start().await_ready()
+        assert read_numbers(nodes) == NUMBERS
+        assert eventually(lambda: "Nothing is wrong" in diagnosis(nodes)), diagnosis(nodes)
+
+
+def move_folders(source, target):
+    moved = [folder.rename(target / folder.name) for folder in list(source.glob("t-*"))]
+    assert moved
+    return moved
+
+
+@pytest.mark.parametrize("count", [1, 3])
+def test_a_folder_that_was_moved_to_the_other_disk_is_used(tmp_path, count):
+    with founded_by_the_first(tmp_path, count) as nodes:
+        write_numbers(nodes)
+        node = nodes[1]
+        node.stop()
+        move_folders(node.a, node.b)
+        node.start().await_ready()
+        assert read_numbers(nodes) == NUMBERS
+        assert not list(node.a.glob("t-*")) and not list(node.folder.glob("*/*-stray"))
+        assert eventually(lambda: "Nothing is wrong" in diagnosis(nodes)), diagnosis(nodes)
+
+        # The controller has learnt of the move: it misses the replicas when their new disk is gone.
+        node.stop()
+        with unmounted(node.b):
+            node.start()
+            assert eventually(lambda: "partitions=2" in node.log().rpartition("a data directory is missing")[2])
+            node.stop()
+
+
+def test_a_disk_is_retired_by_moving_its_folders(tmp_path):
+    with founded_by_the_first(tmp_path, 1) as nodes:
+        write_numbers(nodes)
+        node = nodes[1]
+        node.stop()
+        move_folders(node.b, node.a)
+        node.data = node.a
+        node.start().await_ready()
+        assert read_numbers(nodes) == NUMBERS
+
+
+def test_records_that_were_set_aside_are_reported_until_they_are_deleted(tmp_path):
+    with founded_by_the_first(tmp_path, 1) as nodes:
+        write_numbers(nodes)
+        node = nodes[1]
+        node.stop()
+        shutil.copytree(next(node.a.glob("t-*")), node.b / "unknown-0")
+        node.start().await_ready()
+        assert eventually(lambda: "has set records aside" in diagnosis(nodes))
+        assert "Nothing is wrong" not in diagnosis(nodes)
+        shutil.rmtree(next(node.b.glob("*-stray")))
+        assert "Nothing is wrong" in diagnosis(nodes)
+
+
+def batches(log):
+    """The position and the bytes of each."""
+    at = 0
+    while at < len(log):
+        size = 12 + struct.unpack_from(">i", log, at + 8)[0]
+        yield at, log[at : at + size]
+        at += size
+
+
+def damage_batch(node, text, change):
+    """Changes the first batch of the metadata log that has this text."""
+    log = bytearray((node.a / METADATA).read_bytes())
+    at, batch = next(each for each in batches(log) if text in each[1])
+    log[at : at + len(batch)] = change(batch)
+    (node.a / METADATA).write_bytes(log)
+
+
+def flip(position):
+    def change(batch):
+        batch[position] ^= 4
+        return batch
+
+    return change
+
+
+def zeros(batch):
+    return bytes(len(batch))
+
+
+@pytest.mark.parametrize("change", [flip(7), flip(11), flip(15), flip(-9)], ids=["offset", "length", "epoch", "record"])
+def test_a_flipped_bit_in_the_metadata_log_costs_nothing(tmp_path, change):
+    with founded_by_the_first(tmp_path, 1) as nodes:
+        write_numbers(nodes, "--set", "retention.ms=987654321")
+        node = nodes[1]
+        node.stop()
+        damage_batch(node, b"987654321", change)
+        assert f"ottla quorum recover --data {node.a}" in refused_start(node)
+        before = files(node.a)
+        assert "all its records can be restored" in recover(node.a, "--dry-run")[1] and files(node.a) == before
+        assert recover(node.a, "--yes")[0] == 0
+        node.start().await_ready()
+        nodes.run("produce", "t", input="100")
+        node.stop(signal.SIGKILL)
+        node.start().await_ready()
+        assert read_numbers(nodes) == [*NUMBERS, "100"]
+        assert "987654321" in nodes.run("config", "show", "topic", "t")
+
+
+def test_a_topic_whose_creation_is_lost_comes_back_from_its_folders(tmp_path):
+    with founded_by_the_first(tmp_path, 1) as nodes:
+        write_numbers(nodes, "--set", "retention.ms=987654321")
+        nodes.run("topic", "create", "later")
+        node = nodes[1]
+        node.stop()
+        damage_batch(node, b"987654321", zeros)
+        code, text = recover(node.a, "--yes")
+        assert code == 1 and "all 2 data directories of the node are needed" in text
+        code, text = recover(node.data, "--yes")
+        assert code == 0 and re.search(r"offsets \d+ to \d+ are lost.* again: t ", text), text
+        node.start().await_ready()
+        assert read_numbers(nodes) == NUMBERS and "later" in nodes.run("topic", "list")
+        assert re.search(r"retention\.ms +topic +-1", nodes.run("config", "show", "topic", "t"))
+
+
+@pytest.mark.parametrize("lost", [b"ottla.secure", b"\x02t\x03\x09User:eve"], ids=["that it is secure", "a denial"])
+def test_a_salvage_never_opens_a_secure_cluster(fleet, tmp_path, lost):
+    (tmp_path / "secret").write_text("a" * 32 + "\n")
+    nodes = fleet({"ottla.bootstrap.secret.file": tmp_path / "secret"}, 1).start()
+    node = nodes[1]
+    node.a = node.data
+    admin = ("--command-config", node.data / "ottla.secure/admin.properties")
+    nodes.run("topic", "create", "t", *admin)
+    nodes.run("produce", "t", *admin, input="1")
+    nodes.run("user", "add", "eve", "--read", "*", "--file", tmp_path / "eve.properties", *admin)
+    nodes.run("acl", "deny", "eve", "read", "topic", "t", *admin)
+    node.stop()
+    damage_batch(node, lost, zeros)
+    code, text = recover(node.data, "--yes")
+    assert code == 0 and "new ACLs deny everything" in text, text
+    assert ottla("user", "reset", "admin", "--data", node.data).returncode == 0
+    node.start().await_ready()
+    assert read_numbers(nodes, *admin) == ["1"]
+    refused = nodes.run("consume", "t", "--command-config", tmp_path / "eve.properties", check=False)
+    assert refused.returncode != 0 and refused.stdout == ""

@@ -1,0 +1,47 @@
+#include "core/broker/health/foreign_nodes.h"
+
+#include <algorithm>
+
+#include "core/model/node_event.h"
+#include "core/replica/data_directories.h"
+
+namespace ottla {
+namespace {
+
+constexpr size_t kForeignNodesMax = 16;
+constexpr size_t kForeignAddressSizeMax = 300;
+constexpr Duration kForeignNodeRetention = Duration::from_s(10);  // after its last attempt to open a link
+// A stray caller must not stop the writes of a cluster that has been running for a while.
+constexpr Duration kClaimablePeriod = Duration::from_s(60);
+
+}  // namespace
+
+void ForeignNodes::add(BrokerId node, std::string_view address, bool is_caller) {
+  const bool is_new_cluster = services_.directories->formatted || services_.now - kClaimablePeriod < started_at_;
+  if (is_caller && (is_new_cluster || is_claimed())) claimed_until_ = services_.now + kForeignNodeRetention;
+  const std::string name =
+      "node " + std::to_string(node.value()) + " at " + std::string(address.substr(0, kForeignAddressSizeMax));
+  if (!refused_at_.contains(name)) {
+    if (refused_at_.size() == kForeignNodesMax) return;
+    report_event(*services_.sink, NodeEvent::foreign_node_refused, {{"other", name}});
+  }
+  refused_at_[name] = services_.now;
+}
+
+void ForeignNodes::tick() {
+  started_at_ = std::min(started_at_, services_.now);
+  if (refused_at_.empty()) return;
+  std::erase_if(refused_at_, [this](const auto& each) { return each.second + kForeignNodeRetention < services_.now; });
+}
+
+std::vector<std::string> ForeignNodes::list() const {
+  std::vector<std::string> names;
+  for (const auto& [name, time] : refused_at_) names.push_back(name);
+  return names;
+}
+
+bool ForeignNodes::is_claimed() const {
+  return services_.now < claimed_until_ && services_.image->brokers().size() <= 1;
+}
+
+}  // namespace ottla

@@ -1,0 +1,37 @@
+// Keeps the nodes of other clusters with which this node has lately refused a link.
+//
+// A node that starts without its volume and without ottla.join founds a second cluster at its old address. Its former
+// peers keep calling it. Both sides report that, and neither stops. While a new single-node cluster is claimed in this
+// way, it refuses writes, because its clients mistake it for the old one.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/broker/services.h"
+
+namespace ottla {
+
+class ForeignNodes {
+ public:
+  // The services outlive this object.
+  explicit ForeignNodes(Services& services) : services_(services) {}
+
+  // `is_caller`: that node takes this one for a member of its cluster.
+  void add(BrokerId node, std::string_view address, bool is_caller);
+  void tick();
+
+  // Each as "node 1 at host:port".
+  [[nodiscard]] std::vector<std::string> list() const;
+  [[nodiscard]] bool is_claimed() const;
+
+ private:
+  Services& services_;
+  std::map<std::string, Instant> refused_at_;
+  Instant started_at_ = Instant::never();
+  Instant claimed_until_ = Instant::from_ns(INT64_MIN);
+};
+
+}  // namespace ottla

@@ -1,0 +1,26 @@
+#include "core/broker/health/memory_check.h"
+
+#include "core/broker/coordinators/group_coordinators.h"
+#include "core/replica/replica_manager.h"
+
+namespace ottla {
+
+MemoryCheck MemoryCheck::of(const Services& services) {
+  size_t broker_count = 0;
+  bool is_one_down = false;
+  for (const auto& [id, broker] : services.image->brokers()) {
+    if (broker->directories.empty()) continue;
+    ++broker_count;
+    is_one_down |= broker->fenced || broker->shutting_down;
+  }
+  const size_t size = services.groups->memory_size();
+  MemoryCheck check{.size = size,
+                    .failover_size = size + (broker_count < 2 || is_one_down ? 0 : size / (broker_count - 1)),
+                    .size_max = services.memory.of(MemoryShare::coordinators),
+                    .producers_max = services.memory.producers_max()};
+  for (const ReplicaManager::Directory& directory : services.replicas->directories())
+    check.producer_count += directory.logs->producers.count;
+  return check;
+}
+
+}  // namespace ottla

@@ -1,0 +1,70 @@
+#include "core/replica/follower_lag.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/model/settings_handles.h"
+
+namespace ottla {
+namespace {
+
+// A congested link drops packets. Retransmissions can delay a batch, and then the report, by three seconds each.
+constexpr Duration kRetransmissionDelay = Duration::from_s(6);
+
+}  // namespace
+
+IsrTimeouts IsrTimeouts::of(const SettingValues& node) {
+  const int64_t lag_ms = node.get(settings::kReplicaLagTimeMaxMs);
+  return {.lag = Duration::from_ms(lag_ms),
+          .stall = Duration::from_ms(std::min(lag_ms, node.get(settings::kReplicaStallTimeoutMs)))};
+}
+
+void FollowerLag::measure(Offset end, Offset leader_end, Instant now) {
+  if (end > end_ || !is_behind()) {
+    last_stall_ = is_behind() ? now - stalled_since_ : Duration();
+    stalled_since_ = now;
+    end_ = std::max(end_, end);
+    awaited_ = sent_end_ > end_ ? last_sent_ : Position();
+  }
+  if (end >= leader_end) {
+    behind_since_ = Instant::never();
+  } else if (!is_behind() || end >= target_) {
+    behind_since_ = is_behind() ? target_at_ : now;
+    target_ = leader_end;
+    target_at_ = now;
+  }
+}
+
+void FollowerLag::on_sent(Offset end, ReplicationWindow window, uint64_t count) {
+  sent_end_ = end;
+  last_sent_ = {window, count};
+  if (awaited_.count == 0) awaited_ = last_sent_;
+}
+
+// The last call has seen it waiting, so it has waited at least until the link's latest delivery.
+void FollowerLag::watch_link(const std::array<SendWindow, kReplicationWindowCount>* windows, bool has_unsent,
+                             Instant now) {
+  const bool has_waited = std::exchange(waits_for_link_, false);
+  if (windows == nullptr) return;
+  const SendWindow& window = (*windows)[static_cast<size_t>(last_sent_.window)];
+  waits_for_link_ =
+      awaited_.count == 0 ? has_unsent : (*windows)[static_cast<size_t>(awaited_.window)].received() < awaited_.count;
+  if (has_waited || waits_for_link_) stalled_since_ = std::max(stalled_since_, std::min(window.silent_since(), now));
+  link_delay_ = window.is_congested(now) ? std::max(window.round_trip() * 2, kRetransmissionDelay) : Duration();
+}
+
+Instant FollowerLag::lags_at(const IsrTimeouts& timeouts) const {
+  return is_behind() ? behind_since_ + timeouts.lag : Instant::never();
+}
+
+Instant FollowerLag::leaves_at(const IsrTimeouts& timeouts) const {
+  return is_behind() ? std::min(lags_at(timeouts), stalled_since_ + timeouts.stall + link_delay_) : Instant::never();
+}
+
+// A disk whose syncs take longer than the timeout makes progress with each of them, and stalls again.
+bool FollowerLag::would_stay(const IsrTimeouts& timeouts, Instant now) const {
+  return !is_behind() || (now - behind_since_ < timeouts.lag / 2 && now - stalled_since_ < timeouts.stall / 2 &&
+                          last_stall_ < timeouts.stall + link_delay_);
+}
+
+}  // namespace ottla
