@@ -93,9 +93,9 @@ def at_coordinators(nodes, kind, names, api, version, body_of):
         return all(each["error_code"] == 0 and nodes[each["node_id"]] in nodes.running() for each in found) and found
 
     responses, coordinators = {}, await_true("all have coordinators", find)
-    for node in nodes.running():
-        own = [each["key"] for each in coordinators if each["node_id"] == node.id]
-        with contextlib.closing(Connection(node.address)) as connection:
+    for id in {each["node_id"] for each in coordinators}:
+        own = [each["key"] for each in coordinators if each["node_id"] == id]
+        with contextlib.closing(Connection(nodes[id].address)) as connection:
             frames = (encode(api, version, body_of(name)) for name in own)
             responses.update(zip(own, connection.call_all(api, version, frames)))
     return responses
@@ -150,6 +150,21 @@ def test_a_flood_of_transactional_ids_leaves_room_for_groups(tmp_path):
         assert init_transactions(nodes, names("id", 0, 100)) == {"NONE"}
         await_true("new groups commit", lambda: commit(nodes, names("new", 0, 100), 1) == {"NONE"})
         assert "The transactional ids of anonymous clients hold most" in diagnosis(nodes)
+
+
+def test_a_follower_that_catches_up_forgets_old_producers_at_once(tmp_path):
+    settings = {"ottla.memory.budget.bytes": 128 * MIB, "ottla.producer.retry.window.ms": 1000}
+    with running(tmp_path, settings, 3) as nodes:
+        nodes.run("topic", "create", "t", "--partitions", "50", "--replication-factor", "3")
+        nodes[2].stop()
+        for node in nodes.running():  # each takes the records of the partitions that it leads
+            send_from_new_producers(node.address, "t", range(50), 0, 2500)
+        half = nodes[1].metrics()["ottla_memory_producers_max"] / 2
+        await_true("the leader forgets some", lambda: nodes[1].metrics()["ottla_memory_producers"] < 1.1 * half)
+        nodes[2].settings["ottla.producer.retry.window.ms"] = 3_600_000
+        nodes[2].start().await_ready()
+        await_true("it catches up", lambda: nodes.total("ottla_partitions_under_replicated") == 0)
+        await_true("it forgets them", lambda: 0.5 * half < nodes[2].metrics()["ottla_memory_producers"] < 1.1 * half)
 
 
 def test_short_lived_producers_stay_within_the_budget(tmp_path):

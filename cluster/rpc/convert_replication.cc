@@ -83,12 +83,13 @@ void write(const ReplicationBatches& value, peer::ReplicationMessage::Builder me
   to.setCatchingUp(window == ReplicationWindow::catching_up);
   auto list = to.initPartitions(count_of(partitions));
   for (uint32_t i = 0; i < list.size(); ++i) {
-    const auto& [stream, start, batches, high_watermark, log_start, leadership_check] = partitions[i];
+    const auto& [stream, start, batches, high_watermark, log_start, leadership_check, retries_start] = partitions[i];
     write(stream, list[i].initStream());
     list[i].setStart(start.value());
     list[i].setHighWatermark(high_watermark.value());
     list[i].setLogStart(log_start.value());
     list[i].setLeadershipCheck(leadership_check);
+    list[i].setRetriesStart(retries_start.value());
   }
 }
 ReplicationBatches::Partition read_batches_partition(peer::ReplicationBatchesPartition::Reader from) {
@@ -97,7 +98,8 @@ ReplicationBatches::Partition read_batches_partition(peer::ReplicationBatchesPar
           .batches = {},
           .high_watermark = Offset(from.getHighWatermark()),
           .log_start = Offset(from.getLogStart()),
-          .leadership_check = from.getLeadershipCheck()};
+          .leadership_check = from.getLeadershipCheck(),
+          .retries_start = Offset(from.getRetriesStart())};
 }
 
 void write(const ReplicationProgress& value, peer::ReplicationMessage::Builder message) {

@@ -581,6 +581,7 @@ struct ReplicationBatchesPartition @0x9ad730a363d580ac {
   highWatermark @2 :Int64;
   logStart @3 :Int64;
   leadershipCheck @4 :UInt64;  # the follower echoes it while it follows in this epoch; 0: none
+  retriesStart @5 :Int64;  # no producer repeats a batch below this any more
 }
 
 struct ReplicationProgressPartition @0xd92aaf6dc01d6400 {

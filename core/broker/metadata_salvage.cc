@@ -71,6 +71,8 @@ class MetadataLogReplay {
       // A segment ends where the next one begins. Its file may still have batches that were truncated.
       OTTLA_TRY_DONE(replay_segment(base, next == segments.end() ? Offset(INT64_MAX) : next->first, *bytes));
     }
+    // A damaged log does not start, so what only its journal has is not written back.
+    if (content_.damage.is_found) lose_up_to(manifest_.end());
     MetadataDelta delta(content_.image);
     delta.advance_to(end_, content_.damage.lost.empty() ? kNoLeaderEpoch : manifest_.epochs.latest());
     content_.image = delta.finish().value();
@@ -107,9 +109,8 @@ class MetadataLogReplay {
       const bool is_synced = at < synced_size;
       Bytes batch = is_synced ? restore_batch(bytes.from(at), offset) : intact_batch(bytes.from(at));
       if (batch.empty() && is_synced) {
-        std::tie(at, offset) =
-            find_next_batch(bytes.first(std::min(bytes.size(), synced_size)), at, offset, listed.end);
-        if (offset == listed.end && !is_whole) return void(content_.has_torn_tail = true), SalvageResult();
+        const size_t searched_size = is_whole ? std::min(bytes.size(), synced_size) : bytes.size();
+        std::tie(at, offset) = find_next_batch(bytes.first(searched_size), at, offset, listed.end);
         lose_up_to(offset);
         continue;
       }

@@ -95,6 +95,14 @@ ApiError check_consistency(const ConfigResource& resource, const SettingValues& 
                                          ") is more than max.compaction.lag.ms (" + std::to_string(best) + ")."};
 }
 
+// Whether deleting the setting gives the default that depends on the number of replicas.
+bool can_be_unset(const Operation& operation, std::string_view name) {
+  if (name != settings::kMinInsyncReplicas.name) return false;
+  SettingValues node = operation.node;
+  node.unset(name, ConfigSource::dynamic_default_broker);
+  return min_isr_of(node) == kUnsetMinIsr;
+}
+
 ApiError check_cluster_wide(const Operation& operation, const ConfigResource& resource, const ConfigChanges& changes) {
   if (resource.type != ConfigResource::Type::broker) return {};
   for (const auto& [name, value] : changes) {
@@ -103,7 +111,7 @@ ApiError check_cluster_wide(const Operation& operation, const ConfigResource& re
       return {ErrorCode::invalid_config,
               name + " has one value for the whole cluster. Set it for all brokers, or for a topic."};
     }
-    if (!value && is_required_config(operation, resource, name)) {
+    if (!value && is_required_config(operation, resource, name) && !can_be_unset(operation, name)) {
       const auto usual = find_setting(SettingScope::node, name)->default_for(operation.node.profile()).text();
       return {ErrorCode::invalid_config, name + " must have a value for the whole cluster. Set it to " +
                                              std::string(usual.value_or("")) + " to have the default."};
@@ -168,6 +176,7 @@ void change_policies(Operation& operation, const ConfigResource& resource, const
   const DurabilityPolicies before = operation.policies;
   for (const auto& [name, value] : changes) {
     if (value && is_cluster_wide_setting(name)) operation.policies.set(name, *value);
+    if (!value && can_be_unset(operation, name)) operation.policies.unset(name);
   }
   if (before.of(nullptr) == operation.policies.of(nullptr)) return;
   operation.image.for_each_topic([&](const TopicImage& topic) {

@@ -223,7 +223,15 @@ void Log::expire_producers(Timestamp now) {
 
 void Log::limit_producers(Instant now) {
   if (state_ != LogState::ready || producers_.empty()) return;
-  const Offset start = recent_ends_.advance(manifest_.status.retries_start, log_end_, now, host_.producers);
+  raise_retries_start(recent_ends_.advance(manifest_.status.retries_start, log_end_, now, host_.producers));
+}
+
+void Log::adopt_retries_start(Offset of_leader) {
+  if (state_ == LogState::ready && of_leader > manifest_.status.retries_start)
+    raise_retries_start(std::min(of_leader, log_end_));
+}
+
+void Log::raise_retries_start(Offset start) {
   if (start > manifest_.status.retries_start) {
     // A recovery reads the forgotten producers again, and must know that it may forget them at once.
     JournalRecord& record = begin_record(RecordKind::status);

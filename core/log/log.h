@@ -192,6 +192,8 @@ class Log {
   void expire_producers(Timestamp now);
   // Notes which batches are older than the retry window, and forgets their producers if there are too many.
   void limit_producers(Instant now);
+  // A follower that catches up receives old batches, and only its leader knows their age.
+  void adopt_retries_start(Offset of_leader);
 
   // --- Durability (log_journal.cc), for the sync rounds
 
@@ -303,6 +305,7 @@ class Log {
   [[nodiscard]] Segment& active_segment() { return *segments_.back(); }
   [[nodiscard]] Segment* find_segment(Offset base);
 
+  void raise_retries_start(Offset start);
   void forget_excess_producers();
   void count_producers();  // in the host, after they have changed
 

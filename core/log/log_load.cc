@@ -461,7 +461,13 @@ void Log::advance_replacement() {
   *first = std::move(next.segment);
   segments_.erase(std::next(first), end);
   if (next.removed_tombstones_end > base) tombstones_removed_below(next.removed_tombstones_end);
-  start_job(std::make_unique<ChangeJob>(host_.disk, host_.marks, manifest_, std::move(originals)));
+  // The job needs only the end of the log. A pass replaces thousands of segments, and must not copy all for each.
+  LogManifest end_only;
+  end_only.partition = partition();
+  end_only.topic_id = topic_id();
+  end_only.status = manifest_.status;
+  end_only.segments = {manifest_.segments.back()};
+  start_job(std::make_unique<ChangeJob>(host_.disk, host_.marks, std::move(end_only), std::move(originals)));
 }
 
 // --- Unloading an idle log

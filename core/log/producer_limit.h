@@ -5,6 +5,7 @@
 // that half. At the limit, a leader that has more than its part refuses new producers, and they retry.
 //
 // A follower has received each batch later than its leader. So it never forgets a producer within the leader's window.
+// One that catches up takes the start of that window from its leader.
 #pragma once
 
 #include <algorithm>

@@ -72,6 +72,11 @@ void DurabilityPolicies::set(std::string_view node_setting, std::string_view val
   default_ = read(nullptr);
 }
 
+void DurabilityPolicies::unset(std::string_view node_setting) {
+  cluster_wide_.unset(node_setting, ConfigSource::dynamic_default_broker);
+  default_ = read(nullptr);
+}
+
 DurabilityPolicy DurabilityPolicies::of(const ConfigMap* configs) const {
   const auto is_set = [&](std::string_view name) { return configs->contains(name); };
   return configs != nullptr && std::ranges::any_of(kTopicOverrides, is_set) ? read(configs) : default_;

@@ -43,6 +43,7 @@ class DurabilityPolicies {
   [[nodiscard]] DurabilityPolicy of(const ConfigMap* configs) const;
   // Takes another value of a cluster-wide setting, which has been checked.
   void set(std::string_view node_setting, std::string_view value);
+  void unset(std::string_view node_setting);
 
  private:
   [[nodiscard]] DurabilityPolicy read(const ConfigMap* configs) const;

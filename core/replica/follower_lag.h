@@ -32,6 +32,8 @@ class FollowerLag {
   void measure(Offset end, Offset leader_end, Instant now);
   // Its batches up to `end` were sent, and have arrived when the window has received `count` bytes.
   void on_sent(Offset end, ReplicationWindow window, uint64_t count);
+  // Its new stream may use a new link, whose windows count from 0.
+  void on_stream_opened() { sent_end_ = {}, last_sent_ = awaited_ = {}; }
   // Notes whether it waits for its link. `windows` is null if it has no stream.
   void watch_link(const std::array<SendWindow, kReplicationWindowCount>* windows, bool has_unsent, Instant now);
 

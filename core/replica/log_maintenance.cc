@@ -34,8 +34,11 @@ void LogMaintenance::begin(Instant now) {
                                        std::min(map_size_max_ / directories_.size(),
                                                 static_cast<size_t>(node_.get(settings::kLogCleanerDedupeBufferSize)))};
   for (LogDirectory* directory : directories_) cleaners_.push_back({Compactor(*directory, entropy_, options)});
-  next_retention_ = now + std::min(initial_delay(), retention_interval());
-  next_search_ = now + std::min(initial_delay(), compaction_interval());
+  // Shorter intervals cut the default delay, but an operator may rely on one that is set.
+  const bool is_delay_set = node_.source(settings::kLogInitialTaskDelayMs.name) != ConfigSource::default_config;
+  not_before_ = is_delay_set ? now + initial_delay() : now;
+  next_retention_ = std::max(not_before_, now + std::min(initial_delay(), retention_interval()));
+  next_search_ = std::max(not_before_, now + std::min(initial_delay(), compaction_interval()));
 }
 
 Duration LogMaintenance::initial_delay() const {

@@ -49,7 +49,8 @@ class LogMaintenance {
   void tick(ReplicaLookup& lookup, const Replicas& replicas, Instant now, Timestamp wall, bool is_clock_trusted);
   // A disk is full, so the next round of retention begins soon.
   void hurry(Instant now) {
-    if (!cleaners_.empty()) next_retention_ = std::min(next_retention_, now + Duration::from_s(5));
+    if (!cleaners_.empty())
+      next_retention_ = std::min(next_retention_, std::max(not_before_, now + Duration::from_s(5)));
   }
   // Does the next step of what is due for a replica whose records a test has aged. Returns what that waits for, such as
   // "the compaction", or nothing when all is done.
@@ -114,6 +115,7 @@ class LogMaintenance {
   std::deque<Cleaner> cleaners_;         // one for each directory; none before begin()
   std::optional<ScanPosition> scan_;     // how far the round of retention has come, if one runs
   std::vector<TopicPartition> loading_;  // the logs that the round waits for
+  Instant not_before_;
   Instant next_retention_ = Instant::never();
   Instant next_search_ = Instant::never();
   size_t searched_count_ = 0;  // of the replicas, while a search runs

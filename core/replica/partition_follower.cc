@@ -125,7 +125,10 @@ bool PartitionFollower::on_batches(const ReplicationBatches::Partition& data, Lo
   start_inside_batch_.reset();
   // After a failure, the batches before it are in the log.
   const auto appended = log.append_as_follower(data.batches, wall);
-  if (appended.ok()) return true;
+  if (appended.ok()) {
+    log.adopt_retries_start(data.retries_start);
+    return true;
+  }
   awaits_log_ = appended.error() == LogError::not_ready;
   retry_after(now, kErrorBackoff);
   return false;

@@ -138,6 +138,7 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
             .queued_in = state->queued_in,
             .lag = state->lag,
             .removal_cause = state->removal_cause};
+  state->lag.on_stream_opened();
   // It may have lost its tail since its last report.
   known(*state).ends = {};
   // A replica that may lead has the committed records. If it ends at the log start, it only has to delete them, and keeps
@@ -265,7 +266,8 @@ PartitionLeader::Chunk PartitionLeader::next_chunk(BrokerId follower, const Loca
                 .batches = {},
                 .high_watermark = local.high_watermark,
                 .log_start = local.log_start,
-                .leadership_check = check_};
+                .leadership_check = check_,
+                .retries_start = log.manifest().status.retries_start};
   if (auto kept = tail_.read(state->sent_end, size_max)) {
     OTTLA_ASSERT(kept->end <= local.ends.log_end, kept->end, local.ends.log_end);
     chunk.next.batches = std::move(kept->bytes);

@@ -86,6 +86,7 @@ struct ReplicationBatches {
     Offset high_watermark;
     Offset log_start;
     uint64_t leadership_check = 0;  // the follower echoes it while it follows in this epoch; 0: none so far
+    Offset retries_start{};         // of the leader's log (core/log/producer_limit.h)
   };
   ReplicationWindow window = ReplicationWindow::in_sync;
   std::vector<Partition> partitions;

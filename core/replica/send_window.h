@@ -2,12 +2,13 @@
 //
 // Bytes beyond what the link carries in a round trip only wait in its queues. They would delay heartbeats and the reports
 // of progress there, until live nodes look dead. So the window begins small, doubles while it is the limit, and shrinks
-// when a round trip takes longer than kRoundTripMax.
+// when a round trip takes longer than kRoundTripMax. A distant follower gets twice the round trip of an idle link.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 #include "core/base/time.h"
 #include "core/model/limits.h"
@@ -40,17 +41,18 @@ class SendWindow {
   }
   void on_received(uint64_t count, Instant now) {
     if (count == received_) return;
-    if (received_ < timed_end_ && now - timed_at_ > kRoundTripMax) congested_until_ = now + kCongestionMemory;
+    if (received_ < timed_end_ && now - timed_at_ > target()) congested_until_ = now + kCongestionMemory;
     const bool ends_round_trip = received_ < timed_end_ && count >= timed_end_;
     received_ = count;
     moved_at_ = now;
     if (!ends_round_trip) return;
     round_trip_ = now - timed_at_;
-    if (round_trip_ > kRoundTripMax) {
-      const auto carried = static_cast<int64_t>(timed_size_) * kRoundTripMax.ms() / round_trip_.ms();
+    if (timed_size_ <= kIdleSizeMax) latency_ = std::min(latency_.value_or(round_trip_), round_trip_);
+    if (round_trip_ > target()) {
+      const auto carried = static_cast<int64_t>(timed_size_) * target().ms() / round_trip_.ms();
       size_ = std::min(size_, std::max(static_cast<size_t>(carried), kSizeMin));
     } else if (was_full_) {
-      size_ = std::min(size_ + (round_trip_ * 2 < kRoundTripMax ? size_ : size_ / 8), size_max_);
+      size_ = std::min(size_ + (round_trip_ * 2 < target() ? size_ : size_ / 8), size_max_);
     }
     was_full_ = false;
   }
@@ -64,7 +66,10 @@ class SendWindow {
  private:
   static constexpr size_t kFirstSize = 256 * limits::kKiB;
   static constexpr size_t kSizeMin = 64 * limits::kKiB;
+  static constexpr size_t kIdleSizeMax = 4 * limits::kKiB;
   static constexpr Duration kCongestionMemory = Duration::from_s(30);
+
+  [[nodiscard]] Duration target() const { return std::max(kRoundTripMax, latency_.value_or(Duration()) * 2); }
 
   size_t size_max_;
   size_t size_;
@@ -76,6 +81,7 @@ class SendWindow {
   uint64_t timed_size_ = 0;  // in flight when it began
   Instant timed_at_;
   Duration round_trip_;
+  std::optional<Duration> latency_;  // the shortest round trip of a few bytes
   Instant congested_until_;
   bool was_full_ = false;  // since the last round trip
 };

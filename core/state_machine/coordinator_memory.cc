@@ -8,25 +8,44 @@ namespace {
 // The multiples of the free memory. A single user creates state up to 3/4 of the share, and grows it up to 15/16.
 constexpr size_t kCreationFactor = 3;
 constexpr size_t kProgressFactor = 15;
+// Each load gives more room, up to this multiple of the share.
+constexpr size_t kOverloadFactorMax = 3;
 
 }  // namespace
+
+CoordinatorMemory::Charge::Charge(CoordinatorMemory& memory, size_t size, std::string_view user) : size_(size) {
+  if (size == 0) return;
+  memory_ = &memory;
+  user = user.substr(0, kOwnerSizeMax);
+  owner_ = memory.soft_holdings_.find(user);
+  if (owner_ == memory.soft_holdings_.end()) owner_ = memory.soft_holdings_.emplace(user, Holding()).first;
+  owner_->second.size += size;
+  memory.soft_.charge(size);
+}
+
+CoordinatorMemory::Charge::~Charge() {
+  if (memory_ == nullptr) return;
+  memory_->soft_.release(size_);
+  if ((owner_->second.size -= size_) == 0) memory_->soft_holdings_.erase(owner_);
+}
 
 void CoordinatorMemory::remove(const Holdings& holdings) {
   std::erase_if(coordinators_, [&](const auto& each) { return each.first == &holdings; });
 }
 
-// For progress, what was loaded counts neither as the user's nor against the room. So a failover stops nothing that
-// exists. Soft state has no owner, so it counts as that of each user who wants more of it.
+// A load leaves an eighth of the share free, and for progress it does not count as the user's. So a failover stops
+// nothing that exists.
 bool CoordinatorMemory::has_room(StateGrowth growth, StateKind kind, std::optional<std::string_view> user,
                                  size_t size) const {
   if (growth == StateGrowth::deletion) return true;
   const bool creates = growth == StateGrowth::creation;
-  const size_t limit = creates ? size_max : std::max(size_max, loaded_size_ + size_max / 8);
+  const size_t after_load = loaded_size_ + size_max / 8;
+  const size_t limit = after_load <= size_max ? size_max : std::min(after_load, size_max * kOverloadFactorMax);
   const size_t factor = creates ? kCreationFactor : kProgressFactor;
   const size_t used = all.size() - uncommitted.size() + size;
   if (used > limit) return false;
   if (!user.has_value() || used / factor <= limit - used) return true;
-  size_t held = size == 0 ? 0 : soft_.size() + size;
+  size_t held = size;
   for (const auto& [holdings, of_kind] : coordinators_) {
     const auto found = of_kind == kind ? holdings->find(*user) : holdings->end();
     if (found == holdings->end()) continue;

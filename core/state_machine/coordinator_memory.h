@@ -30,6 +30,7 @@ enum class StateGrowth : uint8_t {
 enum class StateKind : uint8_t { groups, transactions };
 
 // What the users hold in one coordinator, by their names. That of anonymous clients is empty.
+inline constexpr size_t kOwnerSizeMax = 100;  // a longer name is cut
 struct Holding {
   size_t size = 0;
   size_t loaded_size = 0;  // when the coordinator began to serve
@@ -42,20 +43,21 @@ class CoordinatorMemory {
   class Charge {
    public:
     Charge() = default;
-    Charge(CoordinatorMemory& memory, size_t size) : account_(&memory.soft_), size_(size) { account_->charge(size); }
-    Charge(Charge&& other) noexcept : account_(std::exchange(other.account_, nullptr)), size_(other.size_) {}
+    Charge(CoordinatorMemory& memory, size_t size, std::string_view user = {});
+    Charge(Charge&& other) noexcept
+        : memory_(std::exchange(other.memory_, nullptr)), owner_(other.owner_), size_(other.size_) {}
     Charge& operator=(Charge other) noexcept {
-      std::swap(account_, other.account_);
+      std::swap(memory_, other.memory_);
+      std::swap(owner_, other.owner_);
       std::swap(size_, other.size_);
       return *this;
     }
-    ~Charge() {
-      if (account_ != nullptr) account_->release(size_);
-    }
+    ~Charge();
     [[nodiscard]] size_t size() const { return size_; }
 
    private:
-    MemoryAccount* account_ = nullptr;
+    CoordinatorMemory* memory_ = nullptr;
+    Holdings::iterator owner_;
     size_t size_ = 0;
   };
   struct Holder {
@@ -85,7 +87,8 @@ class CoordinatorMemory {
 
  private:
   MemoryAccount soft_{&all};
-  std::vector<std::pair<const Holdings*, StateKind>> coordinators_;
+  Holdings soft_holdings_;
+  std::vector<std::pair<const Holdings*, StateKind>> coordinators_{{&soft_holdings_, StateKind::groups}};
   size_t loaded_size_ = 0;
 };
 

@@ -18,7 +18,6 @@ ErrorCode client_error_of(LogError error) {
 
 // A record names the user who owns its state in this header, unless that is an anonymous client.
 constexpr std::string_view kOwnerHeader = "ottla.user";
-constexpr size_t kOwnerSizeMax = 100;
 
 std::string_view owner_of(const StateAdmission& admission) {
   return admission.client == nullptr ? std::string_view() : admission.client->owner().substr(0, kOwnerSizeMax);

@@ -129,6 +129,7 @@ void print_metadata_damage(const MetadataDamage& damage, const std::string& node
         "These topics get partitions back from their folders. One that has lost its settings keeps all records until "
         "you set its retention and cleanup.policy again:" +
         topics);
+  print_recovery_risk("Partitions come back only from the directories in --data, so it must name all of this node's.");
   if (damage.denies_access)
     print_recovery_risk(
         "A removal of a user or a permission may be lost, so new ACLs deny everything to User:*. Check the users and "
@@ -222,8 +223,9 @@ void run_recovery(const RecoverOptions& options) {
                 " the only voter. Start it, and replace each lost node by one with its node.id and an empty directory. "
                 "Until then, partitions below min.insync.replicas commit nothing, and may hide their last records.");
   std::printf(
-      "To take writes with a single copy meanwhile, run this, and later set it to 2 again:\n"
-      "  ottla config set node all min.insync.replicas=1\n");
+      "To take writes with a single copy meanwhile, run these, and undo them later:\n"
+      "  ottla config set node all min.insync.replicas=1\n"
+      "  ottla config set topic __transaction_state min.insync.replicas=1\n");
   std::printf("On each other node that has survived, run:\n  ottla quorum recover --follow %s --data DIRECTORY\n",
               id.c_str());
 }

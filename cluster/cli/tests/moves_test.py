@@ -178,3 +178,19 @@ def test_a_follower_obeys_kafkas_throttle_for_all_its_leaders_together(fleet):
         nodes.run("topic", "reassign", "orders", "--partition", str(index), "--replicas", "3", "--no-wait")
     assert eventually(lambda: replicas(nodes, "orders") == [[3], [3]])
     assert time.monotonic() - began > 2.5  # 10 MB, less the last batch of each leader
+
+
+def test_the_default_min_isr_follows_the_number_of_replicas_and_can_be_restored(fleet):
+    nodes = fleet().start()
+    nodes.run("topic", "create", "two", "--replication-factor", "2")
+    nodes.run("topic", "create", "three", "--replication-factor", "3")
+
+    def minimums():
+        shown = (nodes.run("config", "show", "topic", name, "min.insync.replicas") for name in ("two", "three"))
+        return [int(text.split()[-1]) for text in shown]
+
+    assert minimums() == [1, 2]
+    nodes.run("config", "set", "node", "all", "min.insync.replicas=1")
+    assert eventually(lambda: minimums() == [1, 1])
+    nodes.run("config", "unset", "node", "all", "min.insync.replicas")
+    assert eventually(lambda: minimums() == [1, 2])

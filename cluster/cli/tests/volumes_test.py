@@ -5,6 +5,7 @@ import re
 import shutil
 import signal
 import struct
+import time
 
 import pytest
 from fleet import Fleet
@@ -226,6 +227,34 @@ def test_a_topic_whose_creation_is_lost_comes_back_from_its_folders(tmp_path):
         node.start().await_ready()
         assert read_numbers(nodes) == NUMBERS and "later" in nodes.run("topic", "list")
         assert re.search(r"retention\.ms +topic +-1", nodes.run("config", "show", "topic", "t"))
+
+
+def test_a_loss_at_the_end_of_the_metadata_log_is_named_after_a_kill(tmp_path):
+    with founded_by_the_first(tmp_path, 1) as nodes:
+        node = nodes[1]
+        write_numbers(nodes, "--set", "retention.ms=987654321")
+        node.stop()
+        node.start().await_ready()
+        nodes.run("topic", "create", "later")
+        node.stop(signal.SIGKILL)
+        log = (node.a / METADATA).read_bytes()
+        at = next(at for at, batch in batches(log) if b"987654321" in batch)
+        (node.a / METADATA).write_bytes(log[:at])
+        code, text = recover(node.data, "--yes")
+        assert code == 0 and re.search(r"offsets \d+ to \d+ are lost", text), text
+        node.start().await_ready()
+        assert read_numbers(nodes) == NUMBERS
+
+
+def test_retention_waits_for_an_initial_delay_that_is_set(fleet):
+    nodes = fleet({"log.initial.task.delay.ms": 86_400_000, "log.retention.check.interval.ms": 100}, 1).start()
+    write_numbers(nodes, "--set", "retention.ms=1")
+    time.sleep(2)
+    assert read_numbers(nodes) == NUMBERS
+    nodes[1].stop()
+    del nodes[1].settings["log.initial.task.delay.ms"]
+    nodes[1].start().await_ready()
+    assert eventually(lambda: read_numbers(nodes) == [])
 
 
 @pytest.mark.parametrize("lost", [b"ottla.secure", b"\x02t\x03\x09User:eve"], ids=["that it is secure", "a denial"])

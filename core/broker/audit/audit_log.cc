@@ -91,20 +91,13 @@ void AuditLog::charge(Rate& rate, size_t size) const {
                    services_.now);
 }
 
-void AuditLog::charge_change(const Principal& principal, std::string_view client, size_t size) {
-  constexpr Duration kBurst = Duration::from_s(limits::kAuditAllBurstSize / limits::kAuditAllBytesPerSecond);
-  charge(rate_of(AuditEvent::change, principal.account_name(client)), size);
-  all_changes_.take(TokenBucket::cost(static_cast<double>(size), limits::kAuditAllBytesPerSecond), kBurst,
-                    services_.now);
-}
-
 Instant AuditLog::next_admission(const Principal& principal, std::string_view client) {
   return std::max(rate_of(AuditEvent::change, principal.account_name(client)).tokens.paid_until(),
                   all_changes_.paid_until());
 }
 
 size_t AuditLog::admit(const Principal& principal, std::string_view client, size_t size) {
-  charge_change(principal, client, kEntrySizeUsual + size);
+  charge(rate_of(AuditEvent::change, principal.account_name(client)), kEntrySizeUsual + size);
   return kEntrySizeUsual + size;
 }
 
@@ -134,7 +127,7 @@ void AuditLog::add(const AuditEntry& entry) {
 void AuditLog::add_admitted(const AuditEntry& entry, size_t paid_size) {
   std::string text = format(entry, 0);
   paid_size = std::min(paid_size, text.size());
-  charge_change(entry.principal, entry.client, text.size() - paid_size);
+  charge(rate_of(AuditEvent::change, entry.principal.account_name(entry.client)), text.size() - paid_size);
   enqueue(entry, std::move(text));
 }
 
@@ -188,7 +181,12 @@ std::string AuditLog::format(const AuditEntry& entry, uint64_t suppressed_count)
 void AuditLog::enqueue(const AuditEntry& entry, std::string text) {
   const bool is_change = entry.event <= AuditEvent::console && entry.outcome < AuditOutcome::failure;
   const size_t partition = is_change ? kAuditChangesPartition : 1;
-  if (is_change) services_.sink->info("audit", {{"entry", text}});
+  if (is_change) {
+    services_.sink->info("audit", {{"entry", text}});
+    // Refused requests do not count here, or a user without any permission could delay everybody's changes.
+    all_changes_.take(TokenBucket::cost(static_cast<double>(text.size()), limits::kAuditAllBytesPerSecond),
+                      Duration::from_s(limits::kAuditAllBurstSize / limits::kAuditAllBytesPerSecond), services_.now);
+  }
   Queue& queue = queues_[partition];
   if (is_stopped_) return lose(partition, text, "the node stops");
   if (queue.size + text.size() > limits::kAuditQueueSizeMax) return lose(partition, text, "too many entries wait");

@@ -1,9 +1,9 @@
 // A node's part of the audit log. It writes entries as JSON into the topic __audit_log, which it creates for the first
 // one. The node that has the client makes the entry, so a request that is forwarded has only one.
 //
-// A flood must not hide a change. Each user has a rate for each kind of event, and all changes have one together. Above it, changes wait before they begin
-// (admit()), and other events are only counted. Changes that may have taken effect have a partition and a queue of
-// their own, so refused requests and logins do not push them out.
+// A flood must not hide a change. Each user has a rate for each kind of event, and all changes have one together. Above
+// it, changes wait before they begin (admit()), and other events are only counted. Changes that may have taken effect
+// have a partition and a queue of their own, so refused requests and logins do not push them out.
 //
 // A change does not wait for its entry, because it may be the one that repairs the topic. The node's own log has the
 // entry before the client has the response.
@@ -73,7 +73,6 @@ class AuditLog {
 
   Rate& rate_of(AuditEvent event, std::string account);
   void charge(Rate& rate, size_t size) const;
-  void charge_change(const Principal& principal, std::string_view client, size_t size);
   [[nodiscard]] std::string format(const AuditEntry& entry, uint64_t suppressed_count) const;
   void enqueue(const AuditEntry& entry, std::string text);
   void lose(size_t partition, std::string_view text, std::string_view why);

@@ -18,8 +18,10 @@ MemoryCheck MemoryCheck::of(const Services& services) {
                     .failover_size = size + (broker_count < 2 || is_one_down ? 0 : size / (broker_count - 1)),
                     .size_max = services.memory.of(MemoryShare::coordinators),
                     .producers_max = services.memory.producers_max()};
-  for (const ReplicaManager::Directory& directory : services.replicas->directories())
-    check.producer_count += directory.logs->producers.count;
+  // Each data directory has an equal part of the limit, so the fullest one decides.
+  const auto& directories = services.replicas->directories();
+  for (const ReplicaManager::Directory& directory : directories)
+    check.producer_count = std::max(check.producer_count, directory.logs->producers.count * directories.size());
   return check;
 }
 

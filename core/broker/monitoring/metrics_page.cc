@@ -393,7 +393,8 @@ void write_memory_metrics(std::string& text, const Services& services, const Con
                 "An estimate of what a share would hold if another broker failed.");
   page.value("ottla_memory_failover_bytes", label("share", "coordinators"), check.failover_size);
   page.one("ottla_memory_producers", "gauge",
-           "Producers that the replicas remember; each counts once in each partition.", check.producer_count);
+           "Producers that the replicas remember, once in each partition; as if each data directory were the fullest.",
+           check.producer_count);
   page.one("ottla_memory_producers_max", "gauge", "From this number on, leaders refuse new producers.",
            check.producers_max);
 }

@@ -82,6 +82,7 @@ class ClassicGroup {
   Instant sync_deadline = Instant::never();
   Instant next_timeout_check = Instant::never();  // when ClassicGroups checks its timeouts next
   CoordinatorMemory::Charge charge;
+  std::string owner;  // of the charge: the user who has joined last
 
   // ClassicGroups has two more copies of the id.
   [[nodiscard]] auto owned_parts() const {

@@ -142,7 +142,8 @@ void ClassicGroups::tick(Instant now, Timestamp wall) {
 
 // A deadline that moved to a later time stays in the list. The group is then checked too early, and scheduled again.
 void ClassicGroups::schedule(ClassicGroup& group) {
-  group.charge = {writer_.memory(), sizeof(group) + 2 * (kTreeNodeOverhead + sizeof(std::string)) + owned_size(group)};
+  group.charge = {writer_.memory(), sizeof(group) + 2 * (kTreeNodeOverhead + sizeof(std::string)) + owned_size(group),
+                  group.owner};
   context_.spend((group.members.size() + group.pending.size()) / 16);
   const Instant at = group.next_deadline();
   if (at >= group.next_timeout_check) return;
@@ -196,6 +197,7 @@ void ClassicGroups::join(const wire::JoinGroupRequest& request, const GroupClien
 
 // A member is soft state until its generation is complete, so the writer does not see it in time.
 ErrorCode ClassicGroups::admit_member(ClassicGroup& group, const wire::JoinGroupRequest& request, const Reply& client) {
+  group.owner = client.owner();
   const auto holder = request.group_instance_id ? group.static_members.find(request.group_instance_id->view())
                                                 : group.static_members.end();
   const ClassicMember* known =

@@ -132,6 +132,33 @@ TEST_F(GroupMemoryTest, the_user_who_holds_most_is_refused_first_also_after_a_fa
   EXPECT_EQ(commit(outsider("another"), 0), ErrorCode::none);
 }
 
+TEST_F(GroupMemoryTest, members_of_classic_groups_count_for_their_own_user) {
+  memory.size_max = 100'000;
+  const auto is_refused = [&](const std::string& group) {
+    const ExchangePtr joined = fixture.join({.group = group, .protocols = {{"range", kMetadata}}, .version = 3});
+    return joined->has_response() && error_of(joined) == ErrorCode::group_max_size_reached;
+  };
+  requesting_user = "mallory";
+  int count = 0;
+  while (count < 100 && !is_refused(std::to_string(count))) ++count;
+  ASSERT_LT(count, 100) << "nothing was refused";
+  EXPECT_EQ(memory.largest_holder().user, "mallory");
+  requesting_user = "alice";
+  EXPECT_FALSE(is_refused("of alice"));
+}
+
+TEST_F(GroupMemoryTest, a_user_who_grows_after_each_failover_leaves_room_for_others) {
+  memory.size_max = 400'000;
+  const int count = fill_as("mallory");
+  for (int32_t round = 1; round <= 3; ++round) {
+    fixture.fail_over();
+    requesting_user = "mallory";
+    for (int i = 0; i < count; ++i) commit(outsider("mallory" + std::to_string(i)), round, kMetadata);
+    requesting_user = "alice";
+    EXPECT_EQ(commit(outsider("of alice " + std::to_string(round)), 0), ErrorCode::none);
+  }
+}
+
 TEST_F(GroupMemoryTest, offsets_of_a_transaction_belong_to_its_user) {
   requesting_user = "alice";
   fixture.commit_in_transaction(1, outsider("g"), kTopicA, 0, 1);

@@ -89,13 +89,16 @@ void DetachedFolders::delete_expired(Timestamp wall) {
 
 std::vector<std::string> DetachedFolders::list_with_records() {
   constexpr size_t kListedMax = 2;
-  constexpr size_t kReadsMax = 64;
+  constexpr size_t kReadsMax = 1000;  // an empty folder is read only once
   std::vector<std::string> found;
   size_t read_count = 0;
-  for (auto next = strays_.begin(); next != strays_.end() && found.size() < kListedMax && read_count < kReadsMax;) {
+  for (auto next = strays_.begin(); next != strays_.end() && found.size() < kListedMax;) {
     const auto folder = next++;
     if (empty_strays_.contains(*folder) || truncation_time(*folder).has_value()) continue;
-    ++read_count;
+    if (++read_count > kReadsMax) {  // it may have records
+      found.push_back(*folder);
+      break;
+    }
     const auto entries = host_.disk.list(*folder);
     const auto has_records = [&](const DirectoryEntry& entry) {
       if (!entry.name.ends_with(".log")) return false;

@@ -251,6 +251,16 @@ TEST(SendWindow, grows_on_a_fast_link_and_holds_a_short_queue_on_a_slow_one) {
   }
 }
 
+TEST(SendWindow, grows_on_a_distant_link) {
+  SendWindow window(4 << 20);
+  Instant now;
+  for (int round = 0; round < 30; ++round) {
+    window.on_sent(round == 0 ? 100 : window.size(), now);
+    window.on_received(window.sent(), now = now + Duration::from_ms(500));
+  }
+  EXPECT_EQ(window.size(), 4U << 20);
+}
+
 TEST(IsrChangeLog, writes_ten_lines_in_an_interval_and_then_a_sum) {
   sim::SimLog lines;
   lines.set_min_level(LogLevel::info);
