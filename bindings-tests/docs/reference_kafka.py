@@ -36,7 +36,7 @@ METRIC_SECTIONS = {  # the first pattern that matches a name takes it
     "Quotas": "ottla_quota",
     "Repair and balance": "ottla_(scrub|replicas_(damaged|repaired)|loss|balance|nodes_dead)",
     "Logs and disks": "ottla_(log|journal|cleaner|replicas|segment|sync|disk|directories)",
-    "Metadata and its quorum": "ottla_(metadata|quorum|brokers|version)",
+    "Metadata and its quorum": "ottla_(metadata|quorum|brokers|version|foreign)",
     "Links between nodes": "ottla_link",
     "The schema registry": "ottla_registry",
     "The schema registry's port": "ottla_http",

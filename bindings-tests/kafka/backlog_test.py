@@ -104,7 +104,9 @@ def at_coordinators(nodes, kind, names, api, version, body_of):
 def commit(nodes, groups, count):
     """Commits offsets of so many partitions from outside each group. Returns the names of the errors."""
     topics = [{"name": "t", "partitions": [{"partition_index": index} for index in range(count)]}]
-    responses = at_coordinators(nodes, GROUP, groups, "OffsetCommit", 5, lambda name: {"group_id": name, "topics": topics})
+    responses = at_coordinators(
+        nodes, GROUP, groups, "OffsetCommit", 5, lambda name: {"group_id": name, "topics": topics}
+    )
     return {ERRORS[each["topics"][0]["partitions"][0]["error_code"]] for each in responses.values()}
 
 
@@ -112,7 +114,10 @@ def init_transactions(nodes, ids):
     def body_of(id):
         return {"transactional_id": id, "transaction_timeout_ms": 60_000}
 
-    return {ERRORS[each["error_code"]] for each in at_coordinators(nodes, TRANSACTION, ids, "InitProducerId", 1, body_of).values()}
+    return {
+        ERRORS[each["error_code"]]
+        for each in at_coordinators(nodes, TRANSACTION, ids, "InitProducerId", 1, body_of).values()
+    }
 
 
 def names(prefix, round, count):
@@ -145,7 +150,9 @@ def test_a_flood_of_transactional_ids_leaves_room_for_groups(tmp_path):
     with running(tmp_path, {"ottla.memory.budget.bytes": suite.stress(128, 1024) * MIB}) as nodes:
         nodes.run("topic", "create", "t", "--partitions", "1")
         await_true("the coordinators load", lambda: init_transactions(nodes, names("id", 0, 2000)) == {"NONE"})
-        rounds = next(round for round in itertools.count(1) if init_transactions(nodes, names("id", round, 2000)) != {"NONE"})
+        rounds = next(
+            round for round in itertools.count(1) if init_transactions(nodes, names("id", round, 2000)) != {"NONE"}
+        )
         print(f"new transactional ids are refused after {2000 * rounds}")
         assert init_transactions(nodes, names("id", 0, 100)) == {"NONE"}
         await_true("new groups commit", lambda: commit(nodes, names("new", 0, 100), 1) == {"NONE"})
@@ -189,5 +196,8 @@ def test_short_lived_producers_stay_within_the_budget(tmp_path):
         nodes[1].start().await_ready()
         nodes.run("consume", "t")  # loads the logs
         for first in range(count + 1, 2 * count, 1000):
-            await_true("there is room", lambda: nodes.total("ottla_memory_producers") < 0.6 * metrics["ottla_memory_producers_max"])
+            await_true(
+                "there is room",
+                lambda: nodes.total("ottla_memory_producers") < 0.6 * metrics["ottla_memory_producers_max"],
+            )
             assert send_from_new_producers(nodes.address, "t", partitions, first, 1000) == {0: 50_000}

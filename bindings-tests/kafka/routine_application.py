@@ -53,7 +53,9 @@ class Application:
 
     def polls(self, topic, **settings):
         """Yields the consumer and its next records."""
-        consumer = self.confluent.Consumer(self.settings | {"group.id": topic, "auto.offset.reset": "earliest"} | settings)
+        consumer = self.confluent.Consumer(
+            self.settings | {"group.id": topic, "auto.offset.reset": "earliest"} | settings
+        )
         consumer.subscribe([topic])
         try:
             while not self.stops_reading.is_set():
@@ -84,7 +86,10 @@ class Application:
 
     def process(self):
         """The producer is not idempotent, so a number may have two places. Each place is copied once."""
-        producer, place = self.confluent.Producer(self.settings | {"transactional.id": "c"}), self.confluent.TopicPartition
+        producer, place = (
+            self.confluent.Producer(self.settings | {"transactional.id": "c"}),
+            self.confluent.TopicPartition,
+        )
         self.retry(producer.init_transactions)
         for consumer, records in self.polls("c-in", **{"enable.auto.commit": False}):
             producer.begin_transaction()
@@ -139,7 +144,11 @@ class Application:
         def administer_topic(name):
             self.call(lambda: admin.create_topics([kinds.NewTopic(name, 1, 3)]), "TOPIC_ALREADY_EXISTS")
             self.call(lambda: admin.create_partitions([kinds.NewPartitions(name, 2)]), "INVALID_PARTITIONS")
-            self.call(lambda: admin.incremental_alter_configs([kinds.ConfigResource("topic", name, incremental_configs=[change])]))
+            self.call(
+                lambda: admin.incremental_alter_configs(
+                    [kinds.ConfigResource("topic", name, incremental_configs=[change])]
+                )
+            )
             self.call(lambda: admin.describe_topics(self.confluent.TopicCollection([name])))
             self.call(lambda: admin.list_offsets(latest))
             self.call(lambda: admin.delete_topics([name]), "UNKNOWN_TOPIC_OR_PART")

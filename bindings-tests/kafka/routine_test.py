@@ -25,6 +25,7 @@ sys.path.append(str(pathlib.Path(__file__).parents[2] / "cluster/cli/tests"))
 from fleet import Fleet, Member  # noqa: E402
 
 BURST_BYTES = 12_000_000
+LINK_MBITS = itertools.cycle((8, 20))
 # The clocks of a year, in minutes. No setting here changes how the cluster replicates.
 SETTINGS = {
     "log.initial.task.delay.ms": 0,
@@ -57,7 +58,11 @@ class Cluster(Fleet):
         node.machine, node.before = self.places[machine], self.places[machine].enter
         listeners = [f"PLAINTEXT://{node.address}"] * ("broker" in roles)
         listeners += [f"CONTROLLER://{node.host}:{node.controller_port}"] * ("controller" in roles)
-        node.settings = SETTINGS | {"process.roles": roles, "listeners": ",".join(listeners), "controller.listener.names": "CONTROLLER"}
+        node.settings = SETTINGS | {
+            "process.roles": roles,
+            "listeners": ",".join(listeners),
+            "controller.listener.names": "CONTROLLER",
+        }
         return node
 
     def run(self, *words):
@@ -98,13 +103,17 @@ def grow_and_shrink(_, cluster):
     del cluster.nodes[node.id]
 
 
-def send_burst_over_slow_links(confluent, cluster, rates=itertools.cycle((8, 20))):
+def send_burst_over_slow_links(confluent, cluster):
     def count_changes():
         """No ISR may shrink, and no node may be taken for dead."""
-        return cluster.total('ottla_isr_shrinks_total'), cluster.total("ottla_brokers_fenced"), cluster.total("ottla_quorum_epoch")
+        return (
+            cluster.total("ottla_isr_shrinks_total"),
+            cluster.total("ottla_brokers_fenced"),
+            cluster.total("ottla_quorum_epoch"),
+        )
 
     cluster.await_full_isrs()
-    before, mbit, errors = count_changes(), next(rates), []
+    before, mbit, errors = count_changes(), next(LINK_MBITS), []
     producer, value = confluent.Producer({"bootstrap.servers": cluster.address}), os.urandom(10_000)
     with contextlib.ExitStack() as stack:
         for node in cluster:
@@ -144,7 +153,9 @@ def test_no_call_fails_and_nothing_is_lost(confluent, jars, tmp_path, has_contro
         java = Program(tmp_path / "java.log", "Routine", cluster.address, classpath=[fetched.get("java", again=False)])
         stack.callback(java.process.kill)
         application = stack.enter_context(contextlib.closing(Application(confluent, cluster.address)))
-        java.wait_until("its first record", lambda: "runs" in java.output() and application.check() and application.received)
+        java.wait_until(
+            "its first record", lambda: "runs" in java.output() and application.check() and application.received
+        )
 
         # The second half has no restarts, which would hide a leak.
         began, samples = time.monotonic(), []

@@ -101,10 +101,14 @@ def test_two_foundings_refuse_and_report_each_other(tmp_path, settings):
         with unmounted(first.a), unmounted(first.b):
             first.start()
             assert eventually(lambda: first.probe("live")[0] == 200 and first.metrics()["ottla_foreign_nodes"] > 0)
-            assert eventually(lambda: nodes[2].metrics()["ottla_foreign_nodes"] + nodes[3].metrics()["ottla_foreign_nodes"])
+            assert eventually(
+                lambda: nodes[2].metrics()["ottla_foreign_nodes"] + nodes[3].metrics()["ottla_foreign_nodes"]
+            )
             assert eventually(lambda: "belongs to another cluster than node 1" in words(first.run("cluster").stdout))
             assert re.search("[Aa]nother cluster", words(nodes[2].run("cluster").stdout))
-            refused = first.run("produce", "t", "--set", "delivery.timeout.ms=2000", "--set", "request.timeout.ms=1000", input="100")
+            refused = first.run(
+                "produce", "t", "--set", "delivery.timeout.ms=2000", "--set", "request.timeout.ms=1000", input="100"
+            )
             assert refused.returncode != 0 and not first.is_ready()
             nodes[3].stop()
             nodes[3].start().await_ready()  # although ottla.join names the other cluster

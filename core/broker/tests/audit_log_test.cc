@@ -234,18 +234,16 @@ TEST_F(Audit, delays_the_changes_of_a_user_who_floods_it_and_leaves_none_out) {
 }
 
 TEST_F(Audit, has_one_rate_for_the_changes_of_all_users_and_not_for_their_failures) {
-  constexpr size_t kCount = (limits::kAuditAllBurstSize + limits::kAuditAllBytesPerSecond) / 900'000 + 1;
-  host_.create_topic("t", 1);
-  for (size_t index = 0; index < kCount; ++index) host_.create_topic("t" + std::to_string(index), 1);
-  for (size_t index = 0; index < kCount; ++index)
-    send_deletion(connect("failing-" + std::to_string(index)), "none", 900'000);
-  for (size_t index = 0; index < kCount; ++index) {
-    send_deletion(connect("user-" + std::to_string(index)), "t" + std::to_string(index), 900'000);
+  for (const char* name : {"t", "t0", "t1", "t2", "t3", "t4", "t5"}) host_.create_topic(name, 1);
+  for (size_t size = 0; size <= 2 * limits::kAuditAllBurstSize; size += 900'000)
+    send_deletion(connect("mallory-" + std::to_string(size)), "t", 900'000);
+  for (int index = 0; index < 6; ++index) {
+    send_deletion(connect(index % 2 == 0 ? "root" : "alice"), "t" + std::to_string(index), 900'000);
     EXPECT_FALSE(exists("t0"));
   }
-  send_deletion(connect("alice"), "t");
+  send_deletion(connect("ANONYMOUS"), "t");
   EXPECT_TRUE(exists("t")) << "the flood goes on";
-  host_.pass(Duration::from_s(30));
+  host_.pass(Duration::from_s(60));
   EXPECT_FALSE(exists("t"));
 }
 

@@ -14,7 +14,6 @@ using namespace controller_testing;
 using Type = ConfigResource::Type;
 
 const ConfigMap kDefaults{{"log.flush.interval.messages", "9223372036854775807"},
-                          {"min.insync.replicas", "1"},
                           {"ottla.default.durability", "persisted"},
                           {"unclean.leader.election.enable", "false"}};
 
@@ -162,8 +161,13 @@ TEST_F(DurabilityPolicyTest, shared_settings_cannot_differ_between_brokers_nor_g
   EXPECT_EQ(change({{kBroker, "1", "min.insync.replicas", "2"}}), ErrorCode::invalid_config);
   EXPECT_EQ(message,
             "min.insync.replicas has one value for the whole cluster. Set it for all brokers, or for a topic.");
-  EXPECT_EQ(change({{kBroker, "", "min.insync.replicas", {}}}), ErrorCode::invalid_config);
-  EXPECT_EQ(message, "min.insync.replicas must have a value for the whole cluster. Set it to 1 to have the default.");
+  EXPECT_EQ(change({{kBroker, "", "unclean.leader.election.enable", {}}}), ErrorCode::invalid_config);
+  EXPECT_EQ(
+      message,
+      "unclean.leader.election.enable must have a value for the whole cluster. Set it to false to have the default.");
+  // Without a value, this one follows the number of replicas.
+  EXPECT_EQ(change({{kBroker, "", "min.insync.replicas", "1"}}), ErrorCode::none);
+  EXPECT_EQ(change({{kBroker, "", "min.insync.replicas", {}}}), ErrorCode::none);
   EXPECT_EQ(of_all(), kDefaults);
 
   // A request that does not name them leaves them as they are.

@@ -148,7 +148,7 @@ TEST_F(GroupMemoryTest, members_of_classic_groups_count_for_their_own_user) {
 }
 
 TEST_F(GroupMemoryTest, a_user_who_grows_after_each_failover_leaves_room_for_others) {
-  memory.size_max = 400'000;
+  memory.size_max = 200'000;
   const int count = fill_as("mallory");
   for (int32_t round = 1; round <= 3; ++round) {
     fixture.fail_over();

@@ -114,6 +114,7 @@ void add_segments(ReplicaWorld& world, int32_t partition, int count) {
   for (int i = 0; i < count; ++i) {
     world.wall = world.wall + Duration::from_s(2);
     ASSERT_TRUE(world.append("t", partition, {"k=" + std::to_string(i)}).ok());
+    world.settle();
   }
 }
 

@@ -386,6 +386,7 @@ class World {
       broker.incarnation = up;
       broker.synced_end = static_cast<uint8_t>(log_end(broker.log));  // what only the system had is synced first
       broker.image = then.latest;
+      if (latest(then).assigned == only(b)) advance(then, b);  // no follower's report will do that
       for (Broker& other : then.brokers) other.outdated |= other.followers & only(b);
       if (then.request.under_way) then.request.outdated |= only(b);
     });

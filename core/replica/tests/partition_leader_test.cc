@@ -27,7 +27,7 @@ class PartitionLeaderTest : public testing::Test {
   void append(int count) {
     for (int i = 0; i < count; ++i) ASSERT_TRUE(world_.append("t", 0, {"a"}).ok());
   }
-  void apply_image(const std::vector<int32_t>& in_sync, int32_t partition_epoch) {
+  void apply_image(const std::vector<int32_t>& in_sync, int32_t partition_epoch, bool on_disk = false) {
     ReplicaSets sets;
     for (const int32_t id : {1, 2, 3}) sets.brokers.emplace_back(id);
     for (const int32_t id : in_sync) sets.brokers.emplace_back(id);
@@ -37,6 +37,7 @@ class PartitionLeaderTest : public testing::Test {
     image.leader = BrokerId(1);
     image.leader_epoch = kEpoch;
     image.partition_epoch = partition_epoch;
+    image.on_disk = on_disk;
     image.sets = SharedReplicaSets(sets);
     leader_.apply_image(image, 2);
   }
@@ -205,6 +206,8 @@ TEST_F(PartitionLeaderTest, removes_a_follower_that_receives_its_batches_and_nev
   persisted_ = true;
   open(2, 1, 0);
   open(3, 1, 0);
+  ASSERT_EQ(requested_isr(), (Ids{1, 2, 3})) << "it reports that the disks have all acknowledged records";
+  apply_image({1, 2, 3}, 11, true);
   for (int second = 0; second <= 3; ++second) {
     ASSERT_EQ(leader_.next_chunk(BrokerId(3), own(), log(), 1 << 20).what, PartitionLeader::Chunk::What::batches);
     link().on_sent(1000, now_);

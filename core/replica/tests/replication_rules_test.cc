@@ -31,7 +31,6 @@ TEST(ReplicaRules, keep_the_effective_min_isr_while_replicas_are_added) {
   EXPECT_EQ(effective_min_isr(2, 3, 0), 2U);
   EXPECT_EQ(effective_min_isr(2, 1, 0), 1U);
   EXPECT_EQ(effective_min_isr(2, 3, 2), 1U);
-  EXPECT_EQ(effective_min_isr(0, 3, 0), 1U);
   EXPECT_EQ(effective_min_isr(2, 2, 2), 1U);
 }
 

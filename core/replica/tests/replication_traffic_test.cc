@@ -345,20 +345,27 @@ TEST_F(ReplicationTrafficTest, limits_the_rate_for_catching_up_but_not_for_the_i
   for (int i = 0; i < 10; ++i) ASSERT_TRUE(world.append("t", 0, {big}).ok());
   follow(2);
   world.settle();
-  size_t count = sent<ReplicationBatches>().size();
+  uint64_t received = 0;
+  const auto receive = [&] {
+    const auto messages = sent<ReplicationBatches>();
+    for (const ReplicationBatches::Partition& message : messages) received += message.batches.size();
+    world.replicas().receive(kOther, ReplicationProgress{.partitions = {}, .received = {0, received}});
+    return messages.size();
+  };
+  size_t count = receive();
   ASSERT_TRUE(world.append("t", 1, {"a"}).ok());
   EXPECT_EQ(sent<ReplicationBatches>().size(), 1U);
   EXPECT_LE(world.replicas().next_deadline(), world.now + Duration::from_ms(501));
   for (int step = 0; step < 22; ++step) {
     world.pass(Duration::from_ms(100));
-    count += sent<ReplicationBatches>().size();
+    count += receive();
   }
   EXPECT_EQ(count, 5U);  // one at once, and two in each second
   // What producers add meanwhile comes on top. Otherwise a follower of a busy partition would never catch up.
   for (int i = 0; i < 3; ++i) ASSERT_TRUE(world.append("t", 0, {big}).ok());
   for (int step = 0; step < 10; ++step) {
     world.pass(Duration::from_ms(100));
-    count += sent<ReplicationBatches>().size();
+    count += receive();
   }
   EXPECT_EQ(count, 5U + 2U + 3U);
 }

@@ -60,7 +60,7 @@ TEST(CoordinatorRequests, list_transactions_bounds_the_work_of_its_pattern) {
             code(ErrorCode::invalid_regular_expression));
 }
 
-TEST(CoordinatorRequests, groups_and_transactions_share_one_limit) {
+TEST(CoordinatorRequests, transactional_ids_leave_a_part_of_the_shared_limit_to_groups) {
   TransactionHost host;
   host.stop();
   host.memory = MemoryBudget(MemoryBudget::kSizeMin);
@@ -77,6 +77,10 @@ TEST(CoordinatorRequests, groups_and_transactions_share_one_limit) {
   join.session_timeout_ms = 10'000;
   join.protocol_type = "consumer";
   join.protocols = std::span(&protocol, 1);
+  EXPECT_EQ(host.call_and_wait<wire::JoinGroupResponse>(join, 5).error_code, code(ErrorCode::member_id_required));
+  const std::string more(host.memory.of(MemoryShare::coordinators) / 4, 'm');
+  const wire::JoinGroupRequest::Protocol too_large{"range", BytesView::of(more)};
+  join.protocols = std::span(&too_large, 1);
   EXPECT_EQ(host.call_and_wait<wire::JoinGroupResponse>(join, 5).error_code, code(ErrorCode::group_max_size_reached));
 }
 

@@ -22,9 +22,13 @@ class ForcedRecovery : public testing::Test {
     invariants_->add_topic("t", {.persisted = false});
     std::optional<ErrorCode> result;
     SimClient& client = world_->add_client();
-    client.client().admin().create_topic(
-        {.name = "t", .partition_count = 1, .replication_factor = 3, .settings = {{"ottla.durability", durability}}},
-        Duration::from_s(10), [&](const TopicOutcome& outcome) { result = outcome.error; });
+    client.client().admin().create_topic({.name = "t",
+                                          .partition_count = 1,
+                                          .replication_factor = 3,
+                                          // The survivor is to take writes alone.
+                                          .settings = {{"ottla.durability", durability}, {"min.insync.replicas", "1"}}},
+                                         Duration::from_s(10),
+                                         [&](const TopicOutcome& outcome) { result = outcome.error; });
     client.wakeup();
     ASSERT_TRUE(until([&] { return result.has_value(); }));
     ASSERT_EQ(result, ErrorCode::none);

@@ -9,7 +9,9 @@ class SlowLinks : public Repair {
   static constexpr size_t kValueSize = 10'000;
 
   void begin_with(int32_t partition_count, const std::map<std::string, std::string>& settings = {}) {
-    ASSERT_NO_FATAL_FAILURE(begin(1, {.partition_count = partition_count, .settings = settings, .has_producer = false,
+    ASSERT_NO_FATAL_FAILURE(begin(1, {.partition_count = partition_count,
+                                      .settings = settings,
+                                      .has_producer = false,
                                       .link_bytes_per_second = 100'000}));
     client_ = &world_->add_client();
     // The producer does not wait for the followers, so it is not slowed down.
@@ -24,11 +26,11 @@ class SlowLinks : public Repair {
   }
   bool is_committed() {
     return writer_->idle() && std::ranges::all_of(partitions_, [&](const TopicPartition& name) {
-      const TopicImage& topic = *image().find_topic("t");
-      const auto node = static_cast<size_t>(topic.find(name.partition)->leader.value() - 1);
-      const Replica& replica = *machine(node).broker().replica(topic, name.partition);
-      return replica.high_watermark() == replica.log().log_end();
-    });
+             const TopicImage& topic = *image().find_topic("t");
+             const auto node = static_cast<size_t>(topic.find(name.partition)->leader.value() - 1);
+             const Replica& replica = *machine(node).broker().replica(topic, name.partition);
+             return replica.high_watermark() == replica.log().log_end();
+           });
   }
 
   SimClient* client_ = nullptr;
@@ -41,7 +43,8 @@ TEST_F(SlowLinks, a_burst_shrinks_no_isr_and_fences_no_broker) {
   for (const TopicPartition& name : partitions_) write(name, 75'000);
   ASSERT_TRUE(until([&] { return is_committed() && is_in_sync(); }, 60));
   EXPECT_EQ(logged("a follower has left the ISR"), 0U) << "isr_shrunk";
-  for (const PartitionImage& each : image().find_topic("t")->partitions) EXPECT_EQ(each.partition_epoch, 0) << "isr_shrunk";
+  for (const PartitionImage& each : image().find_topic("t")->partitions)
+    EXPECT_EQ(each.partition_epoch, 0) << "isr_shrunk";
 }
 
 // With min.insync.replicas=2 the high watermark waits for the follower that is left, which is as slow as the other.
