@@ -144,6 +144,11 @@ Result<std::optional<DirectoryOwner>, StartError> Broker::find_meta_properties(c
                                       .founding = owner.founding});
 }
 
+Result<void, StartError> Broker::check_directories_are_new(const std::vector<Disk*>& disks) {
+  if (std::ranges::none_of(disks, [](Disk* disk) { return disk->status(kMetaPropertiesFile).ok(); })) return {};
+  return Failure(start_error(DirectoryError{lost_first_directory_text(disks), std::nullopt}));
+}
+
 Result<std::unique_ptr<Broker>, StartError> Broker::start(const BrokerOptions& options, Instant now, Timestamp wall) {
   const SettingValues& node = *options.settings;
   auto id = node.get(settings::kNodeId);
@@ -736,7 +741,7 @@ void Broker::Parts::continue_shutdown() {
   if (stage == Stage::controlled_shutdown) {
     // Until others lead its partitions, this broker serves them. If it just went away, clients would wait for responses
     // that never come. This way they learn the new leaders at once.
-    if ((!may_stop() && now < drain_until) || !has_resigned()) return;
+    if ((!may_stop() && !route->is_stopping() && now < drain_until) || !has_resigned()) return;
     stage = Stage::draining;
     drain_until = now + std::min(drain, kClientDrainMax);
     connections.set_running(false);
@@ -762,11 +767,14 @@ void Broker::Parts::continue_shutdown() {
 // The others may have the record of this node's shutdown, and not know yet that it is committed. They learn that only
 // from the controller's next message. Without it, leaders would wait for this node until there is a new controller.
 bool Broker::Parts::has_resigned() {
+  constexpr Duration kLastRequestsMax = Duration::from_s(1);
   constexpr Duration kResignMax = Duration::from_ms(300);
   if (!resigned_end.has_value()) {
     const bool has_successor_voters =
         cluster_keeps_running && quorum->voters().count() > 1 && !quorum->has_lost_majority();
     const bool leads = has_successor_voters && quorum->leader() == self;
+    if (leads && !route->is_stopping()) drain_until = now + kLastRequestsMax;
+    if (leads && !route->stop_serving() && now < drain_until) return false;
     resigned_end = leads ? quorum->log_end() : Offset(-1);
     drain_until = leads ? now + kResignMax : now;
     if (leads) {
@@ -813,7 +821,8 @@ Instant Broker::next_deadline() const {
   // The stop may have waited for the last response to be sent, which the host reports after the turn.
   if (p.stage == Parts::Stage::draining) next = p.drained() ? p.now : std::min(next, p.drain_until);
   if (p.stage == Parts::Stage::controlled_shutdown) {
-    next = p.may_stop() && !p.resigned_end.has_value() ? p.now : std::min(next, p.drain_until);
+    const bool may_resign = p.route->is_stopping() ? !p.route->serves_a_client() : p.may_stop();
+    next = may_resign && !p.resigned_end.has_value() ? p.now : std::min(next, p.drain_until);
   }
   return next;
 }

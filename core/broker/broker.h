@@ -126,6 +126,8 @@ class Broker {
   static Result<std::unique_ptr<Broker>, StartError> start(const BrokerOptions& options, Instant now, Timestamp wall);
   // Nothing if all data directories are new. Blocks.
   static Result<std::optional<DirectoryOwner>, StartError> find_meta_properties(const std::vector<Disk*>& disks);
+  // Fails if one of these data directories is in use, although the first one is empty. Blocks.
+  static Result<void, StartError> check_directories_are_new(const std::vector<Disk*>& disks);
   ~Broker();
   Broker(const Broker&) = delete;
   Broker& operator=(const Broker&) = delete;

@@ -58,6 +58,8 @@ def test_the_survivor_serves_its_records_and_the_cluster_grows_again(fleet):
     assert files(survivor.data) == before
     code, text = answered(survivor.data, b"yes\n")
     assert code == 0 and "Recovery 2000000003 has made node 3 the only voter." in text
+    remedy = ("config", "set", "node", "all", "min.insync.replicas=1")
+    assert " ".join(remedy) in text
     assert before.keys() <= files(survivor.data).keys()
     code, text = recover(survivor.data, "--yes")
     assert code == 0 and text.startswith("There is nothing to recover: node 3 is the only voter already")
@@ -65,6 +67,7 @@ def test_the_survivor_serves_its_records_and_the_cluster_grows_again(fleet):
     survivor.start().await_ready()
     assert "starts as the only voter after a forced recovery" in survivor.log()
     assert survivor.metrics()["ottla_quorum_recovery_id"] == 2000000003
+    nodes.run(*remedy)
     nodes.run("produce", "orders", input="milk\n")
     assert is_shut_out(nodes[1]), nodes[1].log()
     assert nodes.run("consume", "orders") == "tea\nmilk\n"

@@ -1,6 +1,7 @@
 """Thirty processes that are linked by RPC. This takes a while, so `make test` leaves it out."""
 
 import concurrent.futures
+import itertools
 import json
 import signal
 import subprocess
@@ -36,11 +37,11 @@ def test_thirty_processes_survive_the_loss_of_a_tenth(node, tmp_path):
         cluster = describe()
         voters = [each["id"] for each in cluster["nodes"] if each["roles"] != ["broker"]]
         assert len(voters) == 3
-        # The controller goes first. No partition can survive the loss of all its replicas.
+        # The controller goes first. A partition takes writes with two of its three replicas.
         others = [id for id in nodes if id not in voters]
         replica_sets = [set(each["replicas"]) for each in cluster["partitions"]]
-        candidates = ([cluster["controllerId"], *pair] for pair in zip(others, others[1:]))
-        victims = next(three for three in candidates if set(three) not in replica_sets)
+        candidates = ([cluster["controllerId"], *pair] for pair in itertools.combinations(others, 2))
+        victims = next(three for three in candidates if all(len(ids.intersection(three)) < 2 for ids in replica_sets))
 
         writer = subprocess.Popen(
             [OTTLA, "produce", "t", "--key-separator", ":", *at()], stdin=subprocess.PIPE, text=True

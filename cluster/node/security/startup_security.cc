@@ -7,7 +7,6 @@
 #include "cluster/node/security/secure_discovery.h"
 #include "core/model/settings_handles.h"
 #include "core/os/named_file.h"
-#include "core/replica/data_directories.h"
 
 namespace ottla {
 namespace {
@@ -56,9 +55,7 @@ Result<void, StartError> check_other_directories_are_new(const SettingValues& no
   OTTLA_TRY(const auto opened, open_disks(node, open_posix_disk));
   std::vector<Disk*> disks;
   for (const auto& disk : opened) disks.push_back(disk.get());
-  const auto is_formatted = [](Disk* disk) { return disk->status(kMetaPropertiesFile).ok(); };
-  if (std::ranges::any_of(disks, is_formatted)) return config_error(lost_first_directory_text(disks));
-  return {};
+  return Broker::check_directories_are_new(disks);
 }
 
 Result<void, StartError> make_files(SecuritySetup& files, Entropy& entropy) {

@@ -20,6 +20,8 @@ Duration timeout_of(const ControllerRequest& request) {
   return forwarded == nullptr ? kInternalTimeout : Duration::from_ms(forwarded->timeout_ms);
 }
 
+bool is_of_client(const ControllerRequest& request) { return std::holds_alternative<ForwardedRequest>(request.what); }
+
 ControllerResponse refusal(ErrorCode error, std::string_view why) {
   ControllerResponse response;
   response.error = error;
@@ -32,6 +34,9 @@ ControllerResponse refusal(ErrorCode error, std::string_view why) {
 ControllerRouter::ControllerRouter(const Options& options, Instant now) : options_(options), now_(now) {
   options_.peers->serve<ControllerRequest>(
       [this](const Requester& requester, ControllerRequest request) { serve(requester, std::move(request)); });
+  options_.peers->serve<ControllerResponse>([this](const Requester& controller, const ControllerResponse&) {
+    if (controller.correlation_id == 0) on_controller_stopping(controller);
+  });
 }
 
 BrokerId ControllerRouter::controller() const {
@@ -84,7 +89,7 @@ bool ControllerRouter::turn() {
   for (auto& [id, pending] : pending_) {
     const bool sent_to_previous_controller =
         pending.sent_to != kNoBroker && pending.sent_to != controller_now && pending.sent_to != options_.self;
-    if (sent_to_previous_controller && !std::holds_alternative<ForwardedRequest>(pending.request.what)) {
+    if (sent_to_previous_controller && !is_of_client(pending.request)) {
       options_.peers->cancel(pending.attempt);
       pending.sent_to = kNoBroker;
       pending.deadline = now_ + kInternalTimeout;
@@ -92,6 +97,7 @@ bool ControllerRouter::turn() {
       pending.attempt_deadline = std::min(pending.attempt_deadline, now_ + kReplacedControllerWait);
     }
     if (pending.sent_to != kNoBroker || pending.next_try > now_) continue;
+    if (is_of_client(pending.request) && options_.controller->epoch() == stopped_epoch_) continue;
     send_to(controller_now, id, pending);
     sent_locally |= controller_now == options_.self;
   }
@@ -101,7 +107,8 @@ bool ControllerRouter::turn() {
 void ControllerRouter::send_to(BrokerId controller, uint64_t id, PendingRequest& pending) {
   pending.sent_to = controller;
   if (controller == options_.self) {
-    senders_[options_.controller->send(pending.request)] = {.node = options_.self, .correlation_id = id};
+    senders_[options_.controller->send(pending.request)] = {{.node = options_.self, .correlation_id = id},
+                                                            is_of_client(pending.request)};
     return;
   }
   const auto done = [this, id](PeerRequests::Outcome<ControllerResponse> outcome) {
@@ -121,7 +128,31 @@ void ControllerRouter::serve(const Requester& requester, ControllerRequest reque
     return options_.peers->respond(requester,
                                    refusal(ErrorCode::not_controller, "The request was for another controller."));
   }
-  senders_[options_.controller->send(std::move(request))] = requester;
+  const bool is_client = is_of_client(request);
+  if (is_client && is_stopping_)
+    return options_.peers->respond(requester, refusal(ErrorCode::not_controller, "The controller stops."));
+  senders_[options_.controller->send(std::move(request))] = {requester, is_client};
+}
+
+bool ControllerRouter::serves_a_client() const {
+  return std::ranges::any_of(senders_, [](const auto& each) { return each.second.is_client; });
+}
+
+bool ControllerRouter::stop_serving() {
+  is_stopping_ = true;
+  stopped_epoch_ = options_.controller->epoch();
+  if (serves_a_client()) return false;
+  options_.peers->notify_requesters({.quorum_epoch = stopped_epoch_, .what = refusal(ErrorCode::not_controller, "")});
+  return true;
+}
+
+void ControllerRouter::on_controller_stopping(const Requester& controller) {
+  stopped_epoch_ = std::max(stopped_epoch_, controller.quorum_epoch);
+  for (auto& [id, pending] : pending_) {
+    if (pending.sent_to != controller.node || !is_of_client(pending.request)) continue;
+    options_.peers->cancel(pending.attempt);
+    take(id, refusal(ErrorCode::not_controller, ""));
+  }
 }
 
 void ControllerRouter::take(uint64_t id, ControllerResponse response) {
@@ -142,7 +173,7 @@ std::span<const ControllerReply> ControllerRouter::take_responses() {
   const std::span<const ControllerReply> decided = options_.controller->take_responses();
   if (options_.single_node) return decided;
   for (const ControllerReply& reply : decided) {
-    const Requester sender = std::move(senders_.extract(reply.id).mapped());
+    const Requester sender = std::move(senders_.extract(reply.id).mapped().requester);
     if (sender.node != options_.self) {
       options_.peers->respond(sender, reply.response);
     } else if (pending_.contains(sender.correlation_id)) {

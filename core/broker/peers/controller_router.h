@@ -7,6 +7,9 @@
 // which it created exists already. The response is the same if the controller is replaced and then stays silent for a
 // second. It may be paused, and the client would wait for its whole timeout.
 //
+// A controller that stops leaves no client with that doubt. It refuses new requests of clients, responds to the others,
+// and then sends not_controller with no correlation id. So a request without a response was not executed.
+//
 // A broker's own requests are idempotent. So they go to a new controller at once, even if the old one has not
 // responded. The old one may be paused, and the new one elects only brokers whose heartbeat it has received. But the
 // first attempt must not be executed after the second was refused: a follower would join the ISR when its leader no
@@ -59,6 +62,12 @@ class ControllerRouter final : public ControllerChannel {
   // The responses to this node's requests. Valid until the next call.
   std::span<const ControllerReply> take_responses();
 
+  // The controller on this node is about to resign, and executes no more requests of clients. Returns true when it has
+  // responded to all, and has told the other nodes so.
+  bool stop_serving();
+  [[nodiscard]] bool is_stopping() const { return is_stopping_; }
+  [[nodiscard]] bool serves_a_client() const;
+
  private:
   struct PendingRequest {
     ControllerRequest request;
@@ -70,7 +79,13 @@ class ControllerRouter final : public ControllerChannel {
     Instant attempt_deadline = Instant::never();
   };
 
+  struct Sender {
+    Requester requester;
+    bool is_client = false;
+  };
+
   void serve(const Requester& requester, ControllerRequest request);
+  void on_controller_stopping(const Requester& controller);
   void send_to(BrokerId controller, uint64_t id, PendingRequest& pending);
   void take(uint64_t id, ControllerResponse response);
   void complete_request(uint64_t id, ControllerResponse response);
@@ -80,7 +95,9 @@ class ControllerRouter final : public ControllerChannel {
   uint64_t last_id_ = 0;
   std::map<uint64_t, PendingRequest> pending_;  // of this node
   // Of the requests to the local controller. This node's own have their key in pending_ as the correlation id.
-  std::map<ControllerRequestId, Requester> senders_;
+  std::map<ControllerRequestId, Sender> senders_;
+  bool is_stopping_ = false;
+  LeaderEpoch stopped_epoch_ = kNoLeaderEpoch;  // whose controller takes no requests of clients
   std::vector<ControllerReply> replies_;
   std::vector<ControllerReply> returned_;
 };

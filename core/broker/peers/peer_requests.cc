@@ -23,6 +23,10 @@ void PeerRequests::respond(const Requester& to, Body response) {
   post(to.node, {.correlation_id = to.correlation_id, .quorum_epoch = to.quorum_epoch, .what = std::move(response)});
 }
 
+void PeerRequests::notify_requesters(const PeerMessage& notice) {
+  for (const auto& [node, link] : links_) post(node, notice);
+}
+
 void PeerRequests::post(BrokerId to, PeerMessage message) {
   (to == self_ ? local_ : outgoing_).push_back({.to = to, .message = std::move(message)});
 }
@@ -40,15 +44,13 @@ void PeerRequests::complete(uint64_t correlation_id, Outcome<Body> outcome) {
 
 void PeerRequests::receive(BrokerId from, PeerMessage message) {
   const size_t kind = message.what.index();
-  if (handlers_[kind] != nullptr) {
-    std::shared_ptr<bool>& link = links_[from];
-    if (link == nullptr) link = std::make_shared<bool>(true);
-    return handlers_[kind]({from, message.correlation_id, message.timeout, message.quorum_epoch, link},
-                           std::move(message.what));
-  }
   const auto found = pending_.find(message.correlation_id);
   if (found != pending_.end() && found->second.to == from && found->second.response_kind == kind)
-    complete(message.correlation_id, std::move(message.what));
+    return complete(message.correlation_id, std::move(message.what));
+  if (handlers_[kind] == nullptr) return;
+  std::shared_ptr<bool>& link = links_[from];
+  if (link == nullptr) link = std::make_shared<bool>(true);
+  handlers_[kind]({from, message.correlation_id, message.timeout, message.quorum_epoch, link}, std::move(message.what));
 }
 
 // A callback may send again, and that request goes by the next link.

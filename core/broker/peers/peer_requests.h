@@ -72,6 +72,8 @@ class PeerRequests {
     };
   }
   void respond(const Requester& to, Body response);
+  // To each node that has sent a request by its current link. It arrives after the responses of its channel.
+  void notify_requesters(const PeerMessage& notice);
 
   // --- For the broker
 

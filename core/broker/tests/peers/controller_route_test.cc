@@ -146,6 +146,34 @@ TEST_F(Route, waits_only_a_second_for_a_controller_that_was_replaced) {
   EXPECT_EQ(next_error(), ErrorCode::request_timed_out);
 }
 
+TEST_F(Route, sends_a_request_again_that_a_stopping_controller_has_not_executed) {
+  local.leader_now = kOther;
+  route.send(forwarded(30'000));
+  ASSERT_EQ(turn().size(), 1U);
+  peers.receive(kOther, {.quorum_epoch = local.epoch_now, .what = response(ErrorCode::not_controller)});
+  peers.peer_closed(kOther);
+  route.send(forwarded(30'000));
+  pass(100);
+  EXPECT_TRUE(turn().empty());
+  EXPECT_EQ(next_error(), std::nullopt);
+  local.leader_now = kThird;
+  local.epoch_now = LeaderEpoch(5);
+  EXPECT_EQ(turn().size(), 2U);
+}
+
+TEST_F(Route, a_stopping_controller_responds_to_all_clients_before_it_says_so) {
+  peers.receive(kOther, {.correlation_id = 7, .what = forwarded(30'000)});
+  EXPECT_FALSE(route.stop_serving());
+  peers.receive(kOther, {.correlation_id = 8, .what = forwarded(30'000)});
+  EXPECT_EQ(local.requests.size(), 1U);
+  local.replies.push_back({ControllerRequestId(1), response(ErrorCode::none)});
+  (void)route.take_responses();
+  EXPECT_TRUE(route.stop_serving());
+  std::vector<uint64_t> ids;
+  for (const PeerEnvelope& sent : turn()) ids.push_back(sent.message.correlation_id);
+  EXPECT_EQ(ids, (std::vector<uint64_t>{8, 7, 0}));
+}
+
 TEST_F(Route, gives_the_next_controller_the_rest_of_the_time_if_the_replaced_one_refuses) {
   route.send(forwarded(30'000));
   local.leader_now = kOther;
