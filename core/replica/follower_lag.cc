@@ -10,6 +10,14 @@ namespace {
 
 // A congested link drops packets. Retransmissions can delay a batch, and then the report, by three seconds each.
 constexpr Duration kRetransmissionDelay = Duration::from_s(6);
+// Until its first large message has arrived, a link may be as slow as this without being known as congested.
+constexpr int64_t kSlowBytesPerMs = 128;
+
+Duration delay_of(const SendWindow& window, Instant now) {
+  if (window.is_congested(now)) return std::max(window.round_trip() * 2, kRetransmissionDelay);
+  const auto in_flight = static_cast<int64_t>(window.sent() - window.received());
+  return std::min(Duration::from_ms(in_flight / kSlowBytesPerMs), kRetransmissionDelay);
+}
 
 }  // namespace
 
@@ -45,12 +53,13 @@ void FollowerLag::on_sent(Offset end, ReplicationWindow window, uint64_t count) 
 void FollowerLag::watch_link(const std::array<SendWindow, kReplicationWindowCount>* windows, bool has_unsent,
                              Instant now) {
   const bool has_waited = std::exchange(waits_for_link_, false);
+  link_delay_ = {};
   if (windows == nullptr) return;
   const SendWindow& window = (*windows)[static_cast<size_t>(last_sent_.window)];
   waits_for_link_ =
       awaited_.count == 0 ? has_unsent : (*windows)[static_cast<size_t>(awaited_.window)].received() < awaited_.count;
   if (has_waited || waits_for_link_) stalled_since_ = std::max(stalled_since_, std::min(window.silent_since(), now));
-  link_delay_ = window.is_congested(now) ? std::max(window.round_trip() * 2, kRetransmissionDelay) : Duration();
+  link_delay_ = delay_of(window, now);
 }
 
 Instant FollowerLag::lags_at(const IsrTimeouts& timeouts) const {

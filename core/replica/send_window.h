@@ -53,6 +53,8 @@ class SendWindow {
       size_ = std::min(size_, std::max(static_cast<size_t>(carried), kSizeMin));
     } else if (was_full_) {
       size_ = std::min(size_ + (round_trip_ * 2 < target() ? size_ : size_ / 8), size_max_);
+    } else if (size_ > kFirstSize && timed_size_ < size_ / 2) {
+      size_ = std::max(size_ - size_ / 4, kFirstSize);  // the link may be slower when the next burst comes
     }
     was_full_ = false;
   }

@@ -202,6 +202,16 @@ TEST_F(PartitionLeaderTest, keeps_a_follower_whose_batches_wait_for_a_link_that_
   }
 }
 
+TEST_F(PartitionLeaderTest, gives_a_large_batch_time_to_cross_a_link_of_unknown_speed) {
+  open(2, 1, 0);
+  open(3, 1, 0);
+  link().on_sent(256'000, now_);
+  for (int second = 1; second <= 5; ++second) {
+    pass_a_second();
+    EXPECT_EQ(requested_isr(), second < 5 ? Ids() : (Ids{1, 2})) << second;
+  }
+}
+
 TEST_F(PartitionLeaderTest, removes_a_follower_that_receives_its_batches_and_never_syncs_them) {
   persisted_ = true;
   open(2, 1, 0);
@@ -262,6 +272,11 @@ TEST(SendWindow, grows_on_a_distant_link) {
     window.on_received(window.sent(), now = now + Duration::from_ms(500));
   }
   EXPECT_EQ(window.size(), 4U << 20);
+  for (int round = 0; round < 30; ++round) {
+    window.on_sent(100, now);
+    window.on_received(window.sent(), now = now + Duration::from_ms(500));
+  }
+  EXPECT_EQ(window.size(), 256U << 10) << "it is not used";
 }
 
 TEST(IsrChangeLog, writes_ten_lines_in_an_interval_and_then_a_sum) {
