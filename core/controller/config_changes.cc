@@ -112,6 +112,12 @@ ApiError check_cluster_wide(const Operation& operation, const ConfigResource& re
               name + " has one value for the whole cluster. Set it for all brokers, or for a topic."};
     }
     if (!value && is_required_config(operation, resource, name) && !can_be_unset(operation, name)) {
+      if (name == settings::kMinInsyncReplicas.name && operation.node.profile() == SettingProfile::node) {
+        return {ErrorCode::invalid_config,
+                name +
+                    " is in the settings with which the controller was started. To have the default, remove it "
+                    "there, restart the nodes, and unset it then."};
+      }
       const auto usual = find_setting(SettingScope::node, name)->default_for(operation.node.profile()).text();
       return {ErrorCode::invalid_config, name + " must have a value for the whole cluster. Set it to " +
                                              std::string(usual.value_or("")) + " to have the default."};

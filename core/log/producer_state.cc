@@ -59,6 +59,11 @@ LogResult<ProducerBatch> ProducerBatch::of(const BatchView& batch) {
 }
 
 void ProducerState::Window::push(const Batch& batch) {
+  const bool follows = last_sequence() != kNoSequence &&
+                       sequence_after(last_sequence(), 1) == sequence_before(batch.last_sequence, batch.offset_delta);
+  const int64_t contiguous = int64_t{follows ? contiguous_count : 0} + batch.offset_delta + 1;
+  contiguous_count =
+      batch.last_sequence == kNoSequence ? 0 : static_cast<int32_t>(std::min<int64_t>(contiguous, INT32_MAX / 2));
   if (count == batches.size()) {
     std::move(batches.begin() + 1, batches.end(), batches.begin());
     --count;
@@ -142,6 +147,7 @@ LogResult<> ProducerState::check_marker(const ProducerBatch& batch) const {
 //
 // A batch from before the window counts as out of order, although it may be in the log. The producer may have been
 // forgotten and have started again in the middle; if a batch that never came were called a duplicate, it would be lost.
+// has_stored() finds those that are certain.
 LogResult<> ProducerState::check_sequence(const ProducerBatch& batch) const {
   const Producer* producer = producers_.find(batch.producer_id);
   if (producer == nullptr || producer->epoch == kNoProducerEpoch) return {};
@@ -150,6 +156,20 @@ LogResult<> ProducerState::check_sequence(const ProducerBatch& batch) const {
   const Sequence expected = last == kNoSequence ? Sequence(0) : sequence_after(last, 1);
   if (batch.first_sequence != expected) return Failure(LogError::out_of_order_sequence);
   return {};
+}
+
+// A client that uses a sequence again by mistake has newer records, so their time gives it away.
+bool ProducerState::has_stored(const BatchView& batch, Offset end) const {
+  const Producer* producer = producers_.find(batch.producer_id());
+  if (producer == nullptr || producer->epoch != batch.producer_epoch() || producer->window.count == 0) return false;
+  if (batch.attributes().transactional() || batch.base_sequence() == kNoSequence) return false;
+  const Window& window = producer->window;
+  const auto distance_of = [&](Sequence at) { return (window.last_sequence().value() - at.value()) & INT32_MAX; };
+  const Batch& oldest = window.batches.front();
+  return distance_of(batch.base_sequence()) < window.contiguous_count &&
+         distance_of(batch.last_sequence()) < window.contiguous_count &&
+         distance_of(batch.last_sequence()) > distance_of(sequence_before(oldest.last_sequence, oldest.offset_delta)) &&
+         oldest.first_offset() <= end && batch.max_timestamp() <= oldest.timestamp;
 }
 
 bool ProducerState::is_verified(ProducerId producer, ProducerEpoch epoch, VerificationGuard guard) const {

@@ -148,6 +148,9 @@ class ProducerState {
   // Forgets idle producers whose last batch is `expiration` old, up to the first one whose batch is younger. Returns
   // how many.
   size_t expire(Timestamp now, Duration expiration, const AddedAge& added = nullptr);
+  // Whether the batch is older than its producer's window, and is certainly stored below `end`. Java's producer repeats
+  // such a batch if a new leader has taken later ones before the old leader has responded.
+  [[nodiscard]] bool has_stored(const BatchView& batch, Offset end) const;
   // Whether the oldest idle producer has no batch at or above `end`.
   [[nodiscard]] bool can_forget_below(Offset end) const;
   // Forgets such producers until `count_max` are left.
@@ -209,6 +212,8 @@ class ProducerState {
   struct Window {
     std::array<Batch, limits::kProducerWindow> batches;
     uint8_t count = 0;
+    // The log is known to have so many records without a gap, up to the last sequence. No file keeps this.
+    int32_t contiguous_count = 0;
 
     void push(const Batch& batch);
     [[nodiscard]] Sequence last_sequence() const { return count == 0 ? kNoSequence : batches[count - 1].last_sequence; }

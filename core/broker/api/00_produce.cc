@@ -502,6 +502,9 @@ void ProduceOperation::append_now(PartitionStatus& part, Replica& replica, const
     const auto limit = static_cast<size_t>(services_->topic_settings(topic).get(settings::kSegmentBytes));
     return fail_for_size(part, error_code(appended.error()), limit, settings::kSegmentBytes.name, "log.segment.bytes");
   }
+  if (appended.error() == LogError::out_of_order_sequence &&
+      replica.log().producers().has_stored(view, replica.high_watermark()))
+    return fail(part, ErrorCode::duplicate_sequence_number);
   if (appended.error() != LogError::not_ready) {
     return fail(part, error_code(appended.error()), text(appended.error().code()));
   }

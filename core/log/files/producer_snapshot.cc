@@ -165,6 +165,7 @@ FormatResult<bool> ProducerState::restore_windows(BytesView bytes) {
     Producer* producer = producers_.find(id);
     // The windows of a later snapshot may reach back to this one.
     while (window.count > 1 && window.batches[window.count - 1].last_offset >= map_end_) --window.count;
+    window.contiguous_count = 0;
     const Batch& last = window.batches[window.count - 1];
     if (producer == nullptr || producer->window.count == 0) {
       all_known = false;
@@ -190,6 +191,7 @@ Bytes ProducerState::encode_below(Offset start) const {
     Window& window = producer.window;
     if (window.count > 0 && window.batches[0].last_offset >= start) return;
     while (window.count > 0 && window.batches[window.count - 1].last_offset >= start) --window.count;
+    window.contiguous_count = 0;
     producer.transaction_first_offset = Offset(-1);
     below.link_newest(id, *below.producers_.try_emplace(id, producer).first);
     if (below.count() > producers_max_) below.forget_oldest();  // a snapshot of Kafka's may have had more
