@@ -267,7 +267,11 @@ void diagnose_too_few_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& f
   }
   if (voters.size() != 1 || others.empty()) return;
   const std::string first = nodes_text({voters.front()});
-  if (others.size() == 1) {
+  const auto is_down = [&](const QuorumMember& member) { return !member.votes && !quorum.is_responsive(member); };
+  if (others.size() == 1 && std::ranges::any_of(quorum.members, is_down)) {
+    found.push_back({"Only " + first + " is a voter: without it, " + kMetadataUnavailable + ".",
+                     "Start the nodes that are down. Others become voters when three " + unit + "s are up."});
+  } else if (others.size() == 1) {
     found.push_back(
         {"There are two " + unit + "s, and " + first + " must stay up: without it, " + kMetadataUnavailable + ".",
          "Start a third " + unit + ". Once it is up, any one of the three may stop."});

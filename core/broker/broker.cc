@@ -189,6 +189,8 @@ void Broker::Parts::open(OpenDirectories opened) {
   directory_health = std::make_unique<DirectoryHealth>(*this, options.ephemeral);
   OpenDirectory& first = directories->directories.front();
   const bool is_new_voter = !directories->voter.is_zero();  // it has lost a metadata log, so it bootstraps no cluster
+  std::string names;
+  for (const Disk* disk : options.disks) names.append(names.empty() ? "" : ",").append(disk->name());
   quorum = std::make_unique<Quorum>(
       QuorumOptions{.self = self,
                     .directory = is_new_voter ? directories->voter : first.id,
@@ -205,7 +207,8 @@ void Broker::Parts::open(OpenDirectories opened) {
                     .append_size_max = options.metadata_append_size_max,
                     .first_election_wait = milliseconds(node, settings::kFirstElectionWaitMs),
                     .turn_work_max = options.turn_work_max,
-                    .recovery = directories->recovery},
+                    .recovery = directories->recovery,
+                    .data_directories = names},
       *first.logs, *jobs, *options.sink, now, wall);
   incarnation = options.incarnation.has_value() ? *options.incarnation : Uuid::random(*options.entropy);
   const bool disk_ignores_case = std::ranges::any_of(

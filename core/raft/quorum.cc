@@ -268,8 +268,7 @@ void Quorum::advance() {
                                    : "If other nodes have the metadata, move the folder " + log()->directory() +
                                          " away and start the node again. It then fetches them before it votes. "
                                          "Otherwise salvage it with `ottla quorum recover --data " +
-                                         std::string(context_.directory.disk.name()) +
-                                         "`, and add the other data directories to that option";
+                                         context_.options.data_directories + "`";
     return context_.fail("the metadata log has failed: " + log()->failure_reason() + ". " + remedy);
   }
   if (context_.phase != raft::Phase::running) {

@@ -39,6 +39,7 @@ struct QuorumOptions {
   // Where the log begins again after a forced recovery; 0 if there was none. A log that ends below it names the old
   // voters, so the node starts no election until it has the leader's snapshot.
   Offset recovery{0};
+  std::string data_directories{};  // all of the node's, as in log.dirs, for the command that salvages a damaged log
 };
 
 namespace raft {

@@ -44,6 +44,15 @@ constexpr Duration kIdleScanStep = Duration::from_ms(100);
 constexpr size_t kIdleScanLogsMax = 1024;
 constexpr size_t kIdleScanFlushesMax = 8;  // logs that begin to write in one step: others need the disk too
 
+// Whether the journal knows of records, and the folder has no segment at all.
+bool has_lost_its_files(const Log& log, Disk& disk) {
+  const LogManifest& manifest = log.manifest();
+  if (!log.may_lack_records() || manifest.status.is_new || manifest.end() == Offset(0)) return false;
+  const auto entries = disk.list(log.directory());
+  return entries.ok() &&
+         std::ranges::none_of(*entries, [](const DirectoryEntry& entry) { return entry.name.ends_with(".log"); });
+}
+
 }  // namespace
 
 ReplicaManager::ReplicaManager(const Options& options, std::vector<Directory> directories, Jobs& jobs, Entropy& entropy,
@@ -415,7 +424,18 @@ void ReplicaManager::reconcile_log(size_t directory, Log& log) {
   // A disk that had failed may be back. Its replica was made anew in the directory that the image names.
   const std::optional<size_t> named =
       image->has_assigned_directory(options_.self) ? choose_directory(*image) : std::nullopt;
-  const Log* kept = named.has_value() ? directories_[*named].logs->find(log.partition()) : nullptr;
+  Log* kept = named.has_value() ? directories_[*named].logs->find(log.partition()) : nullptr;
+  // The folder may have been moved to a disk that was not mounted at the next start, which has left an empty one here.
+  for (size_t other = 0; kept != nullptr && other < directories_.size(); ++other) {
+    Log* moved = other == *named ? nullptr : directories_[other].logs->find(log.partition());
+    if (moved == nullptr || !moved->manifest().needs_import() || belongs_to_other_topic(other, *moved, topic->id) ||
+        !has_lost_its_files(*kept, directories_[*named].logs->disk))
+      continue;
+    mark_stray(*named, *kept, "its folder was moved");
+    if (directory == *named) return;
+    kept = moved;
+    break;
+  }
   if (kept == nullptr) kept = locate(topic->id, log.partition()).log;
   if (kept != &log) return mark_stray(directory, log, "in two data directories");
   log.expect_topic(topic->id);
@@ -484,6 +504,10 @@ void ReplicaManager::apply_partition(const TopicId& id, PartitionIndex index, Cr
   if (const LogLocation found = locate(id, partition); found.log != nullptr) {
     found.log->set_settings(settings_of(*topic)->log);
     report_if_moved(id, index, image, found.directory);
+    // Only a replica reports the loss, and no request may come to make one.
+    if (found.log->state() == LogState::dormant &&
+        has_lost_its_files(*found.log, directories_[found.directory].logs->disk))
+      return start_replication(*topic, index);
   } else if (!choose_directory(image).has_value()) {
     // Only the next image of the partition can change that, so there is no retry.
     MissingDirectory& lost = missing_directories_[*image.directory_of(options_.self)];

@@ -145,6 +145,33 @@ def test_a_folder_that_was_moved_to_the_other_disk_is_used(tmp_path, count):
             node.stop()
 
 
+def test_a_moved_folder_is_used_although_its_disk_was_not_mounted_at_first(tmp_path):
+    with founded_by_the_first(tmp_path, 1) as nodes:
+        write_numbers(nodes)
+        node = nodes[1]
+        node.stop()
+        move_folders(node.a, node.b)
+        with unmounted(node.b):
+            node.start()
+            assert eventually(lambda: "a data directory is missing" in node.log())
+            node.stop()
+        node.start().await_ready()
+        assert read_numbers(nodes) == NUMBERS
+        assert eventually(lambda: "Nothing is wrong" in diagnosis(nodes)), diagnosis(nodes)
+
+
+def test_a_deleted_folder_is_reported_before_anybody_asks_for_it(tmp_path):
+    with founded_by_the_first(tmp_path, 1, {"log.initial.task.delay.ms": 86_400_000}) as nodes:
+        write_numbers(nodes)
+        node = nodes[1]
+        node.stop()
+        shutil.rmtree(next(node.a.glob("t-*")))
+        for _ in range(2):
+            node.start().await_ready()
+            assert eventually(lambda: "is damaged" in diagnosis(nodes)), diagnosis(nodes)
+            node.stop()
+
+
 def test_a_disk_is_retired_by_moving_its_folders(tmp_path):
     with founded_by_the_first(tmp_path, 1) as nodes:
         write_numbers(nodes)
@@ -205,7 +232,7 @@ def test_a_flipped_bit_in_the_metadata_log_costs_nothing(tmp_path, change):
         node = nodes[1]
         node.stop()
         damage_batch(node, b"987654321", change)
-        assert f"ottla quorum recover --data {node.a}" in refused_start(node)
+        assert f"ottla quorum recover --data {node.data}`" in refused_start(node)
         before = files(node.a)
         assert "all its records can be restored" in recover(node.a, "--dry-run")[1] and files(node.a) == before
         assert recover(node.a, "--yes")[0] == 0

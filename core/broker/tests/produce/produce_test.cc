@@ -229,6 +229,21 @@ TEST_F(Produce, compresses_batches_in_a_job) {
   EXPECT_EQ(jobs_for("plain", 70'000, CompressionType::gzip), 1U);
 }
 
+TEST_F(Produce, calls_a_batch_from_before_the_window_a_duplicate_only_if_it_is_stored) {
+  const auto error_of = [&](int32_t sequence, int64_t time_ms = 1'700'000'000'000) {
+    TestBatch spec{.count = 2, .producer = ProducerId(7), .epoch = ProducerEpoch(0), .sequence = sequence};
+    spec.timestamp = Timestamp::from_ms(time_ms);
+    return error_from_wire(produce(make_batch(spec)).error_code);
+  };
+  for (int32_t sequence = 2; sequence <= 14; sequence += 2) ASSERT_EQ(error_of(sequence), ErrorCode::none);
+  EXPECT_EQ(error_of(2), ErrorCode::duplicate_sequence_number);
+  EXPECT_EQ(error_of(4), ErrorCode::duplicate_sequence_number);
+  EXPECT_EQ(error_of(0), ErrorCode::out_of_order_sequence_number) << "it has never arrived";
+  EXPECT_EQ(error_of(5), ErrorCode::out_of_order_sequence_number) << "it reaches into the window";
+  EXPECT_EQ(error_of(2, 1'700'000'001'000), ErrorCode::out_of_order_sequence_number) << "it has other records";
+  EXPECT_THAT(fetched(), SizeIs(14));
+}
+
 TEST_F(Produce, stores_a_repeated_batch_once) {
   const auto& id =
       host.call<wire::InitProducerIdResponse>(client, wire::InitProducerIdRequest{.transactional_id = wire::null}, 4);
