@@ -345,7 +345,11 @@ void PartitionLeader::maybe_alter_isr(const LocalState& local, const IsrTimeouts
   if (!begun_) return;
   for (Follower& follower : followers_) {
     if (!follower.lag.is_behind()) continue;
-    const auto link = follower.stream == StreamNumber() ? windows.end() : windows.find(follower.id);
+    // A follower's request to a new leader may wait on a busy link, behind the batches of its own partitions.
+    constexpr Duration kOpenWaitMax = Duration::from_s(7);
+    const bool is_expected =
+        follower.broker_epoch == Follower().broker_epoch && local.now - follower.lag.behind_since() < kOpenWaitMax;
+    const auto link = follower.stream != StreamNumber() || is_expected ? windows.find(follower.id) : windows.end();
     follower.lag.watch_link(link == windows.end() ? nullptr : &link->second, follower.sent_end < local.ends.log_end,
                             local.now);
   }
