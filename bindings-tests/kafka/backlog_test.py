@@ -197,7 +197,7 @@ def test_short_lived_producers_stay_within_the_budget(tmp_path):
         nodes.run("consume", "t")  # loads the logs
         for first in range(count + 1, 2 * count, 1000):
             await_true(
-                "there is room",
+                "old producers are forgotten",
                 lambda: nodes.total("ottla_memory_producers") < 0.6 * metrics["ottla_memory_producers_max"],
             )
             assert send_from_new_producers(nodes.address, "t", partitions, first, 1000) == {0: 50_000}

@@ -13,7 +13,7 @@
 // only in that order: when there are too many, and when they expire. Replicas expire
 // producers at different moments, but each has only dropped a prefix of the same order. So the bound never makes a
 // replica forget a producer that another replica would keep, and the same holds after a reload or a truncation. The
-// log refuses a client's new producer if there is no room for it (producer_limit.h). Replication and recovery are never
+// log refuses a client's new producer at the limit for producers (producer_limit.h). Replication and recovery are never
 // rejected.
 #pragma once
 

@@ -8,7 +8,7 @@ namespace {
 // The multiples of the free memory. A single user creates state up to 3/4 of the share, and grows it up to 15/16.
 constexpr size_t kCreationFactor = 3;
 constexpr size_t kProgressFactor = 15;
-// Each load gives more room, up to this multiple of the share.
+// Each load raises the limit, up to this multiple of the share.
 constexpr size_t kOverloadFactorMax = 3;
 
 }  // namespace

@@ -1,10 +1,10 @@
 // The memory of all group and transaction coordinators of a node: MemoryShare::coordinators.
 //
 // Hard state is charged by its TimelineMaps, to the user who has made it. The runtime measures by how much a write makes
-// it grow, and undoes the write if there is no room. Soft state holds a CoordinatorMemory::Charge. A load is never refused.
+// it grow, and undoes the write at the limit. Soft state holds a CoordinatorMemory::Charge. A load is never refused.
 //
 // There is one rule: a user may hold only a multiple of what is still free. So the user who holds most is refused first,
-// and the others keep some room.
+// and some memory stays free for the others.
 #pragma once
 
 #include <cstddef>

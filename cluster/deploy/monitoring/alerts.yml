@@ -238,7 +238,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: {{ $labels.instance }} has little room for groups, transactional ids or producers."
+          summary: "{{ $labels.job }}: {{ $labels.instance }} is low on memory for groups, transactional ids or producers."
 
       - alert: OttlaLimitReached
         expr: increase(ottla_limit_reached_total[15m]) > 0
