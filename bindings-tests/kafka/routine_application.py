@@ -12,6 +12,7 @@ from writers import await_true
 RETRIABLE = {
     "_TRANSPORT",
     "_DESTROY_BROKER",
+    "_NOENT",  # list_offsets() says that for LEADER_NOT_AVAILABLE
     "NOT_CONTROLLER",
     "NOT_LEADER_FOR_PARTITION",
     "LEADER_NOT_AVAILABLE",
@@ -133,7 +134,7 @@ class Application:
                 if error not in RETRIABLE or attempt == 100:
                     raise
                 time.sleep(0.1)
-                if "LEADER" in error:  # it would use its cache for minutes
+                if "LEADER" in error or error == "_NOENT":  # it would use its cache for minutes
                     self.admin.list_topics(timeout=60)
 
     def administer(self):

@@ -13,12 +13,6 @@ constexpr Duration kRetransmissionDelay = Duration::from_s(6);
 // Until its first large message has arrived, a link may be as slow as this without being known as congested.
 constexpr int64_t kSlowBytesPerMs = 128;
 
-Duration delay_of(const SendWindow& window, Instant now) {
-  if (window.is_congested(now)) return std::max(window.round_trip() * 2, kRetransmissionDelay);
-  const auto in_flight = static_cast<int64_t>(window.sent() - window.received());
-  return std::min(Duration::from_ms(in_flight / kSlowBytesPerMs), kRetransmissionDelay);
-}
-
 }  // namespace
 
 IsrTimeouts IsrTimeouts::of(const SettingValues& node) {
@@ -49,15 +43,28 @@ void FollowerLag::on_sent(Offset end, ReplicationWindow window, uint64_t count) 
   if (awaited_.count == 0) awaited_ = last_sent_;
 }
 
+// Before its first stream the follower has to learn of this leader, and may have to truncate. These messages cross links
+// that this broker does not measure.
+Duration FollowerLag::delay_of(const SendWindow& window, Instant now) const {
+  if (!has_opened_ || window.is_congested(now)) return std::max(window.round_trip() * 2, kRetransmissionDelay);
+  const auto in_flight = static_cast<int64_t>(window.sent() - window.received());
+  return std::min(Duration::from_ms(in_flight / kSlowBytesPerMs), kRetransmissionDelay);
+}
+
 // The last call has seen it waiting, so it has waited at least until the link's latest delivery.
-void FollowerLag::watch_link(const std::array<SendWindow, kReplicationWindowCount>* windows, bool has_unsent,
-                             Instant now) {
+void FollowerLag::watch_link(const std::array<SendWindow, kReplicationWindowCount>* windows, bool has_stream,
+                             bool has_unsent, Instant now) {
   const bool has_waited = std::exchange(waits_for_link_, false);
   link_delay_ = {};
   if (windows == nullptr) return;
   const SendWindow& window = (*windows)[static_cast<size_t>(last_sent_.window)];
-  waits_for_link_ =
-      awaited_.count == 0 ? has_unsent : (*windows)[static_cast<size_t>(awaited_.window)].received() < awaited_.count;
+  if (!has_stream) {
+    waits_for_link_ = window.is_congested(now);
+  } else if (awaited_.count == 0) {
+    waits_for_link_ = has_unsent;
+  } else {
+    waits_for_link_ = (*windows)[static_cast<size_t>(awaited_.window)].received() < awaited_.count;
+  }
   if (has_waited || waits_for_link_) stalled_since_ = std::max(stalled_since_, std::min(window.silent_since(), now));
   link_delay_ = delay_of(window, now);
 }

@@ -2,7 +2,8 @@
 //
 // A follower *lags* when it has not caught up for replica.lag.time.max.ms. It is *stalled* when it is behind, and has made
 // no progress for ottla.replica.stall.timeout.ms: it is silent, or its disk hangs. The time in which its batches wait for a
-// busy link does not count, as long as that link delivers bytes of any partition.
+// busy link does not count, as long as that link delivers bytes of any partition. Neither does the time that a link may need
+// to deliver anything.
 #pragma once
 
 #include <array>
@@ -33,9 +34,10 @@ class FollowerLag {
   // Its batches up to `end` were sent, and have arrived when the window has received `count` bytes.
   void on_sent(Offset end, ReplicationWindow window, uint64_t count);
   // Its new stream may use a new link, whose windows count from 0.
-  void on_stream_opened() { sent_end_ = {}, last_sent_ = awaited_ = {}; }
-  // Notes whether it waits for its link. `windows` is null if it has no stream.
-  void watch_link(const std::array<SendWindow, kReplicationWindowCount>* windows, bool has_unsent, Instant now);
+  void on_stream_opened() { sent_end_ = {}, last_sent_ = awaited_ = {}, has_opened_ = true; }
+  // Notes whether it waits for its link. `windows` is null if the link has closed.
+  void watch_link(const std::array<SendWindow, kReplicationWindowCount>* windows, bool has_stream, bool has_unsent,
+                  Instant now);
 
   [[nodiscard]] bool is_behind() const { return behind_since_ != Instant::never(); }
   [[nodiscard]] Instant behind_since() const { return behind_since_; }
@@ -51,6 +53,8 @@ class FollowerLag {
     uint64_t count = 0;  // 0: none
   };
 
+  [[nodiscard]] Duration delay_of(const SendWindow& window, Instant now) const;
+
   // `target_` is where the log ended at `target_at_`. A follower that reaches it lacks only newer records, so it has been
   // behind only since then.
   Instant behind_since_ = Instant::never();
@@ -60,11 +64,12 @@ class FollowerLag {
   Offset end_;             // the highest that it has reported
   Instant stalled_since_;  // while it is behind
   Duration last_stall_;    // before its latest progress
-  Duration link_delay_;    // what a congested link may add to a stall
+  Duration link_delay_;    // what its link may add to a stall
   Offset sent_end_;
   Position last_sent_;
   Position awaited_;  // it can make progress when it has received this
   bool waits_for_link_ = false;
+  bool has_opened_ = false;  // a stream in this leader epoch
 };
 
 }  // namespace ottla

@@ -138,7 +138,6 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
             .queued_in = state->queued_in,
             .lag = state->lag,
             .removal_cause = state->removal_cause};
-  state->lag.on_stream_opened();
   // It may have lost its tail since its last report.
   known(*state).ends = {};
   // A replica that may lead has the committed records. If it ends at the log start, it only has to delete them, and keeps
@@ -166,6 +165,7 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
   } else {
     response.verdict = Verdict::accepted;
     state->stream = request.stream.number;
+    state->lag.on_stream_opened();
     state->log_start = request.log_start;
     state->sent_end = request.log_end;
     // Even a high watermark of 0 tells the follower that it lacks no records.
@@ -345,13 +345,9 @@ void PartitionLeader::maybe_alter_isr(const LocalState& local, const IsrTimeouts
   if (!begun_) return;
   for (Follower& follower : followers_) {
     if (!follower.lag.is_behind()) continue;
-    // A follower's request to a new leader may wait on a busy link, behind the batches of its own partitions.
-    constexpr Duration kOpenWaitMax = Duration::from_s(7);
-    const bool is_expected =
-        follower.broker_epoch == Follower().broker_epoch && local.now - follower.lag.behind_since() < kOpenWaitMax;
-    const auto link = follower.stream != StreamNumber() || is_expected ? windows.find(follower.id) : windows.end();
-    follower.lag.watch_link(link == windows.end() ? nullptr : &link->second, follower.sent_end < local.ends.log_end,
-                            local.now);
+    const auto link = windows.find(follower.id);
+    follower.lag.watch_link(link == windows.end() ? nullptr : &link->second, follower.stream != StreamNumber(),
+                            follower.sent_end < local.ends.log_end, local.now);
   }
   if (pending_isr_.has_value()) return;
   update_deferred_ = local.now < send_at_;

@@ -212,6 +212,39 @@ TEST_F(PartitionLeaderTest, gives_a_large_batch_time_to_cross_a_link_of_unknown_
   }
 }
 
+TEST_F(PartitionLeaderTest, gives_a_follower_time_to_open_its_first_stream) {
+  open(2, 1, 0);
+  link();
+  for (int second = 1; second <= 9; ++second) {
+    pass_a_second();
+    if (second == 2) {
+      ASSERT_EQ(open(3, 1, 100), Verdict::diverged);
+    }
+    EXPECT_EQ(requested_isr(), second < 9 ? Ids() : (Ids{1, 2})) << second;
+  }
+}
+
+TEST_F(PartitionLeaderTest, keeps_a_follower_that_opens_its_stream_over_a_congested_link) {
+  open(2, 1, 0);
+  link().on_sent(100'000, now_);
+  for (uint64_t second = 1; second <= 20; ++second) {
+    pass_a_second();
+    link().on_received(second * 1000, now_);
+    ASSERT_EQ(requested_isr(), Ids()) << second;
+  }
+}
+
+TEST_F(PartitionLeaderTest, removes_a_follower_that_has_closed_its_stream_on_an_idle_link) {
+  open(2, 1, 0);
+  open(3, 1, 0);
+  link();
+  leader_.close(BrokerId(3));
+  for (int second = 1; second <= 3; ++second) {
+    pass_a_second();
+    EXPECT_EQ(requested_isr(), second < 3 ? Ids() : (Ids{1, 2})) << second;
+  }
+}
+
 TEST_F(PartitionLeaderTest, removes_a_follower_that_receives_its_batches_and_never_syncs_them) {
   persisted_ = true;
   open(2, 1, 0);

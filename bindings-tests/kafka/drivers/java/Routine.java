@@ -11,6 +11,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.regex.Pattern;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
@@ -129,6 +130,10 @@ public class Routine {
         }
     }
 
+    // listGroups() asks each node that was alive a moment ago, and waits for one that stops for good in that moment.
+    // The test removes the nodes from 10 on.
+    static final Pattern REMOVED_NODE = Pattern.compile("^Error listing groups on \\S+ \\(id: \\d\\d");
+
     // The client repeats a request whose response is lost. `done` is the error that the change then causes.
     static void call(Callable<KafkaFuture<?>> request, Class<?> done) throws Exception {
         for (int attempt = 0; ; ++attempt, Thread.sleep(100)) {
@@ -140,7 +145,8 @@ public class Routine {
                 Throwable error = failure.getCause();
                 count(error.getClass().getSimpleName());
                 if (error.getClass() == done) return;
-                if (!(error instanceof RetriableException) || error instanceof TimeoutException || attempt == 100) throw failure;
+                boolean hangs = error instanceof TimeoutException && (attempt > 0 || !REMOVED_NODE.matcher(error.getMessage()).find());
+                if (!(error instanceof RetriableException) || hangs || attempt == 100) throw failure;
             }
         }
     }
