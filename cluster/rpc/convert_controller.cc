@@ -124,11 +124,12 @@ void write(const ControllerRequest& value, peer::ControllerRequest::Builder to) 
   std::visit([&](const auto& what) { write(what, to); }, value.what);
 }
 void write(const ControllerResponse& value, peer::ControllerResponse::Builder to) {
-  const auto& [error, text, body, what, applied_end] = value;
+  const auto& [error, text, body, what, applied_end, has_written] = value;
   to.setError(static_cast<int16_t>(error));
   to.setMessage(text_of(text));
   to.setBody(data_of(body));
   to.setAppliedEnd(applied_end.value());
+  to.setHasWritten(has_written);
   std::visit([&](const auto& more) { write(more, to); }, what);
 }
 
@@ -196,6 +197,7 @@ std::optional<ControllerResponse> read_response(peer::ControllerResponse::Reader
   response.message = read_text(from.getMessage());
   response.body = read_data(from.getBody());
   response.applied_end = Offset(from.getAppliedEnd());
+  response.has_written = from.getHasWritten();
   switch (from.which()) {
     case peer::ControllerResponse::NOTHING: return response;
     case peer::ControllerResponse::REGISTERED:

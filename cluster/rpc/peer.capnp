@@ -512,6 +512,7 @@ struct ControllerResponse {
   message @1 :Text;
   body @2 :Data;  # the response to a forwarded request
   appliedEnd @3 :Int64;
+  hasWritten @16 :Bool;  # the request has changed the metadata
   union {
     nothing @4 :Void;
     registered :group {

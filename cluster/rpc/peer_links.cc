@@ -545,6 +545,7 @@ void PeerLinks::on_pending_link_failed(Peer& peer, bool is_refused, bool retriab
 void PeerLinks::link_opened(Peer& peer) {
   if (peer.link != nullptr) close_superseded_link(peer);
   peer.link = std::move(peer.next);
+  os::set_tcp_timeout(peer.link->data->stream().descriptor(), kDataTimeout);
   ++counts_.opened;
   peer.wants_link = false;
   peer.backoff = kBackoffMin;

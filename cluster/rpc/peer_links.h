@@ -47,6 +47,8 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
   static constexpr Duration kUnlinkedTimeout = Duration::from_s(5);        // until a caller has identified itself
   static constexpr Duration kKeepaliveTimeout =
       Duration::from_s(3);  // then an unresponsive machine's connections break
+  // A saturated network may drop large packets for longer. The control connection notices a machine that is gone.
+  static constexpr Duration kDataTimeout = Duration::from_s(30);
   static constexpr Duration kHandshakeTimePerTurn = Duration::from_ms(2);  // of inbound connections
   static constexpr Duration kTimeoutGrace = Duration::from_ms(200);
   static constexpr Duration kBackoffMin = Duration::from_ms(10);  // between attempts to connect

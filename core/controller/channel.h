@@ -145,6 +145,7 @@ struct ControllerResponse {
   Bytes body;  // the response to a forwarded request, in the client's version; set when error is none
   std::variant<std::monostate, BrokerRegistered, HeartbeatResult, ProducerIdBlock, AlterPartitionResult> what;
   Offset applied_end{0};  // see above; 0: no need to wait
+  bool has_written = false;  // the request has changed the metadata
 };
 
 // An election that a test asks for. It is no ControllerRequest, so it cannot come from a client or another node.

@@ -193,6 +193,7 @@ bool ControllerRuntime::step(QueuedRequest& queued) {
   if (const auto exited = exited_.find(broker); has_waited && exited != exited_.end())
     end_session(broker, exited->second);
   executed.response.applied_end = executed.until;
+  executed.response.has_written = executed.wrote;
   const bool needs_check = !executed.wrote && options_.check != nullptr;
   const uint64_t leadership_check = needs_check ? options_.check->request_leadership_check() : 0;
   const bool announces = options_.check != nullptr && latest()->brokers().size() > 1 && asks_for_partitions(request);

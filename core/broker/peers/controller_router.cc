@@ -29,6 +29,10 @@ ControllerResponse refusal(ErrorCode error, std::string_view why) {
   return response;
 }
 
+ControllerResponse lost_link() {
+  return refusal(ErrorCode::request_timed_out, "The connection to the controller was lost, and the request may be done.");
+}
+
 }  // namespace
 
 ControllerRouter::ControllerRouter(const Options& options, Instant now) : options_(options), now_(now) {
@@ -114,8 +118,9 @@ void ControllerRouter::send_to(BrokerId controller, uint64_t id, PendingRequest&
   const auto done = [this, id](PeerRequests::Outcome<ControllerResponse> outcome) {
     if (outcome.ok()) return take(id, std::move(*outcome));
     if (outcome.error() == PeerFailure::timeout) return;  // tick() ends the request
-    complete_request(id, refusal(ErrorCode::request_timed_out,
-                                 "The connection to the controller was lost, and the request may be done."));
+    PendingRequest& lost = pending_.at(id);
+    lost.may_be_done = is_of_client(lost.request);
+    take(id, lost.may_be_done ? refusal(ErrorCode::not_controller, "") : lost_link());
   };
   pending.attempt = options_.peers->send<ControllerResponse>(
       controller,
@@ -164,6 +169,7 @@ void ControllerRouter::take(uint64_t id, ControllerResponse response) {
 }
 
 void ControllerRouter::complete_request(uint64_t id, ControllerResponse response) {
+  if (pending_.at(id).may_be_done && !response.has_written) response = lost_link();
   replies_.push_back({ControllerRequestId(id), std::move(response)});
   options_.peers->cancel(pending_.at(id).attempt);
   pending_.erase(id);

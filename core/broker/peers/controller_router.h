@@ -1,11 +1,11 @@
 // Routes requests to the controller. This node's requests go to the leader of the metadata quorum, and wait until there
 // is one. The controller on this node serves the requests of others.
 //
-// A client's request is sent again only if nobody can have acted on it: it was never sent, or the receiver was not
-// the controller. If the link ends before the response is there, the response is request_timed_out, because the request
-// may have arrived. A client that got not_controller instead would retry, and then learn that the topic
-// which it created exists already. The response is the same if the controller is replaced and then stays silent for a
-// second. It may be paused, and the client would wait for its whole timeout.
+// A client's request is sent again if the receiver was not the controller, or if the link ends before the response is
+// there, as in Kafka. After a lost link the first attempt may have been executed. If the second one then changes
+// nothing, the response is request_timed_out: the client must not learn that the topic which it created exists already.
+// The response is the same if the controller is replaced and then stays silent for a second. It may be paused, and the
+// client would wait for its whole timeout.
 //
 // A controller that stops leaves no client with that doubt. It refuses new requests of clients, responds to the others,
 // and then sends not_controller with no correlation id. So a request without a response was not executed.
@@ -77,6 +77,7 @@ class ControllerRouter final : public ControllerChannel {
     uint64_t attempt = 0;          // its correlation id, if that is another node
     // Of the wait for that node, once it is not the controller any more.
     Instant attempt_deadline = Instant::never();
+    bool may_be_done = false;  // by an attempt whose link was lost
   };
 
   struct Sender {

@@ -230,6 +230,22 @@ TEST_F(Route, does_not_repeat_what_may_have_arrived_when_the_link_ends) {
   EXPECT_TRUE(turn().empty());
 }
 
+TEST_F(Route, repeats_the_request_of_a_client_after_a_lost_link_and_trusts_only_a_change) {
+  for (const bool has_written : {true, false}) {
+    local.leader_now = kOther;
+    route.send(forwarded(30'000));
+    ASSERT_EQ(turn().size(), 1U);
+    peers.peer_closed(kOther);
+    local.leader_now = kThird;
+    pass(100);
+    EXPECT_EQ(next_error(), std::nullopt);
+    ControllerResponse second;
+    second.has_written = has_written;
+    peers.receive(kThird, {.correlation_id = turn().at(0).message.correlation_id, .what = second});
+    EXPECT_EQ(next_error(), has_written ? ErrorCode::none : ErrorCode::request_timed_out);
+  }
+}
+
 TEST_F(Route, reports_at_the_timeout_whether_the_request_was_sent) {
   route.send(forwarded(5'000));
   pass(4'999);
