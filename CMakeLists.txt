@@ -112,7 +112,7 @@ ottla_module(cluster/client
   TEST_USES core/broker cluster/node cluster/embedded)
 ottla_module(cluster/mirror
   USES core/base core/model core/io core/os core/record core/wire core/access core/metadata
-       core/client core/json core/http cluster/net cluster/http cluster/admin
+       core/client core/json core/registry core/http cluster/net cluster/http cluster/admin
   TEST_USES core/log core/replica core/broker core/sim core/sim/world)
 ottla_module(cluster/console
   USES core/base core/model core/os core/record core/wire core/access core/client core/json

@@ -143,8 +143,8 @@ stress-faults: test-env java-clients ## Run the fault tests with (20) kills of t
 stress-gray: test-env java-clients ## Try each gray failure on every node, then kills, pauses and power cuts for (3,600) seconds
 	@$(STRESS) $(KAFKA_TESTS)/gray_failure_test.py
 
-stress-mirror: test-env java-clients ## Move applications from Apache Kafka, with (100) kills of copiers and leaders
-	@$(STRESS) $(KAFKA_TESTS)/migration_test.py
+stress-mirror: test-env java-clients ## Move and restore applications, with (100) kills of copiers and leaders
+	@$(STRESS) $(KAFKA_TESTS)/migration_test.py $(KAFKA_TESTS)/drill_test.py
 
 stress-s3: test-env ## Back up to MinIO and SeaweedFS for (20) seconds, and restore; needs micromamba
 	@$(STRESS) $(KAFKA_TESTS)/s3_stores.py

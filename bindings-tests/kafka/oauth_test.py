@@ -9,6 +9,7 @@ import sys
 import time
 
 import fetched
+import http_proxy
 import ottla
 import pytest
 import secured
@@ -395,6 +396,17 @@ def test_our_client_says_why_it_has_no_token(secure, issuer):
     }.items():
         issuer.faults["token"] = fault
         assert why in refusal()
+
+
+def test_the_node_and_our_client_reach_the_provider_by_a_proxy(tmp_path, issuer, monkeypatch):
+    issuer.keys_url = issuer.keys_url.replace("127.0.0.1", "keys.invalid")
+    issuer.token_url = issuer.token_url.replace("127.0.0.1", "tokens.invalid")
+    with http_proxy.running() as proxy:
+        monkeypatch.setenv("http_proxy", proxy.url)
+        with trusting(tmp_path, issuer, {"ottla.insecure.listeners": "true"}) as node:
+            with ottla.connect(node.address, settings=issuer.client_settings(node)) as kafka:
+                kafka.topic("orders").send(b"tea").result()
+    assert proxy.seen == {("GET", "keys.invalid", True), ("POST", "tokens.invalid", True)}
 
 
 def test_our_client_replaces_a_token_that_the_node_refuses(tmp_path, issuer):

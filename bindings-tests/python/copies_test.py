@@ -8,15 +8,21 @@ import json
 import pathlib
 import re
 import socket
+import ssl
 import subprocess
+import sys
 import threading
 import time
 import urllib.parse
 import urllib.request
 
+import http_proxy
 import ottla
 import pytest
 from ottla._cli import PATH
+
+sys.path.append(str(pathlib.Path(__file__).parents[2] / "cluster/cli/tests"))
+from raw_client import crc32c  # noqa: E402
 
 
 @dataclasses.dataclass
@@ -94,7 +100,7 @@ def test_a_mirror_between_secure_clusters_copies_all_and_shows_no_secret(tmp_pat
         assert target.admin.list_quotas() == source.admin.list_quotas()
         assert target.topic("paid").send(b"new").result().offset == 4
         assert mirror.verify()["differences"] == target.admin.list_mirrors() == []
-        assert "Create these users with `ottla user add`: shop." in caplog.text
+        assert "Create these users with `ottla user add`: shop" in caplog.text
 
         ottla.Archive(tmp_path / "archive", acls=True).backup(source)
         assert (tmp_path / "archive").stat().st_mode & 0o077 == 0
@@ -171,7 +177,10 @@ def test_a_backup_keeps_a_group_and_a_topic_that_it_may_no_longer_describe(targe
             with pytest.raises(ottla.Error, match="the backup was written, but has the problems"):
                 archive.backup(copier)
         assert "group billing keeps the offsets" in caplog.text and "topic paid keeps the records" in caplog.text
-        archive.restore(target)
+        assert "has a problem" in archive.verify()["errors"][0]
+        with pytest.raises(ottla.Error, match="--salvage restores what is intact, and --until"):
+            archive.restore(target)
+        archive.restore(target, salvage=True)
         assert len(target.topic("paid").read()) == len(source.topic("paid").read()) > 0
         assert target.group("billing").offsets() == source.group("billing").offsets() != {}
 
@@ -230,7 +239,7 @@ def test_an_unfinished_restore_does_not_choose_the_moment_of_another(source, tar
 
 @pytest.mark.slow
 def test_schemas_that_cannot_be_copied_show_in_the_status(source, target):
-    target.subject("orders-value").register('"string"')
+    target.subject("other-value").register('"string"')
     mirror = ottla.Mirror(source, target)
     with mirror.start():
         until(lambda: "cannot copy schemas" in (mirror.status()[0]["problem"] or ""))
@@ -245,6 +254,115 @@ def test_a_deleted_topic_is_restored_into_its_cluster_whose_registry_stays_as_it
     ottla.Archive(tmp_path).backup(source)
     ottla.Archive(tmp_path, topics="orders").restore(source)
     assert content(source) == expected and source.subject("orders-value").compatibility() == "NONE"
+
+
+def record_schema(field):
+    return json.dumps({"type": "record", "name": "R", "fields": [{"name": field, "type": "int", "default": 0}]})
+
+
+def test_each_side_of_a_move_has_its_own_schema_ids(source, target):
+    ottla.Mirror(source, target).start().close()
+    ottla.Mirror(source, target, topics="paid").promote()
+    refund = target.subject("shared").register(record_schema("refund"))
+    price = source.subject("shared").register(record_schema("price"))
+    assert (price.id, refund.id) == (2, 1_000_001)
+    [warning] = ottla.Mirror(source, target).promote()["warnings"]
+    assert "copied as a deleted version, so that its id 2 answers" in warning
+    assert target.subject("shared").latest().id == refund.id
+    with urllib.request.urlopen(f"{target.schema_registry_url}/schemas/ids/2") as page:
+        assert b"price" in page.read()
+    assert ottla.Mirror(source, target).verify()["differences"] == []
+    with ottla.Cluster() as third:
+        ottla.Mirror(target, third).start().close()
+        ottla.Mirror(target, third).promote()
+        assert third.subject("new").register(record_schema("new")).id == 2_000_001
+
+
+def test_verify_finds_an_id_that_names_two_schemas(source, target):
+    target.subject("other-value").register('"string"')
+    ottla.Mirror(source, target, schemas=False).start().close()
+    [difference] = ottla.Mirror(source, target).verify()["differences"]
+    assert difference == "schema 1 of subject orders-value is another schema at the target, of subject other-value"
+
+
+def test_a_deleted_topic_keeps_its_schema(source, target, tmp_path):
+    expected = content(source)["orders"]
+    ottla.Archive(tmp_path).backup(source)
+    source.subject("paid-value").register('"bytes"')
+    source.subject("orders-value").delete(permanent=True)
+    source.delete_topic("orders")
+    for _ in range(2):
+        ottla.Archive(tmp_path).backup(source)
+    ottla.Archive(tmp_path, topics="orders|paid").restore(target)
+    assert content(target)["orders"] == expected
+
+
+def test_a_batch_above_a_lowered_segment_size_is_restored_and_replicated(tmp_path):
+    with ottla.Cluster() as source, ottla.Cluster(nodes=3) as target:
+        source.create_topic("large", 1, settings={"max.message.bytes": 3 << 20})
+        with ottla.connect(source.bootstrap_servers, settings={"max.request.size": 3 << 20}) as producer:
+            producer.topic("large").send(bytes(2 << 20)).result()
+        source.admin.change_settings("topic", "large", {"segment.bytes": 1 << 20})
+        ottla.Archive(tmp_path).backup(source)
+        ottla.Archive(tmp_path).restore(target, replication_factor=3)
+        assert [len(each.value) for each in target.topic("large").read()] == [2 << 20]
+        assert len(target.topic("large").partitions()[0].isr) == 3
+
+
+def test_a_restore_ends_by_naming_what_it_has_left_out_or_changed(target, tmp_path):
+    with ottla.Cluster(secure=True, nodes=3) as source:
+        source.create_topic("orders", 1, replication_factor=3, settings={"min.insync.replicas": 2})
+        source.admin.create_acl("shop", "read", "topic", "orders")
+        ottla.Archive(tmp_path).backup(source)
+    words = [PATH, "restore", tmp_path, "--bootstrap-server", target.bootstrap_servers]
+    output = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=True).stdout
+    ending = output.partition("ottla: ")[2]
+    assert "left out 1 ACL, which --acls copies" in ending and "orders (1 of 3)" in ending and "Restored" not in ending
+    settings = {each["name"]: each["value"] for each in target.admin.describe_settings("topic", "orders")}
+    assert settings["min.insync.replicas"] == "2"
+
+
+def test_a_user_who_sees_no_topic_makes_no_backup(tmp_path):
+    with ottla.Cluster(secure=True) as source:
+        fill(source)
+        source.admin.set_password("blind", "a-password")
+        jaas = {"sasl.jaas.config": 'username="blind" password="a-password";'}
+        with ottla.connect(config=source.config, settings=jaas) as blind, pytest.raises(ottla.Error, match="no topic"):
+            ottla.Archive(tmp_path).backup(blind)
+    assert ottla.Archive(tmp_path).backups() == []
+
+
+@pytest.mark.parametrize(
+    "kind, old, new, error",
+    [
+        ("state", b'"86400000"', b'"tomorrow"', "retention.ms"),
+        ("state", b'3,""]', b'3,"' + b"x" * 5000 + b'"]', "group billing"),
+        ("schemas", b"long", b"lung", "cannot restore the schemas"),
+    ],
+    ids=["a setting", "a group", "a schema"],
+)
+def test_verify_finds_what_a_cluster_would_refuse(source, tmp_path, kind, old, new, error):
+    ottla.Archive(tmp_path).backup(source)
+    [path] = (tmp_path / "manifests").iterdir()
+    manifest = json.loads(path.read_text())
+    file = tmp_path / manifest[kind]["key"]
+    file.write_bytes(changed := file.read_bytes().replace(old, new))
+    manifest[kind] |= {"size": len(changed), "crc32c": crc32c(changed)}
+    path.write_text(json.dumps(manifest))
+    [found] = ottla.Archive(tmp_path).verify()["errors"]
+    assert error in found
+
+
+def test_a_damaged_manifest_hides_no_backup_and_a_salvage_lists_what_is_lost(source, target, tmp_path):
+    archive = ottla.Archive(tmp_path)
+    for value in (b"lost", b"kept", b"not listed"):
+        source.topic("paid").send(value).result()
+        archive.backup(source)
+    max((tmp_path / "manifests").iterdir()).write_text("{")
+    min((tmp_path / "objects").glob("*paid*")).unlink()
+    assert [each["complete"] for each in archive.backups()] == [True, True, False]
+    assert archive.restore(target, salvage=True)["lost"] == [{"topic": "paid", "partition": 0, "first": 0, "end": 5}]
+    assert [(each.offset, each.value) for each in target.topic("paid").read()] == [(5, b"kept")]
 
 
 @pytest.mark.parametrize("folder", ["objects", "metadata", "manifests"])
@@ -317,7 +435,7 @@ def test_bad_input_is_named(target, tmp_path, call, error, text):
 
 
 class Aws(http.server.BaseHTTPRequestHandler):
-    """S3, STS and the metadata service. It checks no signature; `make stress-s3` runs real stores."""
+    """S3, STS, the agent of a container, and the metadata service. It checks no signature; `make stress-s3` runs real stores."""
 
     protocol_version = "HTTP/1.1"
     wbufsize = -1
@@ -341,6 +459,9 @@ class Aws(http.server.BaseHTTPRequestHandler):
                 200,
                 b"<AccessKeyId>sts</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>",
             )
+        if path == "/of-the-container":
+            assert self.headers["authorization"] == "of-the-pod"
+            return 200, json.dumps({"AccessKeyId": "container", "SecretAccessKey": "s", "Token": "t"}).encode()
         if path.startswith("/latest/"):
             role = json.dumps({"AccessKeyId": "instance", "SecretAccessKey": "s", "Token": "t"}).encode()
             return 200, role if path.endswith("/role") else b"role"
@@ -356,7 +477,7 @@ class Aws(http.server.BaseHTTPRequestHandler):
         return 200, f"<ListBucketResult>{''.join(f'<Key>{key}</Key>' for key in keys)}</ListBucketResult>".encode()
 
 
-@pytest.mark.parametrize("key", ["variable", "shared", "sts", "instance"])
+@pytest.mark.parametrize("key", ["variable", "shared", "sts", "container", "instance"])
 def test_the_credentials_for_s3_come_from_where_aws_has_them(source, tmp_path, monkeypatch, key):
     (tmp_path / "token").write_text("of-the-pod\n")
     (tmp_path / "credentials").write_text("[other]\naws_access_key_id = shared\naws_secret_access_key = s\n")
@@ -368,6 +489,10 @@ def test_the_credentials_for_s3_come_from_where_aws_has_them(source, tmp_path, m
             "variable": {"AWS_ACCESS_KEY_ID": "variable", "AWS_SECRET_ACCESS_KEY": "s"},
             "shared": {"AWS_SHARED_CREDENTIALS_FILE": tmp_path / "credentials", "AWS_PROFILE": "other"},
             "sts": {"AWS_WEB_IDENTITY_TOKEN_FILE": tmp_path / "token", "AWS_ROLE_ARN": "arn:role"},
+            "container": {
+                "AWS_CONTAINER_CREDENTIALS_FULL_URI": f"{url}/of-the-container",
+                "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": tmp_path / "token",
+            },
             "instance": {"AWS_EC2_METADATA_SERVICE_ENDPOINT": url},
         }
         for name, value in {"HOME": tmp_path, "AWS_ACCESS_KEY_ID": "", "AWS_ENDPOINT_URL": url, **own[key]}.items():
@@ -377,3 +502,26 @@ def test_the_credentials_for_s3_come_from_where_aws_has_them(source, tmp_path, m
             assert content(restored) == content(source)
         server.shutdown()
     assert set(server.keys) == {key}
+
+
+@pytest.mark.parametrize("scheme, method", [("http", "GET"), ("https", "CONNECT")])
+def test_s3_is_reached_by_the_proxy_that_the_environment_names(source, tmp_path, monkeypatch, scheme, method):
+    pem = tmp_path / "s3.pem"
+    key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-keyout", pem, "-out", pem]
+    names = ["-subj", "/CN=s3", "-addext", "subjectAltName=DNS:s3.invalid"]
+    subprocess.run(["openssl", "req", "-x509", *key, *names], check=True, capture_output=True)
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Aws) as server, http_proxy.running() as proxy:
+        server.files, server.keys = {}, []
+        if scheme == "https":
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(pem)
+            server.socket = context.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        variables = {"AWS_ACCESS_KEY_ID": "a", "AWS_SECRET_ACCESS_KEY": "s", "AWS_CA_BUNDLE": pem, "no_proxy": "other"}
+        variables |= {"AWS_ENDPOINT_URL": f"{scheme}://s3.invalid:{server.server_port}", f"{scheme}_proxy": proxy.url}
+        for name, value in variables.items():
+            monkeypatch.setenv(name, str(value))
+        ottla.Archive("s3://bucket").backup(source)
+        assert ottla.Archive("s3://bucket").verify()["errors"] == []
+        server.shutdown()
+    assert (method, "s3.invalid", True) in proxy.seen

@@ -8,7 +8,7 @@ import time
 import ottla
 import pytest
 import suite
-from ottla.sql import snapshot, task
+from ottla.sql import feed, snapshot, task
 from ottla.sql.pipeline import Pipeline
 from ottla.sql.worker import LocalWorker
 from shop import SECONDS, Shop, definition_of, state_keys, stream, table, until
@@ -275,7 +275,7 @@ def test_an_output_that_is_too_large_pauses_until_the_topic_takes_it(kafka):
     kafka.admin.send_request(
         "IncrementalAlterConfigs", {"resources": [{"resourceType": 2, "resourceName": "texts", "configs": [change]}]}
     )
-    until(lambda: task.topic_settings(kafka, "texts")["max.message.bytes"] == "2000000", "the limit is raised")
+    until(lambda: feed.topic_settings(kafka, "texts")["max.message.bytes"] == "2000000", "the limit is raised")
     kafka.sql("RESUME texts")
     query.wait()
     assert [len(row["text"]) for row in stream(kafka, "texts")] == [500] * 20 + [1, 1_500_000]

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -98,6 +99,7 @@ struct CommittedOffsets {
   std::map<TopicPartition, Offset> offsets;
   std::map<TopicPartition, int64_t> lags{};  // only of a share group, whose lag does not follow from its offsets
   std::map<TopicPartition, std::string> metadata{};  // that was committed with them, where it is not empty
+  std::set<TopicPartition> copies{};                 // whose offsets a mirror or a restore has committed
 };
 void write(const CommittedOffsets& committed, JsonWriter& json);
 // A share group's are its start offsets. With `requires_stable` it waits for offsets that a transaction may still change.

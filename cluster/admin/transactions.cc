@@ -56,16 +56,19 @@ Future<Transactions> describe_transactions(Admin admin, const Route& coordinator
       });
 }
 
-Future<TransactionList> list_transactions_once(Admin admin) {
+Future<TransactionList> list_transactions_once(Admin admin, std::string_view state) {
   const auto all = std::make_shared<Transactions>();
-  const auto ask = [admin, all](const Route& route) {
+  const auto build = [state](wire::ListTransactionsRequest& request, wire::Arena& arena) {
+    if (!state.empty()) add_only(request.state_filters, arena) = state;
+  };
+  const auto ask = [admin, all, build](const Route& route) {
     const auto read = [node = std::get<BrokerId>(route.to).value()](const wire::ListTransactionsResponse& response) {
       check_code(response.error_code, nodes_text({node}));
       std::vector<std::string> ids;
-      for (const auto& state : response.transaction_states) ids.emplace_back(state.transactional_id.view());
+      for (const auto& each : response.transaction_states) ids.emplace_back(each.transactional_id.view());
       return ids;
     };
-    return admin.send<wire::ListTransactionsRequest, wire::ListTransactionsResponse>(route, nullptr, read)
+    return admin.send<wire::ListTransactionsRequest, wire::ListTransactionsResponse>(route, build, read)
         .then([admin, route](std::vector<std::string> ids) {
           return describe_transactions(admin, route, std::move(ids));
         })
@@ -78,6 +81,12 @@ Future<TransactionList> list_transactions_once(Admin admin) {
     std::ranges::sort(*all, {}, &TransactionDescription::id);
     return TransactionList{std::move(*all), std::move(missing)};
   });
+}
+
+// `state` is a literal; empty: all.
+Future<TransactionList> list_transactions(Admin admin, std::string_view state) {
+  return admin.retry<TransactionList>([state](Admin once) { return list_transactions_once(once, state); },
+                                      [](const TransactionList& list) { return list.missing.is_complete; });
 }
 
 Future<OpenProducers> describe_producers(Admin admin, const Route& leader, std::vector<TopicPartition> names) {
@@ -173,10 +182,9 @@ Future<Done> replace_producer(Admin admin, const TransactionDescription& info) {
 
 }  // namespace
 
-Future<TransactionList> fetch_transactions(Admin admin) {
-  return admin.retry<TransactionList>(list_transactions_once,
-                                      [](const TransactionList& list) { return list.missing.is_complete; });
-}
+Future<TransactionList> fetch_transactions(Admin admin) { return list_transactions(admin, ""); }
+
+Future<TransactionList> fetch_committing_transactions(Admin admin) { return list_transactions(admin, "PrepareCommit"); }
 
 Future<TransactionDescription> fetch_transaction(Admin admin, std::string id) {
   return describe_transactions(admin, {.to = CoordinatorKey::of_transactions(id)}, {id}).then([id](Transactions found) {

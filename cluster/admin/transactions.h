@@ -39,6 +39,8 @@ struct TransactionList {
 void write(const TransactionList& list, JsonWriter& json);
 // It is retried while the list is incomplete, as fetch_groups() is.
 Future<TransactionList> fetch_transactions(Admin admin);
+// The same for those that are committed, and still lack some of their markers.
+Future<TransactionList> fetch_committing_transactions(Admin admin);
 // Fails if there is no such id.
 Future<TransactionDescription> fetch_transaction(Admin admin, std::string id);
 // Fences the producer of this id, and aborts its open transaction. Fails if there is no such id.

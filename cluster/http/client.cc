@@ -1,5 +1,6 @@
 #include "cluster/http/client.h"
 
+#include <arpa/inet.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -7,13 +8,16 @@
 #include <algorithm>
 #include <cerrno>
 #include <charconv>
+#include <cstdlib>
 #include <cstring>
+#include <ranges>
 #include <utility>
 
 #include "cluster/http/parser.h"
 #include "cluster/net/socket.h"
 #include "cluster/net/tls.h"
 #include "core/base/base64.h"
+#include "core/model/settings_load.h"
 #include "core/os/os_error.h"
 #include "core/os/posix_clock.h"
 
@@ -38,12 +42,50 @@ std::optional<std::string> decode_user_info(std::string_view text) {
   return decoded;
 }
 
-// Nothing if a part of the request could be taken for the end of its line.
-std::optional<std::string> request_bytes(const HttpUrl& url, const HttpRequest& request) {
+std::string proxy_authorization(const HttpUrl& proxy) {
+  return proxy.user ? "Proxy-Authorization: " + basic_authorization(*proxy.user, proxy.password) + "\r\n" : "";
+}
+
+std::string_view proxy_variable(const char* lower, const char* upper) {
+  for (const char* name : {lower, upper}) {
+    if (const char* value = std::getenv(name); value != nullptr && *value != '\0') return value;
+  }
+  return {};
+}
+
+// `network` is as "10.0.0.0/8".
+bool is_in_network(const std::string& host, const std::string& network) {
+  const size_t slash = network.find('/');
+  const int family = host.find(':') == std::string::npos ? AF_INET : AF_INET6;
+  uint8_t address[16] = {};
+  uint8_t prefix[16] = {};
+  size_t bits = 0;
+  if (std::from_chars(network.data() + slash + 1, network.data() + network.size(), bits).ec != std::errc() ||
+      bits > 128 || ::inet_pton(family, host.c_str(), address) != 1 ||
+      ::inet_pton(family, network.substr(0, slash).c_str(), prefix) != 1)
+    return false;
+  return std::memcmp(address, prefix, bits / 8) == 0 &&
+         (bits % 8 == 0 || ((address[bits / 8] ^ prefix[bits / 8]) >> (8 - bits % 8)) == 0);
+}
+
+// An entry of no_proxy is *, a network, or a host with its subdomains and perhaps a port.
+bool is_exempt(const HttpUrl& server, std::string entry) {
+  if (entry == "*" || entry.find('/') != std::string::npos) return entry == "*" || is_in_network(server.host, entry);
+  entry.erase(0, entry.find_first_not_of("*."));
+  const auto matches = [&](const std::string& name) { return name == entry || name.ends_with("." + entry); };
+  const std::string host = to_lower_ascii(server.host);
+  return matches(host) || matches(address_text(host, server.port));
+}
+
+// Nothing if a part of the request could be taken for the end of its line. A proxy sees it only if there is no TLS.
+std::optional<std::string> request_bytes(const HttpUrl& url, const std::optional<HttpUrl>& proxy,
+                                         const HttpRequest& request) {
   if (request.method.empty() || !is_visible_ascii(request.method)) return std::nullopt;
   if (!request.target.starts_with('/') || !is_visible_ascii(request.target)) return std::nullopt;
-  std::string text =
-      request.method + " " + url.prefix + request.target + " HTTP/1.1\r\nHost: " + url.authority() + "\r\n";
+  const bool is_for_proxy = proxy && !url.is_tls;
+  std::string text = request.method + " " + (is_for_proxy ? url.text() : url.prefix) + request.target +
+                     " HTTP/1.1\r\nHost: " + url.authority() + "\r\n" +
+                     (is_for_proxy ? proxy_authorization(*proxy) : "");
   bool has_authorization = false;
   for (const HttpField& header : request.headers) {
     if (!is_visible_ascii(header.name) || header.value.find_first_of("\r\n") != std::string::npos) return std::nullopt;
@@ -120,6 +162,22 @@ std::string basic_authorization(std::string_view user, std::string_view password
   return "Basic " + base64_encode(BytesView::of(std::string(user) + ":" + std::string(password)));
 }
 
+Result<std::optional<HttpUrl>, std::string> find_proxy(const HttpUrl& server) {
+  std::string text(server.is_tls ? proxy_variable("https_proxy", "HTTPS_PROXY")
+                                 : proxy_variable("http_proxy", "HTTP_PROXY"));
+  if (text.empty()) text = proxy_variable("all_proxy", "ALL_PROXY");
+  if (text.empty() || is_loopback(server.host)) return std::optional<HttpUrl>();
+  std::string exempt = to_lower_ascii(proxy_variable("no_proxy", "NO_PROXY"));
+  std::ranges::replace(exempt, ' ', ',');
+  for (const auto entry : std::views::split(exempt, ',')) {
+    if (!entry.empty() && is_exempt(server, {entry.begin(), entry.end()})) return std::optional<HttpUrl>();
+  }
+  auto proxy = HttpUrl::parse(text.find("://") == std::string::npos ? "http://" + text : text);
+  if (proxy.ok() && !proxy->is_tls) return std::optional(std::move(*proxy));
+  return Failure(
+      std::string("the proxy that the environment names is not valid; expects http://[user:password@]host[:port]"));
+}
+
 class HttpClient::Connection {
  public:
   using Kind = HttpError::Kind;
@@ -134,8 +192,9 @@ class HttpClient::Connection {
     if (process_ != ::getpid()) (void)tls_.release();
   }
 
-  Result<void, HttpError> open(const HttpUrl& url, const TlsClient* tls, const Limit& limit) {
-    const auto address = look_up(url.host, url.port);
+  Result<void, HttpError> open(const HttpUrl& url, const std::optional<HttpUrl>& proxy, const TlsClient* tls,
+                               const Limit& limit) {
+    const auto address = proxy ? look_up(proxy->host, proxy->port) : look_up(url.host, url.port);
     if (!address.ok()) return Failure(HttpError{Kind::unreachable, address.error().text});
     auto socket = connect_to(*address, kKeepaliveTimeout);
     int code = socket.ok() ? 0 : socket.error();
@@ -147,6 +206,7 @@ class HttpClient::Connection {
     }
     if (code != 0) return Failure(HttpError{Kind::unreachable, std::string("cannot connect: ") + std::strerror(code)});
     if (!url.is_tls) return {};
+    if (proxy) OTTLA_TRY_DONE(open_tunnel(url, *proxy, limit));
     tls_ = tls->connect(socket_.number(), url.host);
     for (Outcome outcome; (outcome = tls_->continue_handshake()) != Outcome::done;) {
       if (is_end(outcome)) return Failure(ended(Kind::unreachable, "the TLS handshake failed"));
@@ -187,6 +247,18 @@ class HttpClient::Connection {
   using Outcome = TlsSession::Outcome;
   static constexpr Duration kKeepaliveTimeout = Duration::from_s(10);
   static constexpr int64_t kCancelCheckMs = 100;
+
+  Result<void, HttpError> open_tunnel(const HttpUrl& url, const HttpUrl& proxy, const Limit& limit) {
+    const std::string target = address_text(url.host, url.port);
+    HttpParser parser(HttpParser::Kind::response_to_head, limits::kMiB);
+    const auto response =
+        exchange("CONNECT " + target + " HTTP/1.1\r\nHost: " + target + "\r\n" + proxy_authorization(proxy) + "\r\n",
+                 parser, limit);
+    if (!response.ok()) return Failure(HttpError{Kind::unreachable, response.error().text});
+    if (response->status / 100 == 2) return {};
+    return Failure(HttpError{response->status < 500 ? Kind::rejected : Kind::unreachable,
+                             "the proxy refuses the tunnel with the status " + std::to_string(response->status)});
+  }
 
   static bool is_end(Outcome outcome) { return outcome == Outcome::ended || outcome == Outcome::failed; }
   static TlsSession::Transfer transferred(int64_t size, Outcome when_blocked) {
@@ -254,10 +326,14 @@ class HttpClient::Connection {
 };
 
 HttpClient::HttpClient(Options options) : options_(std::move(options)) {
+  if (options_.may_use_proxy) {
+    const auto proxy = find_proxy(options_.url);
+    proxy.ok() ? void(proxy_ = *proxy) : void(setup_error_ = proxy.error());
+  }
   if (!options_.url.is_tls || options_.tls != nullptr) return;
   auto tls = TlsClient::make({});
   if (tls.ok()) options_.tls = std::move(*tls);
-  if (!tls.ok()) tls_error_ = tls.error();
+  if (!tls.ok()) setup_error_ = tls.error();
 }
 
 HttpClient::~HttpClient() {
@@ -282,12 +358,12 @@ Result<HttpResponse, HttpError> HttpClient::send(const HttpRequest& request, Dur
                                                  const std::function<bool()>& is_cancelled) {
   using Kind = HttpError::Kind;
   const auto fail = [this](HttpError error) {
-    error.text = options_.url.text() + ": " + error.text;
+    error.text = options_.url.text() + (proxy_ ? " by the proxy " + proxy_->text() : "") + ": " + error.text;
     return Failure(std::move(error));
   };
   if (is_cancelled_) return fail({Kind::cancelled, "the request was cancelled"});
-  if (!tls_error_.empty()) return fail({Kind::rejected, tls_error_});
-  const std::optional<std::string> bytes = request_bytes(options_.url, request);
+  if (!setup_error_.empty()) return fail({Kind::rejected, setup_error_});
+  const std::optional<std::string> bytes = request_bytes(options_.url, proxy_, request);
   if (!bytes) return fail({Kind::malformed, "the target or a header of the request has a character that HTTP forbids"});
   constexpr Duration kLimitMax = Duration::from_s(365 * 24 * 3600);  // the sum must not overflow
   const Connection::Limit bound{monotonic_now() + std::min(limit, kLimitMax),
@@ -298,7 +374,7 @@ Result<HttpResponse, HttpError> HttpClient::send(const HttpRequest& request, Dur
     const bool was_kept = connection != nullptr;
     if (!was_kept) {
       connection = std::make_unique<Connection>();
-      if (auto opened = connection->open(options_.url, options_.tls.get(), bound); !opened.ok())
+      if (auto opened = connection->open(options_.url, proxy_, options_.tls.get(), bound); !opened.ok())
         return fail(std::move(opened).error());
     }
     HttpParser parser(kind, options_.response_size_max);

@@ -1,4 +1,4 @@
-// A small blocking client of HTTP/1.1, for one server. It follows no redirects and uses no proxy.
+// A small blocking client of HTTP/1.1, for one server. It follows no redirects.
 //
 //   auto url = HttpUrl::parse("https://user:secret@registry:8081/prefix");
 //   HttpClient client({.url = url.value()});
@@ -45,6 +45,10 @@ struct HttpUrl {
 // The value of an Authorization header.
 std::string basic_authorization(std::string_view user, std::string_view password);
 
+// The proxy that the variables https_proxy or http_proxy, all_proxy and no_proxy name for this server; each may also be in
+// upper case. Nothing if there is none, and for a server on loopback.
+Result<std::optional<HttpUrl>, std::string> find_proxy(const HttpUrl& server);
+
 struct HttpError {
   enum class Kind : uint8_t {
     unreachable,  // no byte of the request was sent
@@ -66,6 +70,7 @@ class HttpClient {
     HttpUrl url;
     std::shared_ptr<TlsClient> tls{};  // for https; null: trusts the CAs that the system trusts
     size_t response_size_max = limits::kHttpResponseSizeMax;
+    bool may_use_proxy = false;  // see find_proxy()
   };
   explicit HttpClient(Options options);
   ~HttpClient();
@@ -97,7 +102,8 @@ class HttpClient {
   void keep(std::unique_ptr<Connection> connection);
 
   Options options_;
-  std::string tls_error_;
+  std::optional<HttpUrl> proxy_;
+  std::string setup_error_;
   std::atomic<Connection*> kept_[kKeptMax] = {};
   std::atomic<bool> is_cancelled_ = false;
 };

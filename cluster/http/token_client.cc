@@ -31,7 +31,8 @@ TokenClient::TokenClient(TokenEndpoint endpoint) : endpoint_(std::move(endpoint)
     error_ = "sasl.oauthbearer.token.endpoint.url: " + parsed.error();
     return;
   }
-  HttpClient::Options http{.url = parsed->first, .response_size_max = limits::kIssuerResponseSizeMax};
+  HttpClient::Options http{
+      .url = parsed->first, .response_size_max = limits::kIssuerResponseSizeMax, .may_use_proxy = true};
   if (http.url.is_tls) {
     auto tls =
         make_client_tls({.truststore = {.file = endpoint_.truststore, .password = endpoint_.truststore_password}});

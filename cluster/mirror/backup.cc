@@ -6,8 +6,10 @@
 #include "cluster/admin/groups.h"
 #include "cluster/admin/share_offsets.h"
 #include "cluster/admin/topics.h"
+#include "cluster/admin/transactions.h"
 #include "cluster/mirror/archive/archive_writer.h"
 #include "cluster/mirror/archive/pruner.h"
+#include "cluster/mirror/schemas.h"
 
 namespace ottla::mirror {
 namespace {
@@ -15,6 +17,60 @@ namespace {
 constexpr size_t kBackedUpAtOnceMax = 256;            // partitions; they are of few topics, so that objects fill
 constexpr size_t kProblemsMax = 20;                   // in a manifest
 constexpr int64_t kRenewalIntervalMinMs = 3'600'000;  // of a compacted topic that is copied anew by itself
+constexpr int kRoundsMax = 10;
+
+using PartitionOffsets = std::map<TopicPartition, Offset>;
+
+// Partitions without a leader are left out.
+PartitionOffsets fetch_bounds(Host& host, const Cluster& cluster, std::vector<std::string> topics, Timestamp which,
+                              bool reads_committed = false) {
+  PartitionOffsets found;
+  if (topics.empty()) return found;
+  const admin::OffsetQuery query{.topics = std::move(topics),
+                                 .timestamps = {which},
+                                 .reads_committed = reads_committed,
+                                 .required = admin::OffsetQuery::Required::none};
+  for (const auto& partition :
+       host.await(admin::fetch_offsets(cluster.admin(Duration::from_s(10)), query)).partitions) {
+    if (!partition.offsets.empty() && partition.offsets[0]) found[partition.id()] = *partition.offsets[0];
+  }
+  return found;
+}
+
+std::optional<Offset> find_offset(const PartitionOffsets& offsets, const std::string& topic, int32_t index) {
+  const auto found = offsets.find({topic, PartitionIndex(index)});
+  return found == offsets.end() ? std::nullopt : std::optional(found->second);
+}
+
+// Waits until each transaction that is committed by now has its markers in these topics. The last stable offsets show
+// that soon, unless a transaction stays open for long. Then the coordinators are asked.
+void await_commit_markers(Host& host, const Cluster& cluster, std::vector<std::string> topics) {
+  const Instant began = host.now();
+  PartitionOffsets open = fetch_bounds(host, cluster, topics, kOffsetLatest);
+  for (Duration pause = Duration::from_ms(5); host.now() - began < Duration::from_s(2); pause = pause * 2) {
+    for (const auto& [partition, stable] :
+         fetch_bounds(host, cluster, std::exchange(topics, {}), kOffsetLatest, true)) {
+      if (open.contains(partition) && stable >= open[partition]) open.erase(partition);
+    }
+    if (open.empty()) return;
+    for (const auto& [partition, end] : open) {
+      if (topics.empty() || topics.back() != partition.topic) topics.push_back(partition.topic);
+    }
+    host.sleep(pause);
+  }
+  for (std::optional<std::set<std::string>> awaited;; host.sleep(Duration::from_ms(50))) {
+    const admin::TransactionList list = host.await(admin::fetch_committing_transactions(cluster.admin()));
+    if (!list.missing.is_complete) throw Error(ErrorCode::coordinator_not_available, list.missing.text());
+    std::set<std::string> left;
+    for (const admin::TransactionDescription& each : list.transactions) {
+      if (!awaited || awaited->contains(each.id)) left.insert(each.id);
+    }
+    if (left.empty()) return;
+    if (host.now() - began > Duration::from_s(60))
+      throw Error(ErrorCode::timed_out, "transaction " + *left.begin() + " is committed, and still lacks its markers");
+    awaited = std::move(left);
+  }
+}
 
 // The newest backup of an archive.
 struct Newest {
@@ -23,8 +79,16 @@ struct Newest {
   std::vector<std::string> damage{};  // of newer backups, which are passed over
 };
 
-// One backup. It reads the groups, then the end of each partition, then the records up to these ends, and then the
-// schemas. So no group is ahead of the records, and no record lacks its schema.
+// One backup. It is a safe cut: what an application has made of a record is in it, if the record counts as processed or
+// is deleted. So it reads the source in this order, and each step begins after the one before has ended:
+//
+//   1. the log starts. A later one, such as that of a topic that Kafka Streams purges, does not count
+//   2. the offsets of groups, and then the topics that hold positions
+//   3. the markers of the transactions that have committed these
+//   4. the other topics, up to their ends
+//   5. the schemas
+//
+// If the source deletes records after step 1 that the archive lacks, the steps 1 to 4 are repeated.
 class BackupPass {
  public:
   BackupPass(Host& host, const Cluster& source, Archive& archive, const BackupOptions& options, const Newest& parent)
@@ -35,30 +99,19 @@ class BackupPass {
         writer_(host, archive, parent.manifest),
         reader_(host, source, options.rate),
         state_(parent.state),
-        problems_(parent.damage) {}
+        schemas_(parent.manifest.schemas),
+        generation_(parent.manifest.name.empty() ? 0 : parent.manifest.time().ms()) {}
 
   Newest run() {
-    const Manifest& parent = writer_.manifest();
-    const auto is_wanted = [filter = options_.topics](const std::string& name) { return filter.matches(name); };
-    catalog_ = host_.await(fetch_catalog(source_, is_wanted));
-    if (!parent.name.empty() && parent.cluster_id != catalog_.cluster_id) {
-      throw Error(ErrorCode::inconsistent_cluster_id,
-                  archive_.url() + " has the backups of the cluster " + parent.cluster_id + ", and this cluster is " +
-                      catalog_.cluster_id + ". Each cluster needs an archive of its own, also a restored one");
+    for (int round = 1;; ++round) {
+      const std::string obstacle = copy_round();
+      if (obstacle.empty()) break;
+      if (round < kRoundsMax) continue;
+      add_problem("applications may skip work after a restore, because " + obstacle + " during each of " +
+                  std::to_string(kRoundsMax) + " attempts");
+      break;
     }
-    // An empty backup would become the newest one, and --keep would remove the others.
-    if (catalog_.topics.empty() && options_.topics.is_partial())
-      throw Error(ErrorCode::unknown_topic_or_partition, "--topics and --exclude choose no topic of the source");
-    schemas_ = parent.schemas;
-    attempt("the groups", [&] { groups_ = with_denied_groups(host_.await(fetch_group_offsets(source_, is_wanted))); });
-    attempt("the ACLs and quotas",
-            [&] { state_.rules = host_.await(fetch_access_rules(source_, options_.with_acls, options_.with_quotas)); });
-    begun_ = host_.wall();
-    generation_ = std::max(begun_.ms(), parent.name.empty() ? 0 : parent.time().ms() + 1);
-    plan();
-    copy_records();
-    plan_renewals();
-    copy_records();
+    attempt("the ACLs and quotas", [&] { copy_rules(); });
     for (const auto& [name, topic] : state_.topics) {
       if (topic.may_lack_tombstones && !topic.missing_since)
         add_problem("topic " + name +
@@ -67,13 +120,6 @@ class BackupPass {
     }
     commit(true);
     return {writer_.manifest(), std::move(state_)};
-  }
-
-  [[nodiscard]] std::vector<std::string> warnings() const {
-    std::vector<std::string> all = warnings_about(catalog_, source_);
-    if (groups_ && !groups_->denied.empty()) all.push_back(groups_->warning());
-    std::ranges::move(options_.topics.unmatched(catalog_.topics, "the source"), std::back_inserter(all));
-    return all;
   }
 
  private:
@@ -92,6 +138,98 @@ class BackupPass {
     int32_t extension_count = 0;
     Instant advanced_at{};
   };
+
+  [[nodiscard]] auto is_wanted() const {
+    return [filter = options_.topics](const std::string& name) { return filter.matches(name); };
+  }
+  [[nodiscard]] std::vector<std::string> topic_names() const {
+    std::vector<std::string> names;
+    for (const auto& [name, topic] : catalog_.topics) names.push_back(name);
+    return names;
+  }
+
+  // Returns the catalog before.
+  TopicCatalog refresh_catalog() {
+    TopicCatalog before = std::exchange(catalog_, host_.await(fetch_catalog(source_, is_wanted())));
+    const Manifest& parent = writer_.manifest();
+    if (!parent.name.empty() && parent.cluster_id != catalog_.cluster_id) {
+      throw Error(ErrorCode::inconsistent_cluster_id,
+                  archive_.url() + " has the backups of the cluster " + parent.cluster_id + ", and this cluster is " +
+                      catalog_.cluster_id + ". Each cluster needs an archive of its own, also a restored one");
+    }
+    // An empty backup would become the newest one, and --keep would remove the others.
+    if (!catalog_.topics.empty()) return before;
+    throw Error(ErrorCode::unknown_topic_or_partition,
+                catalog_.other_topics.empty()
+                    ? "no backup was made, because the source has no topic, or none that this user may describe"
+                    : "--topics and --exclude choose no topic of the source");
+  }
+
+  // Steps 1 to 4. Returns why they have to be repeated, or an empty text.
+  std::string copy_round() {
+    problems_.clear(), obstacle_.clear(), failed_topics_.clear(), groups_.reset();
+    refresh_catalog();
+    starts_ = fetch_bounds(host_, source_, topic_names(), kOffsetEarliest);
+    attempt("the groups",
+            [&] { groups_ = with_denied_groups(host_.await(fetch_group_offsets(source_, is_wanted()))); });
+    const auto await_markers = [&] {
+      attempt("whole transactions", [&] { await_commit_markers(host_, source_, topic_names()); });
+    };
+    if (std::ranges::any_of(topic_names(), holds_positions)) await_markers(), copy_topics(true);
+    await_markers();
+    const TopicCatalog before = refresh_catalog();
+    for (const auto& [name, topic] : catalog_.topics) {
+      const auto earlier = before.topics.find(name);
+      if (earlier == before.topics.end() ? !holds_positions(name) : earlier->second.id == topic.id) continue;
+      obstacle_ = "topic " + name + " was created";
+      std::erase_if(starts_, [&name = topic.name](const auto& start) { return start.first.topic == name; });
+    }
+    note_missing_topics();
+    copy_topics(false);
+    if (failed_topics_.empty()) return obstacle_;
+    const TopicCatalog now = host_.await(fetch_catalog(source_, is_wanted()));
+    for (const auto& [name, id] : failed_topics_) {
+      if (!now.topics.contains(name) || now.topics.at(name).id != id) obstacle_ = "topic " + name + " was deleted";
+    }
+    return obstacle_;
+  }
+
+  void copy_topics(bool of_positions) {
+    begun_ = host_.wall();
+    generation_ = std::max(begun_.ms(), generation_ + 1);
+    std::vector<std::string> names = topic_names();
+    std::erase_if(names, [&](const std::string& name) { return holds_positions(name) != of_positions; });
+    const PartitionOffsets ends = fetch_bounds(host_, source_, names, kOffsetLatest);
+    for (const std::string& name : names) {
+      const std::shared_ptr<Topic> topic = plan_topic(catalog_.topics.at(name));
+      for (int32_t index = 0; topic != nullptr && index < topic->source->partition_count; ++index)
+        plan_partition(topic, index, find_offset(starts_, name, index), find_offset(ends, name, index));
+      if (topic != nullptr && topic->unfinished_count == 0) finish(*topic);
+    }
+    copy_records();
+    plan_renewals();
+    copy_records();
+  }
+
+  // A kind that cannot be read this time stays as it was.
+  void copy_rules() {
+    AccessRules rules = host_.await(fetch_access_rules(source_, options_.with_acls, options_.with_quotas));
+    if (std::ranges::count(rules.unreadable, "ACLs") > 0) rules.acls = state_.rules.acls;
+    if (std::ranges::count(rules.unreadable, "quotas") > 0) rules.quotas = state_.rules.quotas;
+    state_.rules = std::move(rules);
+  }
+
+  [[nodiscard]] std::vector<std::string> warnings() {
+    std::vector<std::string> all = warnings_about(catalog_, source_);
+    if (groups_ && !groups_->denied.empty()) all.push_back(groups_->warning());
+    std::ranges::move(options_.topics.unmatched(catalog_.topics, "the source"), std::back_inserter(all));
+    if (!catalog_.other_topics.empty())
+      all.push_back("left out " + names_text(catalog_.other_topics) + ", as --topics and --exclude ask");
+    if (!source_.export_schemas) all.emplace_back("left out the schemas, as --no-schemas asks");
+    std::ranges::move(state_.rules.keep_only(true, true), std::back_inserter(all));
+    all.resize(std::min(all.size(), kProblemsMax));
+    return all;
+  }
 
   void add_problem(const std::string& text) {
     if (problems_.size() < kProblemsMax) problems_.push_back(text);
@@ -139,42 +277,24 @@ class BackupPass {
     return denied;
   }
 
-  void plan() {
+  void note_missing_topics() {
     const std::set<std::string> denied = denied_topics();
     for (auto topic = state_.topics.begin(); topic != state_.topics.end();) {
       std::optional<Timestamp>& since = topic->second.missing_since;
       if (catalog_.topics.contains(topic->first)) {
         since.reset();
+        topic->second.schemas.reset();
       } else if (denied.contains(topic->first)) {
         add_problem("topic " + topic->first +
                     " keeps the records of an earlier backup, because DESCRIBE on it is denied now");
       } else if (!since) {
-        since = begun_;
+        since = host_.wall();
+        topic->second.schemas = schemas_;
         host_.warn("topic " + topic->first +
                    " is gone from the source, or is left out now. `ottla restore --topics` can still restore it");
       }
-      topic =
-          since && options_.keep && begun_ - *since > *options_.keep ? state_.topics.erase(topic) : std::next(topic);
-    }
-    std::vector<std::string> names;
-    for (const auto& [name, topic] : catalog_.topics) names.push_back(name);
-    if (names.empty()) return;
-    const admin::OffsetQuery query{.topics = names,
-                                   .timestamps = {kOffsetEarliest, kOffsetLatest},
-                                   .reads_committed = false,
-                                   .required = admin::OffsetQuery::Required::none};
-    std::map<TopicPartition, std::vector<std::optional<Offset>>> bounds;
-    for (admin::PartitionInfo& partition :
-         host_.await(admin::fetch_offsets(source_.admin(Duration::from_s(10)), query)).partitions)
-      bounds[partition.id()] = std::move(partition.offsets);
-    for (const auto& [name, source] : catalog_.topics) {
-      const std::shared_ptr<Topic> topic = plan_topic(source);
-      for (int32_t index = 0; topic != nullptr && index < source.partition_count; ++index) {
-        std::vector<std::optional<Offset>>& found = bounds[{name, PartitionIndex(index)}];
-        found.resize(2);
-        plan_partition(topic, index, found[0], found[1]);
-      }
-      if (topic != nullptr && topic->unfinished_count == 0) finish(*topic);
+      topic = since && options_.keep && host_.wall() - *since > *options_.keep ? state_.topics.erase(topic)
+                                                                               : std::next(topic);
     }
   }
 
@@ -191,6 +311,7 @@ class BackupPass {
       const auto topic = std::make_shared<Topic>(Topic{{source->name}, source});
       topic->archived = &topic->anew.emplace(ArchivedTopic{old.id, generation_, old.origin, generation_});
       topic->archived->settings = old.settings;
+      topic->archived->replica_count = old.replica_count;
       topic->archived->partitions.resize(old.partitions.size());
       for (int32_t index = 0; index < std::ssize(old.partitions); ++index)
         plan_partition(topic, index, std::nullopt, old.partitions[index].end);
@@ -205,17 +326,25 @@ class BackupPass {
     auto topic = std::make_shared<Topic>(Topic{{source.name}, &source});
     const ArchivedTopic empty{source.id, generation_, generation_, generation_};
     const auto [found, is_new] = state_.topics.try_emplace(source.name, empty);
-    const ArchivedTopic& old = found->second;
-    const bool is_asked = options_.anew && options_.anew->matches(source.name);
-    if (old.id != source.id && !is_asked) {
-      add_problem("topic " + source.name +
-                  " was deleted and created again at the source, and is not continued. --anew copies the new one");
-      return nullptr;
+    const bool is_asked = options_.anew && options_.anew->matches(source.name) && !planned_.contains(source.name);
+    planned_.insert(source.name);
+    const bool is_replaced = found->second.id != source.id;
+    if (is_replaced) {
+      host_.warn("topic " + source.name + " was created again, and is backed up from its beginning. " +
+                 "`ottla restore --until` can still restore the earlier one");
+      found->second = empty;
+      forget_offsets(source.name);
     }
-    topic->archived = !is_new && is_asked ? &topic->anew.emplace(empty) : &found->second;
+    topic->archived = !is_new && !is_replaced && is_asked ? &topic->anew.emplace(empty) : &found->second;
     topic->archived->settings = source.settings;
+    topic->archived->replica_count = source.replica_count;
     topic->archived->partitions.resize(std::max<size_t>(topic->archived->partitions.size(), source.partition_count));
     return topic;
+  }
+
+  void forget_offsets(const std::string& topic) {
+    for (auto& [name, group] : state_.groups)
+      std::erase_if(group.offsets, [&](const auto& entry) { return entry.first.topic == topic; });
   }
 
   void plan_partition(const std::shared_ptr<Topic>& topic, int32_t index, std::optional<Offset> start,
@@ -225,11 +354,12 @@ class BackupPass {
     if (start && end == archived.end && *start <= archived.start) return void(archived.complete_at = begun_);
     ++topic->unfinished_count;
     progress_.left += std::max<int64_t>(end.value_or(Offset(0)) - std::max(archived.end, start.value_or(Offset(0))), 0);
-    waiting_.push_back({topic, index, end, {archived.end, archived.last, archived.complete_at}});
+    waiting_.push_back({topic, index, end, {archived.end, archived.last, {archived.complete_at}}});
   }
 
   void fail(Topic& topic, int32_t index, const std::string& why) {
     topic.has_failed = true;
+    failed_topics_[topic.name] = topic.source->id;
     add_problem("partition " + topic.name + "-" + std::to_string(index) + ": " + why);
   }
 
@@ -266,18 +396,21 @@ class BackupPass {
     ArchivedPartition& archived = topic.archived->partitions[task.index];
     const SourceCursor::Step step = task.cursor.take(read, *topic.source, host_.wall());
     if (step.needs_new_cursor) {
-      task.cursor = {archived.end, archived.last, archived.complete_at};
+      task.cursor = {archived.end, archived.last, {archived.complete_at}};
       return read_next(task, Instant()), true;
     }
     if (step.is_final) archived.stop_reason = step.problem + ". It is not continued; --anew copies its topic again";
     if (!step.problem.empty())
       return fail(topic, task.index, step.is_final ? archived.stop_reason : step.problem), false;
     topic.archived->may_lack_tombstones |= step.may_lack_tombstones;
-    if (!step.warning.empty()) host_.warn("partition " + read.name() + ": " + step.warning);
+    // Kafka Streams and persistent queries delete these records as soon as they have no more use for them.
+    const bool is_purged = topic.name.ends_with("-repartition") || holds_positions(topic.name);
+    if (!step.warning.empty() && !is_purged) host_.warn("partition " + read.name() + ": " + step.warning);
     if (task.cursor.end() > archived.end) store(task, step, archived);
+    const Offset start = find_offset(starts_, topic.name, task.index).value_or(Offset(0));
     if (read.error == ErrorCode::none && !read.diverges && task.cursor.is_checked()) {
-      archived.start = std::clamp(read.log_start, archived.start, archived.end);
-      archived.complete_at = task.cursor.complete_at();
+      archived.start = std::clamp(std::min(start, read.log_start), archived.start, archived.end);
+      archived.complete_at = task.cursor.completion().at;
       if (!task.goal) task.goal = read.high_watermark;
       // Compaction may have removed a record because of one beyond the goal. The backup would have neither.
       const bool is_extended = topic.source->is_compacted() && archived.end >= *task.goal &&
@@ -303,6 +436,8 @@ class BackupPass {
     topic.archived->size += std::ssize(step.batches);
     // The offsets that the source has deleted before they were copied are no gap of the restored log.
     if (step.first > archived.end) archived.start = std::min(step.first, end);
+    if (step.first > std::max(archived.end, find_offset(starts_, topic.name, task.index).value_or(Offset(0))))
+      obstacle_ = "the source deleted records of topic " + topic.name + " before they were copied";
     archived.end = end;
     archived.last = digest;
     const int64_t count = std::max<int64_t>(end - step.first, 0);
@@ -317,8 +452,7 @@ class BackupPass {
     if (!topic.anew) return continued_.push_back(topic.source);
     ArchivedTopic& old = state_.topics.at(topic.name);
     if (topic.anew->origin != old.origin) {
-      for (auto& [name, group] : state_.groups)
-        std::erase_if(group.offsets, [&](const auto& entry) { return entry.first.topic == topic.name; });
+      forget_offsets(topic.name);
     } else if (topic.anew->may_lack_tombstones && !old.may_lack_tombstones) {
       return;
     }
@@ -328,6 +462,9 @@ class BackupPass {
   void copy_schemas() {
     if (!source_.export_schemas) return;
     std::string schemas = host_.await(host_.offload<std::string>(source_.export_schemas));
+    if (!schemas.empty())
+      state_.schema_id_floor =
+          host_.await(host_.offload<int32_t>([source = source_] { return fetch_id_floor(source); }));
     const bool is_same =
         schemas_ && schemas_->size == std::ssize(schemas) &&
         host_.await(archive_.get(*schemas_).recover([](const Error&) { return std::string(); })) == schemas;
@@ -360,14 +497,17 @@ class BackupPass {
 
   void commit(bool is_complete) {
     attempt("the schemas", [&] { copy_schemas(); });
-    if (groups_) replace_groups(groups_->groups);
+    if (groups_ && is_complete) replace_groups(groups_->groups);
     Manifest next{.cluster_id = catalog_.cluster_id,
                   .begun = std::max(begun_, Timestamp::from_ms(generation_)),
                   .is_complete = is_complete,
                   .group_count = std::ssize(state_.groups),
                   .problems = problems_,
+                  .warnings = warnings(),
                   .schemas = schemas_};
     for (const auto& [name, topic] : state_.topics) {
+      if (topic.schemas && std::ranges::count(next.earlier_schemas, topic.schemas->key, &Part::key) == 0)
+        next.earlier_schemas.push_back(*topic.schemas);
       if (topic.missing_since) continue;
       ++next.topic_count;
       for (const ArchivedPartition& partition : topic.partitions)
@@ -383,11 +523,16 @@ class BackupPass {
   ArchiveWriter writer_;
   BatchReader reader_;
   ArchivedState state_;
-  TopicCatalog catalog_;
-  Timestamp begun_;
-  int64_t generation_ = 0;
-  std::optional<FetchedGroups> groups_;
   std::optional<Part> schemas_;
+  int64_t generation_;  // of the topics that are copied from their beginning now
+  Timestamp begun_;
+  TopicCatalog catalog_;
+  std::set<std::string> planned_;
+  // Of this round.
+  PartitionOffsets starts_;
+  std::optional<FetchedGroups> groups_;
+  std::map<std::string, Uuid> failed_topics_;
+  std::string obstacle_;
   std::vector<const SourceTopic*> continued_;  // in their generation, and without a failure
   std::deque<Task> waiting_;
   std::map<std::pair<std::string, int32_t>, Task> active_;
@@ -417,21 +562,20 @@ void find_newest(Host& host, Archive& archive, Newest& newest) {
 }
 
 // Makes one backup after `newest`, or after a newer one of another writer, and makes it the newest.
-void add_backup(Host& host, const Cluster& source, Archive& archive, const BackupOptions& options, Newest& newest,
-                bool warns) {
+void add_backup(Host& host, const Cluster& source, Archive& archive, const BackupOptions& options, Newest& newest) {
   for (int attempt = 1;; ++attempt) {
     find_newest(host, archive, newest);
     if (!newest.manifest.name.empty() && newest.manifest.time() - host.wall() > kUploadAgeMax)
       throw Error(ErrorCode::invalid_state, "the newest backup is of " + time_text(newest.manifest.time()) +
                                                 ", and this machine's clock says " + time_text(host.wall()));
     try {
-      BackupPass pass(host, source, archive, options, newest);
-      newest = pass.run();
-      for (const std::string& warning : warns ? pass.warnings() : std::vector<std::string>()) host.warn(warning);
+      const std::vector<std::string> damage = newest.damage;
+      newest = BackupPass(host, source, archive, options, newest).run();
+      for (const std::string& text : damage) host.warn(text);
       return;
     } catch (const Error& error) {
       if (error.code != ErrorCode::concurrent_transactions || attempt == 5) throw;
-      host.warn(std::string(error.what()) + ", so it begins again");
+      host.tell(std::string("The backup begins again, because ") + error.what() + ".");
     }
   }
 }
@@ -440,7 +584,8 @@ void add_backup(Host& host, const Cluster& source, Archive& archive, const Backu
 
 Manifest back_up(Host& host, const Cluster& source, Archive& archive, const BackupOptions& options) {
   Newest newest;
-  add_backup(host, source, archive, options, newest, true);
+  add_backup(host, source, archive, options, newest);
+  for (const std::string& warning : newest.manifest.warnings) host.warn(warning);
   if (!options.keep) return newest.manifest;
   try {
     for (Pruner pruner(host, archive, *options.keep); pruner.step();) {
@@ -456,11 +601,16 @@ void follow(Host& host, const Cluster& source, Archive& archive, BackupOptions o
   Newest newest;
   std::optional<Pruner> pruner;
   Instant prune_at;
+  std::vector<std::string> warned;
   for (bool is_first = true;;) {
     const Instant begun = host.now();
     Instant next;
     try {
-      add_backup(host, source, archive, options, newest, is_first);
+      add_backup(host, source, archive, options, newest);
+      for (const std::string& warning : newest.manifest.warnings) {
+        if (std::ranges::count(warned, warning) == 0) host.warn(warning);
+      }
+      warned = newest.manifest.warnings;
       is_first = false;
       options.anew.reset();
       done(&newest.manifest);

@@ -48,6 +48,7 @@ void Read::build(std::span<const Read> calls, size_t size_max, Request& request,
   const size_t each = std::max(size_max / calls.size(), std::min(size_max, limits::kMiB));
   request.max_wait_ms =
       5000;  // without min_bytes it is only the timeout of a read from tiered storage in Kafka 3.6 and 3.7
+  request.ottla_include_compaction = true;
   request.max_bytes = static_cast<int32_t>(size_max);
   fill_topics(
       calls, request, arena,
@@ -80,6 +81,7 @@ void Read::read(std::span<Read> calls, const Response& response, const Bytes& fr
       call->log_start = Offset(data.log_start_offset);
       call->last_stable = Offset(data.last_stable_offset);
       call->high_watermark = Offset(data.high_watermark);
+      call->removed_tombstones_end = Offset(data.ottla_removed_tombstones_end);
       if (data.diverging_epoch.end_offset >= 0)
         call->diverges = {Offset(data.diverging_epoch.end_offset), LeaderEpoch(data.diverging_epoch.epoch)};
     }

@@ -23,6 +23,7 @@ struct Read : PartitionCall {
   Offset log_start{-1};  // BatchReader finds it also after OFFSET_OUT_OF_RANGE
   Offset last_stable{-1};
   Offset high_watermark{-1};
+  Offset removed_tombstones_end{-1};         // only Ottla names it
   std::optional<OffsetAndEpoch> diverges{};  // the log has `last_epoch` only up to there, or lacks it
   bool is_response_empty = false;            // so no limit has kept batches out of it
 

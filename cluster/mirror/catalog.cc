@@ -5,6 +5,7 @@
 #include "cluster/admin/access.h"
 #include "cluster/admin/groups.h"
 #include "cluster/admin/settings.h"
+#include "cluster/admin/text.h"
 #include "cluster/admin/topics.h"
 #include "core/model/settings_handles.h"
 #include "core/model/settings_values.h"
@@ -18,21 +19,27 @@ constexpr std::string_view kSettingsOfRecords[] = {
     "cleanup.policy",        "retention.ms",      "retention.bytes",       "delete.retention.ms",
     "min.compaction.lag.ms", "max.message.bytes", "message.timestamp.type"};
 
-// These depend on the cluster's nodes and disks.
+// These belong to an operation of the topic's own cluster.
 bool is_setting_of_cluster(std::string_view name) {
-  return name == "min.insync.replicas" || name == "unclean.leader.election.enable" || name == "ottla.durability" ||
-         name.ends_with(".throttled.replicas") || name.starts_with("ottla.mirror.") || name.starts_with("remote.") ||
-         name.starts_with("local.retention.") || name == "message.format.version" ||
-         name == "message.downconversion.enable";
+  return name.ends_with(".throttled.replicas") || name.starts_with("ottla.mirror.");
 }
 
 void add_setting(SourceTopic& topic, const admin::SettingInfo& setting) {
   topic.is_ottla |= setting.name.starts_with("ottla.");
   if (setting.name == settings::kMirrorSource.name) topic.mirror_token = setting.value.value_or("");
-  const bool is_wanted = setting.source == "topic" || std::ranges::count(kSettingsOfRecords, setting.name) > 0;
+  // A copy must not acknowledge records on fewer replicas than the operator has asked for.
+  const bool is_raised_min_isr =
+      setting.name == settings::kMinInsyncReplicas.name && !setting.is_default() && setting.value != "1";
+  const bool is_own = setting.source == "topic";
+  const bool is_wanted = is_own || is_raised_min_isr || std::ranges::count(kSettingsOfRecords, setting.name) > 0;
   if (!is_wanted || !setting.value || is_setting_of_cluster(setting.name)) return;
+  if (!is_own) topic.inherited_settings.insert(setting.name);
+  topic.settings.try_emplace(std::string(settings::kOriginId.name), topic.id.text());
   SettingValues values(SettingScope::topic, SettingProfile::node);
-  if (values.set(setting.name, *setting.value, ConfigSource::dynamic_topic).ok()) {
+  const bool has_no_effect = setting.name.starts_with("remote.") || setting.name.starts_with("local.retention.") ||
+                             setting.name == "message.format.version" ||
+                             setting.name == "message.downconversion.enable";
+  if (!has_no_effect && values.set(setting.name, *setting.value, ConfigSource::dynamic_topic).ok()) {
     topic.settings[setting.name] = *setting.value;
   } else {
     topic.unknown_settings.push_back(setting.name + "=" + *setting.value);
@@ -59,6 +66,7 @@ Future<GroupOffsets> fetch_offsets_of(const Cluster& cluster, const admin::Group
       .then([found](admin::CommittedOffsets committed) mutable {
         found.offsets = std::move(committed.offsets);
         found.metadata = std::move(committed.metadata);
+        found.copies = std::move(committed.copies);
         return found;
       });
 }
@@ -92,6 +100,12 @@ Duration SourceTopic::delete_retention() const {
   return Duration::from_ms(found == settings.end() ? 0 : read_integer(found->second).value_or(0));
 }
 
+// Persistent queries have a catalog and state topics. Kafka Connect's name is a convention.
+bool holds_positions(std::string_view topic) {
+  return topic == kSqlCatalogTopic || (topic.starts_with(kSqlCatalogTopic) && topic.ends_with("_state")) ||
+         (topic.find("connect") != std::string_view::npos && topic.ends_with("offsets"));
+}
+
 Future<TopicCatalog> fetch_catalog(const Cluster& cluster, std::function<bool(const std::string&)> is_wanted) {
   return admin::fetch_metadata(cluster.admin(Duration::from_s(10)), {})
       .then([cluster, is_wanted = std::move(is_wanted)](const admin::Metadata& metadata) {
@@ -104,8 +118,12 @@ Future<TopicCatalog> fetch_catalog(const Cluster& cluster, std::function<bool(co
           if (wants) catalog->topics[topic.name] = {topic.name, topic.id};
         }
         for (const admin::PartitionInfo& partition : metadata.partitions) {
-          if (const auto topic = catalog->topics.find(partition.topic); topic != catalog->topics.end())
-            ++topic->second.partition_count;
+          const auto topic = catalog->topics.find(partition.topic);
+          if (topic == catalog->topics.end()) continue;
+          // A partition has more replicas while it is reassigned.
+          const auto count = static_cast<int32_t>(partition.replicas.size());
+          SourceTopic& found = topic->second;
+          found.replica_count = found.partition_count++ == 0 ? count : std::min(found.replica_count, count);
         }
         const auto add_settings = [cluster, catalog](const std::vector<std::string>& some) {
           return admin::fetch_topic_settings(cluster.admin(), some, {})
@@ -139,6 +157,18 @@ std::vector<std::string> warnings_about(const TopicCatalog& catalog, const Clust
   return warnings;
 }
 
+std::string fewer_replicas_text(const TopicCatalog& copies, const std::map<std::string, int32_t>& original_counts) {
+  std::vector<std::string> names;
+  for (const auto& [name, count] : original_counts) {
+    const auto copy = copies.topics.find(name);
+    if (copy != copies.topics.end() && copy->second.replica_count < count)
+      names.push_back(name + " (" + std::to_string(copy->second.replica_count) + " of " + std::to_string(count) + ")");
+  }
+  if (names.empty()) return "";
+  return "these topics have fewer replicas than at the source, which also limits their min.insync.replicas: " +
+         names_text(names);
+}
+
 std::string FetchedGroups::warning() const {
   return denied.empty() ? "" : "groups are not copied without DESCRIBE on them: " + names_text(denied);
 }
@@ -168,15 +198,36 @@ Future<FetchedGroups> fetch_group_offsets(const Cluster& cluster, std::function<
   });
 }
 
-Future<AccessRules> fetch_access_rules(const Cluster& cluster, bool with_acls, bool with_quotas) {
+std::vector<std::string> AccessRules::keep_only(bool with_acls, bool with_quotas) {
+  std::vector<std::string> sentences;
+  if (!with_acls && !acls.empty())
+    sentences.push_back("left out " + admin::count_text(std::exchange(acls, {}).size(), "ACL") +
+                        ", which --acls copies");
+  if (!with_quotas && !quotas.empty()) {
+    sentences.push_back("left out the quotas of " + admin::count_text(std::exchange(quotas, {}).size(), "client") +
+                        ", which --quotas copies");
+  }
+  for (const std::string& kind : unreadable)
+    sentences.push_back("left out the " + kind + ", which the source did not show");
+  return sentences;
+}
+
+Future<AccessRules> fetch_access_rules(const Cluster& cluster, bool requires_acls, bool requires_quotas) {
   using Acls = std::vector<admin::AclInfo>;
   using Quotas = std::vector<admin::QuotaInfo>;
   using Users = std::vector<admin::UserInfo>;
   const auto rules = std::make_shared<AccessRules>();
-  return (with_acls ? admin::fetch_acls(cluster.admin()) : Future<Acls>(Acls()))
+  const auto excuse = [rules](const char* kind, bool is_required, const Error& error) {
+    if (is_required) throw Error(error);
+    if (error.code != ErrorCode::security_disabled) rules->unreadable.emplace_back(kind);
+  };
+  return admin::fetch_acls(cluster.admin())
+      .recover([=](const Error& error) { return excuse("ACLs", requires_acls, error), Acls(); })
       .then([=](const Acls& acls) {
         rules->acls.assign(acls.begin(), acls.end());
-        return with_quotas ? admin::fetch_quotas(cluster.admin(), {}) : Future<Quotas>(Quotas());
+        return admin::fetch_quotas(cluster.admin(), {}).recover([=](const Error& error) {
+          return excuse("quotas", requires_quotas, error), Quotas();
+        });
       })
       .then([=](Quotas quotas) {
         rules->quotas = std::move(quotas);

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -52,9 +53,11 @@ struct SourceTopic {
   std::string name;
   Uuid id{};
   int32_t partition_count = 0;
-  // Those that a copy gets: the topic's own but for those of replication, and all that decide which records stay.
-  // Empty: the user may not read them.
+  // Those that a copy gets: the topic's own, all that decide which records stay, and its origin. Empty: the user may
+  // not read them.
   Settings settings{};
+  int32_t replica_count = 0;
+  std::set<std::string> inherited_settings{};   // the names of those that it has from its cluster
   std::vector<std::string> unknown_settings{};  // its own ones that Ottla does not have
   std::string mirror_token{};                   // if it is a mirror itself
   bool is_ottla = false;
@@ -62,6 +65,10 @@ struct SourceTopic {
   [[nodiscard]] bool is_compacted() const;
   [[nodiscard]] Duration delete_retention() const;
 };
+
+inline constexpr const char* kSqlCatalogTopic = "_ottla_sql";
+// Whether applications store in this topic how far they have come, as others do in the offsets of groups.
+bool holds_positions(std::string_view topic);
 
 struct TopicCatalog {
   std::string cluster_id;
@@ -71,12 +78,15 @@ struct TopicCatalog {
 Future<TopicCatalog> fetch_catalog(const Cluster& cluster, std::function<bool(const std::string&)> is_wanted);
 // What a user should know before these topics are copied.
 std::vector<std::string> warnings_about(const TopicCatalog& catalog, const Cluster& cluster);
+// Names the copies that have fewer replicas than their originals, whose counts are by topic; empty if there are none.
+std::string fewer_replicas_text(const TopicCatalog& copies, const std::map<std::string, int32_t>& original_counts);
 
 struct GroupOffsets {
   bool is_share = false;
   bool has_members = false;
   std::map<TopicPartition, Offset> offsets{};
   std::map<TopicPartition, std::string> metadata{};
+  std::set<TopicPartition> copies{};  // whose offsets a copier has committed; unknown for a share group
 };
 using Groups = std::map<std::string, GroupOffsets>;
 struct FetchedGroups {
@@ -92,9 +102,13 @@ Future<FetchedGroups> fetch_group_offsets(const Cluster& cluster, std::function<
 struct AccessRules {
   std::vector<StandardAcl> acls{};
   std::vector<admin::QuotaInfo> quotas{};
-  std::vector<std::string> users{};  // with SCRAM credentials, which cannot be read
+  std::vector<std::string> users{};       // with SCRAM credentials, which cannot be read
+  std::vector<std::string> unreadable{};  // "ACLs" and "quotas", if the cluster does not show them
+
+  // Removes the kinds that are not wanted. Returns a sentence for each kind that is left out for that, or was unreadable.
+  std::vector<std::string> keep_only(bool with_acls, bool with_quotas);
 };
-// The users are left out if the cluster does not list them for this client.
-Future<AccessRules> fetch_access_rules(const Cluster& cluster, bool with_acls, bool with_quotas);
+// It fails only for the kinds that are required. The users are left out if the cluster does not list them for this client.
+Future<AccessRules> fetch_access_rules(const Cluster& cluster, bool requires_acls, bool requires_quotas);
 
 }  // namespace ottla::mirror

@@ -5,6 +5,7 @@
 #include "cluster/admin/mirrors.h"
 #include "cluster/admin/topics.h"
 #include "cluster/mirror/cursor.h"
+#include "cluster/mirror/schemas.h"
 
 namespace ottla::mirror {
 namespace {
@@ -90,8 +91,12 @@ std::deque<ComparedRange> plan_comparison(Host& host, const Cluster& source, con
   };
   const bool has_mirrors = std::ranges::any_of(ours.topics, [&](const auto& topic) { return is_mirror(topic.first); });
   std::vector<std::string> names;
+  std::vector<std::string> others;
   for (const auto& [name, topic] : theirs.topics) {
-    if (has_mirrors && !filter.names_topics() && !is_mirror(name)) continue;
+    if (has_mirrors && !filter.names_topics() && !is_mirror(name)) {
+      others.push_back(name);
+      continue;
+    }
     ++result.topic_count;
     if (!ours.topics.contains(name)) result.differences.push_back("topic " + name + " is missing at the target");
     if (!ours.topics.contains(name)) continue;
@@ -106,6 +111,7 @@ std::deque<ComparedRange> plan_comparison(Host& host, const Cluster& source, con
     if (is_mirror(name) && !theirs.topics.contains(name))
       result.differences.push_back("topic " + name + " is missing at the source");
   }
+  if (!others.empty()) host.warn("left out " + names_text(others) + ", of which the target has no mirror");
   for (const std::string& text : filter.unmatched(theirs.topics, "the source")) host.warn(text);
   if (result.topic_count == 0 && result.differences.empty())
     throw Error(ErrorCode::unknown_topic_or_partition, "no topic of the source matches");
@@ -135,6 +141,21 @@ std::deque<ComparedRange> plan_comparison(Host& host, const Cluster& source, con
   }
   std::erase_if(ranges, [](const ComparedRange& range) { return range.position >= range.end; });
   return ranges;
+}
+
+// A mirror that runs copies a new schema within seconds.
+void compare_registries(Host& host, const Cluster& source, const Cluster& target, Comparison& result) {
+  if (!source.export_schemas) return;
+  const std::string exported = host.await(host.offload<std::string>(source.export_schemas));
+  if (exported.empty()) return;
+  for (const Instant deadline = host.now() + Duration::from_s(7);; host.sleep(Duration::from_s(1))) {
+    SchemaComparison found = compare_schemas(exported, host.await(host.offload<std::string>(target.export_schemas)));
+    if (!found.missing.empty() && found.different.empty() && host.now() < deadline) continue;
+    result.schema_count = found.same_count;
+    std::ranges::move(found.different, std::back_inserter(result.differences));
+    std::ranges::move(found.missing, std::back_inserter(result.differences));
+    return;
+  }
 }
 
 }  // namespace
@@ -189,6 +210,7 @@ Comparison compare(Host& host, const Cluster& source, const Cluster& target, con
     }
     host.show(progress);
   }
+  compare_registries(host, source, target, result);
   return result;
 }
 

@@ -81,7 +81,7 @@ void SourceCursor::take_out_of_range(const Read& read, Step& step) {
     step.problem = "the source was truncated: it ends below offset " + offset_text(end_) + ", where the copy ends";
     return;
   }
-  if (read.log_start > first_ && complete_at_ != kNeverComplete) {
+  if (read.log_start > first_ && completion_.at != kNeverComplete) {
     step.warning = "the source has deleted the offsets " + offset_text(first_) + " to " +
                    offset_text(read.log_start - 1) + " before they were copied";
   }
@@ -102,6 +102,14 @@ bool SourceCursor::continues_copy(const BatchView& batch) const {
   return !was_beyond_source_ && (has_holes(batch) || unchecked_->last_record < Offset(0));
 }
 
+// Whether the source may have removed tombstones beyond the copy's end, since the copy was complete. Kafka removes them
+// in a second pass of its cleaner, and only new records cause that.
+bool SourceCursor::may_have_lost_tombstones(const Read& read) const {
+  if (read.removed_tombstones_end < Offset(0)) return read.high_watermark != completion_.source_end;
+  return read.removed_tombstones_end > end_ && (read.leader_epoch != completion_.leader_epoch ||
+                                                read.removed_tombstones_end != completion_.removed_tombstones_end);
+}
+
 void SourceCursor::take_batches(const Read& read, const SourceTopic& topic, Timestamp now, Step& step) {
   SourceCursor next = *this;
   size_t skipped_size = 0;
@@ -112,6 +120,9 @@ void SourceCursor::take_batches(const Read& read, const SourceTopic& topic, Time
     step.is_final = (next.unchecked_ && !continues_copy(batch)) || (!is_last_copied && batch.base_offset() < next.end_);
     if (is_last_copied) skipped_size = batch.size();
     if (!is_last_copied) has_gap |= batch.base_offset() > next.first_ || has_holes(batch);
+    // The copy was complete until the first batch that it lacks was written.
+    if (batch.base_offset() == end_ && batch.max_timestamp() <= now)
+      next.completion_.at = std::max(next.completion_.at, batch.max_timestamp());
     next.unchecked_.reset();
     next.first_ = next.end_ = batch.next_offset();
     next.epoch_ = batch.leader_epoch();
@@ -134,9 +145,10 @@ void SourceCursor::take_batches(const Read& read, const SourceTopic& topic, Time
     if (read.high_watermark > next.end_) next.first_ = next.end_ = read.high_watermark, next.epoch_ = kNoLeaderEpoch;
   }
   step.batches = read.batches.slice(skipped_size, read.batches.size() - skipped_size);
-  step.may_lack_tombstones =
-      has_gap && topic.is_compacted() && end_ > read.log_start && now - complete_at_ > topic.delete_retention();
-  if (step.may_lack_tombstones || end_ <= read.log_start || next.end_ >= read.high_watermark) next.complete_at_ = now;
+  step.may_lack_tombstones = has_gap && topic.is_compacted() && end_ > read.log_start &&
+                             now - next.completion_.at > topic.delete_retention() && may_have_lost_tombstones(read);
+  if (step.may_lack_tombstones || end_ <= read.log_start || next.end_ >= read.high_watermark)
+    next.completion_ = {now, read.high_watermark, read.removed_tombstones_end, read.leader_epoch};
   next.is_checked_ = !next.unchecked_;
   next.was_beyond_source_ &= !next.is_checked_;
   *this = next;

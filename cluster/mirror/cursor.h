@@ -38,6 +38,15 @@ struct BatchDigest {
 
 inline constexpr Timestamp kNeverComplete = Timestamp::from_ms(0);  // a partition is copied for the first time
 
+// The source at the last moment when the copy was complete or empty. It could not miss a tombstone then.
+struct Completion {
+  Timestamp at = kNeverComplete;
+  // The rest is -1 if only the time is known.
+  Offset source_end{-1};
+  Offset removed_tombstones_end{-1};
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;
+};
+
 class SourceCursor {
  public:
   struct Step {
@@ -50,12 +59,12 @@ class SourceCursor {
     bool needs_new_cursor = false;     // only the copy's last batch can tell whether the source continues it
   };
 
-  // The copy ends at `end`, with the batch `last` if that is known. It had all of the source's records at `complete_at`.
-  SourceCursor(Offset end, std::optional<BatchDigest> last, Timestamp complete_at)
-      : end_(end), first_(end), unchecked_(last), complete_at_(complete_at) {}
+  // The copy ends at `end`, with the batch `last` if that is known.
+  SourceCursor(Offset end, std::optional<BatchDigest> last, const Completion& completion)
+      : end_(end), first_(end), unchecked_(last), completion_(completion) {}
 
   [[nodiscard]] Offset end() const { return end_; }
-  [[nodiscard]] Timestamp complete_at() const { return complete_at_; }
+  [[nodiscard]] const Completion& completion() const { return completion_; }
   // Whether the source has been seen to continue the copy.
   [[nodiscard]] bool is_checked() const { return is_checked_; }
 
@@ -67,13 +76,14 @@ class SourceCursor {
   void take_out_of_range(const Read& read, Step& step);
   void take_batches(const Read& read, const SourceTopic& topic, Timestamp now, Step& step);
   [[nodiscard]] bool continues_copy(const BatchView& batch) const;
+  [[nodiscard]] bool may_have_lost_tombstones(const Read& read) const;
 
   Offset end_;
   Offset first_;                               // of the next step: end_, or the source's log start if that is higher
   LeaderEpoch epoch_ = kNoLeaderEpoch;         // of the last batch
   LeaderEpoch sender_epoch_ = kNoLeaderEpoch;  // of the leader that has sent it
   std::optional<BatchDigest> unchecked_;
-  Timestamp complete_at_;
+  Completion completion_;
   int32_t empty_count_ = 0;  // responses in a row that had nothing, although the source's end is higher
   bool is_checked_ = false;
   bool was_beyond_source_ = false;

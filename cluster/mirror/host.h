@@ -7,6 +7,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,10 +33,12 @@ struct Progress {
 struct Cluster {
   admin::Scheduler* scheduler = nullptr;
   std::string bootstrap{};
-  // Its schema registry; null if there is none. They block, and are called on another thread. The second throws
-  // unless all was imported.
+  // Its schema registry; null if that is left out. They block, and are called on another thread.
   std::function<std::string()> export_schemas{};
-  std::function<void(const std::string&, bool only_adds)> import_schemas{};
+  // Throws unless all was imported. Returns sentences about what it had to change.
+  std::function<std::vector<std::string>(const std::string&, bool only_adds)> import_schemas{};
+  // New schemas get ids above the floor. Returns the floor, also for 0; nothing if the registry is not Ottla's.
+  std::function<std::optional<int32_t>(int32_t floor)> raise_id_floor{};
   bool has_named_registry = false;  // Apache Kafka cannot name its registry itself
 
   // For operations that are retried until this time has passed.
@@ -63,6 +66,10 @@ class Host {
   virtual void warn(const std::string& text) = 0;
   // It is called often.
   virtual void show(const Progress& progress) = 0;
+
+  void sleep(Duration duration) {
+    run_until([end = now() + duration] { return end; });
+  }
 
   // Returns the future's value, or throws its Error.
   template <class T>

@@ -4,9 +4,11 @@
 #include <set>
 
 #include "cluster/admin/access.h"
+#include "cluster/admin/groups.h"
 #include "cluster/admin/share_offsets.h"
 #include "cluster/admin/text.h"
 #include "cluster/mirror/replicator.h"
+#include "cluster/mirror/schemas.h"
 
 namespace ottla::mirror {
 namespace {
@@ -39,6 +41,12 @@ class Periodic {
   std::string lasting_problem_;
 };
 
+struct CopiedSchemas {
+  std::string exported{};
+  bool has_own_ids = false;  // the target hands out other ids than the source
+  std::vector<std::string> warnings{};
+};
+
 // Copies what belongs to the mirrors besides their records. The replicator goes on while this class waits.
 class Copier {
  public:
@@ -67,8 +75,12 @@ class Copier {
   void create_topics(const TopicCatalog& source, const TopicCatalog& target);
   Groups fetch_groups(const Cluster& cluster, bool requires_stable);
   void leave_moved_groups(Groups& changed);
+  void add_deletions(const Groups& groups, Groups& changed);
   StoredGroups copy_groups(const Groups& groups);
-  [[nodiscard]] Future<std::string> copy_schemas() const;
+  void follow_groups();
+  [[nodiscard]] Future<CopiedSchemas> copy_schemas() const;
+  void take_schemas(CopiedSchemas copied);
+  void warn_of_fewer_replicas(const TopicCatalog& source, const TopicCatalog& target);
   void copy_access_rules();
   void require_source_registry();
   void follow_promoted_topics(std::vector<MirrorTopic>& topics);
@@ -87,9 +99,13 @@ class Copier {
   bool may_create_ = false;
   Groups copied_groups_;
   Instant groups_copied_since_ = host_.now();
-  std::set<std::string> moved_groups_;   // that have committed at the target
-  std::set<std::string> groups_in_use_;  // whose members at the target have prevented the last copy
-  std::string copied_schemas_;
+  std::set<std::string> moved_groups_;       // that have committed at the target
+  std::set<std::string> groups_in_use_;      // whose members at the target have prevented the last copy
+  std::optional<Groups> checkpoint_groups_;  // they wait until the records of that moment are copied
+  bool has_checkpoint_ = false;
+  bool may_have_deleted_groups_ = true;
+  std::optional<size_t> told_group_count_;
+  CopiedSchemas copied_schemas_;
   std::vector<StandardAcl> copied_acls_;
 };
 
@@ -140,6 +156,7 @@ bool Copier::follow_topics() {
     create_topics(source, target);
     target = await(fetch_catalog(target_, is_wanted));
   }
+  warn_of_fewer_replicas(source, target);
   refusals_.clear();
   for (const auto& [name, present] : target.topics) {
     is_own_source_ |= source.topics.contains(name) && source.topics.at(name).id == present.id;
@@ -149,7 +166,7 @@ bool Copier::follow_topics() {
         refusals_.push_back(name);
       continue;
     }
-    mirrored_.insert(name);
+    may_have_deleted_groups_ |= mirrored_.insert(name).second;
     promoted_.erase(name);
     if (token->phase == Phase::promoting) {
       replicator_.remove(name);
@@ -163,6 +180,12 @@ bool Copier::follow_topics() {
     }
   }
   return true;
+}
+
+void Copier::warn_of_fewer_replicas(const TopicCatalog& source, const TopicCatalog& target) {
+  std::map<std::string, int32_t> counts;
+  for (const auto& [name, topic] : source.topics) counts[name] = topic.replica_count;
+  if (const std::string text = fewer_replicas_text(target, counts); !text.empty()) replicator_.warn_once(text);
 }
 
 void Copier::follow_topic(const SourceTopic& present, const TopicCatalog& source) {
@@ -217,7 +240,7 @@ Groups Copier::fetch_groups(const Cluster& cluster, bool requires_stable) {
   return std::move(fetched.groups);
 }
 
-// An offset that this process has not copied before is not lowered, because the group may have gone on at the target.
+// An offset that the group has committed at the target is not lowered, because the group may have gone on there.
 // A copy that members have prevented is repeated only as long as they have committed nothing.
 void Copier::leave_moved_groups(Groups& changed) {
   std::optional<Groups> present;
@@ -229,7 +252,7 @@ void Copier::leave_moved_groups(Groups& changed) {
       const bool is_repeated = groups_in_use_.contains(name);
       if ((is_new || is_repeated) && !present) present = fetch_groups(target_, false);
       bool has_moved = false;
-      if (present && (*present)[name].offsets.contains(partition)) {
+      if (present && (*present)[name].offsets.contains(partition) && !(*present)[name].copies.contains(partition)) {
         const Offset there = (*present)[name].offsets[partition];
         has_moved = is_repeated ? is_new || there != copied.offsets[partition] : is_new && there > offset;
       }
@@ -244,6 +267,51 @@ void Copier::leave_moved_groups(Groups& changed) {
     }
   }
   std::erase_if(changed, [](const auto& group) { return group.second.offsets.empty(); });
+}
+
+// Copied offsets that the source has deleted get the offset -1. A list of groups may be older than the copy, and lacks
+// the groups that the user may not describe. So each group is asked again. A topic that the source has deleted keeps its
+// offsets along with its records.
+void Copier::add_deletions(const Groups& groups, Groups& changed) {
+  const auto has = [](const Groups& all, const std::string& name, const TopicPartition& partition) {
+    return all.contains(name) && all.at(name).offsets.contains(partition);
+  };
+  for (const auto& [name, copied] : copied_groups_) {
+    for (const auto& entry : copied.offsets) may_have_deleted_groups_ |= !has(groups, name, entry.first);
+  }
+  if (!may_have_deleted_groups_) return;
+  for (const auto& [name, present] : fetch_groups(target_, false)) {
+    std::vector<TopicPartition> gone;
+    for (const auto& [partition, offset] : present.offsets) {
+      const bool is_copy =
+          present.copies.contains(partition) || (present.is_share && has(copied_groups_, name, partition) &&
+                                                 copied_groups_[name].offsets[partition] == offset);
+      if (is_copy && !has(groups, name, partition)) gone.push_back(partition);
+    }
+    if (gone.empty()) continue;
+    try {
+      const admin::CommittedOffsets now = await(admin::fetch_committed_offsets(source_.admin(), name, false));
+      std::erase_if(gone, [&](const TopicPartition& partition) { return now.offsets.contains(partition); });
+    } catch (const Error& error) {
+      if (error.code != ErrorCode::group_authorization_failed) throw;
+      continue;
+    }
+    std::vector<std::string> names;
+    for (const TopicPartition& partition : gone) names.push_back(partition.topic);
+    names.erase(std::unique(names.begin(), names.end()), names.end());
+    if (names.empty()) continue;
+    const admin::Metadata source = await(admin::fetch_metadata_with_errors(source_.admin(), names));
+    const Tokens tokens = replicator_.tokens();
+    for (const admin::TopicInfo& topic : source.topics) {
+      if (topic.error != ErrorCode::none ||
+          !admin::OffsetDetails::find(tokens, topic.name).starts_with(source.cluster_id + "/" + topic.id.text()))
+        continue;
+      changed[name].is_share = present.is_share;
+      for (const TopicPartition& partition : gone) {
+        if (partition.topic == topic.name) changed[name].offsets[partition] = Offset(-1);
+      }
+    }
+  }
 }
 
 // It writes only what has changed at the source. So a group that has moved to the target is not rewound when its
@@ -267,7 +335,9 @@ StoredGroups Copier::copy_groups(const Groups& groups) {
     }
   }
   leave_moved_groups(changed);
+  add_deletions(groups, changed);
   StoredGroups stored = await(store_groups(target_, changed, replicator_.tokens()));
+  may_have_deleted_groups_ &= !stored.failed.empty() || !stored.in_use.empty();
   groups_in_use_ = {stored.in_use.begin(), stored.in_use.end()};
   for (auto& [name, group] : changed) {
     if (stored.failed.contains(name) || groups_in_use_.contains(name)) continue;
@@ -279,23 +349,66 @@ StoredGroups Copier::copy_groups(const Groups& groups) {
   const bool are_old = host_.now() - groups_copied_since_ > Duration::from_s(3600);
   if (are_old) groups_copied_since_ = host_.now();
   std::erase_if(copied_groups_, [&](const auto& copied) { return are_old || !groups.contains(copied.first); });
+  for (auto& [name, copied] : copied_groups_) {
+    const GroupOffsets& group = groups.at(name);
+    std::erase_if(copied.offsets, [&](const auto& entry) { return !group.offsets.contains(entry.first); });
+  }
+  may_have_deleted_groups_ |= are_old;
   std::erase_if(moved_groups_, [&](const std::string& name) { return !groups.contains(name); });
   return stored;
 }
 
-// Returns what it has copied.
-Future<std::string> Copier::copy_schemas() const {
-  if (!source_.export_schemas) return std::string();
-  return host_.offload<std::string>(
-      [from = source_.export_schemas, to = target_.import_schemas, before = copied_schemas_] {
-        std::string schemas = from();
-        if (schemas != before && !schemas.empty()) to(schemas, false);
-        return schemas;
-      });
+// The offsets of a moment are copied after the records of that moment, which include what the groups have produced.
+// So no application skips work after a failover.
+void Copier::follow_groups() {
+  if (has_checkpoint_ && !replicator_.reach_checkpoint()) return;
+  const std::optional<Groups> due = std::exchange(checkpoint_groups_, std::nullopt);
+  std::optional<Error> failure;
+  try {
+    if (const StoredGroups stored = due ? copy_groups(*due) : StoredGroups(); !stored.failed.empty())
+      failure.emplace(ErrorCode::invalid_state, stored.failed.begin()->second);
+    checkpoint_groups_ = fetch_groups(source_, false);
+  } catch (const Error& error) {
+    failure = error;
+  }
+  replicator_.begin_checkpoint();
+  has_checkpoint_ = true;
+  if (failure) throw Error(*failure);
+  const size_t count = checkpoint_groups_->size();
+  if (count >= 2 * told_group_count_.value_or(0) && std::exchange(told_group_count_, count) != count)
+    host_.tell("Copies the offsets of " + admin::count_text(count, "group") + ".");
+}
+
+// The floor of ids is raised only once. Two clusters that mirror each other would raise theirs without end.
+Future<CopiedSchemas> Copier::copy_schemas() const {
+  if (!source_.export_schemas) return CopiedSchemas();
+  return host_.offload<CopiedSchemas>([source = source_, target = target_, before = copied_schemas_] {
+    CopiedSchemas copied{source.export_schemas(), true};
+    try {
+      if (!before.has_own_ids)
+        copied.warnings.push_back(separate_schema_ids(target, copied.exported, fetch_id_floor(source)));
+    } catch (const std::runtime_error& error) {
+      if (!copied.exported.empty()) throw;
+      copied.has_own_ids = false;
+      copied.warnings.push_back(std::string("a new schema at the target may get an id that the source also uses: ") +
+                                error.what());
+    }
+    if (copied.exported != before.exported && !copied.exported.empty())
+      std::ranges::move(target.import_schemas(copied.exported, false), std::back_inserter(copied.warnings));
+    return copied;
+  });
+}
+
+void Copier::take_schemas(CopiedSchemas copied) {
+  for (const std::string& warning : std::exchange(copied.warnings, {})) {
+    if (!warning.empty()) replicator_.warn_once(warning);
+  }
+  copied_schemas_ = std::move(copied);
 }
 
 void Copier::copy_access_rules() {
-  const AccessRules rules = await(fetch_access_rules(source_, options_.with_acls, options_.with_quotas));
+  AccessRules rules = await(fetch_access_rules(source_, options_.with_acls, options_.with_quotas));
+  for (const std::string& text : rules.keep_only(options_.with_acls, options_.with_quotas)) replicator_.warn_once(text);
   if (const std::string users = await(store_access_rules(target_, rules)); !users.empty()) replicator_.warn_once(users);
   std::set<std::string> kept;
   for (const StandardAcl& acl : rules.acls) kept.insert(acl.text());
@@ -329,9 +442,8 @@ void Copier::mirror(std::function<void()> started) {
   const auto repeat = [&](Periodic& task, const char* what, const std::function<void()>& work) {
     if (task.due() <= host_.now()) task.begin(), finish(task, what, work);
   };
-  std::optional<size_t> told_group_count;
   bool goes_on = true;
-  std::optional<Future<std::string>> copying_schemas;  // it may take minutes, so the other tasks do not wait for it
+  std::optional<Future<CopiedSchemas>> copying_schemas;  // it may take minutes, so the other tasks do not wait for it
   const auto are_schemas_copied = [&] { return copying_schemas && copying_schemas->state()->is_ready(); };
   for (size_t told_count = 0; goes_on;) {
     repeat(topics, "topics", [&] { goes_on = follow_topics(); });
@@ -349,17 +461,10 @@ void Copier::mirror(std::function<void()> started) {
     if (const size_t count = replicator_.tokens().size(); count > std::exchange(told_count, count))
       host_.tell("Mirrors " + admin::count_text(count, "topic") + " from " + source_.bootstrap + ".");
     if (started) std::exchange(started, nullptr)();
-    repeat(groups, "groups", [&] {
-      const Groups found = fetch_groups(source_, false);
-      if (found.size() >= 2 * told_group_count.value_or(0) &&
-          std::exchange(told_group_count, found.size()) != found.size())
-        host_.tell("Copies the offsets of " + admin::count_text(found.size(), "group") + ".");
-      if (const StoredGroups stored = copy_groups(found); !stored.failed.empty())
-        throw Error(ErrorCode::invalid_state, stored.failed.begin()->second);
-    });
+    repeat(groups, "groups", [&] { follow_groups(); });
     repeat(rules, "ACLs and quotas", [&] { copy_access_rules(); });
     if (are_schemas_copied()) {
-      finish(schemas, "schemas", [&] { copied_schemas_ = host_.await(*std::exchange(copying_schemas, std::nullopt)); });
+      finish(schemas, "schemas", [&] { take_schemas(host_.await(*std::exchange(copying_schemas, std::nullopt))); });
     }
     replicator_.set_common_problem(
         std::max({groups.lasting_problem(), rules.lasting_problem(), schemas.lasting_problem()}));
@@ -374,7 +479,7 @@ void Copier::mirror(std::function<void()> started) {
 
 // The mirror may have got a registry that this command does not know. The newest schemas would be lost then.
 void Copier::require_source_registry() {
-  if (!source_.export_schemas || source_.has_named_registry || !copied_schemas_.empty()) return;
+  if (!source_.export_schemas || source_.has_named_registry || !copied_schemas_.exported.empty()) return;
   if (await(host_.offload<std::string>(target_.export_schemas)).empty()) return;
   throw Error(ErrorCode::invalid_argument,
               "nothing was promoted, because the target has schemas and the source shows none. Name the source's "
@@ -406,6 +511,7 @@ void Copier::follow_promoted_topics(std::vector<MirrorTopic>& topics) {
     topic.partition_count =
         std::max(present.partition_count, wanted == source.topics.end() ? 0 : wanted->second.partition_count);
   }
+  warn_of_fewer_replicas(source, target);
   std::vector<std::string> others = source.other_topics;
   std::erase_if(others, [&](const std::string& name) { return std::ranges::binary_search(target.other_topics, name); });
   if (!others.empty()) replicator_.warn_once("the source also has " + names_text(others) + ", which the target lacks");
@@ -430,11 +536,11 @@ void Copier::await_standstill(Instant since, Duration quiet, Instant deadline) {
 size_t Copier::copy_the_rest(std::vector<MirrorTopic>& topics, Duration quiet, Instant deadline) {
   for (Groups groups = fetch_groups(source_, true);;) {
     const Instant changed_at = replicator_.source_changed_at();
-    const Future<std::string> schemas = copy_schemas();
+    const Future<CopiedSchemas> schemas = copy_schemas();
     const StoredGroups stored = copy_groups(groups);
     if (!stored.failed.empty())
       throw Error(ErrorCode::invalid_state, "nothing was promoted, because of " + stored.failed.begin()->second);
-    copied_schemas_ = await(schemas);
+    take_schemas(await(schemas));
     follow_promoted_topics(topics);
     await_standstill(host_.now(), quiet, deadline);
     groups = fetch_groups(source_, true);
@@ -482,7 +588,7 @@ Promotion Copier::promote(std::vector<MirrorTopic> topics, Duration quiet, Durat
       std::ranges::any_of(topics, [](const MirrorTopic& topic) { return topic.state() == "promoting"; });
   follow_promoted_topics(topics);
   copy_access_rules();
-  copied_schemas_ = await(copy_schemas());
+  take_schemas(await(copy_schemas()));
   require_source_registry();
   await_standstill(Instant(), quiet, deadline);
   try {

@@ -76,7 +76,7 @@ void Replicator::append(const PartitionCall& about, Bytes batches, Instant not_b
   call.problem = partition.problem.empty() ? common_problem_ : partition.problem;
   if (partition.cursor && partition.cursor->is_checked() && !partition.is_stopped) {
     call.skip_to = partition.cursor->end();
-    if (partition.source_start > partition.log_start) call.new_start = partition.source_start;
+    if (wanted_start(partition) > partition.log_start) call.new_start = wanted_start(partition);
   }
   partition.reported_at = std::max(host_.now(), not_before);
   appends_.add(std::move(call), not_before);
@@ -102,6 +102,7 @@ void Replicator::start_again(const PartitionCall& about, const std::string& prob
 void Replicator::on_appended(const Append& done) {
   Partition& partition = partition_of(done);
   if (done.has_missed()) {
+    if (done.log_end < partition.end) partition.completion = {};
     partition.end = done.log_end;
     return start_again(done, "");
   }
@@ -116,6 +117,7 @@ void Replicator::on_appended(const Append& done) {
     progress_.size += std::ssize(done.batches);
     set_problem(done, "");
   }
+  if (partition.cursor) partition.completion = partition.cursor->completion();
   partition.end = done.log_end;
   partition.log_start = done.log_start;
   if (partition.is_stopped) return append(done, {}, round_up(host_.now(), kReportInterval));
@@ -124,7 +126,7 @@ void Replicator::on_appended(const Append& done) {
   const bool is_new = !partition.cursor;
   if (is_new) {
     const bool is_first_copy = !partition.has_history() && mirrored_since(*done.topic) >= started_at_;
-    partition.cursor.emplace(partition.end, std::nullopt, is_first_copy ? kNeverComplete : host_.wall());
+    partition.cursor.emplace(partition.end, std::nullopt, Completion{is_first_copy ? kNeverComplete : host_.wall()});
   }
   read_source(done, is_new || partition.source_end > partition.end);
 }
@@ -142,7 +144,9 @@ void Replicator::on_tail(const Read& read) {
       const Timestamp began = mirrored_since(*read.topic);
       const auto digest = last.next_offset() == partition.end ? std::optional(BatchDigest::of(last)) : std::nullopt;
       const bool is_plausible = last.max_timestamp() <= host_.wall() + kClockSkewMax;  // its producer has chosen it
-      partition.cursor.emplace(partition.end, digest, is_plausible ? std::max(began, last.max_timestamp()) : began);
+      Completion completion = partition.completion;
+      completion.at = std::max({completion.at, began, is_plausible ? last.max_timestamp() : began});
+      partition.cursor.emplace(partition.end, digest, completion);
       return false;
     });
   } catch (const Error& error) {
@@ -182,10 +186,12 @@ void Replicator::on_read(const Read& read) {
     partition.source_start = read.log_start;
     partition.source_stable = read.last_stable;
     partition.read_at = read.sent_at;
+    if (step.first > partition.end) partition.start_max = std::max(partition.start_max, step.first);
+    if (!partition.checkpoint_end && read.sent_at > checkpoint_at_) partition.checkpoint_end = read.high_watermark;
   }
   const bool is_behind =
       partition.cursor->end() > partition.end ||
-      (partition.cursor->is_checked() && std::min(partition.source_start, partition.end) > partition.log_start);
+      (partition.cursor->is_checked() && std::min(wanted_start(partition), partition.end) > partition.log_start);
   const bool is_report_due = partition.problem != previous_problem ||
                              host_.now() >= round_up(partition.reported_at, kReportInterval) ||
                              (partition.read_at == read.sent_at && !std::exchange(partition.has_reported_end, true));
@@ -215,6 +221,28 @@ std::optional<Offset> Replicator::copied_end(const TopicPartition& name) const {
   const Partition& partition = topic->second->partitions[name.partition.value()];
   return partition.cursor && partition.cursor->is_checked() && partition.problem.empty() ? std::optional(partition.end)
                                                                                          : std::nullopt;
+}
+
+void Replicator::begin_checkpoint() {
+  checkpoint_at_ = host_.now();
+  for (const auto& [name, topic] : topics_) {
+    for (Partition& partition : topic->partitions)
+      partition.checkpoint_start = partition.source_start, partition.checkpoint_end.reset();
+  }
+}
+
+bool Replicator::reach_checkpoint() {
+  const auto is_reached = [](const Partition& partition) {
+    return !partition.problem.empty() || (partition.checkpoint_end && partition.end >= *partition.checkpoint_end);
+  };
+  for (const auto& [name, topic] : topics_) {
+    if (!std::ranges::all_of(topic->partitions, is_reached)) return false;
+  }
+  for (const auto& [name, topic] : topics_) {
+    for (Partition& partition : topic->partitions)
+      partition.start_max = std::max(partition.start_max, partition.checkpoint_start);
+  }
+  return true;
 }
 
 std::string Replicator::obstacle(Instant since, Duration quiet) const {

@@ -37,6 +37,11 @@ class Replicator {
 
   // Up to where the target is known to have this partition's records; nothing if that is unknown.
   [[nodiscard]] std::optional<Offset> copied_end(const TopicPartition& partition) const;
+  // A checkpoint is the source at a moment. Once there is one, mirrors delete only records that the source had deleted
+  // at the last checkpoint that was reached. So what an application has made of them is copied before they go.
+  void begin_checkpoint();
+  // Returns whether the target has all that the source had after the checkpoint began, but for stalled partitions.
+  bool reach_checkpoint();
   // What keeps the mirrors from being promoted; empty if the target has all, no transaction is open, and the source was
   // seen unchanged after `since` and for as long as `quiet`.
   [[nodiscard]] std::string obstacle(Instant since, Duration quiet) const;
@@ -55,7 +60,11 @@ class Replicator {
     Offset source_start{-1};
     Offset source_stable{-1};
     Offset source_end{-1};
-    Instant read_at{};  // when the last read began that the source has answered
+    Offset checkpoint_start{0};
+    std::optional<Offset> checkpoint_end{};
+    Offset start_max{0};      // of the last checkpoint that was reached, or after a gap
+    Completion completion{};  // of the last cursor
+    Instant read_at{};        // when the last read began that the source has answered
     Instant reported_at{};
     std::string problem{};
     bool is_stopped = false;
@@ -79,6 +88,9 @@ class Replicator {
   void on_tail(const Read& read);
   void on_read(const Read& read);
   void set_problem(const PartitionCall& about, const std::string& problem);
+  [[nodiscard]] Offset wanted_start(const Partition& partition) const {
+    return checkpoint_at_ ? std::min(partition.source_start, partition.start_max) : partition.source_start;
+  }
   [[nodiscard]] Instant next_poll() const;
 
   Host& host_;
@@ -90,6 +102,7 @@ class Replicator {
   int64_t partition_count_ = 0;
   std::string common_problem_;
   Progress progress_;
+  std::optional<Instant> checkpoint_at_;
   Instant shown_at_;
   Instant source_changed_at_ = host_.now();
   std::set<std::string> warned_;

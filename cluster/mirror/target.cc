@@ -139,7 +139,8 @@ Future<Done> update_mirror_topic(const Cluster& target, const SourceTopic& prese
     if (admin::OffsetDetails::find(present.settings, name) != value) change.settings.emplace_back(name, value);
   }
   for (const auto& [name, value] : present.settings) {
-    if (!wanted.settings.contains(name)) change.settings.emplace_back(name, std::nullopt);
+    if (!wanted.settings.contains(name) && !present.inherited_settings.contains(name))
+      change.settings.emplace_back(name, std::nullopt);
   }
   Future<Done> changed = change.settings.empty() ? Future<Done>(Done()) : change_fenced(target, {change});
   if (present.partition_count >= wanted.partition_count) return changed;
@@ -177,6 +178,7 @@ Future<StoredGroups> store_groups(const Cluster& target, const Groups& groups, c
 }
 
 Future<std::string> store_access_rules(const Cluster& target, const AccessRules& rules) {
+  using Users = std::vector<admin::UserInfo>;
   const auto add_acls = [target](const std::vector<StandardAcl>& some) {
     return admin::create_acls(target.admin(), some);
   };
@@ -186,14 +188,15 @@ Future<std::string> store_access_rules(const Cluster& target, const AccessRules&
   return for_each_in_turn(in_chunks(rules.acls, 1000), 1, add_acls)
       .then([quotas = rules.quotas, set_quotas](Done) { return for_each_in_turn(quotas, 32, set_quotas); })
       .then([target, has_users = !rules.users.empty()](Done) {
-        return has_users ? fetch_access_rules(target, false, false) : Future<AccessRules>(AccessRules());
+        return has_users
+                   ? admin::fetch_users(target.admin(Duration::from_s(5))).recover([](const Error&) { return Users(); })
+                   : Future<Users>(Users());
       })
-      .then([users = rules.users](const AccessRules& present) mutable {
-        std::erase_if(users, [&](const std::string& user) { return std::ranges::count(present.users, user) > 0; });
+      .then([users = rules.users](const Users& present) mutable {
+        for (const admin::UserInfo& user : present) std::erase(users, user.name);
         std::string list;
         for (const std::string& user : users) list += (list.empty() ? "" : ", ") + user;
-        return users.empty() ? ""
-                             : "Passwords cannot be copied. Create these users with `ottla user add`: " + list + ".";
+        return users.empty() ? "" : "passwords cannot be copied. Create these users with `ottla user add`: " + list;
       });
 }
 

@@ -26,6 +26,7 @@ struct StoredGroups {
   std::vector<std::string> in_use{};            // they have members in the target, and were left alone
   std::map<std::string, std::string> failed{};  // with the reason
 };
+// The offset -1 deletes the one that is stored.
 Future<StoredGroups> store_groups(const Cluster& target, const Groups& groups, const Tokens& tokens);
 
 // Adds the ACLs and sets the quotas. Returns a sentence about the users that the target lacks, or an empty one.

@@ -144,7 +144,7 @@ struct ControllerResponse {
   std::string message;
   Bytes body;  // the response to a forwarded request, in the client's version; set when error is none
   std::variant<std::monostate, BrokerRegistered, HeartbeatResult, ProducerIdBlock, AlterPartitionResult> what;
-  Offset applied_end{0};  // see above; 0: no need to wait
+  Offset applied_end{0};     // see above; 0: no need to wait
   bool has_written = false;  // the request has changed the metadata
 };
 

@@ -84,6 +84,8 @@ LogResult<AppendedBatch> Log::append_as_leader(const LeaderAppend& append) {
   }
 
   const auto size = static_cast<int64_t>(batch.size());
+  // A follower takes a larger batch, into a segment of its own: segment.bytes may have been lowered since.
+  if (size > settings_->segment_size_max) return Failure(LogError::batch_too_large);
   if (follows_time_advance({append.epoch, first})) OTTLA_TRY_DONE(roll());
   OTTLA_TRY_DONE(maybe_roll(size, first, last, append.max_timestamp, append.now));
   const BatchHeader header = stored_header(append, first);
@@ -326,7 +328,6 @@ LogResult<> Log::roll() {
 }
 
 LogResult<> Log::maybe_roll(int64_t size, Offset first_offset, Offset last_offset, Timestamp largest, Timestamp now) {
-  if (size > settings_->segment_size_max) return Failure(LogError::batch_too_large);
   OTTLA_TRY_DONE(roll_for_offset_gap(first_offset, last_offset));
   if (active().empty()) return {};
   const std::optional<Mark> reason = roll_reason(size, largest, now);

@@ -35,6 +35,7 @@ inline constexpr TextSetting kKeySubjectNameStrategy{SettingScope::topic, "confl
 inline constexpr TextSetting kValueSubjectNameStrategy{SettingScope::topic, "confluent.value.subject.name.strategy"};
 inline constexpr BooleanSetting kPayloadValidation{SettingScope::topic, "ottla.schema.validation.payload"};
 inline constexpr TextSetting kMirrorSource{SettingScope::topic, "ottla.mirror.source"};
+inline constexpr TextSetting kOriginId{SettingScope::topic, "ottla.origin.id"};
 inline constexpr TextSetting kMirrorBootstrapServers{SettingScope::topic, "ottla.mirror.bootstrap.servers"};
 inline constexpr ListSetting kCleanupPolicy{SettingScope::topic, "cleanup.policy"};
 inline constexpr IntegerSetting kCompressionGzipLevel{SettingScope::topic, "compression.gzip.level"};

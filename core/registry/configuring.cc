@@ -1,4 +1,4 @@
-// The routes of configs and modes. Their subject is a scope (subject.h).
+// The routes of configs and modes, whose subject is a scope (subject.h), and of the floor of ids.
 #include <algorithm>
 
 #include "core/model/quoted.h"
@@ -12,6 +12,12 @@ namespace {
 JsonValue mode_json(Mode mode) {
   JsonValue object = JsonValue::object();
   object.add("mode", JsonValue::of_string(mode_name(mode)));
+  return object;
+}
+
+JsonValue floor_json(int32_t floor) {
+  JsonValue object = JsonValue::object();
+  object.add("floor", JsonValue::of_integer(floor));
   return object;
 }
 
@@ -131,6 +137,18 @@ Answer delete_mode(Operation& operation) {
   if (!scope.empty() && own == nullptr) return nothing_to_delete(operation, "mode");
   write_mode(operation.records, scope, std::nullopt);
   return mode_json(own == nullptr ? Mode::read_write : *own);
+}
+
+Answer get_id_floor(Operation& operation) { return floor_json(operation.state.id_floor()); }
+
+Answer put_id_floor(Operation& operation) {
+  constexpr int32_t kFloorMax = 2'000'000'000;  // it never falls, so ids must be left above it
+  const int32_t floor = int_member(operation.body, "floor").value_or(-1);
+  if (floor < 0 || floor > kFloorMax)
+    return refuse(Code::invalid_config,
+                  "\"floor\" is not valid; expects a number from 0 to " + std::to_string(kFloorMax));
+  if (floor > operation.state.id_floor()) write_highest_id(operation.records, State::kAllContexts, floor);
+  return floor_json(std::max(floor, operation.state.id_floor()));
 }
 
 }  // namespace ottla::registry

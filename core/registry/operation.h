@@ -131,5 +131,7 @@ Answer delete_config(Operation& operation);
 Answer get_mode(Operation& operation);
 Answer put_mode(Operation& operation);
 Answer delete_mode(Operation& operation);
+Answer get_id_floor(Operation& operation);
+Answer put_id_floor(Operation& operation);
 
 }  // namespace ottla::registry

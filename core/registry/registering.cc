@@ -380,7 +380,7 @@ Answer find_or_add_version(Operation& operation) {
   if (const VersionPtr same = deleted.empty() ? state.find_by_content(context_of(subject), content) : deleted.back()) {
     version.id = same->id;
   } else {
-    OTTLA_TRY(version.id, number_after(state.highest_id(context_of(subject)), "id"));
+    OTTLA_TRY(version.id, number_after(std::max(state.highest_id(context_of(subject)), state.id_floor()), "id"));
   }
   for (const VersionPtr& old : deleted) {
     if (old->id == version.id && state.referrers(*old).empty()) write_version_tombstone(operation.records, *old);

@@ -75,6 +75,8 @@ constexpr Route kRegistryRoutes[] = {
     {"PUT", "mode/C", kOnLeader, AclOperation::alter_configs, put_mode},
     {"DELETE", "mode", kOnLeader, AclOperation::alter_configs, delete_mode},
     {"DELETE", "mode/C", kOnLeader, AclOperation::alter_configs, delete_mode},
+    {"GET", "ottla/id-floor", kCurrentState, AclOperation::describe, get_id_floor},
+    {"PUT", "ottla/id-floor", kOnLeader, AclOperation::alter_configs, put_id_floor},
     {"GET", "associations/resources/*/*", kAnyState, {}, list_associations},
     {"GET", "v1/metadata/id", kAnyState, {}, get_cluster_id},
     {"GET", "v1/metadata/version", kAnyState, {}, get_server_version},

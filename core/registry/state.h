@@ -49,6 +49,9 @@ class State {
   [[nodiscard]] VersionPtr find_by_content(std::string_view context, const SchemaContent& content) const;
   // Of all schemas that the context ever had.
   [[nodiscard]] int32_t highest_id(std::string_view context) const;
+  // New schemas of every context get higher ids than this. The lower ones belong to the registry that this is a copy of.
+  [[nodiscard]] int32_t id_floor() const { return highest_id(kAllContexts); }
+  static constexpr std::string_view kAllContexts = "*";
   // How many versions all lookups have visited. It measures their cost.
   [[nodiscard]] int64_t visit_count() const { return visit_count_; }
 

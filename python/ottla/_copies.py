@@ -220,7 +220,7 @@ class Mirror:
     source, target       each a `Cluster`, a `Connection` with its TLS, SASL and registry settings, or "host:port"
     topics, exclude      regular expressions for whole names, or topics. By default all are copied
     schemas              False: the schema registry is left out
-    acls, quotas         True: these are copied too
+    acls, quotas         True: these are copied too. A backup has them whenever it may read them
     throttle             the most bytes in a second
     replication_factor   by default the target's
 
@@ -267,7 +267,7 @@ class Mirror:
         return _run(["mirror", "status", *self._options], self._clusters(with_source=False))
 
     def verify(self) -> dict[str, Any]:
-        """Compares all records, also after a promotion. The list "differences" is empty if they are the same.
+        """Compares all records and schemas, also after a promotion. The list "differences" is empty if they are the same.
 
         "uncompared" counts the records of compacted topics that only one side still has.
         """
@@ -328,7 +328,7 @@ class Archive:
         """Adds what the cluster has got since the last backup. Raises an Error if something could not be copied.
 
         keep   removes the backups that a restore of the last so long does not need, such as "30d"
-        anew   topics to copy from their beginning, because they were truncated or created again
+        anew   topics to copy from their beginning, because they were truncated, or are damaged in the archive
         """
         words = ["backup", self._location, *_span("keep", keep), *_patterns("anew", anew), *self._options]
         return _run(words, {"command-config": _properties(cluster, "cluster")})[0]
@@ -343,20 +343,28 @@ class Archive:
         return _run(["backup", "list", self._location], {})
 
     def verify(self, *, until: _Moment | None = None) -> dict[str, Any]:
-        """Reads all that a restore would. The list "errors" names the files that are damaged or missing."""
+        """Checks that the backup can be restored. The list "errors" says why not, and "lost" has the damaged offsets."""
         return _run(["backup", "verify", self._location, *_until(until), *self._options], {})[0]
 
     def restore(
-        self, cluster: _Cluster, *, until: _Moment | None = None, replication_factor: int | None = None
+        self,
+        cluster: _Cluster,
+        *,
+        until: _Moment | None = None,
+        replication_factor: int | None = None,
+        salvage: bool = False,
     ) -> dict[str, Any]:
         """Creates the topics in a cluster of Ottla, with their offsets, groups and schemas.
 
-        until   the moment to restore, if not that of the newest backup. A timedelta counts back from now
+        until     the moment to restore, if not that of the newest backup. A timedelta counts back from now
+        salvage   True: it restores what is intact of a backup that is damaged or has problems. The result's "lost" has
+                  the offsets that are missing
 
-        The topics get retention.ms=-1, and the result has what they had in "retentionMs". Raises a TopicExistsError
-        before it changes anything if the cluster has one of them.
+        The topics get retention.ms=-1, and the result has what they had in "retentionMs". Its "warnings" name what
+        else was left out or changed. Raises a TopicExistsError before it changes anything if the cluster has one of them.
         """
         words = ["restore", self._location, *_until(until), *_factor(replication_factor), *self._options]
+        words += ["--salvage"] * salvage
         return _run(words, {"command-config": _properties(cluster, "cluster")})[0]
 
     def __repr__(self) -> str:

@@ -34,14 +34,25 @@ std::string export_as_text(RegistryClient& registry) {
 }
 
 // Another copier may import at the same time, and take a subject out of the mode IMPORT too early.
-void import_from_text(const std::string& text, RegistryClient& registry, bool only_adds) {
+std::vector<std::string> import_from_text(const std::string& text, RegistryClient& registry, bool only_adds) {
   const auto exported = parse_json(text, {.value_count_max = limits::kArchiveJsonValuesMax});
   if (!exported.ok()) throw CommandError("the exported schemas are not JSON: " + exported.error());
-  ImportReport report = import_schemas(*exported, registry, only_adds);
+  ImportReport report = import_schemas(*exported, registry, {.only_adds = only_adds, .renumbers = true});
   for (int attempt = 0; attempt < 2 && report.refused_count > 0; ++attempt)
-    report = import_schemas(*exported, registry, only_adds);
+    report = import_schemas(*exported, registry, {.only_adds = only_adds, .renumbers = true});
   end_import_modes(*exported, registry);
   if (report.refused_count > 0) throw CommandError(mirror::names_text(report.warnings));
+  return report.renumbered;
+}
+
+std::optional<int32_t> raise_id_floor(RegistryClient& registry, int32_t floor) {
+  const std::string path = "/ottla/id-floor";
+  if (floor == 0 ? !value_or_throw(registry.may_have_schemas(registry_deadline()))
+                 : value_or_throw(registry.url(registry_deadline())).empty())
+    return 0;
+  if (value_or_throw(registry.request("GET", path, "", registry_deadline())).status / 100 == 4) return std::nullopt;
+  const std::string body = floor == 0 ? "" : R"({"floor":)" + std::to_string(floor) + "}";
+  return integer_member(call_registry(registry, floor == 0 ? "GET" : "PUT", path, body), "floor");
 }
 
 void set_registry_url(ClientSettings& settings, const std::string& option, const std::string& url) {
@@ -85,8 +96,11 @@ void add_copy_options(CLI::App& command, CopyCommandOptions& options, bool creat
                     "Of the topics that it creates. By default the cluster's.")
         ->check(CLI::Range(1, INT16_MAX));
   }
-  command.add_flag("--acls", options.with_acls, "Also copy all ACLs.");
-  command.add_flag("--quotas", options.with_quotas, "Also copy all quotas.");
+  command.add_flag(
+      "--acls", options.with_acls,
+      creates_topics ? "Also copy all ACLs." : "Fail if the ACLs cannot be read. A backup has them whenever they can.");
+  command.add_flag("--quotas", options.with_quotas,
+                   creates_topics ? "Also copy all quotas." : "The same for the quotas.");
   command.add_flag("--as-child", options.is_child)->group("");
   command.add_flag("--no-schemas", options.without_schemas, "Leave the schema registry out.");
 }
@@ -170,9 +184,21 @@ void report_start(const CopyCommandOptions& options) {
   if (options.is_child) print_json_object([](JsonWriter& json) { json.key("started"), json.boolean(true); });
 }
 
-CopyHost::CopyHost() : ProcessHost(is_interrupted), is_terminal_(::isatty(STDERR_FILENO) != 0) {
+CopyHost::CopyHost(bool runs_until_stopped)
+    : ProcessHost(is_interrupted), is_terminal_(::isatty(STDERR_FILENO) != 0), runs_until_stopped_(runs_until_stopped) {
   (void)is_interrupted();  // from now on it listens
   os::set_up_heap(1);
+}
+
+CopyHost::~CopyHost() {
+  clear_line();
+  (void)std::fflush(stdout);
+  for (const std::string& text : warnings_) print_line("ottla: " + text);
+}
+
+void CopyHost::warn(const std::string& text) {
+  if (runs_until_stopped_) return print_line("ottla: " + text);
+  if (warnings_.empty() || warnings_.back() != text) warnings_.push_back(text);
 }
 
 mirror::Cluster CopyHost::connect(const CopyCommandOptions& options) {
@@ -199,7 +225,10 @@ mirror::Cluster CopyHost::connect(const ClientConfig& config, const char* option
   const auto registry = value_or_throw(RegistryClient::open(settings, shared, {.is_cancelled = cancellation()}));
   cluster.export_schemas = [registry] { return with_hint([&] { return export_as_text(*registry); }); };
   cluster.import_schemas = [registry](const std::string& text, bool only_adds) {
-    with_hint([&] { import_from_text(text, *registry, only_adds); });
+    return with_hint([&] { return import_from_text(text, *registry, only_adds); });
+  };
+  cluster.raise_id_floor = [registry](int32_t floor) {
+    return with_hint([&] { return raise_id_floor(*registry, floor); });
   };
   cluster.has_named_registry = !settings.registry().value().urls.empty();
   return cluster;

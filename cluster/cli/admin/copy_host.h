@@ -53,8 +53,9 @@ void print_json_object(const std::function<void(JsonWriter&)>& write);
 // Writes messages and progress to standard error. SIGINT and SIGTERM interrupt it.
 class CopyHost final : public mirror::ProcessHost {
  public:
-  CopyHost();
-  ~CopyHost() override { clear_line(); }
+  // A command that ends by itself prints its warnings last, where they are seen.
+  explicit CopyHost(bool runs_until_stopped = false);
+  ~CopyHost() override;
 
   // They throw a CommandError if the cluster cannot be reached. The first is for the cluster of --bootstrap-server.
   mirror::Cluster connect(const CopyCommandOptions& options);
@@ -75,7 +76,8 @@ class CopyHost final : public mirror::ProcessHost {
   }
 
   void tell(const std::string& text) override { print_line(text); }
-  void warn(const std::string& text) override { print_line("ottla: " + text); }
+  void warn(const std::string& text) override;
+  [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
   void show(const mirror::Progress& progress) override;
   void clear_line();
   // What is shown next has its own rate.
@@ -85,6 +87,8 @@ class CopyHost final : public mirror::ProcessHost {
   void print_line(const std::string& text);
 
   const bool is_terminal_;
+  const bool runs_until_stopped_;
+  std::vector<std::string> warnings_;  // that are not printed yet
   bool has_open_line_ = false;
   std::deque<std::pair<Instant, mirror::Progress>> samples_;  // of the last ten seconds
   Instant printed_at_ = now();

@@ -74,6 +74,36 @@ void expect_same(RegistryClient& target, const VersionName& name, const SourceVe
   if (!difference.empty()) throw CommandError(version_text(name) + " has " + difference);
 }
 
+void renumber_taken_versions(RegistryClient& target, const std::string& subject, SourceVersions& versions,
+                             ImportReport& report) {
+  std::map<int32_t, int32_t> ids;  // of the target, by version
+  for (const int32_t number : fetch_versions(target, subject, true))
+    ids[number] = integer_member(fetch_version(target, subject, number), "id").value_or(-1);
+  const auto is_referenced = [&](const VersionName& name) {
+    return std::ranges::any_of(versions, [&](const auto& other) {
+      return std::ranges::any_of(other.second.definition.references, [&](const auto& reference) {
+        return VersionName(referenced_subject(other.first.first, reference.subject), reference.version) == name;
+      });
+    });
+  };
+  std::vector<SourceVersions::node_type> taken;
+  for (const auto& [number, id] : ids) {
+    const auto found = versions.find({subject, number});
+    if (found != versions.end() && integer_member(found->second.json, "id") != id && !is_referenced(found->first))
+      taken.push_back(versions.extract(found));
+  }
+  for (SourceVersions::node_type& version : taken) {
+    const int32_t id = *integer_member(version.mapped().json, "id");
+    if (std::ranges::any_of(ids, [&](const auto& present) { return present.second == id; })) continue;
+    report.renumbered.push_back(version_text(version.key()) + " is another schema at the target. The source's one is " +
+                                "copied as a deleted version, so that its id " + std::to_string(id) + " answers");
+    version.key().second = ids.rbegin()->first + 1;
+    while (versions.contains(version.key())) ++version.key().second;
+    version.mapped().is_deleted = true;
+    versions.insert(std::move(version));
+  }
+}
+
 void compare_with_target(RegistryClient& target, const std::set<std::string>& subjects, SourceVersions& versions) {
   for (const std::string& subject : subjects) {
     stop_if_interrupted();
@@ -269,16 +299,22 @@ JsonValue export_schemas(RegistryClient& source) {
   return exported;
 }
 
-ImportReport import_schemas(const JsonValue& exported, RegistryClient& target, bool only_adds) {
+ImportReport import_schemas(const JsonValue& exported, RegistryClient& target, ImportOptions options) {
   std::set<std::string> subjects;
   for (const auto& subject : exported_member(exported, "subjects").members()) subjects.insert(subject.name);
   SourceVersions versions = read_versions(exported);
-  compare_with_target(target, subjects, versions);
+  ImportReport report{.subject_count = subjects.size()};
+  try {
+    compare_with_target(target, subjects, versions);
+  } catch (const CommandError&) {
+    if (!options.renumbers || is_interrupted()) throw;
+    for (const std::string& subject : subjects) renumber_taken_versions(target, subject, versions, report);
+    compare_with_target(target, subjects, versions);
+  }
   expect_free_ids(target, versions);
   for (auto& [name, version] : versions) {
-    if (only_adds && version.is_in_target) version.is_deleted = version.is_deleted_in_target;
+    if (options.only_adds && version.is_in_target) version.is_deleted = version.is_deleted_in_target;
   }
-  ImportReport report{.subject_count = subjects.size()};
   ImportMode mode(target, report);
   try {
     import_versions(target, versions, mode, report);
@@ -294,7 +330,7 @@ ImportReport import_schemas(const JsonValue& exported, RegistryClient& target, b
   // Configs come last: their default metadata would change the schemas, and a delete may take a config along.
   for (const auto& [subject, config] : exported_member(exported, "configs").members()) {
     stop_if_interrupted();
-    if (only_adds && find_in_registry(target, config_path(subject))) continue;
+    if (options.only_adds && find_in_registry(target, config_path(subject))) continue;
     if (import_config(target, subject, config, report)) ++report.config_count;
   }
   return report;

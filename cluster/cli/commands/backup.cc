@@ -14,6 +14,7 @@
 #include "cluster/cli/admin/copy_host.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
+#include "cluster/embedded/embedded_cluster.h"
 #include "cluster/mirror/restore.h"
 #include "core/base/printable.h"
 
@@ -28,6 +29,7 @@ struct ArchiveOptions : CopyCommandOptions {
   std::vector<std::string> anew;
   std::string metrics;
   std::string until;
+  bool salvages = false;
 };
 
 mirror::Archive open_archive(CopyHost& host, const ArchiveOptions& options, bool creates) {
@@ -35,7 +37,7 @@ mirror::Archive open_archive(CopyHost& host, const ArchiveOptions& options, bool
 }
 
 mirror::RestoreOptions restore_options(const ArchiveOptions& options) {
-  mirror::RestoreOptions restore{options.copy_options()};
+  mirror::RestoreOptions restore{options.copy_options(), std::nullopt, options.salvages};
   if (options.until.empty()) return restore;
   restore.until = admin::parse_moment(options.until);
   if (!restore.until) throw CommandError("--until " + options.until + ": expects " + admin::kMomentHelp);
@@ -50,6 +52,7 @@ void write_backup(JsonWriter& json, const mirror::Manifest& manifest) {
   json.key("groups"), json.number(manifest.group_count);
   json.key("addedBytes"), json.number(manifest.added_size);
   write_texts(json, "problems", manifest.problems);
+  write_texts(json, "warnings", manifest.warnings);
 }
 
 void print_backup(CopyHost& host, const ArchiveOptions& options, const mirror::Manifest& manifest) {
@@ -68,7 +71,7 @@ void back_up_cluster(const ArchiveOptions& options) {
   const Duration interval = options.interval.value_or(Duration::from_s(60));
   std::optional<BackupMetrics> metrics;
   if (!options.metrics.empty()) metrics.emplace(options.metrics, interval);
-  CopyHost host;
+  CopyHost host(options.follows);
   const mirror::Cluster source = host.connect(options);
   mirror::Archive archive = open_archive(host, options, true);
   if (!options.follows) {
@@ -101,10 +104,16 @@ void list_backups(const ArchiveOptions& options) {
   for (const std::vector<size_t>& some :
        mirror::in_chunks(std::vector(rows.begin(), rows.end()), limits::kArchiveTransfersMax)) {
     std::vector<admin::Future<mirror::Manifest>> reads;
-    for (const size_t row : some) reads.push_back(archive.read_manifest(names[row]));
+    for (const size_t row : some) {
+      reads.push_back(archive.read_manifest(names[row]).recover([name = names[row]](const admin::Error& error) {
+        if (!mirror::is_damage(error)) throw admin::Error(error);
+        return mirror::Manifest{.name = name, .is_complete = false, .problems = {error.what()}};
+      }));
+    }
     for (const mirror::Manifest& manifest : host.run("", [&] { return host.await(admin::when_all(reads)); })) {
       if (options.json) print_json_object([&](JsonWriter& json) { write_backup(json, manifest); });
-      const std::string state = !manifest.is_complete       ? "unfinished"
+      const std::string state = manifest.state.key.empty()  ? "damaged"
+                                : !manifest.is_complete     ? "unfinished"
                                 : manifest.problems.empty() ? "complete"
                                                             : count_text(manifest.problems.size(), "problem");
       table.add({mirror::time_text(manifest.time()), state, std::to_string(manifest.topic_count),
@@ -116,27 +125,50 @@ void list_backups(const ArchiveOptions& options) {
                 : rows.print(table, "backups: the oldest and the newest");
 }
 
-void write_restoration(JsonWriter& json, const mirror::Restoration& done) {
+void write_restoration(JsonWriter& json, const mirror::Restoration& done, const CopyHost& host) {
   json.key("time"), json.number(done.time.ms());
   write_texts(json, "topics", done.topics);
   json.key("records"), json.number(done.record_count);
   json.key("bytes"), json.number(done.size);
+  json.key("groups"), json.number(done.group_count);
+  write_texts(json, "errors", done.errors);
+  json.key("lost"), json.begin_array();
+  for (const mirror::LostOffsets& lost : done.lost) {
+    json.begin_object();
+    json.key("topic"), json.string(lost.partition.topic);
+    json.key("partition"), json.number(lost.partition.partition.value());
+    json.key("first"), json.number(lost.first.value());
+    json.key("end"), json.number(lost.end.value());
+    json.end_object();
+  }
+  json.end_array();
+  write_texts(json, "warnings", host.warnings());
+}
+
+void print_damage(const mirror::Restoration& found) {
+  for (const std::string& error : found.errors) std::puts(printable(error).c_str());
+  for (const mirror::LostOffsets& lost : found.lost) std::printf("Lost: %s\n", lost.text().c_str());
 }
 
 int verify_backup(const ArchiveOptions& options) {
   const mirror::RestoreOptions wanted = restore_options(options);
   CopyHost host;
   mirror::Archive archive = open_archive(host, options, false);
-  const mirror::Restoration found = host.run("", [&] { return mirror::check_archive(host, archive, wanted); });
+  // The budget is a limit, and must not be the reason that a large backup fails.
+  const auto opened =
+      EmbeddedCluster::open({.settings = {{"ottla.memory.budget.bytes", "17179869184"}}, .log = nullptr});
+  if (!opened.ok()) throw CommandError("cannot start a temporary cluster for the check: " + opened.error().text);
+  const mirror::Cluster target =
+      host.connect({(*opened)->bootstrap_servers(), "", {}}, "the temporary cluster", "", "", !options.without_schemas);
+  const mirror::Restoration found = host.run("", [&] { return mirror::check_archive(host, archive, wanted, &target); });
   if (options.json) {
-    print_json_object(
-        [&](JsonWriter& json) { write_restoration(json, found), write_texts(json, "errors", found.errors); });
+    print_json_object([&](JsonWriter& json) { write_restoration(json, found, host); });
   } else {
-    for (const std::string& error : found.errors) std::puts(printable(error).c_str());
+    print_damage(found);
     print_wrapped("Read " + count_text(found.record_count, "record") + " of " +
                   count_text(found.topics.size(), "topic") + " from " + count_text(found.object_count, "object") +
                   ". The backup of " + mirror::time_text(found.time) +
-                  (found.errors.empty() ? " is intact." : " is damaged."));
+                  (found.errors.empty() ? " can be restored." : " cannot be restored in full."));
   }
   return found.errors.empty() ? 0 : kVerifyFailed;
 }
@@ -150,16 +182,16 @@ void restore_cluster(const ArchiveOptions& options) {
                                             [&] { return mirror::restore(host, archive, target, wanted); });
   if (options.json) {
     return print_json_object([&](JsonWriter& json) {
-      write_restoration(json, done);
-      json.key("groups"), json.number(done.group_count);
+      write_restoration(json, done, host);
       write_counts(json, "abortedTransactions", done.aborted_counts);
       write_counts(json, "retentionMs", done.retentions);
     });
   }
   print_wrapped("Restored " + count_text(done.topics.size(), "topic") + " with " +
                 count_text(done.record_count, done.was_continued ? "more record" : "record") + " and the offsets of " +
-                count_text(done.group_count, "group") + ", as of " + mirror::time_text(done.time) + "." +
+                count_text(done.group_count, "group") + ", as of " + mirror::time_text(done.as_of) + "." +
                 (done.aborted_counts.empty() ? "" : " Aborted " + aborted_text(done.aborted_counts) + "."));
+  print_damage(done);
   if (done.retentions.empty()) return;
   std::puts("");
   print_wrapped(
@@ -204,9 +236,9 @@ void add_backup_command(CLI::App& program, int& exit_code) {
       ->type_name("ADDRESS")
       ->needs(follow);
   command
-      ->add_option("--anew", options->anew,
-                   "Copy these topics from their beginning, because they were truncated, created again, or damaged in "
-                   "the archive.")
+      ->add_option(
+          "--anew", options->anew,
+          "Copy these topics from their beginning, because they were truncated, or are damaged in the archive.")
       ->type_name("PATTERN")
       ->allow_extra_args(false);
   add_copy_options(*command, *options, false);
@@ -220,8 +252,10 @@ void add_backup_command(CLI::App& program, int& exit_code) {
         run_copy_command(*options, [&] { list_backups(*options); });
       });
   add_archive_argument(*list, *options)->required();
-  CLI::App* verify = command->add_subcommand(
-      "verify", "Reads and checks all that a restore needs. It exits with 3 if a file is damaged or missing.");
+  CLI::App* verify =
+      command->add_subcommand("verify",
+                              "Reads and checks the records, and restores topics, groups and schemas into a temporary "
+                              "cluster. It exits with 3 if the backup cannot be restored in full.");
   verify->fallthrough()->callback(
       [options, &exit_code] { run_copy_command(*options, [&] { exit_code = verify_backup(*options); }); });
   add_archive_argument(*verify, *options)->required();
@@ -235,6 +269,9 @@ void add_restore_command(CLI::App& program) {
   const auto options = std::make_shared<ArchiveOptions>();
   add_archive_argument(*command, *options)->required();
   add_until_option(*command, *options);
+  command->add_flag("--salvage", options->salvages,
+                    "Restore what is intact of a backup that is damaged or has problems, and list the lost offsets. "
+                    "Applications may then skip work.");
   add_copy_options(*command, *options, true);
   command->callback([options] { run_copy_command(*options, [&] { restore_cluster(*options); }); });
 }

@@ -41,7 +41,7 @@ mirror::Cluster connect_to_source(CopyHost& host, const MirrorOptions& options, 
 
 void mirror_topics(const MirrorOptions& options) {
   const mirror::CopyOptions copy = options.copy_options();
-  CopyHost host;
+  CopyHost host(true);
   const mirror::Cluster source = connect_to_source(host, options, {});
   const mirror::Cluster target = host.connect(options);
   try {
@@ -99,12 +99,15 @@ int verify_mirrors(const MirrorOptions& options) {
       json.key("records"), json.number(found.record_count);
       json.key("uncompared"), json.number(found.uncompared_count);
       json.key("lag"), json.number(found.lag);
+      json.key("schemas"), json.number(found.schema_count);
       write_texts(json, "differences", found.differences);
+      write_texts(json, "warnings", host.warnings());
     });
   } else {
     for (const std::string& difference : found.differences) std::puts(printable(difference).c_str());
     print_wrapped("Compared " + count_text(found.record_count, "record") + " in " +
-                  count_text(found.topic_count, "topic") + ", and found " +
+                  count_text(found.topic_count, "topic") +
+                  (found.schema_count == 0 ? "" : " and " + count_text(found.schema_count, "schema")) + ", and found " +
                   (found.differences.empty() ? "no difference" : count_text(found.differences.size(), "difference")) +
                   "." + (found.lag == 0 ? "" : " The mirror lags by " + count_text(found.lag, "offset") + "."));
     if (found.uncompared_count > 0) {
@@ -132,8 +135,10 @@ void promote_mirrors(const MirrorOptions& options) {
                            options.timeout.value_or(Duration::from_s(300)));
   });
   if (options.json)
-    return print_json_object(
-        [&](JsonWriter& json) { write_promotion(json, done), json.key("groups"), json.number(done.group_count); });
+    return print_json_object([&](JsonWriter& json) {
+      write_promotion(json, done), json.key("groups"), json.number(done.group_count),
+          write_texts(json, "warnings", host.warnings());
+    });
   if (!done.aborted_counts.empty())
     print_wrapped("Aborted " + aborted_text(done.aborted_counts) + ", whose markers the source has deleted.");
   print_wrapped("Promoted " + mirror::names_text(done.topics) + ", with the offsets of " +
@@ -201,7 +206,8 @@ void add_mirror_command(CLI::App& program, int& exit_code) {
   };
   add("status", "Shows the mirror topics with their lag and their problems. It does not need the source.",
       [options] { show_mirrors(*options); });
-  add("verify", "Compares all records with the source's, also after a promotion. It exits with 3 if they differ.",
+  add("verify",
+      "Compares all records and schemas with the source's, also after a promotion. It exits with 3 if they differ.",
       [options, &exit_code] { exit_code = verify_mirrors(*options); });
   CLI::App* promote = add(
       "promote",

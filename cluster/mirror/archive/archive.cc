@@ -55,6 +55,24 @@ Future<std::string> Archive::get(const Part& part) {
   return with_retries<std::string>(host_, call, host_.now());
 }
 
+Future<std::string> Archive::get_damaged(const Part& part) {
+  return with_retries<std::string>(
+             host_, [bucket = bucket_, part] { return bucket->get(part.key); }, host_.now())
+      .recover([](const Error& error) { return is_damage(error) ? std::string() : throw Error(error); });
+}
+
+std::optional<Manifest> Archive::find_last_good(std::span<const std::string> names) {
+  for (auto name = names.rbegin(); name != names.rend(); ++name) {
+    try {
+      Manifest manifest = host_.await(read_manifest(*name));
+      if (manifest.is_good()) return host_.await(get(manifest.state)), manifest;
+    } catch (const Error& error) {
+      if (!is_damage(error)) throw;
+    }
+  }
+  return std::nullopt;
+}
+
 Future<Manifest> Archive::read_manifest(const std::string& name) {
   const std::string key = std::string(kManifestsFolder) + "/" + name;
   const auto call = [bucket = bucket_, key, name] {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -30,11 +31,16 @@ class Archive {
   Part store(const std::string& kind, std::string bytes);
 
   Future<std::string> get(const Part& part);
+  // Without the check, to salvage what is intact. Empty if the file is missing.
+  Future<std::string> get_damaged(const Part& part);
   template <class T>
   Future<T> read(const Part& part) {
     return get(part).then([url = url(part.key)](const std::string& text) { return decode_file(text, url, T()); });
   }
   Future<Manifest> read_manifest(const std::string& name);
+
+  // The last of these manifests that is good and has its state. It waits for them.
+  std::optional<Manifest> find_last_good(std::span<const std::string> names);
 
   // As Bucket::list(), without foreign names.
   Future<std::vector<std::string>> list(const std::string& folder, const std::string& after);

@@ -10,6 +10,7 @@
 #include "core/base/sha2.h"
 #include "core/json/json.h"
 #include "core/model/settings.h"
+#include "core/model/settings_load.h"
 #include "core/os/named_file.h"
 #include "core/os/posix_clock.h"
 
@@ -104,10 +105,10 @@ std::string AwsEnvironment::endpoint(std::string_view service) {
                       aws_variable("AWS_ENDPOINT_URL", read_profile("AWS_CONFIG_FILE", "config")["endpoint_url"]));
 }
 
-std::unique_ptr<HttpClient> AwsEnvironment::connect(const std::string& url) {
+std::unique_ptr<HttpClient> AwsEnvironment::connect(const std::string& url, bool may_use_proxy) {
   auto parsed = HttpUrl::parse(url);
   if (!parsed.ok()) throw Error(ErrorCode::invalid_argument, "an endpoint of AWS: " + parsed.error());
-  HttpClient::Options options{std::move(*parsed)};
+  HttpClient::Options options{.url = std::move(*parsed), .may_use_proxy = may_use_proxy};
   if (const std::string bundle = aws_variable("AWS_CA_BUNDLE"); !bundle.empty() && options.url.is_tls) {
     auto tls = TlsClient::make({.trusted = read_named_file(bundle)});
     if (!tls.ok()) throw Error(ErrorCode::invalid_argument, "AWS_CA_BUNDLE: " + tls.error());
@@ -139,9 +140,27 @@ AwsCredentials AwsEnvironment::assume_role(const std::string& token_file) const 
   return {text("AccessKeyId"), text("SecretAccessKey"), text("SessionToken")};
 }
 
+// ECS and EKS Pod Identity. The token goes without TLS only to the agents' own addresses.
+AwsCredentials AwsEnvironment::ask_container_agent(const std::string& url) const {
+  const auto parsed = HttpUrl::parse_with_target(url);
+  if (!parsed.ok()) throw Error(ErrorCode::invalid_argument, "AWS_CONTAINER_CREDENTIALS_FULL_URI: " + parsed.error());
+  const auto& [server, target] = *parsed;
+  if (!server.is_tls && !is_loopback(server.host) && server.host != "169.254.170.2" &&
+      server.host != "169.254.170.23" && server.host != "fd00:ec2::23") {
+    throw Error(ErrorCode::invalid_argument,
+                "AWS_CONTAINER_CREDENTIALS_FULL_URI names " + server.text() +
+                    "; expects https, loopback, or the address of the agent of ECS or EKS");
+  }
+  const std::string file = aws_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
+  const std::string token = file.empty() ? aws_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN") : read_named_file(file);
+  HttpRequest request{"GET", target};
+  if (!token.empty()) request.headers.push_back({"authorization", std::string(trim_whitespace(token))});
+  return credentials_from_json(fetch(*connect(server.text(), false), request, Duration::from_s(5)));
+}
+
 AwsCredentials AwsEnvironment::ask_instance() const {
   constexpr Duration kLimit = Duration::from_s(2);
-  const auto server = connect(aws_variable("AWS_EC2_METADATA_SERVICE_ENDPOINT", "http://169.254.169.254"));
+  const auto server = connect(aws_variable("AWS_EC2_METADATA_SERVICE_ENDPOINT", "http://169.254.169.254"), false);
   std::string token;
   try {
     token = fetch(*server, {"PUT", "/latest/api/token", {{"x-aws-ec2-metadata-token-ttl-seconds", "60"}}}, kLimit);
@@ -159,6 +178,10 @@ AwsCredentials AwsEnvironment::find_credentials() const {
   if (const std::string file = aws_variable("AWS_WEB_IDENTITY_TOKEN_FILE"); !file.empty()) return assume_role(file);
   if (auto profile = read_profile("AWS_SHARED_CREDENTIALS_FILE", "credentials"); profile.contains("aws_access_key_id"))
     return {profile["aws_access_key_id"], profile["aws_secret_access_key"], profile["aws_session_token"]};
+  if (const std::string path = aws_variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"); !path.empty())
+    return ask_container_agent("http://169.254.170.2" + path);
+  if (const std::string url = aws_variable("AWS_CONTAINER_CREDENTIALS_FULL_URI"); !url.empty())
+    return ask_container_agent(url);
   return aws_variable("AWS_EC2_METADATA_DISABLED") == "true" ? AwsCredentials() : ask_instance();
 }
 
@@ -171,7 +194,7 @@ AwsCredentials AwsEnvironment::credentials() {
       throw Error(ErrorCode::sasl_authentication_failed,
                   "there are no credentials for S3 in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, in "
                   "AWS_WEB_IDENTITY_TOKEN_FILE, in "
-                  "~/.aws/credentials, or in the metadata of the instance");
+                  "~/.aws/credentials, at a container's agent, or in the metadata of the instance");
     }
     credentials_ = std::move(found);
   } catch (const Error&) {

@@ -39,13 +39,14 @@ class AwsEnvironment {
   // Of another provider than AWS, or empty.
   [[nodiscard]] static std::string endpoint(std::string_view service);
   // A client that trusts AWS_CA_BUNDLE, if that is set.
-  [[nodiscard]] static std::unique_ptr<HttpClient> connect(const std::string& url);
+  [[nodiscard]] static std::unique_ptr<HttpClient> connect(const std::string& url, bool may_use_proxy = true);
   // Any thread may call it. It looks for them again every two minutes, because most kinds expire.
   AwsCredentials credentials();
 
  private:
   [[nodiscard]] AwsCredentials find_credentials() const;
   [[nodiscard]] AwsCredentials assume_role(const std::string& token_file) const;
+  [[nodiscard]] AwsCredentials ask_container_agent(const std::string& url) const;
   [[nodiscard]] AwsCredentials ask_instance() const;
   [[nodiscard]] std::string fetch(HttpClient& server, const HttpRequest& request, Duration limit) const;
 

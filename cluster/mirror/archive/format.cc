@@ -50,6 +50,10 @@ void write_part(JsonWriter& json, const Part& part) {
   json.key("crc32c"), json.number(part.crc);
 }
 
+void write_part_object(JsonWriter& json, const Part& part) {
+  json.begin_object(), write_part(json, part), json.end_object();
+}
+
 void write_topic(JsonWriter& json, const std::string& name, const ArchivedTopic& topic) {
   json.begin_object();
   json.key("name"), json.string(name);
@@ -61,6 +65,8 @@ void write_topic(JsonWriter& json, const std::string& name, const ArchivedTopic&
   json.key("firstSize"), json.number(topic.first_size);
   if (topic.may_lack_tombstones) json.key("mayLackTombstones"), json.boolean(true);
   if (topic.missing_since) json.key("missingSince"), json.number(topic.missing_since->ms());
+  if (topic.schemas) json.key("schemas"), write_part_object(json, *topic.schemas);
+  json.key("replicas"), json.number(topic.replica_count);
   json.key("settings"), json.begin_object();
   for (const auto& [setting, value] : topic.settings) json.key(setting), json.string(value);
   json.end_object();
@@ -182,6 +188,8 @@ ArchivedTopic read_topic(const Field& field) {
                       field["firstSize"].number(),
                       field["mayLackTombstones"].is_true()};
   if (field["missingSince"].exists()) topic.missing_since = field["missingSince"].time();
+  if (field["schemas"].exists()) topic.schemas = read_part(field["schemas"], kMetadataFolder);
+  topic.replica_count = field["replicas"].number<int32_t>();
   field["settings"].for_each_member(
       [&](const std::string& name, const Field& value) { topic.settings[name] = value.text(); });
   field["partitions"].for_each([&](const Field& entry) {
@@ -251,9 +259,11 @@ std::string encode(const Manifest& manifest) {
     json.key("groups"), json.number(manifest.group_count);
     json.key("addedBytes"), json.number(manifest.added_size);
     write_list(json, "problems", manifest.problems, [&](const std::string& problem) { json.string(problem); });
-    json.key("state"), json.begin_object(), write_part(json, manifest.state), json.end_object();
-    json.key("schemas"),
-        manifest.schemas ? (json.begin_object(), write_part(json, *manifest.schemas), json.end_object()) : json.null();
+    write_list(json, "warnings", manifest.warnings, [&](const std::string& warning) { json.string(warning); });
+    json.key("state"), write_part_object(json, manifest.state);
+    json.key("schemas"), manifest.schemas ? write_part_object(json, *manifest.schemas) : json.null();
+    write_list(json, "earlierSchemas", manifest.earlier_schemas,
+               [&](const Part& part) { write_part_object(json, part); });
     write_list(json, "indexes", manifest.indexes, [&](const IndexPart& index) {
       json.begin_object(), write_part(json, index), json.key("extents"), json.number(index.extent_count),
           json.end_object();
@@ -272,6 +282,9 @@ void decode(std::string_view text, Manifest& manifest) {
   manifest.group_count = root["groups"].number();
   manifest.added_size = root["addedBytes"].number();
   root["problems"].for_each([&](const Field& problem) { manifest.problems.push_back(problem.text()); });
+  root["warnings"].for_each([&](const Field& warning) { manifest.warnings.push_back(warning.text()); });
+  root["earlierSchemas"].for_each(
+      [&](const Field& part) { manifest.earlier_schemas.push_back(read_part(part, kMetadataFolder)); });
   manifest.state = read_part(root["state"], kMetadataFolder);
   root.check(json.find("schemas") != nullptr);
   if (root["schemas"].exists()) manifest.schemas = read_part(root["schemas"], kMetadataFolder);
@@ -285,6 +298,7 @@ std::string encode(const ArchivedState& state) {
     write_list(json, "topics", state.topics, [&](const auto& topic) { write_topic(json, topic.first, topic.second); });
     write_list(json, "groups", state.groups, [&](const auto& group) { write_group(json, group.first, group.second); });
     write_rules(json, state.rules);
+    json.key("schemaIdFloor"), json.number(state.schema_id_floor);
   });
 }
 
@@ -305,6 +319,7 @@ void decode(std::string_view text, ArchivedState& state) {
     });
   });
   state.rules = read_rules(root);
+  state.schema_id_floor = root["schemaIdFloor"].number<int32_t>();
 }
 
 std::string encode(const Index& index) {

@@ -70,12 +70,15 @@ struct ArchivedTopic {
   std::optional<Timestamp> missing_since{};  // at the source
   Settings settings{};
   std::vector<ArchivedPartition> partitions{};
+  int32_t replica_count = 0;
+  std::optional<Part> schemas{};  // if it is missing: those of its last backup, because its subjects may be gone, too
 };
 
 struct ArchivedState {
   std::map<std::string, ArchivedTopic> topics{};
   Groups groups{};
   AccessRules rules{};
+  int32_t schema_id_floor = 0;
 };
 
 struct IndexPart : Part {
@@ -90,13 +93,16 @@ struct Manifest {
   int64_t topic_count = 0;
   int64_t offset_count = 0;
   int64_t group_count = 0;
-  int64_t added_size = 0;  // of the batches since the manifest before
-  std::vector<std::string> problems{};
+  int64_t added_size = 0;               // of the batches since the manifest before
+  std::vector<std::string> problems{};  // why a restore may lack something, or make applications skip work
+  std::vector<std::string> warnings{};  // what it leaves out on purpose, or for lack of permission
   Part state{};
   std::optional<Part> schemas{};
-  std::vector<IndexPart> indexes{};  // the oldest first
+  std::vector<Part> earlier_schemas{};  // that the state's topics name
+  std::vector<IndexPart> indexes{};     // the oldest first
 
   [[nodiscard]] Timestamp time() const { return *time_of_name(name); }
+  [[nodiscard]] bool is_good() const { return is_complete && problems.empty(); }
 };
 
 std::string encode(const Manifest& manifest);

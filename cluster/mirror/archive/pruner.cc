@@ -19,11 +19,12 @@ auto run_some(Host& host, std::deque<T>& queue, Start start) {
 Pruner::Pruner(Host& host, Archive& archive, Duration keep) : host_(host), archive_(archive), now_(host.wall()) {
   const std::vector<std::string> names = archive.list_manifests();
   if (names.empty()) unlisted_folders_.clear();
-  for (size_t at = 0; at < names.size(); ++at) {
-    const bool is_expired =
-        at + 1 < names.size() && now_ - *time_of_name(names[at + 1]) > std::max(keep, kUploadAgeMax);
-    is_expired ? removals_.push_back(std::string(kManifestsFolder) + "/" + names[at])
-               : unread_manifests_.push_back(names[at]);
+  const auto young = std::ranges::find_if(
+      names, [&](const std::string& name) { return now_ - *time_of_name(name) <= std::max(keep, kUploadAgeMax); });
+  const std::optional<Manifest> good = archive.find_last_good({names.begin(), young});
+  for (auto name = names.begin(); name != names.end(); ++name) {
+    const bool is_expired = std::next(name) < young && !(good && good->name == *name);
+    is_expired ? removals_.push_back(std::string(kManifestsFolder) + "/" + *name) : unread_manifests_.push_back(*name);
   }
 }
 
@@ -52,6 +53,7 @@ bool Pruner::step() {
          run_some(host_, unread_manifests_, [&](const std::string& file) { return archive_.read_manifest(file); })) {
       name(manifest.state);
       if (manifest.schemas) name(*manifest.schemas);
+      for (const Part& schemas : manifest.earlier_schemas) name(schemas);
       for (const Part& index : manifest.indexes) {
         if (seen_indexes_.insert(index.key).second) name(index), unread_indexes_.push_back(index);
       }

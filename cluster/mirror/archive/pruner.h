@@ -16,7 +16,7 @@ inline constexpr Duration kUploadAgeMax = Duration::from_s(3600);
 
 class Pruner {
  public:
-  // The archive can still be restored to each moment of the last `keep`.
+  // The archive can still be restored to each moment of the last `keep`. The last good backup before that stays.
   Pruner(Host& host, Archive& archive, Duration keep);
 
   // Does a small part of the work, and waits for it. Returns false when all is done. After an Error nothing more may

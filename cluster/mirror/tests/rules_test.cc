@@ -2,11 +2,13 @@
 #include <gmock/gmock.h>
 
 #include "cluster/admin/groups.h"
+#include "cluster/admin/settings.h"
 #include "cluster/admin/topics.h"
 #include "cluster/mirror/archive/archive_writer.h"
 #include "cluster/mirror/backup.h"
 #include "cluster/mirror/compare.h"
 #include "cluster/mirror/restore.h"
+#include "cluster/mirror/schemas.h"
 #include "cluster/mirror/tests/two_clusters_testing.h"
 
 namespace ottla::mirror {
@@ -18,9 +20,10 @@ class CopyRules : public testing::Test {
  protected:
   void SetUp() override { create(&SimProcess::source); }
 
-  void create(Cluster SimProcess::* cluster, Settings settings = {{"retention.ms", "-1"}}) {
+  void create(Cluster SimProcess::* cluster, Settings settings = {{"retention.ms", "-1"}},
+              const std::string& name = "t") {
     clusters.must([&](SimProcess& process) {
-      process.await(admin::create_topic((process.*cluster).admin(), {"t", 1, 1, settings}, false));
+      process.await(admin::create_topic((process.*cluster).admin(), {name, 1, 1, settings}, false));
     });
   }
   void remove(Cluster SimProcess::* cluster) {
@@ -89,6 +92,44 @@ class CopyRules : public testing::Test {
     return clusters.run(
         [until](SimProcess& process) { restore(process, process.archive, process.target, {{}, until}); });
   }
+  Restoration salvage() {
+    Restoration done;
+    clusters.must(
+        [&](SimProcess& process) { done = restore(process, process.archive, process.target, {{}, {}, true}); });
+    return done;
+  }
+  Restoration check() {
+    Restoration found;
+    clusters.must([&](SimProcess& process) { found = check_archive(process, process.archive, {}); });
+    return found;
+  }
+  Settings settings_of(Cluster SimProcess::* cluster) {
+    Settings found;
+    clusters.must([&](SimProcess& process) {
+      found = process.await(fetch_catalog(process.*cluster, [](const std::string&) { return true; }))
+                  .topics.at("t")
+                  .settings;
+    });
+    return found;
+  }
+  Producer& transactional_producer() {
+    Producer& producer =
+        transactional_client.client().add_producer({.transactions = TransactionManager::Options{"id"}});
+    transactional_client.wakeup();
+    EXPECT_TRUE(clusters.run_until([&] { return producer.is_ready(); }, Duration::from_s(10)));
+    return producer;
+  }
+  void begin_transaction(Producer& producer, const char* value) {
+    ASSERT_EQ(producer.begin_transaction(), ErrorCode::none);
+    ASSERT_EQ(producer.append(t, {clusters.wall(), std::nullopt, BytesView::of(value)}, 0), ErrorCode::none);
+    transactional_client.wakeup();
+    clusters.run(Duration::from_s(1));
+  }
+  void end_transaction(Producer& producer, bool commits) {
+    producer.end_transaction(commits, {}, Instant::never(), [](ErrorCode) {});
+    transactional_client.wakeup();
+    clusters.run(Duration::from_s(1));
+  }
   std::vector<std::string> keys_in(const std::string& folder) {
     std::vector<std::string> keys;
     for (const auto& [key, bytes] : clusters.bucket->files) {
@@ -137,6 +178,7 @@ class CopyRules : public testing::Test {
 
   TwoClusters clusters{1, 1};
   const TopicPartition t{"t", PartitionIndex(0)};
+  sim::SimClient& transactional_client = clusters.source.add_client();
   std::string warnings;
 };
 
@@ -175,10 +217,11 @@ TEST_F(CopyRules, a_source_that_was_truncated_and_has_grown_again_is_not_continu
   EXPECT_EQ(copied(), "0=a1=other2=c");
 }
 
-TEST_F(CopyRules, a_topic_that_was_created_again_is_not_continued) {
+TEST_F(CopyRules, a_topic_that_was_created_again_is_a_new_one) {
   write({"a"});
+  commit(&SimProcess::source, 1);
   mirror_for_a_while();
-  backup();
+  const Manifest before = backup();
   remove(&SimProcess::source);
   EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("the source has no such topic any more"));
   create(&SimProcess::source);
@@ -187,7 +230,15 @@ TEST_F(CopyRules, a_topic_that_was_created_again_is_not_continued) {
   delete_below(2);
   EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("deleted and created again"));
   EXPECT_EQ(copied(), "0=a") << "two histories are mixed";
-  EXPECT_THAT(backup().problems, testing::ElementsAre(HasSubstr("deleted and created again")));
+  EXPECT_EQ(committed(), Offset(1));
+  EXPECT_THAT(backup().problems, testing::IsEmpty());
+  EXPECT_THAT(warnings, HasSubstr("topic t was created again"));
+  remove(&SimProcess::target);
+  EXPECT_EQ(restore_all().error, "");
+  EXPECT_EQ(copied(), "2=z") << "deleted records are restored";
+  remove(&SimProcess::target);
+  EXPECT_EQ(restore_all(before.time()).error, "");
+  EXPECT_EQ(copied(), "0=a");
 }
 
 TEST_F(CopyRules, a_copy_that_retention_has_overtaken_says_so_and_goes_on) {
@@ -221,17 +272,11 @@ TEST_F(CopyRules, an_emptied_topic_keeps_its_offsets) {
 }
 
 TEST_F(CopyRules, a_promotion_waits_for_open_transactions) {
-  sim::SimClient& client = clusters.source.add_client();
-  Producer& producer = client.client().add_producer({.transactions = TransactionManager::Options{"id"}});
-  client.wakeup();
-  ASSERT_TRUE(clusters.run_until([&] { return producer.is_ready(); }, Duration::from_s(10)));
-  ASSERT_EQ(producer.begin_transaction(), ErrorCode::none);
-  ASSERT_EQ(producer.append(t, {clusters.wall(), std::nullopt, BytesView::of("a")}, 0), ErrorCode::none);
-  client.wakeup();
+  Producer& producer = transactional_producer();
+  begin_transaction(producer, "a");
   mirror_for_a_while();
   EXPECT_THAT(promote_all().error, HasSubstr("t-0 has an open transaction at the source")) << "a transaction is lost";
-  producer.end_transaction(true, {}, Instant::never(), [](ErrorCode) {});
-  client.wakeup();
+  end_transaction(producer, true);
   EXPECT_EQ(promote_all().error, "");
   EXPECT_EQ(clusters.read(clusters.target, t, true).size(), 1U);
 }
@@ -344,9 +389,8 @@ TEST_F(CopyRules, a_timestamp_in_the_future_does_not_hide_missed_tombstones) {
   write({"a"});
   pass_days(-1);
   mirror_for_a_while();
-  for (const char* value : {"b", "b", "b", "c"}) pass_days(2), write({value});
+  for (const char* value : {"-a", "b", "b", "c"}) pass_days(2), write({value}), clusters.run(Duration::from_s(15));
   pass_days(-8);
-  clusters.run(Duration::from_s(20));
   ASSERT_LT(clusters.read(clusters.source, t, false).size(), 5U);
   EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("missed " + std::string(kTombstonesMissed)))
       << "missed tombstones are not reported";
@@ -474,7 +518,7 @@ TEST_F(CopyRules, a_copy_that_may_lack_tombstones_says_so_and_a_backup_begins_an
   write({"a"});
   mirror_for_a_while();
   backup();
-  for (const char* value : {"b", "b", "b", "c"}) clusters.run(Duration::from_s(5)), write({value});
+  for (const char* value : {"-a", "b", "b", "c"}) clusters.run(Duration::from_s(15)), write({value});
   clusters.run(Duration::from_s(5));
   ASSERT_LT(clusters.read(clusters.source, t, false).size(), 5U);
   EXPECT_THAT(mirror_for_a_while().warnings, HasSubstr("missed " + std::string(kTombstonesMissed)))
@@ -522,15 +566,19 @@ TEST_F(CopyRules, a_moment_between_two_logs_gets_only_the_first) {
   EXPECT_EQ(copied(), "0=a1=b") << "two histories are mixed";
 }
 
-TEST_F(CopyRules, a_moment_during_a_backup_gets_the_groups_of_that_backup) {
+TEST_F(CopyRules, a_moment_gets_the_positions_of_the_backup_before) {
+  const TopicPartition state{"_ottla_sql_q_1_state", PartitionIndex(0)};
+  create(&SimProcess::source, {}, state.topic);
   write({"a", "b"});
+  commit(&SimProcess::source, 1);
   backup();
   commit(&SimProcess::source, 2);
+  clusters.write(clusters.source, state, {"step"});
   const Manifest during = backup();
-  backup();
   ASSERT_LT(during.begun, during.time());
   EXPECT_EQ(restore_all(during.begun).error, "");
-  EXPECT_EQ(committed(), Offset(2));
+  EXPECT_EQ(committed(), Offset(1)) << "the group may skip work";
+  EXPECT_THAT(clusters.read(clusters.target, state, false), testing::IsEmpty()) << "the query may skip work";
 }
 
 TEST_F(CopyRules, backups_go_on_after_damage_and_become_whole_again) {
@@ -539,7 +587,7 @@ TEST_F(CopyRules, backups_go_on_after_damage_and_become_whole_again) {
   write({"b"});
   clusters.bucket->files["manifests/" + backup().name] = "{";
   const Manifest next = backup();
-  EXPECT_THAT(next.problems, testing::ElementsAre(HasSubstr("continues an earlier one")));
+  EXPECT_THAT(warnings, HasSubstr("continues an earlier one"));
   clusters.bucket->files.erase(next.indexes.at(0).key);
   EXPECT_THAT(backup().problems, testing::Contains(HasSubstr(next.indexes[0].key + " is missing")));
   BackupOptions anew;
@@ -547,6 +595,175 @@ TEST_F(CopyRules, backups_go_on_after_damage_and_become_whole_again) {
   EXPECT_THAT(backup(anew).problems, testing::IsEmpty());
   EXPECT_EQ(restore_all().error, "");
   EXPECT_EQ(copied(), "0=a1=b");
+}
+
+TEST_F(CopyRules, copies_have_the_origin_and_the_guarantees_of_their_topic) {
+  remove(&SimProcess::source);
+  create(&SimProcess::source, {{"min.insync.replicas", "2"}, {"ottla.durability", "persisted"}});
+  const Settings original = settings_of(&SimProcess::source);
+  ASSERT_EQ(original.at("min.insync.replicas"), "2");
+  mirror_for_a_while();
+  ASSERT_EQ(promote_all().error, "");
+  EXPECT_EQ(settings_of(&SimProcess::target), original);
+  clusters.must([](SimProcess& process) { back_up(process, process.target, process.archive, {}); });
+  remove(&SimProcess::target);
+  ASSERT_EQ(restore_all().error, "");
+  for (const char* name : {"ottla.origin.id", "min.insync.replicas", "ottla.durability"})
+    EXPECT_EQ(settings_of(&SimProcess::target).at(name), original.at(name));
+}
+
+TEST_F(CopyRules, a_backup_keeps_what_an_application_purges_meanwhile_or_has_its_result) {
+  const TopicPartition result{"a-result", PartitionIndex(0)};
+  create(&SimProcess::source, {}, result.topic);
+  // The application acts at each moment of a backup in turn. Every second time the archive has its input already.
+  for (int64_t next = 1; next <= 16; ++next) {
+    write({"input"});
+    if (next % 2 == 0) backup();
+    SimProcess& writer =
+        clusters.start([](SimProcess& process) { back_up(process, process.source, process.archive, {}); });
+    clusters.run(Duration::from_ms((next + 1) / 2 * 6));
+    writer.pause(Duration::from_s(1));
+    clusters.write(clusters.source, result, {"output"});
+    commit(&SimProcess::source, next);
+    delete_below(next);
+    ASSERT_TRUE(clusters.run_until([&] { return writer.has_succeeded(); }, Duration::from_s(60))) << writer.error;
+    ASSERT_EQ(restore_all().error, "");
+    const Offset resumes_at = std::max(committed(), clusters.offset_at(clusters.target, t, kOffsetEarliest));
+    ASSERT_LE(resumes_at, clusters.offset_at(clusters.target, result, kOffsetLatest)) << "the application skips work";
+    remove(&SimProcess::target);
+    clusters.must(
+        [&](SimProcess& process) { process.await(admin::delete_topic(process.target.admin(), result.topic, false)); });
+  }
+}
+
+TEST_F(CopyRules, a_long_transaction_does_not_hold_up_a_backup) {
+  begin_transaction(transactional_producer(), "open");
+  const Instant began = clusters.now();
+  EXPECT_THAT(backup().problems, testing::IsEmpty());
+  EXPECT_LT(clusters.now() - began, Duration::from_s(4));
+}
+
+TEST_F(CopyRules, a_mirror_deletes_and_rewinds_only_the_offsets_that_it_has_copied) {
+  write({"a", "b", "c"});
+  commit(&SimProcess::source, 3);
+  mirror_for_a_while();
+  commit(&SimProcess::source, 1);
+  mirror_for_a_while();
+  EXPECT_EQ(committed(), Offset(1)) << "the group would skip records";
+  clusters.must([](SimProcess& process) { process.await(admin::delete_group(process.source.admin(), "g", false)); });
+  mirror_for_a_while();
+  EXPECT_EQ(committed(), Offset()) << "the group would skip records";
+  commit(&SimProcess::target, 2);
+  mirror_for_a_while();
+  EXPECT_EQ(committed(), Offset(2)) << "a group of the target is deleted";
+}
+
+TEST_F(CopyRules, a_mirror_copies_offsets_and_deletions_after_the_results_that_came_before) {
+  const TopicPartition result{"result", PartitionIndex(0)};
+  create(&SimProcess::source, {}, result.topic);
+  write({"input"});
+  clusters.start([](SimProcess& process) { run_mirror(process, process.source, process.target, {.rate = 10'000}); });
+  clusters.run(Duration::from_s(4));
+  for (int count = 0; count < 20; ++count) clusters.write(clusters.source, result, {std::string(3000, 'x')});
+  commit(&SimProcess::source, 1);
+  delete_below(1);
+  while (committed() != Offset(1) && clusters.offset_at(clusters.target, t, kOffsetEarliest) == Offset(0))
+    clusters.run(Duration::from_ms(100));
+  EXPECT_EQ(clusters.offset_at(clusters.target, result, kOffsetLatest), Offset(20)) << "the application skips work";
+}
+
+TEST_F(CopyRules, an_idle_compacted_topic_does_not_stall_its_mirror) {
+  make_compacted();
+  write({"a"});
+  mirror_for_a_while();
+  clusters.run(Duration::from_s(60));
+  for (const char* value : {"b", "b", "c"}) write({value}), clusters.run(Duration::from_s(1));
+  ASSERT_EQ(clusters.read(clusters.source, t, false).size(), 3U);
+  EXPECT_EQ(mirror_for_a_while().warnings, "");
+  EXPECT_EQ(copied(), "0=a2=b3=c");
+}
+
+TEST_F(CopyRules, no_empty_backup_is_made) {
+  write({"a"});
+  backup();
+  remove(&SimProcess::source);
+  EXPECT_THROW(backup(), std::runtime_error);
+  EXPECT_EQ(keys_in("manifests/").size(), 1U) << "a backup of nothing is the newest";
+}
+
+TEST_F(CopyRules, a_backup_with_a_problem_is_not_verified_and_replaces_no_good_one) {
+  const BackupOptions keep{{}, Duration::from_s(3600)};
+  const auto disks = copy_source();
+  write({"a"});
+  const Manifest good = backup();
+  roll_source_back(disks);
+  write({"other", "log"});
+  for (int day = 0; day < 4; ++day) pass_days(1), backup(keep);
+  EXPECT_EQ(keys_in("manifests/").size(), 3U);
+  EXPECT_THAT(check().errors, testing::ElementsAre(HasSubstr("has a problem"))) << "verify is blind";
+  EXPECT_THAT(restore_all().error, HasSubstr("--until " + time_text(good.time()))) << "the good backup is removed";
+  EXPECT_EQ(restore_all(good.time()).error, "");
+  EXPECT_EQ(copied(), "0=a");
+}
+
+TEST_F(CopyRules, a_salvage_loses_only_the_damaged_batches) {
+  for (const char* value : {"a", "b", "c"}) write({value});
+  backup();
+  for (const char* value : {"d", "e", "f"}) write({value}), backup();
+  const std::vector<std::string> keys = keys_in("objects/");
+  std::string& first = clusters.bucket->files[keys[0]];
+  first[first.size() / 3 + 7] ^= 4;  // the base offset of b
+  clusters.bucket->files.erase(keys[1]);
+  clusters.bucket->files.erase(keys[3]);
+  const auto lost_of = [](const Restoration& found) {
+    std::string text;
+    for (const LostOffsets& lost : found.lost)
+      text += std::to_string(lost.first.value()) + "-" + std::to_string(lost.end.value()) + " ";
+    return text;
+  };
+  EXPECT_EQ(lost_of(check()), "1-2 3-4 5-6 ");
+  EXPECT_THAT(restore_all().error, HasSubstr("--salvage"));
+  EXPECT_EQ(lost_of(salvage()), "1-2 3-4 5-6 ");
+  EXPECT_EQ(copied(), "0=a2=c4=e");
+  EXPECT_EQ(clusters.write(clusters.target, t, {"g"}), Offset(6));
+}
+
+TEST_F(CopyRules, a_salvage_shows_no_record_whose_abort_marker_is_lost) {
+  Producer& producer = transactional_producer();
+  begin_transaction(producer, "aborted");
+  backup();
+  end_transaction(producer, false);
+  backup();
+  begin_transaction(producer, "committed");
+  end_transaction(producer, true);
+  backup();
+  clusters.bucket->files.erase(keys_in("objects/").at(1));
+  salvage();
+  EXPECT_EQ(clusters.read(clusters.target, t, true), (Records{{Offset(2), "=committed"}}))
+      << "an aborted record is visible";
+}
+
+TEST_F(CopyRules, a_salvage_passes_over_a_damaged_manifest) {
+  write({"a"});
+  backup();
+  write({"b"});
+  clusters.bucket->files["manifests/" + backup().name] = "{";
+  EXPECT_THAT(restore_all().error, HasSubstr("restores the last good backup"));
+  EXPECT_THAT(salvage().errors, testing::ElementsAre(HasSubstr("is not JSON")));
+  EXPECT_EQ(copied(), "0=a");
+}
+
+TEST(SchemaIds, of_a_copy_begin_far_above_those_of_its_source) {
+  int32_t floor = 0;
+  const Cluster target{.raise_id_floor = [&](int32_t wanted) { return std::optional(floor = wanted); }};
+  const auto floor_for = [&](int32_t id, int32_t source_floor) {
+    const std::string exported = R"({"subjects":{"s":[{"schema":{"schema":"","id":)" + std::to_string(id) + "}}]}}";
+    EXPECT_EQ(separate_schema_ids(target, exported, source_floor), "");
+    return floor;
+  };
+  EXPECT_EQ(floor_for(3, 0), 1'000'000);
+  EXPECT_EQ(floor_for(999'999, 0), 2'000'000);
+  EXPECT_EQ(floor_for(3, 1'000'000), 2'000'000);
 }
 
 }  // namespace

@@ -5,6 +5,8 @@
 //   failover    each partition is a prefix of the source's, and no transaction is open or wrongly visible
 //   archive     each manifest that is kept can be restored, and no key is written twice
 //   restore     as after a failover, with all that the source had when the backup began
+//   safe cut    an application has the results of all that it has committed or purged
+//   identity    a copy has the records of one topic, and a restore those of none that was deleted before the previous backup began
 #include <gtest/gtest.h>
 
 #include "cluster/admin/groups.h"
@@ -25,12 +27,17 @@ const TopicPartition kPartitions[] = {{"plain", PartitionIndex(0)},
                                       {"paid", PartitionIndex(0)},
                                       {"paid", PartitionIndex(1)},
                                       {"keyed", PartitionIndex(0)}};
+// An application reads kPartitions[1]. It commits how far it has come to these two in one transaction, and then to its group.
+const TopicPartition kResults{"a-result", PartitionIndex(0)};
+const TopicPartition kPositions{"_ottla_sql_q_state", PartitionIndex(0)};
+// It is deleted and created again. Its records have the number of its creation.
+const TopicPartition kPassing{"passing", PartitionIndex(0)};
 
 void require(bool holds, const std::string& violation) {
   if (!holds) throw std::runtime_error(violation);
 }
 
-// Producers of all kinds, a group, and deletions of old records. A consumer notes all that the source has ever had.
+// Producers of all kinds, a group, and deletions of records and of a topic. A consumer notes all that the source has ever had.
 class SourceLoad {
  public:
   explicit SourceLoad(TwoClusters& clusters) : clusters_(clusters), prng_(clusters.prng.fork()) {
@@ -41,18 +48,42 @@ class SourceLoad {
                                {"min.cleanable.dirty.ratio", "0.01"},
                                {"delete.retention.ms", "31536000000"}};
       for (const NewTopic& topic :
-           {NewTopic{"plain", 2, -1, kept}, NewTopic{"paid", 2, -1, kept}, NewTopic{"keyed", 1, -1, compacted}})
+           {NewTopic{"plain", 2, -1, kept}, NewTopic{"paid", 2, -1, kept}, NewTopic{"keyed", 1, -1, compacted},
+ NewTopic{kResults.topic, 1, -1, kept}, NewTopic{kPositions.topic, 1, -1, kept}})
         process.await(admin::create_topic(process.source.admin(), topic, true));
     });
     plain_ = &client_.client().add_producer(
         {.compression = static_cast<CompressionType>(prng_.below(kCompressionTypeCount))});
     for (const char* id : {"a", "b"})
       transactional_.push_back({&client_.client().add_producer({.transactions = TransactionManager::Options{id}})});
+    application_ = &client_.client().add_producer({.transactions = TransactionManager::Options{"application"}});
     for (const TopicPartition& partition : kPartitions) observer_.assign(partition, Offset(0));
     committer_ = &clusters.start([this](SimProcess& process) { commit_and_delete(process); });
     clusters.on_step = [this] { step(); };
   }
-  ~SourceLoad() { clusters_.on_step = nullptr, committer_->kill(); }
+  ~SourceLoad() {
+ clusters_.on_step = nullptr;
+ committer_->kill();
+ if (replacer_ != nullptr) replacer_->kill();
+ }
+
+  void replace_a_topic_repeatedly() {
+    replacer_ = &clusters_.start([this](SimProcess& process) {
+      for (int64_t number = 0; !is_stopping_; ++number) {
+        const admin::Admin admin = process.source.admin(Duration::from_s(100));
+        process.await(admin::create_topic(admin, {kPassing.topic, 1, -1, {{"retention.ms", "-1"}}}, true));
+        Producer& producer = client_.client().add_producer({});
+        for (int64_t count = prng_.between(1, 5); count > 0; --count) {
+          send_number(producer, kPassing, number);
+          process.sleep(Duration::from_ms(prng_.between(1, 1'000)));
+        }
+        process.run_until([&] { return producer.idle() ? Instant() : Instant::never(); });
+        process.await(admin::delete_topic(admin, kPassing.topic, true));
+        deleted_at[number] = clusters_.wall();
+        process.sleep(Duration::from_ms(prng_.between(0, 500)));
+      }
+    });
+  }
 
   void stop() {
     is_stopping_ = true;
@@ -74,6 +105,7 @@ class SourceLoad {
 
   std::map<TopicPartition, Records> history;
   std::map<TopicPartition, std::map<Timestamp, Offset>> seen_ends;  // by when the consumer had them
+  std::map<int64_t, Timestamp> deleted_at;                          // of kPassing
 
  private:
   struct Transactional {
@@ -86,6 +118,25 @@ class SourceLoad {
     const std::string key = "k" + std::to_string(prng_.below(8));
     const std::string value = std::to_string(++count_);
     (void)producer.append(partition, {clusters_.wall(), BytesView::of(key), BytesView::of(value)}, 0);
+  }
+
+  void send_number(Producer& producer, const TopicPartition& partition, int64_t number) {
+    (void)producer.append(partition, {clusters_.wall(), std::nullopt, BytesView::of(std::to_string(number))}, 0);
+    client_.wakeup();
+  }
+
+  // Returns whether the transaction is committed.
+  bool write_results(SimProcess& process, Offset position) {
+    process.run_until([&] { return client_.wakeup(), application_->is_ready() ? Instant() : Instant::never(); });
+    if (!application_->is_in_transaction()) (void)application_->begin_transaction();
+    for (const TopicPartition& partition : {kResults, kPositions}) send_number(*application_, partition, position.value());
+    for (bool commits = true;; commits = false) {
+      const auto outcome = std::make_shared<std::optional<ErrorCode>>();
+      application_->end_transaction(commits, {}, Instant::never(), [outcome](ErrorCode error) { *outcome = error; });
+      client_.wakeup();
+      process.run_until([&] { return outcome->has_value() ? Instant() : Instant::never(); });
+      if (*outcome == ErrorCode::none) return commits;
+    }
   }
 
   void step() {
@@ -112,14 +163,15 @@ class SourceLoad {
 
   void commit_and_delete(SimProcess& process) {
     while (!is_stopping_) {
-      process.run_until([next = process.now() + Duration::from_ms(prng_.between(100, 1'500))] { return next; });
+      process.run_until([next = process.now() + Duration::from_ms(prng_.between(10, 1'000))] { return next; });
       std::map<TopicPartition, Offset> offsets;
       for (const TopicPartition& partition : kPartitions)
         offsets[partition] = observer_.position(partition).value_or(Offset(0));
+      if (!write_results(process, offsets[kPartitions[1]])) continue;
       process.await(admin::commit_offsets(process.source.admin(Duration::from_s(100)), "g", offsets,
                                           {{{kPartitions[0], "note"}}}));
-      const Offset start = std::max(offsets[kPartitions[1]] - prng_.between(0, 20), Offset(0));
-      if (prng_.chance(1, 3))
+      const Offset start = std::max(offsets[kPartitions[1]] - std::max<int64_t>(prng_.between(-20, 20), 0), Offset(0));
+      if (prng_.chance(1, 2))
         process.await(admin::delete_records(process.source.admin(Duration::from_s(100)), "plain", {{1, start}}));
     }
   }
@@ -130,7 +182,9 @@ class SourceLoad {
   Fetcher& observer_ = client_.client().add_fetcher({.reset = std::nullopt});
   Producer* plain_ = nullptr;
   std::deque<Transactional> transactional_;
+  Producer* application_ = nullptr;
   SimProcess* committer_ = nullptr;
+  SimProcess* replacer_ = nullptr;
   int64_t count_ = 0;
   bool is_stopping_ = false;
 };
@@ -186,6 +240,7 @@ class CopyRun {
   }
 
   void mirror_and_fail_over() {
+    load_.replace_a_topic_repeatedly();
     const std::vector<SimProcess*> copiers =
         run_with_faults([](SimProcess& process) { run_mirror(process, process.source, process.target, {}); });
     const auto are_created = [&] {
@@ -200,11 +255,18 @@ class CopyRun {
     finish([](SimProcess& process) { fail_over(process, process.target, mirrors_of(process)); });
     clusters_.source.heal_clients();
     check_recovered([](const TopicPartition&) { return Offset(0); });
+    check_identity(Timestamp::from_ms(0));
+    const auto has_stalled = [](const SimProcess& one) { return one.warnings.find("cannot ") != std::string::npos; };
+    // A failover aborts the transactions that lack their markers.
+    require(std::ranges::any_of(clusters_.processes, has_stalled) ||
+                group_of(&SimProcess::target).offsets[kPartitions[1]] <= last_number(kResults, false),
+            "the application skips work");
   }
 
   void back_up_and_restore() {
     clusters_.bucket->faults_in_100 = 15;
     jumps_clock_ = true;
+    load_.replace_a_topic_repeatedly();
     const std::vector<SimProcess*> writers = run_with_faults([](SimProcess& process) {
       BackupOptions options{{}, Duration::from_s(3600)};
       if (process.now().ns() % 3 == 0) options.anew = TopicFilter({"keyed"}, {});
@@ -225,27 +287,38 @@ class CopyRun {
       for (const std::string& name : process.archive.list_manifests()) {
         manifests.push_back(process.await(process.archive.read_manifest(name)));
         const Restoration found = check_archive(process, process.archive, {{}, manifests.back().time()});
-        if (!found.errors.empty()) throw Error(ErrorCode::invalid_state, "a backup is damaged: " + found.errors[0]);
+        for (const std::string& error : found.errors) {
+          if (error.find("has a problem") == std::string::npos)
+            throw Error(ErrorCode::invalid_state, "a backup is damaged: " + error);
+        }
       }
     });
     clusters_.bucket->faults_in_100 = 15;
     RestoreOptions options;
     if (prng_.chance(1, 2))
       options.until = manifests[prng_.below(manifests.size())].time() + Duration::from_ms(prng_.between(0, 500));
-    finish([options](SimProcess& process) { restore(process, process.archive, process.target, options); });
-
     const Timestamp moment = options.until.value_or(manifests.back().time());
     const Manifest& whole = *std::ranges::find_if(manifests.rbegin(), manifests.rend(),
                                                   [&](const Manifest& one) { return one.time() <= moment; });
+    options.salvages = !whole.is_good();
+    finish([options](SimProcess& process) { restore(process, process.archive, process.target, options); });
+
     check_recovered([&](const TopicPartition& partition) {
       const auto& ends = load_.seen_ends[partition];
       const auto later = ends.lower_bound(whole.begun);
       return later == ends.begin() || !whole.problems.empty() || !whole.is_complete ? Offset(0)
                                                                                     : std::prev(later)->second;
     });
+    if (!whole.is_good()) return;
+    ++good_restore_count;
+    check_identity(&whole == manifests.data() ? Timestamp::from_ms(0) : std::min((&whole - 1)->begun, whole.begun));
+    const Offset resumes_at = std::max({group_of(&SimProcess::target).offsets[kPartitions[1]],
+                                        start_of(clusters_.target, kPartitions[1]), last_number(kPositions, true)});
+    require(resumes_at <= last_number(kResults, true), "the application skips work");
   }
 
   [[nodiscard]] size_t removed_count() const { return clusters_.bucket->removed_count; }
+  size_t good_restore_count = 0;
 
  private:
   using Main = std::function<void(SimProcess&)>;
@@ -391,6 +464,21 @@ class CopyRun {
     check_takes_producers();
   }
 
+  Offset last_number(const TopicPartition& partition, bool committed) {
+    const Records records = clusters_.read(clusters_.target, partition, committed);
+    return Offset(records.empty() ? 0 : std::stoll(records.rbegin()->second.substr(1)));
+  }
+
+  void check_identity(Timestamp began) {
+    if (clusters_.target.machine().broker().image()->find_topic(kPassing.topic) == nullptr) return;
+    const Records records = clusters_.read(clusters_.target, kPassing, false);
+    for (const auto& [offset, record] : records) {
+      require(record == records.begin()->second, "two topics of one name are mixed");
+      const auto deleted = load_.deleted_at.find(std::stoll(record.substr(1)));
+      require(deleted == load_.deleted_at.end() || deleted->second >= began, "deleted records are restored");
+    }
+  }
+
   void check_takes_producers() {
     const Offset end = end_of(clusters_.target, kPartitions[0]);
     require(clusters_.write(clusters_.target, kPartitions[0], {"new"}) == end &&
@@ -408,16 +496,19 @@ TEST(CopySimulation, violates_no_invariant_in_any_seed) {
   const uint64_t first = from_environment("OTTLA_FIRST_SEED", 1);
   const uint64_t count = from_environment("OTTLA_SEEDS", 40);
   size_t removed_count = 0;
+  size_t good_restore_count = 0;
   for (uint64_t seed = first; seed < first + count; ++seed) {
     try {
       CopyRun run(seed);
       seed % 2 == 0 ? run.back_up_and_restore() : seed % 8 == 1 ? run.mirror_and_fail_over() : run.mirror_and_promote();
       removed_count += run.removed_count();
+      good_restore_count += run.good_restore_count;
     } catch (const std::runtime_error& violation) {
       ADD_FAILURE() << "make sim-mirror COUNT=1 SEED=" << seed << ": " << violation.what();
     }
   }
   EXPECT_TRUE(count < 40 || removed_count > 0) << "nothing was ever pruned";
+  EXPECT_TRUE(count < 40 || good_restore_count > count / 3) << "too many backups have problems";
 }
 
 }  // namespace

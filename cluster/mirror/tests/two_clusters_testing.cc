@@ -231,9 +231,12 @@ Records TwoClusters::read(sim::World& world, const TopicPartition& partition, bo
 Offset TwoClusters::write(sim::World& world, const TopicPartition& partition, const std::vector<std::string>& values) {
   sim::SimClient& client = world.add_client();
   Producer& producer = client.client().add_producer({});
-  for (const std::string& value : values)
-    OTTLA_ASSERT(producer.append(partition, {wall(), BytesView::of(value), BytesView::of(value)}, 0) ==
+  for (const std::string_view value : values) {
+    const bool is_tombstone = value.starts_with('-');
+    const BytesView key = BytesView::of(value.substr(is_tombstone ? 1 : 0));
+    OTTLA_ASSERT(producer.append(partition, {wall(), key, is_tombstone ? std::nullopt : std::optional(key)}, 0) ==
                  ErrorCode::none);
+  }
   client.wakeup();
   run_until([&] { return producer.idle(); }, kPatience * 2);
   std::vector<Delivery> deliveries;

@@ -129,7 +129,7 @@ class TwoClusters {
   // With an ordinary consumer.
   Records read(sim::World& world, const TopicPartition& partition, bool committed);
   Offset offset_at(sim::World& world, const TopicPartition& partition, Timestamp at, bool committed = false);
-  // With a new idempotent producer. Returns the last record's offset.
+  // With a new idempotent producer. Returns the last record's offset. A value is also its key, and "-a" deletes a.
   Offset write(sim::World& world, const TopicPartition& partition, const std::vector<std::string>& values);
 
   Prng prng;

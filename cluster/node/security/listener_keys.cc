@@ -76,11 +76,12 @@ class KeyReader {
     const auto milliseconds = [&](const settings::IntegerSetting& handle) {
       return Duration::from_ms(node_.get(handle, keys_.listener));
     };
-    JwksEndpoint endpoint{{.url = parsed->first, .response_size_max = limits::kIssuerResponseSizeMax},
-                          parsed->second,
-                          milliseconds(settings::kTokenKeysRefreshMs),
-                          milliseconds(settings::kTokenKeysBackoffMs),
-                          milliseconds(settings::kTokenKeysBackoffMaxMs)};
+    JwksEndpoint endpoint{
+        {.url = parsed->first, .response_size_max = limits::kIssuerResponseSizeMax, .may_use_proxy = true},
+        parsed->second,
+        milliseconds(settings::kTokenKeysRefreshMs),
+        milliseconds(settings::kTokenKeysBackoffMs),
+        milliseconds(settings::kTokenKeysBackoffMaxMs)};
     const HttpUrl& server = endpoint.http.url;
     if (server.user.has_value())
       return Failure(name + ": has a user, whose password DescribeConfigs would show; expects a URL without one");

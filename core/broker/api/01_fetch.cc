@@ -254,6 +254,7 @@ FetchLimits FetchOperation::request_limits() const {
       .isolation = request_->isolation_level == 1 ? Isolation::committed : Isolation::uncommitted,
       .version = context_->version(),
       .from_follower = replica_id >= 0,
+      .includes_compaction = request_->ottla_include_compaction,
       .rack = request_->rack_id.view(),
       .size_left = std::min({int64_t{std::max(request_->max_bytes, 0)}, services_->fetch_size_max,
                              ClientThrottle::fetch_size_max(*context_), static_cast<int64_t>(limits::kFetchSizeMax)})};

@@ -22,6 +22,7 @@ struct FetchLimits {
   Isolation isolation = Isolation::uncommitted;
   wire::Version version = 0;
   bool from_follower = false;
+  bool includes_compaction = false;
   std::string_view rack{};  // the consumer's; empty: it reads from leaders only
   int64_t size_left = 0;
   bool at_least_one = true;  // nothing was found so far: the first batch is returned whatever its size

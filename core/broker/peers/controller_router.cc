@@ -30,7 +30,8 @@ ControllerResponse refusal(ErrorCode error, std::string_view why) {
 }
 
 ControllerResponse lost_link() {
-  return refusal(ErrorCode::request_timed_out, "The connection to the controller was lost, and the request may be done.");
+  return refusal(ErrorCode::request_timed_out,
+                 "The connection to the controller was lost, and the request may be done.");
 }
 
 }  // namespace

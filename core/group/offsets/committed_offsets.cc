@@ -7,6 +7,7 @@
 
 #include "core/group/offsets/offset_commit_response.h"
 #include "core/group/state/group_records.h"
+#include "core/metadata/mirror_topics.h"
 
 namespace ottla {
 
@@ -62,7 +63,9 @@ void CommittedOffsets::commit(const Request& request, ErrorCode validation_error
       if constexpr (requires { partition.commit_timestamp; }) {
         if (partition.commit_timestamp != kNow) offset.committed_at = Timestamp::from_ms(partition.commit_timestamp);
       }
-      add_offset(records, {request.group_id.view(), image->name, index}, offset);
+      const OffsetKeyView key(request.group_id.view(), image->name, index);
+      const bool is_deletion = offset.leader_epoch == kCopiedOffsetEpoch && offset.offset == Offset(-1);
+      is_deletion ? add_offset_tombstone(records, key) : add_offset(records, key, offset);
     }
   }
   const bool exists = request.generation_id_or_member_epoch >= 0 || has(request.group_id.view());
@@ -91,7 +94,7 @@ void fill_no_offset(int32_t partition, wire::OffsetFetchResponse::Partition& out
 void CommittedOffsets::fetch(const wire::OffsetFetchRequest::Group& request, bool require_stable, wire::Arena& arena,
                              wire::OffsetFetchResponse::Group& out) const {
   const std::string_view group = request.group_id.view();
-  if (!request.topics) return fetch_all(group, require_stable, arena, out);
+  if (!request.topics) return fetch_all(group, require_stable, request.ottla_marks_copies, arena, out);
   // A lookup compares the group's id many times. So a request gets no more of them than the group has offsets.
   size_t count = 0;
   for (const auto& topic : *request.topics) count += topic.partition_indexes.size();
@@ -110,7 +113,8 @@ void CommittedOffsets::fetch(const wire::OffsetFetchRequest::Group& request, boo
         if (known && !std::ranges::binary_search(*known, std::pair(name, index))) {
           fill_no_offset(index, partitions[p]);
         } else {
-          fetch_partition({group, name, PartitionIndex(index)}, require_stable, partitions[p]);
+          fetch_partition({group, name, PartitionIndex(index)}, require_stable, request.ottla_marks_copies,
+                          partitions[p]);
         }
       }
     }
@@ -137,7 +141,7 @@ CommittedOffsets::KnownPartitions CommittedOffsets::known_partitions(std::string
   return known;
 }
 
-void CommittedOffsets::fetch_partition(const OffsetKeyView& key, bool require_stable,
+void CommittedOffsets::fetch_partition(const OffsetKeyView& key, bool require_stable, bool marks_copies,
                                        wire::OffsetFetchResponse::Partition& out) const {
   // An open transaction may be about to replace the offset. Its marker may also be written here and not be committed
   // yet.
@@ -149,11 +153,12 @@ void CommittedOffsets::fetch_partition(const OffsetKeyView& key, bool require_st
   if (committed == nullptr) return fill_no_offset(key.partition.value(), out);
   out.partition_index = key.partition.value();
   out.committed_offset = committed->offset.value();
-  out.committed_leader_epoch = committed->leader_epoch.value();
+  if (marks_copies || committed->leader_epoch != kCopiedOffsetEpoch)
+    out.committed_leader_epoch = committed->leader_epoch.value();
   out.metadata = std::string_view(committed->metadata);
 }
 
-void CommittedOffsets::fetch_all(std::string_view group, bool require_stable, wire::Arena& arena,
+void CommittedOffsets::fetch_all(std::string_view group, bool require_stable, bool marks_copies, wire::Arena& arena,
                                  wire::OffsetFetchResponse::Group& out) const {
   std::vector<wire::OffsetFetchResponse::Topic> topics;
   std::vector<wire::OffsetFetchResponse::Partition> partitions;
@@ -180,7 +185,7 @@ void CommittedOffsets::fetch_all(std::string_view group, bool require_stable, wi
       const TopicImage* image = context_.image->find_topic(key.topic);
       if (image != nullptr) topics.back().topic_id = image->id;
     }
-    fetch_partition(key, require_stable, partitions.emplace_back());
+    fetch_partition(key, require_stable, marks_copies, partitions.emplace_back());
   }
   end_topic();
   const auto kept = arena.array<wire::OffsetFetchResponse::Topic>(topics.size());

@@ -61,8 +61,9 @@ class CommittedOffsets {
   // The partitions in which the group may have an offset, sorted. Nothing: there are `count_max` or more.
   using KnownPartitions = std::optional<std::vector<std::pair<std::string_view, int32_t>>>;
   [[nodiscard]] KnownPartitions known_partitions(std::string_view group, size_t count_max) const;
-  void fetch_partition(const OffsetKeyView& key, bool require_stable, wire::OffsetFetchResponse::Partition& out) const;
-  void fetch_all(std::string_view group, bool require_stable, wire::Arena& arena,
+  void fetch_partition(const OffsetKeyView& key, bool require_stable, bool marks_copies,
+                       wire::OffsetFetchResponse::Partition& out) const;
+  void fetch_all(std::string_view group, bool require_stable, bool marks_copies, wire::Arena& arena,
                  wire::OffsetFetchResponse::Group& out) const;
 
   const GroupContext& context_;

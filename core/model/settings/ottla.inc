@@ -158,6 +158,9 @@ topic("ottla.mirror.source", string, "",
       "producers are refused. These commands set it, and `ottla mirror promote` removes it."),
 topic("ottla.mirror.bootstrap.servers", string, "",
       "Where the source of a mirror topic is. `ottla mirror` sets it, so that its other commands need no --from."),
+topic("ottla.origin.id", string, "",
+      "The id of the topic that this one is a copy of, with the same offsets. `ottla mirror` and `ottla restore` set it, "
+      "and persistent queries recognize their topics by it."),
 
 group("ottla.share.retry.backoff.ms", int32, "0",
       "How long a record of a share group waits after its first failed delivery. The wait doubles with each attempt.")

@@ -101,6 +101,7 @@ struct FetchRequest {
   String rack_id;
   Nullable<String> cluster_id;
   ReplicaState replica_state;
+  bool ottla_include_compaction = false;  // asks for ottla_removed_tombstones_end
 
   static constexpr auto fields() {
     using M = FetchRequest;
@@ -115,7 +116,8 @@ struct FetchRequest {
                         field<&M::forgotten_topics_data>(since(7)),
                         field<&M::rack_id>(since(11)),
                         field<&M::cluster_id>(since(12)).nullable().tagged(0),
-                        field<&M::replica_state>(since(15)).tagged(1));
+                        field<&M::replica_state>(since(15)).tagged(1),
+                        field<&M::ottla_include_compaction>(since(12)).tagged(kFirstOttlaTag));
   }
 };
 
@@ -173,7 +175,8 @@ struct FetchResponse {
     Nullable<Records> records;       // a slice of the log, sent from there
     EpochEndOffset diverging_epoch;  // where the follower's log leaves the leader's
     LeaderIdAndEpoch current_leader;
-    SnapshotId snapshot_id;  // of the quorum's log, if the requested records are only in a snapshot
+    SnapshotId snapshot_id;                     // of the quorum's log, if the requested records are only in a snapshot
+    int64_t ottla_removed_tombstones_end = -1;  // Log::removed_tombstones_end() of this replica
 
     static constexpr auto fields() {
       using M = Partition;
@@ -187,7 +190,8 @@ struct FetchResponse {
                           field<&M::records>().nullable(),
                           field<&M::diverging_epoch>(since(12)).tagged(0),
                           field<&M::current_leader>(since(12)).tagged(1),
-                          field<&M::snapshot_id>(since(12)).tagged(2));
+                          field<&M::snapshot_id>(since(12)).tagged(2),
+                          field<&M::ottla_removed_tombstones_end>(since(12)).tagged(kFirstOttlaTag));
     }
   };
 

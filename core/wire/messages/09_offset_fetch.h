@@ -40,13 +40,15 @@ struct OffsetFetchRequest {
     Nullable<String> member_id;             // null: not a member
     int32_t member_epoch = -1;              // -1: not a member
     Nullable<Array<Topic>> topics = empty;  // null: all that the group has committed
+    bool ottla_marks_copies = false;        // with kCopiedOffsetEpoch; see core/metadata/mirror_topics.h
 
     static constexpr auto fields() {
       using M = Group;
       return wire::fields(field<&M::group_id>(),
                           field<&M::member_id>(since(9)).nullable(),
                           field<&M::member_epoch>(since(9)),
-                          field<&M::topics>().nullable());
+                          field<&M::topics>().nullable(),
+                          field<&M::ottla_marks_copies>(since(8)).tagged(kFirstOttlaTag));
     }
   };
 

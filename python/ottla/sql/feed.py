@@ -124,6 +124,24 @@ class Link(Connection):
         return run_blocking(self._offsets_at(topic, "latest", requestTimeoutMs=1000 * _CHECK_SECONDS))
 
 
+def topic_settings(link: Connection, topic: str) -> dict[str, str]:
+    """Nothing if the user may not see them, or the broker does not know the topic."""
+    try:
+        return {
+            setting["name"]: setting["value"]
+            for setting in link.admin.run("describe_settings", {"kind": "topic", "name": topic})
+        }
+    except Error as error:
+        if error.code not in (ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION):
+            raise
+        return {}
+
+
+def identity_of(connection: Connection, topic: str, topic_id: str) -> str:
+    """What a topic has in common with its mirrors and its restored copies, whose offsets mean the same."""
+    return topic_settings(connection, topic).get("ottla.origin.id") or topic_id
+
+
 def first_offsets(
     connection: BaseConnection, sources: Iterable[Relation], starts: Mapping[str, Mapping[int, int]]
 ) -> Offsets:
@@ -145,7 +163,7 @@ class Feed:
 
     offsets     the next offsets after the last step
     batches     the records of the last step by source, and those of the other steps of a batch that was halved
-    topic_ids   the topics that must not be deleted or created again
+    topic_ids   the topics that must not be deleted or created again, each with its id or that of its origin
     owns        whether it reads a partition that is added to a source
     """
 
@@ -166,7 +184,8 @@ class Feed:
         self.is_new = True  # a new query has a step without records, because count(*) of nothing is a row
         self._owns = owns
         self._catalog = catalog
-        self._topic_ids = dict(topic_ids or {})
+        self._identities = dict(topic_ids or {})
+        self._topic_ids: dict[str, str] = {}  # in this cluster
         self.topics = {source.relation.name: source.relation.topic for source in plan.sources}
         self._lookups = {source.relation.name for source in plan.sources if source.lookup}
         self._ends: Offsets = {}
@@ -349,9 +368,13 @@ class Feed:
     def check_topics(self) -> dict[str, int]:
         """Raises Paused if a topic is not the same any more. Returns the numbers of partitions."""
         counts = {}
-        for topic in sorted({*self.topics.values(), *self._topic_ids}):
+        for topic in sorted({*self.topics.values(), *self._identities}):
             found, counts[topic] = self._link.describe(topic)
-            if self._topic_ids.setdefault(topic, found) != found:
+            if topic not in self._topic_ids:
+                expected = self._identities.get(topic, found)
+                is_same = expected == found or expected == identity_of(self._link, topic, found)
+                self._topic_ids[topic] = found if is_same else expected
+            if self._topic_ids[topic] != found:
                 raise Paused(f"topic {topic} was deleted and created again; drop the query and create it again")
         return counts
 

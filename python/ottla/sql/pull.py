@@ -21,11 +21,10 @@ from ottla.errors import ClosedError, TimedOutError
 from ottla.sql import database, formats
 from ottla.sql.database import quote
 from ottla.sql.decoding import Decoder
-from ottla.sql.feed import Link
+from ottla.sql.feed import Link, topic_settings
 from ottla.sql.model import KEY_BYTES, Relation
 from ottla.sql.rows import Rows, Store
 from ottla.sql.rules.source import ARRIVAL
-from ottla.sql.task import topic_settings
 
 COPIES_MAX = 16
 COPIED_ROWS_MAX = 5_000_000  # in all copies, between two queries

@@ -39,14 +39,14 @@ from ottla.sql.batch import batch_query
 from ottla.sql.builder import backlog_note
 from ottla.sql.catalog import TASKS_MAX, TOPIC, Catalog, Definition
 from ottla.sql.discovery import discover, latest_schema
-from ottla.sql.feed import ANY_TIMESTAMP, Link, first_offsets
+from ottla.sql.feed import ANY_TIMESTAMP, Link, first_offsets, topic_settings
 from ottla.sql.model import REGISTRY_FORMATS, Column, Dialect, Options, Relation, Select
 from ottla.sql.parameters import bind
 from ottla.sql.plan import Plan, plan_query
 from ottla.sql.pull import Puller, warn
 from ottla.sql.query import Changes, Message, Pump, Query, Rows, Watch, dead_letters_text, status_of
 from ottla.sql.rows import Arrow, Store
-from ottla.sql.task import dead_letter_topic, topic_settings
+from ottla.sql.task import dead_letter_topic
 
 Result = Union[Rows, Query, Changes, Message]
 

@@ -22,7 +22,7 @@ from ottla.errors import Error, FencedError, RegistryError, SqlError
 from ottla.sql import database, formats, replacing, snapshot
 from ottla.sql.catalog import MALFORMED, Catalog, Definition, typed
 from ottla.sql.database import literal, quote
-from ottla.sql.feed import ANY_TIMESTAMP, POLL_SECONDS, RECORD_SIZE_MAX, Feed, Link, Offsets
+from ottla.sql.feed import ANY_TIMESTAMP, POLL_SECONDS, RECORD_SIZE_MAX, Feed, Link, Offsets, topic_settings
 from ottla.sql.pipeline import Paused, Step
 from ottla.sql.snapshot import Entry, StateLog, Stored
 from ottla.sql.watermarks import NEVER, thinned
@@ -110,19 +110,6 @@ def is_permanent(error: Exception) -> bool:
 
 def dead_letter_topic(definition: Definition) -> str:
     return f"{snapshot.safe_name(definition)}_dead_letters"
-
-
-def topic_settings(link: Link, topic: str) -> dict[str, str]:
-    """Nothing if the user may not see them, or the broker does not know the topic."""
-    try:
-        return {
-            setting["name"]: setting["value"]
-            for setting in link.admin.run("describe_settings", {"kind": "topic", "name": topic})
-        }
-    except Error as error:
-        if error.code not in (ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION):
-            raise
-        return {}
 
 
 class Spool:

@@ -29,7 +29,7 @@ from ottla.connection import Connection
 from ottla.errors import ClosedError, Error, SqlError, TimedOutError, UnknownTopicError
 from ottla.sql import snapshot
 from ottla.sql.catalog import TOPIC, Catalog, Definition
-from ottla.sql.feed import POLL_SECONDS, Link, first_offsets
+from ottla.sql.feed import POLL_SECONDS, Link, first_offsets, identity_of
 from ottla.sql.model import SECOND, Relation
 from ottla.sql.task import STATES, Status, Task, dead_letter_topic, is_denied
 from ottla.sql.watermarks import NEVER
@@ -378,7 +378,7 @@ def prepare(connection: Connection, definition: Definition) -> None:
             snapshot.Entry(
                 0,
                 {key: offset for key, offset in offsets.items() if key[0] in lookups or key[1] % tasks == index},
-                topics={topic: description.id for topic, description in found.items()},
+                topics={topic: identity_of(link, topic, description.id) for topic, description in found.items()},
                 partition_counts=counts,
                 definition=definition.to_json().decode(),
             )
@@ -546,14 +546,15 @@ def _wait_for(
     settles   it also waits until the watermark has come as far as those records allow
     """
     goal: dict[tuple[str, int], int] = {}
-    ids = {}
+    ids: dict[str, set[str]] = {}  # by which a task may know each topic
     for source in query.sources:
         try:
-            ids[source.topic] = run_blocking(connection._describe_topic(source.topic))["topicId"]
+            topic_id = run_blocking(connection._describe_topic(source.topic))["topicId"]
+            ids[source.topic] = {topic_id, identity_of(connection, source.topic, topic_id)}
             ends = run_blocking(connection._offset_bounds(source.topic)).ends
             goal.update({(source.name, at): end for at, end in ends.items()})
         except UnknownTopicError:
-            ids[source.topic] = None  # the query will pause, and say so
+            ids[source.topic] = set()  # the query will pause, and say so
     promised = {source.name: _promised(catalog, source, query, local) for source in query.sources}
     reached: list[Status] | None = None
     # While records keep coming a task may never settle. But the lifts for earlier records come within this time.
@@ -576,7 +577,7 @@ def _wait_for(
             )
             raise Error(ErrorCode.INVALID_STATE, f"query {query.name} is paused{reason}")
         offsets = _offsets(tasks)
-        is_same = all(task.steps and ids.items() <= task.topics.items() for task in tasks)
+        is_same = all(task.steps and all(task.topics.get(topic) in ids[topic] for topic in ids) for task in tasks)
         is_revised = current.paused or all(task.revision == current.revision for task in tasks)
         if is_same and is_revised and all(offsets.get(key, 0) >= end for key, end in goal.items()):
             reached = reached or tasks
