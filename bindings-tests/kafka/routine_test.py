@@ -18,6 +18,7 @@ import suite
 from backlog_test import commit, init_transactions, names, write_duplicates
 from machines import machines
 from programs import Program
+from protocol import Connection
 from routine_application import Application
 from writers import TIMEOUT_SECONDS, await_true
 
@@ -98,6 +99,8 @@ def grow_and_shrink(_, cluster):
     cluster.run("balance")
     assert list(node.data.glob("*-0")), "the new node has got no replicas"
     cluster.run("cluster", "drain", str(node.id))
+    with contextlib.closing(Connection(node.address)) as connection:
+        assert connection.call("Metadata", 9, topics=[])["controller_id"] != node.id
     assert node.stop() == 0
     await_true("the node is removed", lambda: cluster.brokers[0].run("cluster", "remove", str(node.id)).returncode == 0)
     del cluster.nodes[node.id]

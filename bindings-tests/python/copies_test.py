@@ -51,6 +51,7 @@ def fill(cluster):
             committed.send("paid", b"committed")
     cluster.admin.run("reset_offsets", {"group": "billing", "topic": "orders", "to": "3"})
     cluster.admin.run("reset_offsets", {"group": "workers", "topic": "paid", "to": "2", "share": True})
+    cluster.group("workers").configure({"share.isolation.level": "read_committed"})
 
 
 def content(cluster):
@@ -62,6 +63,7 @@ def content(cluster):
         "paid": records(cluster.topic("paid")),
         "groups": {name: cluster.group(name).offsets() for name in cluster.groups()},
         "subjects": cluster.subjects(),
+        "isolation": cluster.group("workers").settings()["share.isolation.level"],
     }
 
 
@@ -118,8 +120,9 @@ def test_the_documented_acls_suffice_and_an_append_needs_cluster_action_and_writ
         return ottla.connect(config=cluster.config, settings={"sasl.jaas.config": jaas})
 
     of_source = [("read", "topic", "*"), ("describe-configs", "topic", "*"), ("describe", "group", "*")]
+    of_source += [("describe-configs", "group", "*")]
     of_target = [(each, "topic", "*") for each in ("create", "read", "alter", "alter-configs")]
-    of_target += [("read", "group", "*"), ("alter-configs", "cluster")]
+    of_target += [("read", "group", "*"), ("alter-configs", "group", "*"), ("alter-configs", "cluster")]
     of_append = [("write", "topic", "*"), ("cluster-action", "cluster")]
     with ottla.Cluster(secure=True) as source, ottla.Cluster(secure=True) as target:
         fill(source)
@@ -254,6 +257,7 @@ def test_a_deleted_topic_is_restored_into_its_cluster_whose_registry_stays_as_it
     ottla.Archive(tmp_path).backup(source)
     ottla.Archive(tmp_path, topics="orders").restore(source)
     assert content(source) == expected and source.subject("orders-value").compatibility() == "NONE"
+    assert source.subject("new").register(record_schema("new")).id == 2
 
 
 def record_schema(field):
@@ -266,8 +270,8 @@ def test_each_side_of_a_move_has_its_own_schema_ids(source, target):
     refund = target.subject("shared").register(record_schema("refund"))
     price = source.subject("shared").register(record_schema("price"))
     assert (price.id, refund.id) == (2, 1_000_001)
-    [warning] = ottla.Mirror(source, target).promote()["warnings"]
-    assert "copied as a deleted version, so that its id 2 answers" in warning
+    warnings = ottla.Mirror(source, target).promote()["warnings"]
+    assert "copied as a deleted version, so that its id 2 answers" in warnings[0]
     assert target.subject("shared").latest().id == refund.id
     with urllib.request.urlopen(f"{target.schema_registry_url}/schemas/ids/2") as page:
         assert b"price" in page.read()
@@ -276,6 +280,20 @@ def test_each_side_of_a_move_has_its_own_schema_ids(source, target):
         ottla.Mirror(target, third).start().close()
         ottla.Mirror(target, third).promote()
         assert third.subject("new").register(record_schema("new")).id == 2_000_001
+
+
+def test_clusters_that_mirror_each_other_keep_their_own_schema_ids(source, target):
+    target.topic("back").send(b"tea").result()
+    with ottla.Mirror(source, target, topics="orders").start():
+        until(lambda: "orders-value" in target.subjects())
+    with ottla.Mirror(target, source, topics="back").start():
+        first = target.subject("first").register(record_schema("first"))
+        ottla.Mirror(target, source, topics="back").promote()
+    second = source.subject("second").register(record_schema("second"))
+    ottla.Mirror(source, target, topics="orders").promote()
+    third = target.subject("third").register(record_schema("third"))
+    fourth = source.subject("fourth").register(record_schema("fourth"))
+    assert len({each.id for each in (first, second, third, fourth)}) == 4
 
 
 def test_verify_finds_an_id_that_names_two_schemas(source, target):
@@ -320,6 +338,9 @@ def test_a_restore_ends_by_naming_what_it_has_left_out_or_changed(target, tmp_pa
     assert "left out 1 ACL, which --acls copies" in ending and "orders (1 of 3)" in ending and "Restored" not in ending
     settings = {each["name"]: each["value"] for each in target.admin.describe_settings("topic", "orders")}
     assert settings["min.insync.replicas"] == "2"
+    with ottla.Cluster(secure=True) as secure:
+        ottla.Archive(tmp_path, exclude=".*", acls=True).restore(secure)
+        assert len(secure.admin.list_acls()) == 1
 
 
 def test_a_user_who_sees_no_topic_makes_no_backup(tmp_path):
@@ -368,6 +389,8 @@ def test_a_damaged_manifest_hides_no_backup_and_a_salvage_lists_what_is_lost(sou
 @pytest.mark.parametrize("folder", ["objects", "metadata", "manifests"])
 def test_damage_is_an_error_that_names_the_file(source, target, tmp_path, folder):
     ottla.Archive(tmp_path).backup(source)
+    for copy in tmp_path.glob("metadata/*.copy"):
+        copy.unlink()
     for file in sorted((tmp_path / folder).iterdir()):
         intact = file.read_bytes()
         file.write_bytes(intact[:-2])

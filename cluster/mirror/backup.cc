@@ -43,11 +43,13 @@ std::optional<Offset> find_offset(const PartitionOffsets& offsets, const std::st
 }
 
 // Waits until each transaction that is committed by now has its markers in these topics. The last stable offsets show
-// that soon, unless a transaction stays open for long. Then the coordinators are asked.
-void await_commit_markers(Host& host, const Cluster& cluster, std::vector<std::string> topics) {
+// that soon, unless a transaction stays open for long or a leader is missing. Then the coordinators are asked.
+void await_commit_markers(Host& host, const Cluster& cluster, std::vector<std::string> topics, size_t partition_count) {
   const Instant began = host.now();
   PartitionOffsets open = fetch_bounds(host, cluster, topics, kOffsetLatest);
-  for (Duration pause = Duration::from_ms(5); host.now() - began < Duration::from_s(2); pause = pause * 2) {
+  const bool has_all_leaders = open.size() >= partition_count;
+  for (Duration pause = Duration::from_ms(5); has_all_leaders && host.now() - began < Duration::from_s(2);
+       pause = pause * 2) {
     for (const auto& [partition, stable] :
          fetch_bounds(host, cluster, std::exchange(topics, {}), kOffsetLatest, true)) {
       if (open.contains(partition) && stable >= open[partition]) open.erase(partition);
@@ -173,8 +175,12 @@ class BackupPass {
     attempt("the groups",
             [&] { groups_ = with_denied_groups(host_.await(fetch_group_offsets(source_, is_wanted()))); });
     const auto await_markers = [&] {
-      attempt("whole transactions", [&] { await_commit_markers(host_, source_, topic_names()); });
+      size_t count = 0;
+      for (const auto& [name, topic] : catalog_.topics) count += topic.partition_count;
+      attempt("whole transactions", [&] { await_commit_markers(host_, source_, topic_names(), count); });
     };
+    // With only some topics, the groups of other teams need not be among the readers.
+    if (groups_ && !groups_->denied.empty() && !options_.topics.is_partial()) add_problem(groups_->denied_text());
     if (std::ranges::any_of(topic_names(), holds_positions)) await_markers(), copy_topics(true);
     await_markers();
     const TopicCatalog before = refresh_catalog();
@@ -221,7 +227,11 @@ class BackupPass {
 
   [[nodiscard]] std::vector<std::string> warnings() {
     std::vector<std::string> all = warnings_about(catalog_, source_);
-    if (groups_ && !groups_->denied.empty()) all.push_back(groups_->warning());
+    if (groups_ && options_.topics.is_partial()) all.push_back(groups_->denied_text());
+    if (groups_) all.push_back(groups_->denied_settings_text());
+    std::erase(all, "");
+    if (options_.anew)
+      std::ranges::move(options_.anew->unmatched(catalog_.topics, "the source"), std::back_inserter(all));
     std::ranges::move(options_.topics.unmatched(catalog_.topics, "the source"), std::back_inserter(all));
     if (!catalog_.other_topics.empty())
       all.push_back("left out " + names_text(catalog_.other_topics) + ", as --topics and --exclude ask");
@@ -326,8 +336,10 @@ class BackupPass {
     auto topic = std::make_shared<Topic>(Topic{{source.name}, &source});
     const ArchivedTopic empty{source.id, generation_, generation_, generation_};
     const auto [found, is_new] = state_.topics.try_emplace(source.name, empty);
-    const bool is_asked = options_.anew && options_.anew->matches(source.name) && !planned_.contains(source.name);
-    planned_.insert(source.name);
+    const bool is_asked = options_.anew && options_.anew->matches(source.name) && !finished_.contains(source.name);
+    if (const auto token = MirrorToken::parse(source.mirror_token);
+        token && token->phase == MirrorToken::Phase::restoring)
+      add_problem("topic " + source.name + " lacks records, because it is being restored");
     const bool is_replaced = found->second.id != source.id;
     if (is_replaced) {
       host_.warn("topic " + source.name + " was created again, and is backed up from its beginning. " +
@@ -404,7 +416,7 @@ class BackupPass {
       return fail(topic, task.index, step.is_final ? archived.stop_reason : step.problem), false;
     topic.archived->may_lack_tombstones |= step.may_lack_tombstones;
     // Kafka Streams and persistent queries delete these records as soon as they have no more use for them.
-    const bool is_purged = topic.name.ends_with("-repartition") || holds_positions(topic.name);
+    const bool is_purged = topic.name.ends_with("-repartition") || topic.name.starts_with(kSqlCatalogTopic);
     if (!step.warning.empty() && !is_purged) host_.warn("partition " + read.name() + ": " + step.warning);
     if (task.cursor.end() > archived.end) store(task, step, archived);
     const Offset start = find_offset(starts_, topic.name, task.index).value_or(Offset(0));
@@ -448,6 +460,7 @@ class BackupPass {
   void finish(Topic& topic) {
     writer_.flush(topic.name);
     if (topic.has_failed) return;
+    finished_.insert(topic.name);
     if (topic.archived->first_size == 0) topic.archived->first_size = topic.archived->size;
     if (!topic.anew) return continued_.push_back(topic.source);
     ArchivedTopic& old = state_.topics.at(topic.name);
@@ -527,7 +540,7 @@ class BackupPass {
   int64_t generation_;  // of the topics that are copied from their beginning now
   Timestamp begun_;
   TopicCatalog catalog_;
-  std::set<std::string> planned_;
+  std::set<std::string> finished_;
   // Of this round.
   PartitionOffsets starts_;
   std::optional<FetchedGroups> groups_;
@@ -539,6 +552,11 @@ class BackupPass {
   std::vector<std::string> problems_;
   Progress progress_;
 };
+
+std::string pruning_failure(const Error& error) {
+  return std::string("cannot remove old backups: ") + error.what() +
+         (is_damage(error) ? ". That ends when the backups with this file have expired" : "");
+}
 
 // Continues the newest backup that can be read, under the name of the newest one.
 void find_newest(Host& host, Archive& archive, Newest& newest) {
@@ -591,7 +609,7 @@ Manifest back_up(Host& host, const Cluster& source, Archive& archive, const Back
     for (Pruner pruner(host, archive, *options.keep); pruner.step();) {
     }
   } catch (const Error& error) {
-    newest.manifest.problems.push_back(std::string("cannot remove old backups: ") + error.what());
+    newest.manifest.problems.push_back(pruning_failure(error));
   }
   return newest.manifest;
 }
@@ -634,7 +652,7 @@ void follow(Host& host, const Cluster& source, Archive& archive, BackupOptions o
         if (!pruner->step()) pruner.reset();
       }
     } catch (const Error& error) {
-      host.warn(std::string("cannot remove old backups: ") + error.what());
+      host.warn(pruning_failure(error));
       pruner.reset();
     }
     host.run_until([next] { return next; });

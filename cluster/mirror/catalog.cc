@@ -63,11 +63,22 @@ std::vector<Pattern> compile_patterns(const std::vector<std::string>& texts) {
 Future<GroupOffsets> fetch_offsets_of(const Cluster& cluster, const admin::GroupListing& group, bool requires_stable) {
   GroupOffsets found{.is_share = group.type == "share", .has_members = group.state != "empty" && group.state != "dead"};
   return admin::fetch_committed_offsets(cluster.admin(), group.name, requires_stable)
-      .then([found](admin::CommittedOffsets committed) mutable {
+      .then([found, cluster, name = group.name](admin::CommittedOffsets committed) mutable {
         found.offsets = std::move(committed.offsets);
         found.metadata = std::move(committed.metadata);
         found.copies = std::move(committed.copies);
-        return found;
+        if (!found.is_share || found.offsets.empty()) return Future<GroupOffsets>(found);
+        return admin::fetch_settings(cluster.admin(), {"group", name}, {})
+            .then([found](const std::vector<admin::SettingInfo>& all) mutable {
+              for (const admin::SettingInfo& setting : all) {
+                if (setting.source == "group" && setting.value) found.settings[setting.name] = *setting.value;
+              }
+              return found;
+            })
+            .recover([found](const Error& error) mutable {
+              if (error.code != ErrorCode::group_authorization_failed) throw Error(error);
+              return found.are_settings_denied = true, found;
+            });
       });
 }
 
@@ -100,9 +111,11 @@ Duration SourceTopic::delete_retention() const {
   return Duration::from_ms(found == settings.end() ? 0 : read_integer(found->second).value_or(0));
 }
 
-// Persistent queries have a catalog and state topics. Kafka Connect's name is a convention.
+// Persistent queries have a catalog and state topics. A changelog of Kafka Streams may say that a record was seen, or that a
+// result was sent. Kafka Connect's name is a convention.
 bool holds_positions(std::string_view topic) {
-  return topic == kSqlCatalogTopic || (topic.starts_with(kSqlCatalogTopic) && topic.ends_with("_state")) ||
+  return topic == kSqlCatalogTopic || topic.ends_with("-changelog") ||
+         (topic.starts_with(kSqlCatalogTopic) && topic.ends_with("_state")) ||
          (topic.find("connect") != std::string_view::npos && topic.ends_with("offsets"));
 }
 
@@ -169,8 +182,18 @@ std::string fewer_replicas_text(const TopicCatalog& copies, const std::map<std::
          names_text(names);
 }
 
-std::string FetchedGroups::warning() const {
+std::string FetchedGroups::denied_text() const {
   return denied.empty() ? "" : "groups are not copied without DESCRIBE on them: " + names_text(denied);
+}
+
+std::string FetchedGroups::denied_settings_text() const {
+  std::vector<std::string> names;
+  for (const auto& [name, group] : groups) {
+    if (group.are_settings_denied) names.push_back(name);
+  }
+  return names.empty()
+             ? ""
+             : "the settings of share groups are not copied without DESCRIBE_CONFIGS on them: " + names_text(names);
 }
 
 Future<FetchedGroups> fetch_group_offsets(const Cluster& cluster, std::function<bool(const std::string&)> is_wanted,

@@ -87,12 +87,16 @@ struct GroupOffsets {
   std::map<TopicPartition, Offset> offsets{};
   std::map<TopicPartition, std::string> metadata{};
   std::set<TopicPartition> copies{};  // whose offsets a copier has committed; unknown for a share group
+  Settings settings{};                // only those of a share group, which decide which records it gets
+  bool are_settings_denied = false;
 };
 using Groups = std::map<std::string, GroupOffsets>;
 struct FetchedGroups {
   Groups groups{};
-  std::vector<std::string> denied{};          // that the cluster lists, but does not describe for this user
-  [[nodiscard]] std::string warning() const;  // empty if there are none
+  std::vector<std::string> denied{};  // that the cluster lists, but does not describe for this user
+  // Both are empty if there are none.
+  [[nodiscard]] std::string denied_text() const;
+  [[nodiscard]] std::string denied_settings_text() const;
 };
 // The groups that have offsets in the wanted topics. It fails if a coordinator does not respond. With `requires_stable`
 // it waits for offsets that a transaction may still change.

@@ -102,7 +102,8 @@ class Copier {
   std::set<std::string> moved_groups_;       // that have committed at the target
   std::set<std::string> groups_in_use_;      // whose members at the target have prevented the last copy
   std::optional<Groups> checkpoint_groups_;  // they wait until the records of that moment are copied
-  bool has_checkpoint_ = false;
+  std::optional<Instant> checkpoint_at_;
+  Instant topics_listed_at_;  // the source may have newer topics than the replicator
   bool may_have_deleted_groups_ = true;
   std::optional<size_t> told_group_count_;
   CopiedSchemas copied_schemas_;
@@ -143,6 +144,7 @@ bool Copier::follow_topics() {
                 [&](const std::string& name) { return !target.topics.contains(name) && !promoted_.contains(name); });
   if (!mirrored_.empty() && promoted_.size() == mirrored_.size()) return false;
 
+  const Instant began = host_.now();
   const TopicCatalog source = await(fetch_catalog(source_, is_wanted));
   for (const std::string& warning : warnings_about(source, source_)) replicator_.warn_once(warning);
   for (const std::string& text : options_.topics.unmatched(source.topics, "the source"))
@@ -179,6 +181,7 @@ bool Copier::follow_topics() {
       replicator_.warn_once(std::string("cannot update a mirror: ") + error.what());
     }
   }
+  topics_listed_at_ = began;
   return true;
 }
 
@@ -236,7 +239,9 @@ void Copier::create_topics(const TopicCatalog& source, const TopicCatalog& targe
 Groups Copier::fetch_groups(const Cluster& cluster, bool requires_stable) {
   const auto is_mirrored = [tokens = replicator_.tokens()](const std::string& name) { return tokens.contains(name); };
   FetchedGroups fetched = await(fetch_group_offsets(cluster, is_mirrored, requires_stable));
-  if (!fetched.denied.empty()) replicator_.warn_once(fetched.warning());
+  for (const std::string& text : {fetched.denied_text(), &cluster == &source_ ? fetched.denied_settings_text() : ""}) {
+    if (!text.empty()) replicator_.warn_once(text);
+  }
   return std::move(fetched.groups);
 }
 
@@ -269,7 +274,7 @@ void Copier::leave_moved_groups(Groups& changed) {
   std::erase_if(changed, [](const auto& group) { return group.second.offsets.empty(); });
 }
 
-// Copied offsets that the source has deleted get the offset -1. A list of groups may be older than the copy, and lacks
+// Copied offsets that the source has deleted get the offset -1, unless the group has moved to the target. A list of groups may be older than the copy, and lacks
 // the groups that the user may not describe. So each group is asked again. A topic that the source has deleted keeps its
 // offsets along with its records.
 void Copier::add_deletions(const Groups& groups, Groups& changed) {
@@ -280,36 +285,40 @@ void Copier::add_deletions(const Groups& groups, Groups& changed) {
     for (const auto& entry : copied.offsets) may_have_deleted_groups_ |= !has(groups, name, entry.first);
   }
   if (!may_have_deleted_groups_) return;
+  const auto gone = std::make_shared<Groups>();
+  std::vector<std::string> names;
   for (const auto& [name, present] : fetch_groups(target_, false)) {
-    std::vector<TopicPartition> gone;
+    if (present.has_members || (!present.is_share && present.copies.size() < present.offsets.size())) continue;
     for (const auto& [partition, offset] : present.offsets) {
-      const bool is_copy =
-          present.copies.contains(partition) || (present.is_share && has(copied_groups_, name, partition) &&
-                                                 copied_groups_[name].offsets[partition] == offset);
-      if (is_copy && !has(groups, name, partition)) gone.push_back(partition);
+      const bool is_copy = !present.is_share ||
+                           (has(copied_groups_, name, partition) && copied_groups_[name].offsets[partition] == offset);
+      if (!is_copy || has(groups, name, partition) || !replicator_.copied_end(partition)) continue;
+      if (!gone->contains(name)) names.push_back(name);
+      gone->try_emplace(name, GroupOffsets{present.is_share}).first->second.offsets[partition] = Offset(-1);
     }
-    if (gone.empty()) continue;
-    try {
-      const admin::CommittedOffsets now = await(admin::fetch_committed_offsets(source_.admin(), name, false));
-      std::erase_if(gone, [&](const TopicPartition& partition) { return now.offsets.contains(partition); });
-    } catch (const Error& error) {
-      if (error.code != ErrorCode::group_authorization_failed) throw;
-      continue;
-    }
-    std::vector<std::string> names;
-    for (const TopicPartition& partition : gone) names.push_back(partition.topic);
-    names.erase(std::unique(names.begin(), names.end()), names.end());
-    if (names.empty()) continue;
-    const admin::Metadata source = await(admin::fetch_metadata_with_errors(source_.admin(), names));
-    const Tokens tokens = replicator_.tokens();
-    for (const admin::TopicInfo& topic : source.topics) {
-      if (topic.error != ErrorCode::none ||
-          !admin::OffsetDetails::find(tokens, topic.name).starts_with(source.cluster_id + "/" + topic.id.text()))
-        continue;
-      changed[name].is_share = present.is_share;
-      for (const TopicPartition& partition : gone) {
-        if (partition.topic == topic.name) changed[name].offsets[partition] = Offset(-1);
-      }
+  }
+  if (names.empty()) return;
+  await(for_each_in_turn(std::move(names), 32, [gone, source = source_](const std::string& name) {
+    return admin::fetch_committed_offsets(source.admin(), name, false)
+        .then([gone, name](const admin::CommittedOffsets& now) {
+          for (const auto& entry : now.offsets) gone->at(name).offsets.erase(entry.first);
+          return Done();
+        })
+        .recover([gone, name](const Error& error) {
+          return error.code == ErrorCode::group_authorization_failed ? gone->erase(name), Done() : throw Error(error);
+        });
+  }));
+  const admin::Metadata source = await(admin::fetch_metadata(source_.admin(), {}));
+  const Tokens tokens = replicator_.tokens();
+  std::set<std::string> same_topics;
+  for (const admin::TopicInfo& topic : source.topics) {
+    if (admin::OffsetDetails::find(tokens, topic.name).starts_with(source.cluster_id + "/" + topic.id.text()))
+      same_topics.insert(topic.name);
+  }
+  for (const auto& [name, group] : *gone) {
+    for (const auto& [partition, offset] : group.offsets) {
+      if (same_topics.contains(partition.topic))
+        changed.try_emplace(name, GroupOffsets{group.is_share}).first->second.offsets[partition] = offset;
     }
   }
 }
@@ -330,6 +339,7 @@ StoredGroups Copier::copy_groups(const Groups& groups) {
           admin::OffsetDetails::find(copied.metadata, partition) == metadata)
         continue;
       changed[name].is_share = group.is_share;
+      changed[name].settings = group.settings;
       changed[name].offsets[partition] = offset;
       if (!metadata.empty() || copied.metadata.contains(partition)) changed[name].metadata[partition] = metadata;
     }
@@ -361,7 +371,7 @@ StoredGroups Copier::copy_groups(const Groups& groups) {
 // The offsets of a moment are copied after the records of that moment, which include what the groups have produced.
 // So no application skips work after a failover.
 void Copier::follow_groups() {
-  if (has_checkpoint_ && !replicator_.reach_checkpoint()) return;
+  if (checkpoint_at_ && (topics_listed_at_ < *checkpoint_at_ || !replicator_.reach_checkpoint())) return;
   const std::optional<Groups> due = std::exchange(checkpoint_groups_, std::nullopt);
   std::optional<Error> failure;
   try {
@@ -372,7 +382,7 @@ void Copier::follow_groups() {
     failure = error;
   }
   replicator_.begin_checkpoint();
-  has_checkpoint_ = true;
+  checkpoint_at_ = host_.now();
   if (failure) throw Error(*failure);
   const size_t count = checkpoint_groups_->size();
   if (count >= 2 * told_group_count_.value_or(0) && std::exchange(told_group_count_, count) != count)
@@ -425,8 +435,8 @@ void Copier::copy_access_rules() {
 // --- The mirror
 
 void Copier::mirror(std::function<void()> started) {
-  Periodic topics(host_, Duration::from_s(2));
-  Periodic groups(host_, Duration::from_s(1));
+  Periodic topics(host_, Duration::from_s(1));
+  Periodic groups(host_, Duration::from_ms(500));
   Periodic rules(host_, Duration::from_s(60));
   Periodic schemas(host_, Duration::from_s(5));
   const auto finish = [this](Periodic& task, const char* what, const std::function<void()>& work) {

@@ -180,6 +180,7 @@ void Replicator::on_read(const Read& read) {
   // A problem with appends lasts until one succeeds.
   if (!step.problem.empty() || (step.batches.empty() && read.high_watermark <= partition.end))
     set_problem(read, step.problem);
+  if (step.may_lack_tombstones) partition.source_end = read.high_watermark;  // for the lag in its report
   if (read.error == ErrorCode::none && step.problem.empty() && !read.diverges) {
     if (std::exchange(partition.source_end, read.high_watermark) != read.high_watermark)
       source_changed_at_ = host_.now();

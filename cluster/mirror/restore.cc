@@ -180,8 +180,7 @@ std::optional<Timestamp> find_unfinished_restore(Host& host, Archive& archive, c
 
 // Persistent queries that have gone on must not take an older copy for the topic that they have read.
 bool has_later_queries(const TopicCatalog& target, const RestorePlan& plan) {
-  return target.cluster_id == plan.base().manifest.cluster_id && target.topics.contains(kSqlCatalogTopic) &&
-         !plan.topics.contains(kSqlCatalogTopic);
+  return target.topics.contains(kSqlCatalogTopic) && !plan.topics.contains(kSqlCatalogTopic);
 }
 
 // Gives the plan's topics their tokens.
@@ -237,9 +236,9 @@ void restore_records(Host& host, Archive& archive, const Cluster& target, Restor
 }
 
 // The registry of a cluster that gets only some topics is in use. The last backup has the schemas of the last records,
-// and a deleted topic has its own. With `errors` it goes on after a file that is damaged.
+// and a deleted topic has its own. The source itself keeps its range of ids. With `errors` it goes on after a file that is damaged.
 void restore_schemas(Host& host, Archive& archive, const Cluster* target, RestorePlan& plan, bool is_partial,
-                     std::vector<std::string>* errors) {
+                     bool is_source, std::vector<std::string>* errors) {
   std::vector<std::optional<Part>> parts{plan.base().manifest.schemas, plan.newest().manifest.schemas};
   for (const auto& [name, topic] : plan.topics) parts.push_back(topic->archived->schemas);
   std::set<std::string> seen;
@@ -256,8 +255,9 @@ void restore_schemas(Host& host, Archive& archive, const Cluster* target, Restor
     }
     if (target == nullptr || text.empty()) continue;
     const auto import = [text = std::move(text), target = *target, floor = plan.newest().state.schema_id_floor,
-                         only_adds = is_partial || &part != parts.data()] {
+                         is_source, only_adds = is_partial || &part != parts.data()] {
       std::vector<std::string> warnings = target.import_schemas(text, only_adds);
+      if (is_source) return warnings;
       if (std::string warning = separate_schema_ids(target, text, floor); !warning.empty())
         warnings.push_back(std::move(warning));
       return warnings;
@@ -285,6 +285,7 @@ size_t restore_groups(Host& host, const Cluster& target, RestorePlan& plan) {
         tokens[partition.topic] = topic->second->token;
         const RestorePlan::Partition& restored = topic->second->partitions[partition.partition.value()];
         GroupOffsets& wanted = groups.try_emplace(name, GroupOffsets{group.is_share}).first->second;
+        wanted.settings = group.settings;
         wanted.offsets[partition] = backup->is_cut ? restored.start : std::min(offset, restored.position);
         if (!backup->is_cut && group.metadata.contains(partition))
           wanted.metadata[partition] = group.metadata.at(partition);
@@ -298,6 +299,8 @@ size_t restore_groups(Host& host, const Cluster& target, RestorePlan& plan) {
     plan.warnings.push_back("group " + name + " has members, so its offsets are not restored");
   return groups.size() - stored.in_use.size();
 }
+
+Error no_topic() { return {ErrorCode::unknown_topic_or_partition, "the backup has no topic to restore"}; }
 
 // Says what else the user can do.
 std::string with_choices(Archive& archive, const RestorePlan& plan, const std::string& defect) {
@@ -321,6 +324,7 @@ Restoration restore(Host& host, Archive& archive, const Cluster& target, const R
                    options.until ? options.until : find_unfinished_restore(host, archive, target, options.topics));
   if (!plan.defects.empty() && !options.salvages)
     throw Error(ErrorCode::malformed, with_choices(archive, plan, plan.defects.front()));
+  if (plan.topics.empty() && !options.with_acls && !options.with_quotas) throw no_topic();
   Restoration result{.time = plan.time, .errors = plan.defects};
   result.as_of = plan.newest().is_cut ? plan.time : plan.base().manifest.begun;
   const TopicCatalog present = fetch_all_topics(host, target);
@@ -328,17 +332,20 @@ Restoration restore(Host& host, Archive& archive, const Cluster& target, const R
   std::vector<MirrorTopic> topics;
   try {
     restore_schemas(host, archive, &target, plan, options.topics.is_partial(),
+                    options.topics.is_partial() && present.cluster_id == plan.base().manifest.cluster_id,
                     options.salvages ? &result.errors : nullptr);
     AccessRules rules = plan.base().state.rules;
     if (options.with_acls && rules.acls.empty()) plan.warnings.emplace_back("the backup has no ACLs");
     if (options.with_quotas && rules.quotas.empty()) plan.warnings.emplace_back("the backup has no quotas");
-    std::ranges::move(rules.keep_only(options.with_acls, options.with_quotas), std::back_inserter(plan.warnings));
+    for (const std::string& text : rules.keep_only(options.with_acls, options.with_quotas))
+      plan.warnings.push_back(text + ". With --exclude '.*' that can be done afterwards");
     if (std::string users = host.await(store_access_rules(target, rules)); !users.empty())
       plan.warnings.push_back(std::move(users));
 
     const bool keeps_origins = !has_later_queries(present, plan);
     if (!keeps_origins)
-      plan.warnings.emplace_back("persistent queries of this cluster take the restored topics for new ones");
+      plan.warnings.emplace_back(
+          "persistent queries of this cluster that use the restored topics pause, and have to be created again");
     topics = create_restored_topics(host, target, plan, options.replication_factor, keeps_origins);
     for (const MirrorTopic& topic : topics) {
       result.topics.push_back(topic.name);
@@ -351,7 +358,9 @@ Restoration restore(Host& host, Archive& archive, const Cluster& target, const R
     restore_records(host, archive, target, plan, options, result);
   } catch (const Error& error) {
     if (!is_damage(error) || options.salvages) throw;
-    throw Error(error.code, std::string(error.what()) + ". The same command with --salvage restores what is intact");
+    throw Error(error.code, std::string(error.what()) +
+                                ". The same command with --salvage restores what is intact. For an earlier backup, "
+                                "first delete the unfinished topics, which `ottla mirror status` shows");
   }
   result.group_count = restore_groups(host, target, plan);
   enter_phase(host, target, topics, MirrorToken::Phase::promoting);
@@ -368,7 +377,7 @@ Restoration check_archive(Host& host, Archive& archive, const RestoreOptions& op
     if (!is_damage(error)) throw;
     return {.time = options.until.value_or(host.wall()), .errors = {error.what()}};
   }
-  for (const std::string& warning : plan.warnings) host.warn(warning);
+  if (plan.topics.empty()) throw no_topic();
   Restoration result{.time = plan.time, .errors = plan.defects};
   for (const auto& [name, topic] : plan.topics) result.topics.push_back(name);
   BatchChecker checker(result.errors);
@@ -380,7 +389,8 @@ Restoration check_archive(Host& host, Archive& archive, const RestoreOptions& op
       result.errors.emplace_back(error.what());
     }
   };
-  attempt([&] { restore_schemas(host, archive, scratch, plan, false, &result.errors); });
+  attempt([&] { restore_schemas(host, archive, scratch, plan, false, false, &result.errors); });
+  for (const std::string& warning : plan.warnings) host.warn(warning);  // the later ones are about `scratch`
   if (scratch == nullptr) return result;
   attempt([&] {
     create_restored_topics(host, *scratch, plan, -1, true);

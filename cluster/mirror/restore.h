@@ -26,7 +26,7 @@ struct LostOffsets {
 };
 
 struct Restoration {
-  Timestamp time;  // of the backup, or `until`
+  Timestamp time;     // of the backup, or `until`
   Timestamp as_of{};  // it has the records up to here: the beginning of the backup, or `until`
   std::vector<std::string> topics{};
   int64_t record_count = 0;  // that this call has read; markers are not counted

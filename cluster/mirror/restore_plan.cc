@@ -22,7 +22,7 @@ void choose_backups(Host& host, Archive& archive, std::optional<Timestamp> until
     } catch (const Error& error) {
       if (!is_damage(error)) throw;
       damaged.insert(name);
-      return plan.defects.emplace_back(error.what()), false;
+      return plan.defects.push_back(std::string(error.what()) + ". What only that backup has is lost"), false;
     }
   };
   const auto later =
@@ -57,6 +57,11 @@ void choose_topics(const TopicFilter& filter, RestorePlan& plan) {
       }
       std::shared_ptr<RestorePlan::Topic>& topic = plan.topics[name];
       if (topic == nullptr) topic = std::make_shared<RestorePlan::Topic>(RestorePlan::Topic{{name}, &archived});
+      if (topic->archived->origin != archived.origin) {
+        plan.warnings.push_back("topic " + name +
+                                " is restored as it was before it was created or copied again. --until " +
+                                time_text(backup.manifest.time()) + " restores the later one");
+      }
       for (size_t index = 0; topic->archived->origin == archived.origin && index < archived.partitions.size();
            ++index) {
         if (index == topic->partitions.size()) topic->partitions.push_back({Offset(0), Offset(0)});
@@ -73,10 +78,10 @@ void choose_topics(const TopicFilter& filter, RestorePlan& plan) {
         ", which the source had deleted, or the backup had left out. --topics restores such a topic");
   if (!others.empty()) plan.warnings.push_back("left out " + names_text(others) + ", as --topics and --exclude ask");
   for (const std::string& text : filter.unmatched(plan.topics, "the backup")) {
-    if (plan.topics.empty()) throw Error(ErrorCode::unknown_topic_or_partition, text);
+    if (plan.topics.empty())
+      throw Error(ErrorCode::unknown_topic_or_partition, text + ". An earlier backup may have it, for --until");
     plan.warnings.push_back(text);
   }
-  if (plan.topics.empty()) throw Error(ErrorCode::unknown_topic_or_partition, "the backup has no topic to restore");
 }
 
 // The intact batches at both ends of a damaged extent. No checksum covers the offset of a batch, so they must continue the
@@ -130,9 +135,9 @@ class PlanReader {
 
  private:
   // A damaged index matters only if records are missing without it.
-  Index read_index(const Part& part) {
+  Index read_index(const IndexPart& part) {
     try {
-      return host_.await(archive_.read<Index>(part));
+      return host_.await(archive_.read_index(part));
     } catch (const Error& error) {
       if (!is_damage(error)) throw;
       damage_ = error;

@@ -159,12 +159,19 @@ Future<StoredGroups> store_groups(const Cluster& target, const Groups& groups, c
       details.mirror_sources[partition.topic] = tokens->at(partition.topic);
     const auto attempt = [group, details](admin::Admin once) {
       const auto commit = group.second.is_share ? admin::alter_share_offsets : admin::commit_offsets;
-      return commit(once, group.first, group.second.offsets, details).recover([](const Error& error) -> Done {
-        // The coordinator may not know of a new token yet.
-        throw error.code == kMirrorRefusal
-            ? Error(ErrorCode::coordinator_not_available, std::string(kFencedCopierMessage))
-            : error;
-      });
+      return commit(once, group.first, group.second.offsets, details)
+          .then([once, group](Done) {
+            const Settings& settings = group.second.settings;
+            if (settings.empty()) return Future<Done>(Done());
+            return admin::change_settings(once, {"group", group.first}, {settings.begin(), settings.end()})
+                .then([](const std::vector<admin::SettingInfo>&) { return Done(); });
+          })
+          .recover([](const Error& error) -> Done {
+            // The coordinator may not know of a new token yet.
+            throw error.code == kMirrorRefusal
+                ? Error(ErrorCode::coordinator_not_available, std::string(kFencedCopierMessage))
+                : error;
+          });
     };
     return target.admin(Duration::from_s(10)).retry<Done>(attempt).recover([stored, name = name](const Error& error) {
       const bool has_members = error.code == ErrorCode::unknown_member_id || error.code == ErrorCode::non_empty_group;

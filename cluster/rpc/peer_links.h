@@ -45,8 +45,8 @@ class PeerLinks final : public Links, private EventHandler, private PeerConnecti
  private:
   static constexpr Duration kOwnConnectPriority = Duration::from_ms(200);  // how long its own attempt blocks the peer's
   static constexpr Duration kUnlinkedTimeout = Duration::from_s(5);        // until a caller has identified itself
-  static constexpr Duration kKeepaliveTimeout =
-      Duration::from_s(3);  // then an unresponsive machine's connections break
+  // Then an unresponsive machine's connections break. A saturated network may drop several probes in a row.
+  static constexpr Duration kKeepaliveTimeout = Duration::from_s(7);
   // A saturated network may drop large packets for longer. The control connection notices a machine that is gone.
   static constexpr Duration kDataTimeout = Duration::from_s(30);
   static constexpr Duration kHandshakeTimePerTurn = Duration::from_ms(2);  // of inbound connections

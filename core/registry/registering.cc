@@ -198,6 +198,21 @@ OrRefusal<int32_t> number_after(int32_t highest, std::string_view what) {
   return refuse(Code::not_permitted, "The highest " + std::string(what) + " is in use, so there is no next one");
 }
 
+// Above a floor, the floor itself counts. Ids that were imported from far above it belong to another registry.
+OrRefusal<int32_t> take_next_id(Operation& operation) {
+  constexpr int32_t kOwnRangeSize = 500'000;
+  const std::string_view context = context_of(operation.subject);
+  const int32_t highest = operation.state.highest_id(context);
+  const int32_t floor = operation.state.id_floor();
+  if (floor == 0) return number_after(highest, "id");
+  int32_t id = highest - floor < kOwnRangeSize ? std::max(highest, floor) : floor;
+  do {
+    OTTLA_TRY(id, number_after(id, "id"));
+  } while (operation.state.find_by_id(context, id) != nullptr);
+  write_highest_id(operation.records, State::kAllContexts, id);
+  return id;
+}
+
 OrRefusal<int32_t> next_version_number(const Operation& operation) {
   const VersionPtr latest = operation.state.latest(operation.subject, true);
   return number_after(latest == nullptr ? 0 : latest->number, "version");
@@ -380,7 +395,7 @@ Answer find_or_add_version(Operation& operation) {
   if (const VersionPtr same = deleted.empty() ? state.find_by_content(context_of(subject), content) : deleted.back()) {
     version.id = same->id;
   } else {
-    OTTLA_TRY(version.id, number_after(std::max(state.highest_id(context_of(subject)), state.id_floor()), "id"));
+    OTTLA_TRY(version.id, take_next_id(operation));
   }
   for (const VersionPtr& old : deleted) {
     if (old->id == version.id && state.referrers(*old).empty()) write_version_tombstone(operation.records, *old);

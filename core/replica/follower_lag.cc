@@ -10,6 +10,7 @@ namespace {
 
 // A congested link drops packets. Retransmissions can delay a batch, and then the report, by three seconds each.
 constexpr Duration kRetransmissionDelay = Duration::from_s(6);
+constexpr Duration kSilenceMin = Duration::from_s(1);
 // Until its first large message has arrived, a link may be as slow as this without being known as congested.
 constexpr int64_t kSlowBytesPerMs = 128;
 
@@ -66,6 +67,8 @@ void FollowerLag::watch_link(const std::array<SendWindow, kReplicationWindowCoun
     waits_for_link_ = (*windows)[static_cast<size_t>(awaited_.window)].received() < awaited_.count;
   }
   if (has_waited || waits_for_link_) stalled_since_ = std::max(stalled_since_, std::min(window.silent_since(), now));
+  // TCP may back off for long on a congested link. If the other end is gone, the link closes or the node is fenced.
+  if (window.is_congested(now) && now - std::min(window.silent_since(), now) > kSilenceMin) stalled_since_ = now;
   link_delay_ = delay_of(window, now);
 }
 

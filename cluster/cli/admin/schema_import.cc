@@ -94,7 +94,11 @@ void renumber_taken_versions(RegistryClient& target, const std::string& subject,
   }
   for (SourceVersions::node_type& version : taken) {
     const int32_t id = *integer_member(version.mapped().json, "id");
-    if (std::ranges::any_of(ids, [&](const auto& present) { return present.second == id; })) continue;
+    const auto holder = std::ranges::find(ids, id, [](const auto& present) { return present.second; });
+    if (holder != ids.end()) {
+      expect_same(target, {subject, holder->first}, version.mapped());
+      continue;
+    }
     report.renumbered.push_back(version_text(version.key()) + " is another schema at the target. The source's one is " +
                                 "copied as a deleted version, so that its id " + std::to_string(id) + " answers");
     version.key().second = ids.rbegin()->first + 1;

@@ -167,8 +167,8 @@ int verify_backup(const ArchiveOptions& options) {
     print_damage(found);
     print_wrapped("Read " + count_text(found.record_count, "record") + " of " +
                   count_text(found.topics.size(), "topic") + " from " + count_text(found.object_count, "object") +
-                  ". The backup of " + mirror::time_text(found.time) +
-                  (found.errors.empty() ? " can be restored." : " cannot be restored in full."));
+                  (found.errors.empty() ? ". The backup of " + mirror::time_text(found.time) + " can be restored."
+                                        : ". A restore fails, or needs --salvage or an earlier --until."));
   }
   return found.errors.empty() ? 0 : kVerifyFailed;
 }

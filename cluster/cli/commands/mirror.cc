@@ -152,6 +152,10 @@ void fail_over_mirrors(const MirrorOptions& options) {
   MirrorTopics mirrors;
   const mirror::Promotion done = host.run("; `ottla mirror status` shows whether the failover must be repeated", [&] {
     mirrors = mirror::choose_mirrors(host.await(admin::fetch_mirror_status(target.admin())), copy.topics);
+    for (const admin::MirrorTopic& topic : mirrors) {
+      if (!topic.problem.empty())
+        host.warn("topic " + topic.name + " was stalled, and may lack more: " + topic.problem);
+    }
     return mirror::fail_over(host, target, mirrors);
   });
   if (options.json)

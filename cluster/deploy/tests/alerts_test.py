@@ -411,13 +411,11 @@ def test_a_node_has_no_token_issuer_and_too_few_replicas_for_its_audit_log(nodes
 
 
 @causes("BackupOld", "BackupIncomplete")
-def test_backups_lack_a_topic_and_then_fail(nodes, fire):
+def test_backups_lack_the_schemas_and_then_fail(nodes, fire):
     archive = nodes[1].folder / "archive"
-    options = ["--interval=1s", "--metrics=127.0.0.1:9405", "--topics=replaced", "--bootstrap-server", nodes.address]
-    nodes.run("topic", "create", "replaced")
-    nodes.run("backup", str(archive), "--topics=replaced")
-    nodes.run("topic", "delete", "replaced")
-    nodes.run("topic", "create", "replaced")
+    options = ["--interval=1s", "--metrics=127.0.0.1:9405", "--topics=saved", "--bootstrap-server", nodes.address]
+    options += [f"--schema-registry=http://127.0.0.1:{stable_port()}"]
+    nodes.run("topic", "create", "saved")
 
     def take_the_archive_away():
         if "BackupIncomplete" in firing():

@@ -83,10 +83,13 @@ TEST(HttpUrl, has_a_user_a_host_and_a_prefix) {
 TEST(HttpClient, has_a_proxy_for_the_servers_that_are_not_exempt) {
   ::setenv("https_proxy", "proxy:3128", 1);
   ::setenv("no_proxy", "Inside.example, .corp,other:8443 10.0.0.0/9,fd00::/8", 1);
-  const auto proxy_of = [](const std::string& server) { return find_proxy(HttpUrl::parse("https://" + server).value()); };
+  const auto proxy_of = [](const std::string& server) {
+    return find_proxy(HttpUrl::parse("https://" + server).value());
+  };
   for (const char* server : {"s3.example", "notinside.example", "other", "10.128.0.1", "[fe80::1]"})
     EXPECT_EQ(proxy_of(server)->value_or(HttpUrl()).text(), "http://proxy:3128") << server;
-  for (const char* server : {"inside.example", "a.inside.example", "a.corp", "other:8443", "10.127.0.1", "[fd00::1]", "localhost"})
+  for (const char* server :
+       {"inside.example", "a.inside.example", "a.corp", "other:8443", "10.127.0.1", "[fd00::1]", "localhost"})
     EXPECT_FALSE(proxy_of(server)->has_value()) << server;
   ::setenv("https_proxy", "socks5://me:secret@proxy", 1);
   EXPECT_THAT(proxy_of("s3.example").error(), testing::Not(testing::HasSubstr("secret")));

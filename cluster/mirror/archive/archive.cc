@@ -73,6 +73,14 @@ std::optional<Manifest> Archive::find_last_good(std::span<const std::string> nam
   return std::nullopt;
 }
 
+Future<Index> Archive::read_index(const IndexPart& part) {
+  return read<Index>(part).recover([this, copy = part.copy()](const Error& error) {
+    if (!is_damage(error)) throw Error(error);
+    return read<Index>(copy).recover(
+        [error](const Error& second) -> Index { throw is_damage(second) ? error : second; });
+  });
+}
+
 Future<Manifest> Archive::read_manifest(const std::string& name) {
   const std::string key = std::string(kManifestsFolder) + "/" + name;
   const auto call = [bucket = bucket_, key, name] {

@@ -37,6 +37,8 @@ class Archive {
   Future<T> read(const Part& part) {
     return get(part).then([url = url(part.key)](const std::string& text) { return decode_file(text, url, T()); });
   }
+  // Reads the copy if the index is damaged.
+  Future<Index> read_index(const IndexPart& part);
   Future<Manifest> read_manifest(const std::string& name);
 
   // The last of these manifests that is good and has its state. It waits for them.

@@ -67,7 +67,10 @@ bool ArchiveWriter::should_commit() const {
 }
 
 IndexPart ArchiveWriter::store_index(const Index& index) {
-  IndexPart part{archive_.store("index", encode(index))};
+  const std::string text = encode(index);
+  IndexPart part{archive_.store("index", text)};
+  Part copy = part.copy();
+  host_.await(archive_.put(copy, text));
   for (const ArchivedObject& object : index) part.extent_count += std::ssize(object.extents);
   return part;
 }
@@ -77,7 +80,7 @@ void ArchiveWriter::rewrite(Manifest& next, size_t first, size_t count, const Ar
   Index merged;
   for (size_t at = first; at < first + count; ++at) {
     try {
-      std::ranges::move(host_.await(archive_.read<Index>(indexes[at])), std::back_inserter(merged));
+      std::ranges::move(host_.await(archive_.read_index(indexes[at])), std::back_inserter(merged));
     } catch (const Error& error) {
       if (!is_damage(error)) throw;
       const int64_t written = time_of_name(indexes[at].key.substr(indexes[at].key.find('/') + 1))->ms();

@@ -54,6 +54,12 @@ void write_part_object(JsonWriter& json, const Part& part) {
   json.begin_object(), write_part(json, part), json.end_object();
 }
 
+void write_settings(JsonWriter& json, const Settings& settings) {
+  json.key("settings"), json.begin_object();
+  for (const auto& [name, value] : settings) json.key(name), json.string(value);
+  json.end_object();
+}
+
 void write_topic(JsonWriter& json, const std::string& name, const ArchivedTopic& topic) {
   json.begin_object();
   json.key("name"), json.string(name);
@@ -66,10 +72,8 @@ void write_topic(JsonWriter& json, const std::string& name, const ArchivedTopic&
   if (topic.may_lack_tombstones) json.key("mayLackTombstones"), json.boolean(true);
   if (topic.missing_since) json.key("missingSince"), json.number(topic.missing_since->ms());
   if (topic.schemas) json.key("schemas"), write_part_object(json, *topic.schemas);
-  json.key("replicas"), json.number(topic.replica_count);
-  json.key("settings"), json.begin_object();
-  for (const auto& [setting, value] : topic.settings) json.key(setting), json.string(value);
-  json.end_object();
+  if (topic.replica_count > 0) json.key("replicas"), json.number(topic.replica_count);
+  write_settings(json, topic.settings);
   write_list(json, "partitions", topic.partitions, [&](const ArchivedPartition& partition) {
     json.begin_object();
     json.key("start"), json.number(partition.start.value());
@@ -90,6 +94,7 @@ void write_group(JsonWriter& json, const std::string& name, const GroupOffsets& 
   json.begin_object();
   json.key("name"), json.string(name);
   json.key("share"), json.boolean(group.is_share);
+  if (!group.settings.empty()) write_settings(json, group.settings);
   write_list(json, "offsets", group.offsets, [&](const auto& entry) {
     json.begin_array();
     json.string(entry.first.topic), json.number(entry.first.partition.value()), json.number(entry.second.value());
@@ -189,7 +194,7 @@ ArchivedTopic read_topic(const Field& field) {
                       field["mayLackTombstones"].is_true()};
   if (field["missingSince"].exists()) topic.missing_since = field["missingSince"].time();
   if (field["schemas"].exists()) topic.schemas = read_part(field["schemas"], kMetadataFolder);
-  topic.replica_count = field["replicas"].number<int32_t>();
+  if (field["replicas"].exists()) topic.replica_count = field["replicas"].number<int32_t>();
   field["settings"].for_each_member(
       [&](const std::string& name, const Field& value) { topic.settings[name] = value.text(); });
   field["partitions"].for_each([&](const Field& entry) {
@@ -259,11 +264,13 @@ std::string encode(const Manifest& manifest) {
     json.key("groups"), json.number(manifest.group_count);
     json.key("addedBytes"), json.number(manifest.added_size);
     write_list(json, "problems", manifest.problems, [&](const std::string& problem) { json.string(problem); });
-    write_list(json, "warnings", manifest.warnings, [&](const std::string& warning) { json.string(warning); });
+    if (!manifest.warnings.empty())
+      write_list(json, "warnings", manifest.warnings, [&](const std::string& warning) { json.string(warning); });
     json.key("state"), write_part_object(json, manifest.state);
     json.key("schemas"), manifest.schemas ? write_part_object(json, *manifest.schemas) : json.null();
-    write_list(json, "earlierSchemas", manifest.earlier_schemas,
-               [&](const Part& part) { write_part_object(json, part); });
+    if (!manifest.earlier_schemas.empty())
+      write_list(json, "earlierSchemas", manifest.earlier_schemas,
+                 [&](const Part& part) { write_part_object(json, part); });
     write_list(json, "indexes", manifest.indexes, [&](const IndexPart& index) {
       json.begin_object(), write_part(json, index), json.key("extents"), json.number(index.extent_count),
           json.end_object();
@@ -282,9 +289,11 @@ void decode(std::string_view text, Manifest& manifest) {
   manifest.group_count = root["groups"].number();
   manifest.added_size = root["addedBytes"].number();
   root["problems"].for_each([&](const Field& problem) { manifest.problems.push_back(problem.text()); });
-  root["warnings"].for_each([&](const Field& warning) { manifest.warnings.push_back(warning.text()); });
-  root["earlierSchemas"].for_each(
-      [&](const Field& part) { manifest.earlier_schemas.push_back(read_part(part, kMetadataFolder)); });
+  if (root["warnings"].exists())
+    root["warnings"].for_each([&](const Field& warning) { manifest.warnings.push_back(warning.text()); });
+  if (root["earlierSchemas"].exists())
+    root["earlierSchemas"].for_each(
+        [&](const Field& part) { manifest.earlier_schemas.push_back(read_part(part, kMetadataFolder)); });
   manifest.state = read_part(root["state"], kMetadataFolder);
   root.check(json.find("schemas") != nullptr);
   if (root["schemas"].exists()) manifest.schemas = read_part(root["schemas"], kMetadataFolder);
@@ -298,7 +307,7 @@ std::string encode(const ArchivedState& state) {
     write_list(json, "topics", state.topics, [&](const auto& topic) { write_topic(json, topic.first, topic.second); });
     write_list(json, "groups", state.groups, [&](const auto& group) { write_group(json, group.first, group.second); });
     write_rules(json, state.rules);
-    json.key("schemaIdFloor"), json.number(state.schema_id_floor);
+    if (state.schema_id_floor > 0) json.key("schemaIdFloor"), json.number(state.schema_id_floor);
   });
 }
 
@@ -312,6 +321,9 @@ void decode(std::string_view text, ArchivedState& state) {
   root["groups"].for_each([&](const Field& entry) {
     GroupOffsets& group = state.groups[entry["name"].text()];
     group.is_share = entry["share"].is_true();
+    if (entry["settings"].exists())
+      entry["settings"].for_each_member(
+          [&](const std::string& name, const Field& value) { group.settings[name] = value.text(); });
     entry["offsets"].for_each([&](const Field& offset) {
       const TopicPartition partition{offset.at(0).text(), PartitionIndex(offset.at(1).number<int32_t>())};
       group.offsets[partition] = Offset(offset.at(2).number(INT64_MAX));
@@ -319,7 +331,7 @@ void decode(std::string_view text, ArchivedState& state) {
     });
   });
   state.rules = read_rules(root);
-  state.schema_id_floor = root["schemaIdFloor"].number<int32_t>();
+  if (root["schemaIdFloor"].exists()) state.schema_id_floor = root["schemaIdFloor"].number<int32_t>();
 }
 
 std::string encode(const Index& index) {

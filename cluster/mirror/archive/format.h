@@ -83,6 +83,9 @@ struct ArchivedState {
 
 struct IndexPart : Part {
   int64_t extent_count = 0;
+
+  // One index names the objects of many backups, so it is stored twice.
+  [[nodiscard]] Part copy() const { return {key + ".copy", size, crc}; }
 };
 
 struct Manifest {

@@ -45,7 +45,7 @@ bool Pruner::step() {
     removed_count_ += run_some(host_, removals_, [&](const std::string& key) { return archive_.remove(key); }).size();
   } else if (!unread_indexes_.empty()) {
     for (const Index& index :
-         run_some(host_, unread_indexes_, [&](const Part& part) { return archive_.read<Index>(part); })) {
+         run_some(host_, unread_indexes_, [&](const IndexPart& part) { return archive_.read_index(part); })) {
       for (const ArchivedObject& object : index) name(object);
     }
   } else if (!unread_manifests_.empty()) {
@@ -54,8 +54,8 @@ bool Pruner::step() {
       name(manifest.state);
       if (manifest.schemas) name(*manifest.schemas);
       for (const Part& schemas : manifest.earlier_schemas) name(schemas);
-      for (const Part& index : manifest.indexes) {
-        if (seen_indexes_.insert(index.key).second) name(index), unread_indexes_.push_back(index);
+      for (const IndexPart& index : manifest.indexes) {
+        if (seen_indexes_.insert(index.key).second) name(index), name(index.copy()), unread_indexes_.push_back(index);
       }
     }
   } else if (!unlisted_folders_.empty()) {

@@ -34,7 +34,7 @@ class Pruner {
   Timestamp now_;
   std::deque<std::string> removals_;  // keys
   std::deque<std::string> unread_manifests_;
-  std::deque<Part> unread_indexes_;
+  std::deque<IndexPart> unread_indexes_;
   std::set<std::string> seen_indexes_;
   std::vector<size_t> named_;  // hashes of keys; a collision keeps a file
   size_t sorted_count_ = 0;    // of these

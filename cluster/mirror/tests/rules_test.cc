@@ -309,6 +309,7 @@ TEST_F(CopyRules, a_restore_ends_at_the_moment_that_is_named) {
 TEST_F(CopyRules, a_damaged_or_missing_file_is_named) {
   for (const char* value : {"a", "b", "c"}) write({value}), backup();
   const Manifest newest = backup();
+  clusters.bucket->files.erase(newest.indexes.front().copy().key);
   std::vector<std::string> keys = keys_in("objects/");
   keys.insert(keys.end(), {newest.state.key, newest.indexes.front().key});
   for (const std::string& key : keys) {
@@ -589,6 +590,8 @@ TEST_F(CopyRules, backups_go_on_after_damage_and_become_whole_again) {
   const Manifest next = backup();
   EXPECT_THAT(warnings, HasSubstr("continues an earlier one"));
   clusters.bucket->files.erase(next.indexes.at(0).key);
+  EXPECT_THAT(check().errors, testing::IsEmpty()) << "one damaged index loses records";
+  clusters.bucket->files.erase(next.indexes[0].copy().key);
   EXPECT_THAT(backup().problems, testing::Contains(HasSubstr(next.indexes[0].key + " is missing")));
   BackupOptions anew;
   anew.anew = TopicFilter();

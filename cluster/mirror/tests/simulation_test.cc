@@ -49,7 +49,7 @@ class SourceLoad {
                                {"delete.retention.ms", "31536000000"}};
       for (const NewTopic& topic :
            {NewTopic{"plain", 2, -1, kept}, NewTopic{"paid", 2, -1, kept}, NewTopic{"keyed", 1, -1, compacted},
- NewTopic{kResults.topic, 1, -1, kept}, NewTopic{kPositions.topic, 1, -1, kept}})
+            NewTopic{kResults.topic, 1, -1, kept}, NewTopic{kPositions.topic, 1, -1, kept}})
         process.await(admin::create_topic(process.source.admin(), topic, true));
     });
     plain_ = &client_.client().add_producer(
@@ -62,10 +62,10 @@ class SourceLoad {
     clusters.on_step = [this] { step(); };
   }
   ~SourceLoad() {
- clusters_.on_step = nullptr;
- committer_->kill();
- if (replacer_ != nullptr) replacer_->kill();
- }
+    clusters_.on_step = nullptr;
+    committer_->kill();
+    if (replacer_ != nullptr) replacer_->kill();
+  }
 
   void replace_a_topic_repeatedly() {
     replacer_ = &clusters_.start([this](SimProcess& process) {
@@ -129,7 +129,8 @@ class SourceLoad {
   bool write_results(SimProcess& process, Offset position) {
     process.run_until([&] { return client_.wakeup(), application_->is_ready() ? Instant() : Instant::never(); });
     if (!application_->is_in_transaction()) (void)application_->begin_transaction();
-    for (const TopicPartition& partition : {kResults, kPositions}) send_number(*application_, partition, position.value());
+    for (const TopicPartition& partition : {kResults, kPositions})
+      send_number(*application_, partition, position.value());
     for (bool commits = true;; commits = false) {
       const auto outcome = std::make_shared<std::optional<ErrorCode>>();
       application_->end_transaction(commits, {}, Instant::never(), [outcome](ErrorCode error) { *outcome = error; });

@@ -32,10 +32,18 @@ ClusterView::KnownBroker ClusterView::look_up(BrokerId broker) const {
 
 const ListenerImage* ClusterView::endpoint(BrokerId broker) const { return look_up(broker).endpoint; }
 
+// A drained broker is the last choice: librdkafka's admin client would wait for it after it has stopped for good.
 BrokerId ClusterView::controller(BrokerId self) const {
-  if (endpoint(self) != nullptr) return self;
-  for (const auto& [id, broker] : image_.brokers()) {
-    if (endpoint(id) != nullptr) return id;
+  for (const bool takes_drained : {false, true}) {
+    const auto fits = [&](BrokerId id) {
+      const BrokerImage* broker = look_up(id).image;
+      return endpoint(id) != nullptr &&
+             (takes_drained || broker->cordoned.empty() || broker->cordoned != broker->directories);
+    };
+    if (fits(self)) return self;
+    for (const auto& [id, broker] : image_.brokers()) {
+      if (fits(id)) return id;
+    }
   }
   return kNoBroker;
 }

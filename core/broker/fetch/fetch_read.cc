@@ -186,7 +186,11 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
   read.response.high_watermark = replica.high_watermark().value();
   read.response.last_stable_offset = replica.last_stable_offset().value();
   read.response.log_start_offset = log.log_start().value();
-  if (limits.includes_compaction) read.response.ottla_removed_tombstones_end = log.removed_tombstones_end().value();
+  // What this replica has copied as a follower may have been compacted before.
+  if (limits.includes_compaction && !log.epochs().empty()) {
+    read.response.ottla_removed_tombstones_end =
+        std::max(log.removed_tombstones_end(), log.epochs().lines().back().start_offset).value();
+  }
   if (limits.isolation == Isolation::committed) read.response.aborted_transactions = wire::empty;
   // This comes before the check against the log's end: a reader whose epoch ended earlier learns where, even if it is
   // beyond that end.

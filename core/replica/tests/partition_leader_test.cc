@@ -195,10 +195,9 @@ TEST_F(PartitionLeaderTest, keeps_a_follower_whose_batches_wait_for_a_link_that_
     link().on_received(second * 1000, now_);
     ASSERT_EQ(requested_isr(), Ids()) << second;
   }
-  // The link is congested, so it gets six seconds for retransmissions.
-  for (int second = 1; second <= 9; ++second) {
+  for (int second = 21; second <= 30; ++second) {
     pass_a_second();
-    EXPECT_EQ(requested_isr(), second < 9 ? Ids() : (Ids{1, 2})) << "the link is silent for " << second;
+    EXPECT_EQ(requested_isr(), second < 30 ? Ids() : (Ids{1, 2})) << "the congested link is silent at " << second;
   }
 }
 
