@@ -296,10 +296,13 @@ def test_producers_fill_their_memory(nodes, fire):
     node, settings = nodes[1], nodes[1].settings
     node.settings = settings | {"ottla.memory.budget.bytes": 128 << 20}
     restart(node)
-    nodes.run("topic", "create", "crowded", "--partitions", "1", "--replication-factor", "1")
-    nodes.run("topic", "reassign", "crowded", "--partition", "0", "--replicas", "1")
-    assert eventually(lambda: send_from_new_producers(node.address, "crowded", [0], 0, 1) == {0: 1})
-    send_from_new_producers(node.address, "crowded", [0], 1, int(node.metrics()["ottla_memory_producers_max"]))
+    partitions = range(4)  # one partition remembers fewer producers than the node may
+    nodes.run("topic", "create", "crowded", "--partitions", "4", "--replication-factor", "1")
+    for partition in partitions:
+        nodes.run("topic", "reassign", "crowded", "--partition", str(partition), "--replicas", "1")
+    assert eventually(lambda: send_from_new_producers(node.address, "crowded", partitions, 0, 1) == {0: 4})
+    count = int(node.metrics()["ottla_memory_producers_max"]) // len(partitions)
+    send_from_new_producers(node.address, "crowded", partitions, 1, count)
     fire()
     nodes.run("topic", "delete", "crowded")
     node.settings = settings
