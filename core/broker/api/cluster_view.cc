@@ -1,6 +1,7 @@
 #include "core/broker/api/cluster_view.h"
 
 #include "core/broker/health/isolation_check.h"
+#include "core/controller/replica_placer.h"
 #include "core/replica/replica_manager.h"
 
 namespace ottla {
@@ -36,9 +37,7 @@ const ListenerImage* ClusterView::endpoint(BrokerId broker) const { return look_
 BrokerId ClusterView::controller(BrokerId self) const {
   for (const bool takes_drained : {false, true}) {
     const auto fits = [&](BrokerId id) {
-      const BrokerImage* broker = look_up(id).image;
-      return endpoint(id) != nullptr &&
-             (takes_drained || broker->cordoned.empty() || broker->cordoned != broker->directories);
+      return endpoint(id) != nullptr && (takes_drained || !is_cordoned(image_, id));
     };
     if (fits(self)) return self;
     for (const auto& [id, broker] : image_.brokers()) {

@@ -275,7 +275,26 @@ bool FaultInjector::stop_process(size_t node) {
 
 void FaultInjector::on_stopped(size_t node) {
   if (machines_[node].power_cut_pending) return cut_power(node);
-  needs_restart(node) ? restart_if_needed(node) : restart(node);
+  if (needs_restart(node)) return restart_if_needed(node);
+  if (world_.machine(node).disk_count() > 1 && prng_.chance(1, 3)) move_folder(node);
+  restart(node);
+}
+
+// A full or failing disk may have left records only in its journal. The node would refuse to start after their move.
+void FaultInjector::move_folder(size_t node) {
+  SimMachine& machine = world_.machine(node);
+  if (partitions_.empty() || had_io_error(node) || machines_[node].has_failed_disk || plan_.has(Fault::full_disk))
+    return;
+  const std::string folder = prng_.pick(std::span(partitions_)).text();
+  std::vector<DiskImage> files = machine.copy_disks();
+  const auto from =
+      std::ranges::find_if(files, [&](const DiskImage& disk) { return !disk.paths(folder + "/", "").empty(); });
+  if (from == files.end()) return;
+  DiskImage& to = std::next(from) == files.end() ? files.front() : *std::next(from);
+  for (const std::string& path : from->paths(folder + "/", "")) to.files.insert(from->files.extract(path));
+  world_.trace().record(id_of(node), "has " + folder + " moved to another disk");
+  machine.restore_disks(files);
+  machines_[node].io_errors_at_boot = 0;
 }
 
 void FaultInjector::restart(size_t node) {

@@ -73,6 +73,7 @@ class FaultInjector {
   void cut_power_during_io(size_t node);
   bool stop_process(size_t node);
   void on_stopped(size_t node);
+  void move_folder(size_t node);
   void restart(size_t node);
   void record_losses(size_t node);
   [[nodiscard]] Invariants::PartitionFilter partitions_on(size_t node) const;

@@ -20,7 +20,8 @@ OTTLA_FAULT(eager_balancer, shape, spare_broker, 66, "A node counts as dead duri
 OTTLA_FAULT(kill, crash, nothing, 70, "A process is killed")
 OTTLA_FAULT(power_cut, crash, nothing, 60, "A machine loses power")
 OTTLA_FAULT(power_cut_during_io, crash, nothing, 40, "A machine loses power between two changes of a disk")
-OTTLA_FAULT(clean_stop, crash, nothing, 50, "A process gets SIGTERM")
+OTTLA_FAULT(clean_stop, crash, nothing, 50,
+            "A process gets SIGTERM. An operator may then move a partition's folder to another disk")
 
 OTTLA_FAULT(client_disconnect, frequent, nothing, 70, "A client loses its connections")
 OTTLA_FAULT(client_pause, frequent, nothing, 60, "A client neither sends nor reads")
