@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/metadata/mirror_topics.h"
 #include "core/model/topic_name.h"
 #include "core/wire/internal_records.h"
 #include "core/wire/messages/08_offset_commit.h"
@@ -184,7 +183,7 @@ Future<CommittedOffsets> fetch_consumer_offsets(Admin admin, const std::string& 
             const TopicPartition name{std::string(topic.name.view()), PartitionIndex(partition.partition_index)};
             committed.offsets[name] = Offset(partition.committed_offset);
             if (!partition.metadata.or_empty().empty()) committed.metadata[name] = partition.metadata->view();
-            if (LeaderEpoch(partition.committed_leader_epoch) == kCopiedOffsetEpoch) committed.copies.insert(name);
+            if (partition.committed_leader_epoch == wire::kCopiedOffsetEpoch) committed.copies.insert(name);
           }
         }
         return committed;
@@ -462,8 +461,7 @@ Future<Done> commit_offsets(Admin admin, std::string group, std::map<TopicPartit
           partition.partition_index = name.partition.value();
           partition.committed_offset = offset.value();
           partition.committed_metadata = OffsetDetails::find(details.metadata, name);
-          if (details.mirror_sources.contains(name.topic))
-            partition.committed_leader_epoch = kCopiedOffsetEpoch.value();
+          if (details.mirror_sources.contains(name.topic)) partition.committed_leader_epoch = wire::kCopiedOffsetEpoch;
           topics[count].ottla_mirror_source = OffsetDetails::find(details.mirror_sources, name.topic);
           topics[count++].name = std::string_view(name.topic);
         }

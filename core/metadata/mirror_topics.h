@@ -26,10 +26,6 @@ inline bool is_fenced_copier(const MetadataImage& image, std::string_view topic,
   return !claimed.empty() && claimed != mirror_source_of(image, topic);
 }
 
-// A copier commits the offsets of groups with this leader epoch, which tells them from those of the group's own members.
-// Other clients see no epoch. With this epoch, the offset -1 deletes the committed one.
-inline constexpr LeaderEpoch kCopiedOffsetEpoch{-2};
-
 // For a fenced copier, and for all other writers of a mirror topic.
 inline constexpr ErrorCode kMirrorRefusal = ErrorCode::policy_violation;
 inline constexpr std::string_view kFencedCopierMessage =

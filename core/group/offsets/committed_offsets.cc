@@ -7,7 +7,6 @@
 
 #include "core/group/offsets/offset_commit_response.h"
 #include "core/group/state/group_records.h"
-#include "core/metadata/mirror_topics.h"
 
 namespace ottla {
 
@@ -64,7 +63,7 @@ void CommittedOffsets::commit(const Request& request, ErrorCode validation_error
         if (partition.commit_timestamp != kNow) offset.committed_at = Timestamp::from_ms(partition.commit_timestamp);
       }
       const OffsetKeyView key(request.group_id.view(), image->name, index);
-      const bool is_deletion = offset.leader_epoch == kCopiedOffsetEpoch && offset.offset == Offset(-1);
+      const bool is_deletion = offset.leader_epoch.value() == wire::kCopiedOffsetEpoch && offset.offset == Offset(-1);
       is_deletion ? add_offset_tombstone(records, key) : add_offset(records, key, offset);
     }
   }
@@ -153,7 +152,7 @@ void CommittedOffsets::fetch_partition(const OffsetKeyView& key, bool require_st
   if (committed == nullptr) return fill_no_offset(key.partition.value(), out);
   out.partition_index = key.partition.value();
   out.committed_offset = committed->offset.value();
-  if (marks_copies || committed->leader_epoch != kCopiedOffsetEpoch)
+  if (marks_copies || committed->leader_epoch.value() != wire::kCopiedOffsetEpoch)
     out.committed_leader_epoch = committed->leader_epoch.value();
   out.metadata = std::string_view(committed->metadata);
 }

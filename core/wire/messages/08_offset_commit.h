@@ -21,6 +21,10 @@
 
 namespace ottla::wire {
 
+// A mirror commits offsets with this leader epoch, which distinguishes them from those of the group's own members.
+// Other clients see no epoch. With this epoch, the offset -1 deletes the committed offset.
+inline constexpr int32_t kCopiedOffsetEpoch = -2;
+
 struct OffsetCommitRequest {
   static constexpr Api kApi{8, between(0, 10), since(8)};
 

@@ -40,7 +40,7 @@ struct OffsetFetchRequest {
     Nullable<String> member_id;             // null: not a member
     int32_t member_epoch = -1;              // -1: not a member
     Nullable<Array<Topic>> topics = empty;  // null: all that the group has committed
-    bool ottla_marks_copies = false;        // with kCopiedOffsetEpoch; see core/metadata/mirror_topics.h
+    bool ottla_marks_copies = false;        // with kCopiedOffsetEpoch of OffsetCommit
 
     static constexpr auto fields() {
       using M = Group;
