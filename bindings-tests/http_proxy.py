@@ -30,7 +30,7 @@ def _as_for_the_server(data):
 
 @contextlib.contextmanager
 def running():
-    """Its `url` has a user. `seen` has the first method and the host of each connection, and whether it had the user."""
+    """Its `url` has a user. `seen` lists each connection's first method, its host, and whether it named the user."""
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), _Tunnel) as proxy:
         proxy.daemon_threads, proxy.seen = True, set()
         proxy.url = f"http://me:pw@127.0.0.1:{proxy.server_address[1]}"

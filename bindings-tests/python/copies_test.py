@@ -458,7 +458,10 @@ def test_bad_input_is_named(target, tmp_path, call, error, text):
 
 
 class Aws(http.server.BaseHTTPRequestHandler):
-    """S3, STS, the agent of a container, and the metadata service. It checks no signature; `make stress-s3` runs real stores."""
+    """S3, STS, the agent of a container, and the metadata service.
+
+    It checks no signature; `make stress-s3` runs real stores.
+    """
 
     protocol_version = "HTTP/1.1"
     wbufsize = -1
