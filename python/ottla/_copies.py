@@ -267,7 +267,7 @@ class Mirror:
         return _run(["mirror", "status", *self._options], self._clusters(with_source=False))
 
     def verify(self) -> dict[str, Any]:
-        """Compares all records and schemas, also after a promotion. The list "differences" is empty if they are the same.
+        """Compares all records and schemas, also after a promotion. The list "differences" is empty if they match.
 
         "uncompared" counts the records of compacted topics that only one side still has.
         """
@@ -343,7 +343,7 @@ class Archive:
         return _run(["backup", "list", self._location], {})
 
     def verify(self, *, until: _Moment | None = None) -> dict[str, Any]:
-        """Checks that the backup can be restored. The list "errors" says why not, and "lost" has the damaged offsets."""
+        """Checks that the backup can be restored. In the result, "errors" says why not, and "lost" lists offsets."""
         return _run(["backup", "verify", self._location, *_until(until), *self._options], {})[0]
 
     def restore(
@@ -361,7 +361,7 @@ class Archive:
                   the offsets that are missing
 
         The topics get retention.ms=-1, and the result has what they had in "retentionMs". Its "warnings" name what
-        else was left out or changed. Raises a TopicExistsError before it changes anything if the cluster has one of them.
+        else was left out or changed. If one of the topics exists, it raises TopicExistsError and changes nothing.
         """
         words = ["restore", self._location, *_until(until), *_factor(replication_factor), *self._options]
         words += ["--salvage"] * salvage
