@@ -124,7 +124,10 @@ def send_burst_over_slow_links(confluent, cluster):
         for number in range(BURST_BYTES // len(value)):
             producer.produce("burst", value, partition=number % 6, on_delivery=lambda error, _: errors.append(error))
         assert producer.flush(TIMEOUT_SECONDS) == 0 and not any(errors)
-    assert count_changes() == before, [re.findall(".*(?:ISR|fenc|elect).*", node.log())[-3:] for node in cluster]
+    assert count_changes() == before, [
+        [line for line in node.log().splitlines() if re.search("left the ISR|fenced|leads the", line)][-3:]
+        for node in cluster
+    ]
 
 
 def measure(cluster):

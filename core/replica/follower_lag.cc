@@ -13,6 +13,8 @@ constexpr Duration kRetransmissionDelay = Duration::from_s(6);
 constexpr Duration kSilenceMin = Duration::from_s(1);
 // Until its first large message has arrived, a link may be as slow as this without being known as congested.
 constexpr int64_t kSlowBytesPerMs = 128;
+// So many bytes can overflow a queue. TCP may then back off before any round trip has shown the congestion.
+constexpr int64_t kBurstSizeMin = 32 * limits::kKiB;
 
 }  // namespace
 
@@ -48,8 +50,7 @@ void FollowerLag::on_sent(Offset end, ReplicationWindow window, uint64_t count) 
 // that this broker does not measure.
 Duration FollowerLag::delay_of(const SendWindow& window, Instant now) const {
   if (!has_opened_ || window.is_congested(now)) return std::max(window.round_trip() * 2, kRetransmissionDelay);
-  const auto in_flight = static_cast<int64_t>(window.sent() - window.received());
-  return std::min(Duration::from_ms(in_flight / kSlowBytesPerMs), kRetransmissionDelay);
+  return std::min(Duration::from_ms(window.in_flight() / kSlowBytesPerMs), kRetransmissionDelay);
 }
 
 // The last call has seen it waiting, so it has waited at least until the link's latest delivery.
@@ -68,7 +69,8 @@ void FollowerLag::watch_link(const std::array<SendWindow, kReplicationWindowCoun
   }
   if (has_waited || waits_for_link_) stalled_since_ = std::max(stalled_since_, std::min(window.silent_since(), now));
   // TCP may back off for long on a congested link. If the other end is gone, the link closes or the node is fenced.
-  if (window.is_congested(now) && now - std::min(window.silent_since(), now) > kSilenceMin) stalled_since_ = now;
+  const bool may_be_congested = window.is_congested(now) || window.in_flight() >= kBurstSizeMin;
+  if (may_be_congested && now - std::min(window.silent_since(), now) > kSilenceMin) stalled_since_ = now;
   link_delay_ = delay_of(window, now);
 }
 

@@ -1,7 +1,8 @@
 // Logs the changes of the ISRs that this broker leads. A failover changes thousands at once, so after the first lines of
-// an interval it only counts them.
+// an interval it only counts them. Each cause has its own limit, so that routine changes do not hide a slow follower.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <string_view>
 
@@ -25,11 +26,12 @@ class IsrChangeLog {
   void add(const TopicPartition& partition, LeaderEpoch epoch, IsrUpdate change, size_t isr_size, Instant now) {
     tick(now);
     if (interval_end_ == Instant::never()) interval_end_ = now + kInterval;
-    if (line_count_ == kLinesMax) {
+    size_t& line_count = line_counts_[static_cast<size_t>(change.cause)];
+    if (line_count == kLinesMax) {
       ++(change.cause == IsrUpdate::Cause::caught_up ? added_count_ : removed_count_);
       return;
     }
-    ++line_count_;
+    ++line_count;
     constexpr std::string_view kReasons[] = {"it has caught up", "it lags for replica.lag.time.max.ms",
                                              "it makes no progress for ottla.replica.stall.timeout.ms",
                                              kRemovedByController};
@@ -46,7 +48,8 @@ class IsrChangeLog {
     if (added_count_ + removed_count_ > 0)
       sink_.info("more ISRs have changed", {{"followers_added", added_count_}, {"followers_removed", removed_count_}});
     interval_end_ = Instant::never();
-    line_count_ = added_count_ = removed_count_ = 0;
+    line_counts_ = {};
+    added_count_ = removed_count_ = 0;
   }
 
  private:
@@ -55,7 +58,7 @@ class IsrChangeLog {
 
   LogSink& sink_;
   Instant interval_end_ = Instant::never();
-  size_t line_count_ = 0;
+  std::array<size_t, 4> line_counts_{};  // by cause
   size_t added_count_ = 0;
   size_t removed_count_ = 0;
 };

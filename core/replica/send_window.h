@@ -27,6 +27,7 @@ class SendWindow {
   // Both count bytes since the link was opened.
   [[nodiscard]] uint64_t sent() const { return sent_; }
   [[nodiscard]] uint64_t received() const { return received_; }
+  [[nodiscard]] int64_t in_flight() const { return static_cast<int64_t>(sent_ - received_); }
 
   void on_sent(size_t size, Instant now) {
     if (size == 0) return;

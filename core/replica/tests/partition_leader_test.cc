@@ -201,13 +201,23 @@ TEST_F(PartitionLeaderTest, keeps_a_follower_whose_batches_wait_for_a_link_that_
   }
 }
 
-TEST_F(PartitionLeaderTest, gives_a_large_batch_time_to_cross_a_link_of_unknown_speed) {
+TEST_F(PartitionLeaderTest, keeps_a_follower_whose_link_is_silent_from_the_start_of_a_burst) {
   open(2, 1, 0);
   open(3, 1, 0);
   link().on_sent(256'000, now_);
-  for (int second = 1; second <= 5; ++second) {
+  for (int second = 1; second <= 30; ++second) {
     pass_a_second();
-    EXPECT_EQ(requested_isr(), second < 5 ? Ids() : (Ids{1, 2})) << second;
+    EXPECT_EQ(requested_isr(), second < 30 ? Ids() : (Ids{1, 2})) << second;
+  }
+}
+
+TEST_F(PartitionLeaderTest, removes_a_follower_whose_link_is_silent_without_a_burst) {
+  open(2, 1, 0);
+  open(3, 1, 0);
+  link().on_sent(100, now_);
+  for (int second = 1; second <= 3; ++second) {
+    pass_a_second();
+    EXPECT_EQ(requested_isr(), second < 3 ? Ids() : (Ids{1, 2})) << second;
   }
 }
 
@@ -311,15 +321,16 @@ TEST(SendWindow, grows_on_a_distant_link) {
   EXPECT_EQ(window.size(), 256U << 10) << "it is not used";
 }
 
-TEST(IsrChangeLog, writes_ten_lines_in_an_interval_and_then_a_sum) {
+TEST(IsrChangeLog, writes_ten_lines_for_each_cause_in_an_interval_and_then_a_sum) {
   sim::SimLog lines;
   lines.set_min_level(LogLevel::info);
   IsrChangeLog log(lines);
   for (int32_t index = 0; index < 1000; ++index)
     log.add({"t", PartitionIndex(index)}, kEpoch, {BrokerId(2), IsrUpdate::Cause::stalled}, 2, Instant());
+  log.add({"t", PartitionIndex(0)}, kEpoch, {BrokerId(3), IsrUpdate::Cause::lags}, 1, Instant());
   log.tick(Instant() + Duration::from_s(10));
   const std::string text = lines.text();
-  EXPECT_EQ(std::ranges::count(text, '\n'), 11) << text;
+  EXPECT_EQ(std::ranges::count(text, '\n'), 12) << text;
   EXPECT_NE(text.find("followers_removed=990"), std::string::npos) << text;
 }
 
