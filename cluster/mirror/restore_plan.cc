@@ -66,8 +66,10 @@ void choose_topics(const TopicFilter& filter, RestorePlan& plan) {
            ++index) {
         if (index == topic->partitions.size()) topic->partitions.push_back({Offset(0), Offset(0)});
         RestorePlan::Partition& partition = topic->partitions[index];
-        // An unfinished backup has not seen all partitions.
-        if (partition.end == Offset(0)) partition.start = archived.partitions[index].start;
+        // An unfinished backup has not seen all partitions. After a safe cut, a later log start would skip records
+        // whose results are later than the moment.
+        if (partition.end == Offset(0) && (!backup.is_cut || plan.base().is_cut))
+          partition.start = archived.partitions[index].start;
         partition.end = std::max(partition.end, archived.partitions[index].end);
       }
     }

@@ -582,6 +582,18 @@ TEST_F(CopyRules, a_moment_gets_the_positions_of_the_backup_before) {
   EXPECT_THAT(clusters.read(clusters.target, state, false), testing::IsEmpty()) << "the query may skip work";
 }
 
+TEST_F(CopyRules, a_moment_does_not_get_the_log_start_of_the_backup_after) {
+  const Timestamp moment = backup().time() + Duration::from_ms(1);
+  clusters.run(Duration::from_s(1));
+  write({"a", "b"});
+  commit(&SimProcess::source, 2);
+  delete_below(2);
+  backup();
+  EXPECT_EQ(restore_all(moment).error, "");
+  EXPECT_EQ(committed(), Offset(0)) << "the group may skip work";
+  EXPECT_EQ(clusters.offset_at(clusters.target, t, kOffsetEarliest), Offset(0));
+}
+
 TEST_F(CopyRules, backups_go_on_after_damage_and_become_whole_again) {
   write({"a"});
   backup();

@@ -313,9 +313,15 @@ class CopyRun {
     if (!whole.is_good()) return;
     ++good_restore_count;
     check_identity(&whole == manifests.data() ? Timestamp::from_ms(0) : std::min((&whole - 1)->begun, whole.begun));
-    const Offset resumes_at = std::max({group_of(&SimProcess::target).offsets[kPartitions[1]],
-                                        start_of(clusters_.target, kPartitions[1]), last_number(kPositions, true)});
-    require(resumes_at <= last_number(kResults, true), "the application skips work");
+    const Offset results_end = last_number(kResults, true);
+    const std::map<std::string, Offset> positions{{"group", group_of(&SimProcess::target).offsets[kPartitions[1]]},
+                                                  {"log start", start_of(clusters_.target, kPartitions[1])},
+                                                  {"stored position", last_number(kPositions, true)}};
+    for (const auto& [name, position] : positions) {
+      require(position <= results_end, "the application skips work: its " + name + " is at " +
+                                           std::to_string(position.value()) + ", and its results end at " +
+                                           std::to_string(results_end.value()));
+    }
   }
 
   [[nodiscard]] size_t removed_count() const { return clusters_.bucket->removed_count; }
