@@ -1,7 +1,7 @@
 """The application of drivers/java/Routine.java on librdkafka, with its default settings.
 
-A long run may hang in a deadlock of librdkafka 2.16 (its issue 5476). A consumer's thread rdk:main then waits for a lock
-in rd_kafka_metadata_refresh_topics().
+A long run may hang in a deadlock of librdkafka 2.16 (its issue 5476). A consumer's thread rdk:main then waits for
+a lock in rd_kafka_metadata_refresh_topics().
 """
 
 import collections
