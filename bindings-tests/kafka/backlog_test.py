@@ -96,25 +96,23 @@ def test_thousands_of_segments_delay_neither_the_cleaner_nor_retention_nor_a_sto
         seconds[name] = round(time.monotonic() - began, 1)
 
     with running(tmp_path, settings) as nodes:
-        producer = confluent.Producer({"bootstrap.servers": nodes.address, "batch.num.messages": 1})
+        producer = confluent.Producer({"bootstrap.servers": nodes.address, "batch.num.messages": 1, "max.in.flight": 1})
         first_ms = int(time.time() * 1000) - 10 * count - 60_000
         for topic in ("compacted", "expired"):
             nodes.run("topic", "create", topic, "--partitions", "1", "--set", "segment.ms=1")
             for number in range(count):
                 producer.produce(topic, "value", "key", timestamp=first_ms + 10 * number)
-            assert producer.flush(TIMEOUT_SECONDS) == 0
-            assert segments(topic) > count / 2  # batches that are written together share a segment
+            assert producer.flush(TIMEOUT_SECONDS) == 0 and segments(topic) == count
         with timed("stop"):
             assert nodes[1].stop() == 0
         nodes[1].start().await_ready()
-        print(f"segments: {segments('compacted')} to compact, {segments('expired')} to expire")
         for topic, setting in (("compacted", "cleanup.policy=compact"), ("expired", "retention.ms=1000")):
             with timed(topic):
                 nodes.run("config", "set", "topic", topic, setting)
                 await_true(f"the segments are {topic}", lambda: segments(topic) < 10)
         with timed("next stop"):
             assert nodes[1].stop() == 0
-        print(f"seconds: {seconds}")
+        print(f"seconds for {count} segments: {seconds}")
         assert max(seconds.values()) < 30
 
 
