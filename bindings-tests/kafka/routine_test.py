@@ -90,6 +90,7 @@ def restart_all(_, cluster):
     for node in cluster:
         assert node.stop() == 0
         node.start().await_ready()
+        time.sleep(1 if node in cluster.brokers else 0)  # librdkafka bootstraps again if it loses all brokers at once
 
 
 def grow_and_shrink(_, cluster):

@@ -10,7 +10,6 @@
 #include <charconv>
 #include <cstdlib>
 #include <cstring>
-#include <ranges>
 #include <utility>
 
 #include "cluster/http/parser.h"
@@ -167,10 +166,10 @@ Result<std::optional<HttpUrl>, std::string> find_proxy(const HttpUrl& server) {
                                  : proxy_variable("http_proxy", "HTTP_PROXY"));
   if (text.empty()) text = proxy_variable("all_proxy", "ALL_PROXY");
   if (text.empty() || is_loopback(server.host)) return std::optional<HttpUrl>();
-  std::string exempt = to_lower_ascii(proxy_variable("no_proxy", "NO_PROXY"));
-  std::ranges::replace(exempt, ' ', ',');
-  for (const auto entry : std::views::split(exempt, ',')) {
-    if (!entry.empty() && is_exempt(server, {entry.begin(), entry.end()})) return std::optional<HttpUrl>();
+  const std::string exempt = to_lower_ascii(proxy_variable("no_proxy", "NO_PROXY"));
+  for (size_t start = 0, end = 0; start < exempt.size(); start = end + 1) {
+    end = std::min(exempt.find_first_of(", ", start), exempt.size());
+    if (end > start && is_exempt(server, exempt.substr(start, end - start))) return std::optional<HttpUrl>();
   }
   auto proxy = HttpUrl::parse(text.find("://") == std::string::npos ? "http://" + text : text);
   if (proxy.ok() && !proxy->is_tls) return std::optional(std::move(*proxy));

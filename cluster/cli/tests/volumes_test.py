@@ -145,6 +145,19 @@ def test_a_folder_that_was_moved_to_the_other_disk_is_used(tmp_path, count):
             node.stop()
 
 
+def test_a_moved_folder_is_used_although_its_young_log_was_not_loaded_since_a_kill(tmp_path):
+    with founded_by_the_first(tmp_path, 1, {"log.initial.task.delay.ms": 86_400_000}) as nodes:
+        write_numbers(nodes, "--set", "ottla.durability=replicated")
+        node = nodes[1]
+        node.stop(signal.SIGKILL)
+        node.start().await_ready()
+        node.stop()
+        move_folders(node.a, node.b)
+        node.start().await_ready()
+        assert read_numbers(nodes) == NUMBERS
+        assert not list(node.folder.glob("*/*-stray"))
+
+
 def test_a_moved_folder_is_used_although_its_disk_was_not_mounted_at_first(tmp_path):
     with founded_by_the_first(tmp_path, 1) as nodes:
         write_numbers(nodes)

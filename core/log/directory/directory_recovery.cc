@@ -133,7 +133,9 @@ class DirectoryRecovery {
     // The metadata log does not wait for the journal to learn that its folder is durable. But it is older than any other.
     const bool has_other_logs = !found_.logs.empty() || !unknown.empty() || known_.size() > 1;
     for (auto& [partition, log] : known_) {
-      if (log.manifest.status.is_new && (partition.topic != kMetadataTopic || !has_other_logs)) {
+      // After a crash a log stays new until it is loaded. But a clean shutdown has made its folder durable.
+      const bool may_lack_folder = log.manifest.status.is_new && !host_.started_clean;
+      if (may_lack_folder && (partition.topic != kMetadataTopic || !has_other_logs)) {
         host_.marks.hit(Mark::new_directory_created);
         OTTLA_TRY_DONE(add_with_new_folder(log));
       } else if (was_renamed(log.manifest)) {
