@@ -631,14 +631,20 @@ TEST_F(CopyRules, a_backup_keeps_what_an_application_purges_meanwhile_or_has_its
   const TopicPartition result{"a-result", PartitionIndex(0)};
   create(&SimProcess::source, {}, result.topic);
   // The application acts at each moment of a backup in turn. Every second time the archive has its input already.
-  for (int64_t next = 1; next <= 16; ++next) {
+  write({"input"});
+  for (int64_t round = 1; round <= 60; ++round) {
+    const int64_t next = 2 * round;
     write({"input"});
-    if (next % 2 == 0) backup();
+    if (round % 2 == 0) backup();
+    write({"input of the next round"});
     SimProcess& writer =
         clusters.start([](SimProcess& process) { back_up(process, process.source, process.archive, {}); });
-    clusters.run(Duration::from_ms((next + 1) / 2 * 6));
+    // It reads the archive first, and then the source.
+    ASSERT_TRUE(clusters.run_until([&] { return writer.call_count() > 0; }, Duration::from_s(60)));
+    ASSERT_TRUE(clusters.run_until([&] { return writer.call_count() == 0; }, Duration::from_s(60)));
+    clusters.run(Duration::from_ms((round + 1) / 2));
     writer.pause(Duration::from_s(1));
-    clusters.write(clusters.source, result, {"output"});
+    clusters.write(clusters.source, result, {"output", "output"});
     commit(&SimProcess::source, next);
     delete_below(next);
     ASSERT_TRUE(clusters.run_until([&] { return writer.has_succeeded(); }, Duration::from_s(60))) << writer.error;
