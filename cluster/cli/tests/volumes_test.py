@@ -298,7 +298,12 @@ def test_retention_waits_for_an_initial_delay_that_is_set(fleet):
     nodes[1].stop()
     del nodes[1].settings["log.initial.task.delay.ms"]
     nodes[1].start().await_ready()
-    assert eventually(lambda: read_numbers(nodes) == [])
+
+    def is_empty():
+        done = nodes.run("consume", "t", check=False)  # it fails if retention deletes what it is reading
+        return (done.returncode, done.stdout) == (0, "")
+
+    assert eventually(is_empty)
 
 
 @pytest.mark.parametrize("lost", [b"ottla.secure", b"\x02t\x03\x09User:eve"], ids=["that it is secure", "a denial"])
