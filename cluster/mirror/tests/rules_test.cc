@@ -589,7 +589,9 @@ TEST_F(CopyRules, a_moment_does_not_get_the_log_start_of_the_backup_after) {
   commit(&SimProcess::source, 2);
   delete_below(2);
   backup();
-  EXPECT_EQ(restore_all(moment).error, "");
+  const SimProcess& restored = restore_all(moment);
+  EXPECT_EQ(restored.error, "");
+  EXPECT_THAT(restored.warnings, HasSubstr("partition t-0 ends at offset 0"));
   EXPECT_EQ(committed(), Offset(0)) << "the group may skip work";
   EXPECT_EQ(clusters.offset_at(clusters.target, t, kOffsetEarliest), Offset(0));
 }
