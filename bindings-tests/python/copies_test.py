@@ -271,7 +271,8 @@ def test_each_side_of_a_move_has_its_own_schema_ids(source, target):
     price = source.subject("shared").register(record_schema("price"))
     assert (price.id, refund.id) == (2, 1_000_001)
     warnings = ottla.Mirror(source, target).promote()["warnings"]
-    assert "copied as a deleted version, so that its id 2 answers" in warnings[0]
+    [warning] = [text for text in warnings if "whose mirror is still empty" not in text]
+    assert "copied as a deleted version, so that its id 2 answers" in warning
     assert target.subject("shared").schema().id == refund.id
     with urllib.request.urlopen(f"{target.schema_registry_url}/schemas/ids/2") as page:
         assert b"price" in page.read()
