@@ -199,7 +199,7 @@ class MetadataLogReplay {
           remove_namesake(*content_.image, topic.name, list);
       }
       MetadataDelta delta(content_.image);
-      const bool is_applied = (list.size() == 0 || delta.apply(delta.end(), batch.leader_epoch(), list[0]).ok()) &&
+      const bool is_applied = (list.empty() || delta.apply(delta.end(), batch.leader_epoch(), list[0]).ok()) &&
                               delta.apply(delta.end(), batch.leader_epoch(), value).ok() && delta.finish().ok();
       if (is_applied) content_.image = delta.after();
       content_.damage.dropped_count += is_applied ? 0 : 1;
@@ -329,7 +329,7 @@ Result<void, std::string> make_up_for_loss(const std::map<Uuid, Disk*>& disks, B
     if (namesake != nullptr && namesake->id != id && topics.contains(namesake->id)) continue;
     RecordList topic_records;
     add_topic_from_folders(*content.image, id, folders, node, topic_records);
-    if (topic_records.size() == 0) continue;
+    if (topic_records.empty()) continue;
     OTTLA_TRY_DONE(extend_image(content.image, topic_records));
     content.damage.rebuilt_topics.push_back(folders.name);
   }
