@@ -17,133 +17,133 @@ include(.cmake/modules.cmake)
 set(OTTLA_INNER_MODULES core/sim/world core/sim/lab)  # these lie inside another module's folder
 
 # Foundations
-ottla_module(core/base)
-ottla_module(core/model USES core/base)
-ottla_module(core/json
-  USES core/base core/model
+ottla_module(core/foundation/base)
+ottla_module(core/foundation/model USES core/foundation/base)
+ottla_module(core/foundation/json
+  USES core/foundation/base core/foundation/model
   LINKS nlohmann_json::nlohmann_json)
-ottla_module(core/http USES core/base)
-ottla_module(core/io USES core/base)
-ottla_module(core/os USES core/base core/io)
-ottla_module(core/record
-  USES core/base core/model
+ottla_module(core/foundation/http USES core/foundation/base)
+ottla_module(core/foundation/io USES core/foundation/base)
+ottla_module(core/foundation/os USES core/foundation/base core/foundation/io)
+ottla_module(core/protocol/record
+  USES core/foundation/base core/foundation/model
   LINKS ottla_gzip snappy lz4 zstd)
-ottla_module(core/wire USES core/base core/model)
-ottla_module(core/assignor USES core/base core/model)
-ottla_module(core/balance USES core/base)
+ottla_module(core/protocol/wire USES core/foundation/base core/foundation/model)
+ottla_module(core/protocol/assignor USES core/foundation/base core/foundation/model)
+ottla_module(core/replication/balance USES core/foundation/base)
 
 # Storage
-ottla_module(core/log
-  USES core/base core/model core/io core/record
-  TEST_USES core/sim core/os core/cleanup)
-ottla_module(core/cleanup
-  USES core/base core/model core/io core/record core/log
-  TEST_USES core/sim core/os)
-ottla_module(core/state_machine
-  USES core/base core/model core/record core/io core/log
-  TEST_USES core/sim core/controller)
+ottla_module(core/storage/log
+  USES core/foundation/base core/foundation/model core/foundation/io core/protocol/record
+  TEST_USES core/sim core/foundation/os core/storage/cleanup)
+ottla_module(core/storage/cleanup
+  USES core/foundation/base core/foundation/model core/foundation/io core/protocol/record core/storage/log
+  TEST_USES core/sim core/foundation/os)
+ottla_module(core/replication/state_machine
+  USES core/foundation/base core/foundation/model core/protocol/record core/foundation/io core/storage/log
+  TEST_USES core/sim core/replication/controller)
 
 # The broker's state machines, the client and the broker
-ottla_module(core/metadata USES core/base core/model core/record core/wire)
-ottla_module(core/access USES core/base core/model core/wire core/metadata)
-ottla_module(core/share USES core/base core/model core/record core/log)
-ottla_module(core/group
-  USES core/base core/model core/record core/wire core/assignor core/io core/log core/state_machine
-       core/metadata core/share
-  TEST_USES core/sim core/controller)
-ottla_module(core/transaction
-  USES core/base core/model core/record core/wire core/io core/log core/state_machine core/metadata
-  TEST_USES core/sim core/controller)
-ottla_module(core/registry
-  USES core/base core/model core/json core/http core/state_machine)
-ottla_module(core/replica
-  USES core/base core/model core/record core/io core/log core/cleanup core/metadata
-  TEST_USES core/sim core/os core/controller)
-ottla_module(core/controller
-  USES core/base core/balance core/model core/record core/wire core/log core/io core/state_machine
-       core/metadata core/access core/replica
+ottla_module(core/metadata USES core/foundation/base core/foundation/model core/protocol/record core/protocol/wire)
+ottla_module(core/access USES core/foundation/base core/foundation/model core/protocol/wire core/metadata)
+ottla_module(core/coordinators/share USES core/foundation/base core/foundation/model core/protocol/record core/storage/log)
+ottla_module(core/coordinators/group
+  USES core/foundation/base core/foundation/model core/protocol/record core/protocol/wire core/protocol/assignor core/foundation/io core/storage/log core/replication/state_machine
+       core/metadata core/coordinators/share
+  TEST_USES core/sim core/replication/controller)
+ottla_module(core/coordinators/transaction
+  USES core/foundation/base core/foundation/model core/protocol/record core/protocol/wire core/foundation/io core/storage/log core/replication/state_machine core/metadata
+  TEST_USES core/sim core/replication/controller)
+ottla_module(core/coordinators/registry
+  USES core/foundation/base core/foundation/model core/foundation/json core/foundation/http core/replication/state_machine)
+ottla_module(core/replication/replica
+  USES core/foundation/base core/foundation/model core/protocol/record core/foundation/io core/storage/log core/storage/cleanup core/metadata
+  TEST_USES core/sim core/foundation/os core/replication/controller)
+ottla_module(core/replication/controller
+  USES core/foundation/base core/replication/balance core/foundation/model core/protocol/record core/protocol/wire core/storage/log core/foundation/io core/replication/state_machine
+       core/metadata core/access core/replication/replica
   TEST_USES core/sim)
-ottla_module(core/raft
-  USES core/base core/model core/record core/wire core/io core/log
+ottla_module(core/replication/raft
+  USES core/foundation/base core/foundation/model core/protocol/record core/protocol/wire core/foundation/io core/storage/log
   TEST_USES core/sim)
 ottla_module(core/client
-  USES core/base core/model core/wire core/record core/assignor core/access core/metadata)
+  USES core/foundation/base core/foundation/model core/protocol/wire core/protocol/record core/protocol/assignor core/access core/metadata)
 ottla_module(core/broker
-  USES core/base core/model core/json core/http core/registry core/io core/record core/wire
-       core/assignor core/log core/state_machine core/metadata core/access core/share core/group
-       core/transaction core/raft core/controller core/replica
-  TEST_USES core/sim core/os)
+  USES core/foundation/base core/foundation/model core/foundation/json core/foundation/http core/coordinators/registry core/foundation/io core/protocol/record core/protocol/wire
+       core/protocol/assignor core/storage/log core/replication/state_machine core/metadata core/access core/coordinators/share core/coordinators/group
+       core/coordinators/transaction core/replication/raft core/replication/controller core/replication/replica
+  TEST_USES core/sim core/foundation/os)
 
 # The simulator
 ottla_module(core/sim
-  USES core/base core/model core/io core/record core/wire core/assignor)
+  USES core/foundation/base core/foundation/model core/foundation/io core/protocol/record core/protocol/wire core/protocol/assignor)
 ottla_module(core/sim/world
-  USES core/base core/balance core/model core/io core/record core/wire core/assignor core/log
-       core/state_machine core/metadata core/share core/group core/transaction core/raft
-       core/controller core/replica core/client core/json core/http core/registry core/broker
+  USES core/foundation/base core/replication/balance core/foundation/model core/foundation/io core/protocol/record core/protocol/wire core/protocol/assignor core/storage/log
+       core/replication/state_machine core/metadata core/coordinators/share core/coordinators/group core/coordinators/transaction core/replication/raft
+       core/replication/controller core/replication/replica core/client core/foundation/json core/foundation/http core/coordinators/registry core/broker
        core/sim)
 ottla_module(core/sim/lab
-  USES core/base core/model core/io core/record core/wire core/log core/metadata core/group
-       core/transaction core/replica core/client core/broker core/sim core/sim/world)
+  USES core/foundation/base core/foundation/model core/foundation/io core/protocol/record core/protocol/wire core/storage/log core/metadata core/coordinators/group
+       core/coordinators/transaction core/replication/replica core/client core/broker core/sim core/sim/world)
 
 # Sockets, threads and third-party formats
-ottla_module(cluster/net
-  USES core/base core/model core/io core/os core/client core/broker
+ottla_module(cluster/transport/net
+  USES core/foundation/base core/foundation/model core/foundation/io core/foundation/os core/client core/broker
   LINKS ottla_capnp ottla_ssl)
-ottla_module(cluster/http
-  USES core/base core/model core/os core/json core/http core/client core/broker cluster/net
+ottla_module(cluster/transport/http
+  USES core/foundation/base core/foundation/model core/foundation/os core/foundation/json core/foundation/http core/client core/broker cluster/transport/net
   LINKS ottla_llhttp)
 ottla_module(cluster/schema
-  USES core/base core/model core/json core/registry
+  USES core/foundation/base core/foundation/model core/foundation/json core/coordinators/registry
   LINKS ottla_protobuf ottla_re2)
-ottla_module(cluster/rpc
-  USES core/base core/model core/http core/io core/os core/metadata core/broker cluster/net
+ottla_module(cluster/transport/rpc
+  USES core/foundation/base core/foundation/model core/foundation/http core/foundation/io core/foundation/os core/metadata core/broker cluster/transport/net
   LINKS ottla_capnp)
 
 # Clients
-ottla_module(cluster/admin
-  USES core/base core/balance core/model core/os core/wire core/access core/client core/json
-       cluster/net
-  TEST_USES core/log core/metadata core/broker core/sim core/sim/world)
-ottla_module(cluster/client
-  USES core/base core/model core/os core/record core/wire core/client core/json core/http
-       core/registry cluster/net cluster/admin cluster/http cluster/schema
+ottla_module(cluster/clients/admin
+  USES core/foundation/base core/replication/balance core/foundation/model core/foundation/os core/protocol/wire core/access core/client core/foundation/json
+       cluster/transport/net
+  TEST_USES core/storage/log core/metadata core/broker core/sim core/sim/world)
+ottla_module(cluster/clients/records
+  USES core/foundation/base core/foundation/model core/foundation/os core/protocol/record core/protocol/wire core/client core/foundation/json core/foundation/http
+       core/coordinators/registry cluster/transport/net cluster/clients/admin cluster/transport/http cluster/schema
   LINKS nlohmann_json::nlohmann_json
-  TEST_USES core/broker cluster/node cluster/embedded)
-ottla_module(cluster/mirror
-  USES core/base core/model core/io core/os core/record core/wire core/access core/metadata
-       core/client core/json core/registry core/http cluster/net cluster/http cluster/admin
-  TEST_USES core/log core/replica core/broker core/sim core/sim/world)
-ottla_module(cluster/console
-  USES core/base core/model core/os core/record core/wire core/access core/client core/json
-       core/http core/registry cluster/net cluster/http cluster/schema cluster/admin cluster/client
+  TEST_USES core/broker cluster/server/node cluster/server/embedded)
+ottla_module(cluster/clients/mirror
+  USES core/foundation/base core/foundation/model core/foundation/io core/foundation/os core/protocol/record core/protocol/wire core/access core/metadata
+       core/client core/foundation/json core/coordinators/registry core/foundation/http cluster/transport/net cluster/transport/http cluster/clients/admin
+  TEST_USES core/storage/log core/replication/replica core/broker core/sim core/sim/world)
+ottla_module(cluster/server/console
+  USES core/foundation/base core/foundation/model core/foundation/os core/protocol/record core/protocol/wire core/access core/client core/foundation/json
+       core/foundation/http core/coordinators/registry cluster/transport/net cluster/transport/http cluster/schema cluster/clients/admin cluster/clients/records
   LINKS ottla_re2)
 
 # The node, the program and the C library
-ottla_module(cluster/node
-  USES core/base core/model core/http core/registry cluster/http cluster/schema core/io core/os
-       core/metadata core/access core/broker cluster/net cluster/rpc core/client cluster/console
-       core/json
+ottla_module(cluster/server/node
+  USES core/foundation/base core/foundation/model core/foundation/http core/coordinators/registry cluster/transport/http cluster/schema core/foundation/io core/foundation/os
+       core/metadata core/access core/broker cluster/transport/net cluster/transport/rpc core/client cluster/server/console
+       core/foundation/json
   LINKS spdlog::spdlog nlohmann_json::nlohmann_json ottla_re2
-  TEST_USES core/wire core/sim core/sim/world cluster/faults)
-ottla_module(cluster/faults
-  USES core/base core/model core/json core/http core/registry core/os core/wire core/metadata
-       core/replica core/client core/broker cluster/net cluster/admin cluster/console cluster/node
-  TEST_USES cluster/http cluster/embedded)
-ottla_module(cluster/embedded
-  USES core/base core/model core/io core/os core/broker core/json cluster/net cluster/admin
-       cluster/console cluster/node cluster/faults
+  TEST_USES core/protocol/wire core/sim core/sim/world cluster/server/faults)
+ottla_module(cluster/server/faults
+  USES core/foundation/base core/foundation/model core/foundation/json core/foundation/http core/coordinators/registry core/foundation/os core/protocol/wire core/metadata
+       core/replication/replica core/client core/broker cluster/transport/net cluster/clients/admin cluster/server/console cluster/server/node
+  TEST_USES cluster/transport/http cluster/server/embedded)
+ottla_module(cluster/server/embedded
+  USES core/foundation/base core/foundation/model core/foundation/io core/foundation/os core/broker core/foundation/json cluster/transport/net cluster/clients/admin
+       cluster/server/console cluster/server/node cluster/server/faults
   TEST_USES core/client)
 ottla_module(cluster/cli
-  USES core/base core/model core/io core/os core/record core/wire core/access core/log core/client
-       core/json core/http core/registry core/broker cluster/net cluster/http cluster/schema
-       cluster/admin cluster/client cluster/mirror cluster/console cluster/node cluster/faults
-       cluster/embedded
+  USES core/foundation/base core/foundation/model core/foundation/io core/foundation/os core/protocol/record core/protocol/wire core/access core/storage/log core/client
+       core/foundation/json core/foundation/http core/coordinators/registry core/broker cluster/transport/net cluster/transport/http cluster/schema
+       cluster/clients/admin cluster/clients/records cluster/clients/mirror cluster/server/console cluster/server/node cluster/server/faults
+       cluster/server/embedded
   LINKS nlohmann_json::nlohmann_json CLI11::CLI11
   PROGRAM ottla)
 ottla_module(capi
-  USES core/base core/model core/client core/record core/os core/json core/http core/registry
-       core/sim/lab cluster/schema cluster/admin cluster/client cluster/console cluster/embedded
+  USES core/foundation/base core/foundation/model core/client core/protocol/record core/foundation/os core/foundation/json core/foundation/http core/coordinators/registry
+       core/sim/lab cluster/schema cluster/clients/admin cluster/clients/records cluster/server/console cluster/server/embedded
   LINKS ottla_headers)
 
 include(.cmake/embed.cmake)

@@ -85,7 +85,7 @@ tsan: ## Run the tests of multithreaded code under the thread sanitizer
 	@.ci/wheel --of build/tsan --for-tests build/tsan/python-env
 	@.ci/test tsan
 
-debug: ## Build for editing and debugging, in build/debug; TARGET=core_log_test builds only that
+debug: ## Build for editing and debugging, in build/debug; TARGET=core_storage_log_test builds only that
 	@.ci/setup build test clang
 	@.ci/build debug $(TARGET)
 
@@ -105,13 +105,13 @@ sim: ## Whole clusters under faults (5,000 seeds); WORKLOAD=name and FAULTS=name
 	@OTTLA_WORKLOAD=$(WORKLOAD) OTTLA_FAULTS=$(FAULTS) .ci/seeds core_sim_world_test Simulation.violates_no_invariant_in_any_seed 5000
 
 sim-gray: ## Lasting faults, and their diagnosis (10,000)
-	@.ci/seeds cluster_admin_test 'DiagnosisSimulation.*' 10000
+	@.ci/seeds cluster_clients_admin_test 'DiagnosisSimulation.*' 10000
 
 sim-mirror: ## Mirrors and backups (3,000)
-	@.ci/seeds cluster_mirror_test 'CopySimulation.*' 3000
+	@.ci/seeds cluster_clients_mirror_test 'CopySimulation.*' 3000
 
 sim-log: ## Random histories of one log (100,000)
-	@.ci/seeds core_log_test LogHistory.random_histories_violate_no_invariant 100000 1000000
+	@.ci/seeds core_storage_log_test LogHistory.random_histories_violate_no_invariant 100000 1000000
 
 ##@ Stress. COUNT sets the number in parentheses
 .PHONY: mutants fuzz stress-soak stress-hostile stress-routine stress-faults stress-gray stress-mirror stress-s3 stress-oauth \
@@ -262,7 +262,7 @@ docs-serve: ## Serve the site, and rebuild it when a page changes
 	@$(MKDOCS) serve --no-strict --config-file docs/tools/mkdocs.yml
 
 docs-update: test-env ## Regenerate the reference pages and the kits' generated code
-	@.ci/build test core_model_test core_sim_world_test
+	@.ci/build test core_foundation_model_test core_sim_world_test
 	@OTTLA_UPDATE=1 ctest --preset test -R '^core_(model|sim_world)_test[.]Pages[.]'
 	@$(PYTEST) --update bindings-tests/docs/reference_test.py bindings-tests/python/codes_test.py \
 	  cluster/testkits/tests/sources_test.py \

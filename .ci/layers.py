@@ -33,21 +33,21 @@ CORE_STANDARD = set(
 ONLY_IN = [
     (
         r"^(unordered_map|unordered_set)$",
-        ["core/base/hash_map.h", "cluster", "capi"],
-        "iteration over a hash container is an order that depends on a hash: use core/base/hash_map.h, which has none",
+        ["core/foundation/base/hash_map.h", "cluster", "capi"],
+        "iteration over a hash container is an order that depends on a hash: use core/foundation/base/hash_map.h, which has none",
     ),
-    (r"^(immintrin|nmmintrin|wmmintrin|arm_acle|cpuid)\.h$", ["core/base"], "intrinsics only in core/base"),
-    (r"^(crt_externs|libproc|malloc)\.h$", ["core/os/system.cc"], "the systems differ only in core/os/system.cc"),
-    (r"^(sys/auxv|asm/hwcap)\.h$", ["core/base"], "only core/base asks what the CPU can do"),
+    (r"^(immintrin|nmmintrin|wmmintrin|arm_acle|cpuid)\.h$", ["core/foundation/base"], "intrinsics only in core/foundation/base"),
+    (r"^(crt_externs|libproc|malloc)\.h$", ["core/foundation/os/system.cc"], "the systems differ only in core/foundation/os/system.cc"),
+    (r"^(sys/auxv|asm/hwcap)\.h$", ["core/foundation/base"], "only core/foundation/base asks what the CPU can do"),
     (
         r"^sys/random\.h$",
-        ["core/base/keyed_hash.cc", "core/os"],
+        ["core/foundation/base/keyed_hash.cc", "core/foundation/os"],
         "no random device in core, except for the secret of hash tables, which nothing can observe",
     ),
-    (r"^(zlib|isa-l/.*|lz4.*|zstd.*|snappy.*)\.h$", ["core/record"], "compression libraries only in core/record"),
+    (r"^(zlib|isa-l/.*|lz4.*|zstd.*|snappy.*)\.h$", ["core/protocol/record"], "compression libraries only in core/protocol/record"),
     (
         r"^(kj|capnp)/",
-        ["cluster/net", "cluster/node", "cluster/rpc", "cluster/embedded"],
+        ["cluster/transport/net", "cluster/server/node", "cluster/transport/rpc", "cluster/server/embedded"],
         "KJ and Cap'n Proto only in the modules of cluster/ that have a loop",
     ),
     (r"^google/protobuf/", ["cluster/schema"], "libprotobuf only in cluster/schema"),
@@ -55,18 +55,18 @@ ONLY_IN = [
         r"^re2/",
         [
             "cluster/schema/json_schema/regex.cc",
-            "cluster/console/records/filter.cc",
-            "cluster/node/security/principal_mapper.cc",
+            "cluster/server/console/records/filter.cc",
+            "cluster/server/node/security/principal_mapper.cc",
         ],
         "RE2 only behind json_schema/regex.h, records/filter.h and security/principal_mapper.h",
     ),
-    (r"^spdlog/", ["cluster/node"], "spdlog only in cluster/node; other modules log through LogSink"),
+    (r"^spdlog/", ["cluster/server/node"], "spdlog only in cluster/server/node; other modules log through LogSink"),
     (r"^(pybind11/|Python\.h$)", ["python"], "pybind11 only in python/"),
-    (r"^nlohmann/", ["cluster", "core/json/json.cc"], "nlohmann/json only in cluster/; core reads JSON with core/json"),
-    (r"^fast_float/", ["core/base/real_chars.h", "python"], "fast_float only behind core/base/real_chars.h"),
-    (r"^llhttp\.h$", ["cluster/http/parser.cc"], "llhttp only behind cluster/http/parser.h"),
+    (r"^nlohmann/", ["cluster", "core/foundation/json/json.cc"], "nlohmann/json only in cluster/; core reads JSON with core/foundation/json"),
+    (r"^fast_float/", ["core/foundation/base/real_chars.h", "python"], "fast_float only behind core/foundation/base/real_chars.h"),
+    (r"^llhttp\.h$", ["cluster/transport/http/parser.cc"], "llhttp only behind cluster/transport/http/parser.h"),
     (r"^CLI/", ["cluster"], "CLI11 only in cluster/"),
-    (r"^mutex$", ["cluster", "capi", "python", "core/os"], "no threads below cluster/; only core/os is called by them"),
+    (r"^mutex$", ["cluster", "capi", "python", "core/foundation/os"], "no threads below cluster/; only core/foundation/os is called by them"),
     (
         r"^(thread|shared_mutex|condition_variable|future|semaphore|barrier|latch|stop_token|pthread\.h)$",
         ["cluster", "capi", "python"],
@@ -74,24 +74,24 @@ ONLY_IN = [
     ),
     (
         r"^(chrono|ctime|time\.h|sys/time\.h|random)$",
-        ["cluster", "capi", "python", "core/os"],
+        ["cluster", "capi", "python", "core/foundation/os"],
         "no clocks and no random device in core: callers pass instants, timestamps and Entropy",
     ),
     (r"^(exception|stdexcept)$", ["cluster", "capi", "python"], "no exceptions in core"),
     (
         r"^poll\.h$",
-        ["cluster/net", "cluster/http/client.cc", "cluster/cli/output.cc"],
-        "sockets only in cluster/net and in the HTTP client; the program polls only the pipe of its output",
+        ["cluster/transport/net", "cluster/transport/http/client.cc", "cluster/cli/output.cc"],
+        "sockets only in cluster/transport/net and in the HTTP client; the program polls only the pipe of its output",
     ),
     (
         r"^(sys/socket\.h|sys/un\.h|netinet/.*|arpa/.*|netdb\.h|sys/epoll\.h|sys/select\.h)$",
-        ["cluster/net", "cluster/http/client.cc"],
-        "sockets only in cluster/net, and in the HTTP client, which blocks and has no loop",
+        ["cluster/transport/net", "cluster/transport/http/client.cc"],
+        "sockets only in cluster/transport/net, and in the HTTP client, which blocks and has no loop",
     ),
     (
         r"^(unistd\.h|fcntl\.h|dirent\.h|signal\.h|csignal|errno\.h|cerrno|sys/.*|linux/.*|filesystem|fstream|iostream)$",
-        ["cluster", "capi", "python", "core/os"],
-        "POSIX and files only in core/os, cluster/ and above",
+        ["cluster", "capi", "python", "core/foundation/os"],
+        "POSIX and files only in core/foundation/os, cluster/ and above",
     ),
 ]
 
@@ -112,7 +112,7 @@ CORE_WORDS = [
     ),
     (
         r"\bunordered_(multi)?(map|set)\b|\b_Hashtable\b|\b__gnu_cxx\b",
-        "iteration over a hash container is an order that depends on a hash: use core/base/hash_map.h, which has none",
+        "iteration over a hash container is an order that depends on a hash: use core/foundation/base/hash_map.h, which has none",
     ),
     (
         r"\bstd\s*::\s*((multi)?(map|set)|less|greater)\s*<\s*(const\s+)?[\w:]+(\s+const)?\s*\*|\bu?intptr_t\b",
@@ -141,11 +141,11 @@ LINUX_WORDS = (
     r"\b(accept4|pipe2|eventfd|epoll_\w+|sendfile|memfd_create|prctl|execvpe|fallocate|fdatasync|syncfs|"
     r"preadv2|renameat2|getrandom|sigtimedwait|mallopt|fopencookie|pthread_setname_np|environ|SOCK_(CLOEXEC|NONBLOCK)|"
     r"MSG_MORE|POLLRDHUP|SO_PEERCRED|TCP_(KEEPIDLE|USER_TIMEOUT))\b",
-    "macOS lacks this: use core/os/system.h, cluster/net/socket_calls.h or cluster/net/thread.h",
+    "macOS lacks this: use core/foundation/os/system.h, cluster/transport/net/socket_calls.h or cluster/transport/net/thread.h",
 )
 LINUX_WORDS_IN = (
-    "core/os/system.cc",
-    *(f"cluster/net/{name}.cc" for name in ("socket_calls", "thread", "local_name")),
+    "core/foundation/os/system.cc",
+    *(f"cluster/transport/net/{name}.cc" for name in ("socket_calls", "thread", "local_name")),
     *(f"cluster/cli/{name}.cc" for name in ("child_process", "output")),
 )
 # Handlers reach what a client names only through RequestAuthorizer, whose lookups require a permission.
@@ -158,7 +158,7 @@ WITH_PERMISSION = re.compile(
     r"\s*(?:AclOperation\s*::|Permission\s*::\s*on_cluster\b|(?:operation|permission|kPermission)\s*,|permission_for\s*\()"
 )
 CORE_WORDS_EXEMPT = {
-    ("core/base/hash_map.h", "unordered_map"): "the wrapper itself",
+    ("core/foundation/base/hash_map.h", "unordered_map"): "the wrapper itself",
 }
 
 # C functions that core's libraries may call. Any other is a system call or leads to one.
@@ -176,19 +176,19 @@ CORE_C_SYMBOLS = re.compile(
 )
 # More C functions for some modules, each with its reason.
 MODULE_C_SYMBOLS = [
-    ("core/base", r"^(fprintf|stderr|__fprintf_chk)$", "the report of a failed assertion when no hook is set"),
-    ("core/base", r"^getentropy$", "the secret of hash tables"),
+    ("core/foundation/base", r"^(fprintf|stderr|__fprintf_chk)$", "the report of a failed assertion when no hook is set"),
+    ("core/foundation/base", r"^getentropy$", "the secret of hash tables"),
     (
-        "core/record",
+        "core/protocol/record",
         r"^(crc32.*|adler32|(isal_)?(in|de)flate.*|LZ4.*|XXH.*|ZSTD.*|snappy_.*|malloc|free|calloc)$",
         "the compression libraries",
     ),
     (
-        "core/json",
+        "core/foundation/json",
         r"^(localeconv|(__isoc23_)?strto(d|ll|ull)|__errno_location|(__)?snprintf(_chk)?|__assert_fail)$",
         "nlohmann/json converts numbers and words its errors",
     ),
-    ("core/os", r".*", "the one module with system calls"),
+    ("core/foundation/os", r".*", "the one module with system calls"),
 ]
 # C++ symbols (demangled) that core's libraries may not need.
 CORE_CXX_FORBIDDEN = [
@@ -387,7 +387,7 @@ def check_words(layers):
         words = [] if path in LINUX_WORDS_IN else [LINUX_WORDS]
         if module.startswith("cluster/"):
             words += CLUSTER_WORDS
-        elif module.startswith("core/") and module != "core/os":
+        elif module.startswith("core/") and module != "core/foundation/os":
             words = CORE_WORDS
         code = without_comments_and_strings(file.read_text(encoding="utf-8"))
         for number, line in enumerate(code.splitlines(), 1):
@@ -472,15 +472,15 @@ def check_symbols(layers, archive, module):
         if symbol.startswith("_Z"):
             name = readable[parts[1]]
             for pattern, rule in CORE_CXX_FORBIDDEN:
-                if re.search(pattern, name) and module != "core/os":
+                if re.search(pattern, name) and module != "core/foundation/os":
                     layers.find(where, f"needs {name}", rule)
-        elif re.match(r"__cxa_(throw|rethrow|begin_catch|allocate_exception)$", symbol) and module != "core/os":
+        elif re.match(r"__cxa_(throw|rethrow|begin_catch|allocate_exception)$", symbol) and module != "core/foundation/os":
             layers.find(where, f"needs {symbol}", "no exceptions in core")
         elif not CORE_C_SYMBOLS.match(symbol) and not any(r.match(symbol) for r in own_rules):
             layers.find(
                 where,
                 f"calls {symbol}()",
-                "no system calls in core outside core/os (the C functions allowed stand in .ci/layers.py)",
+                "no system calls in core outside core/foundation/os (the C functions allowed stand in .ci/layers.py)",
             )
     check_state(layers, archive)
 

@@ -10,8 +10,8 @@ import pytest
 import suite
 
 MODULES = (
-    "core/base: \ncore/model: core/base\ncore/io: core/base\ncore/os: core/base core/io\ncore/broker: core/base\n"
-    "cluster/net: core/base core/io\ncluster/node: core/base cluster/net\ncluster/cli: core/base cluster/node\n"
+    "core/foundation/base: \ncore/foundation/model: core/foundation/base\ncore/foundation/io: core/foundation/base\ncore/foundation/os: core/foundation/base core/foundation/io\ncore/broker: core/foundation/base\n"
+    "cluster/transport/net: core/foundation/base core/foundation/io\ncluster/server/node: core/foundation/base cluster/transport/net\ncluster/cli: core/foundation/base cluster/server/node\n"
 )
 
 
@@ -50,57 +50,57 @@ def only(findings):
 
 
 def test_finds_nothing_when_all_rules_are_kept(tree):
-    tree.file("core/base/a.h", "#pragma once\n#include <vector>\n// a thread would throw std::thread here\n")
-    tree.file("core/model/b.cc", '#include "core/base/a.h"\nconst char* text = "throw std::mutex";\n')
-    tree.library("core/base", "int twice(int n) { return 2 * n; }")
+    tree.file("core/foundation/base/a.h", "#pragma once\n#include <vector>\n// a thread would throw std::thread here\n")
+    tree.file("core/foundation/model/b.cc", '#include "core/foundation/base/a.h"\nconst char* text = "throw std::mutex";\n')
+    tree.library("core/foundation/base", "int twice(int n) { return 2 * n; }")
     assert tree.findings() == []
 
 
 def test_an_include_that_the_table_does_not_allow(tree):
-    tree.file("core/model/b.h", "#pragma once\n")
-    tree.file("core/io/a.cc", '#include "core/model/b.h"\n')
+    tree.file("core/foundation/model/b.h", "#pragma once\n")
+    tree.file("core/foundation/io/a.cc", '#include "core/foundation/model/b.h"\n')
     found = only(tree.findings())
-    assert found.startswith('core/io/a.cc:1: #include "core/model/b.h"')
-    assert "core/io may use core/base" in found
+    assert found.startswith('core/foundation/io/a.cc:1: #include "core/foundation/model/b.h"')
+    assert "core/foundation/io may use core/foundation/base" in found
 
 
 def test_an_include_of_test_support_by_a_library(tree):
-    tree.file("core/base/tests/count_testing.h", "#pragma once\n")
-    tree.file("core/base/a.cc", '#include "core/base/tests/count_testing.h"\n')
+    tree.file("core/foundation/base/tests/count_testing.h", "#pragma once\n")
+    tree.file("core/foundation/base/a.cc", '#include "core/foundation/base/tests/count_testing.h"\n')
     assert "test support" in only(tree.findings())
 
 
 def test_an_include_that_does_not_start_at_the_root(tree):
-    tree.file("core/base/a.h", "#pragma once\n")
-    tree.file("core/base/a.cc", '#include "a.h"\n')
+    tree.file("core/foundation/base/a.h", "#pragma once\n")
+    tree.file("core/foundation/base/a.cc", '#include "a.h"\n')
     assert "repository's root" in only(tree.findings())
 
 
 def test_tests_may_include_what_they_like(tree):
-    tree.file("core/model/b.h", "#pragma once\n")
-    tree.file("core/io/tests/a_test.cc", '#include "core/model/b.h"\n#include <thread>\n')
+    tree.file("core/foundation/model/b.h", "#pragma once\n")
+    tree.file("core/foundation/io/tests/a_test.cc", '#include "core/foundation/model/b.h"\n#include <thread>\n')
     assert tree.findings() == []
 
 
 def test_a_test_outside_the_tests_folder(tree):
-    tree.file("core/base/a_test.cc", "")
+    tree.file("core/foundation/base/a_test.cc", "")
     assert "the module's tests/" in only(tree.findings())
 
 
 def test_a_cycle_in_the_table(tree):
-    (tree.build / "modules.txt").write_text("core/base: core/io\ncore/io: core/base\n")
+    (tree.build / "modules.txt").write_text("core/foundation/base: core/foundation/io\ncore/foundation/io: core/foundation/base\n")
     assert "no cycles" in only(tree.findings())
 
 
 def test_core_may_not_use_cluster(tree):
-    (tree.build / "modules.txt").write_text("cluster/net: \ncore/base: cluster/net\n")
+    (tree.build / "modules.txt").write_text("cluster/transport/net: \ncore/foundation/base: cluster/transport/net\n")
     assert "core uses only core" in only(tree.findings())
 
 
 def test_a_cycle_of_headers(tree):
-    tree.file("core/base/a.h", '#pragma once\n#include "core/base/b.h"\n')
-    tree.file("core/base/b.h", '#pragma once\n#include "core/base/a.h"\n')
-    assert "core/base/a.h -> core/base/b.h -> core/base/a.h" in only(tree.findings())
+    tree.file("core/foundation/base/a.h", '#pragma once\n#include "core/foundation/base/b.h"\n')
+    tree.file("core/foundation/base/b.h", '#pragma once\n#include "core/foundation/base/a.h"\n')
+    assert "core/foundation/base/a.h -> core/foundation/base/b.h -> core/foundation/base/a.h" in only(tree.findings())
 
 
 @pytest.mark.parametrize(
@@ -120,34 +120,34 @@ def test_a_cycle_of_headers(tree):
         ("pybind11/pybind11.h", "pybind11 only"),
         ("nlohmann/json.hpp", "nlohmann/json"),
         ("unordered_map", "order that depends on a hash"),
-        ("zstd.h", "core/record"),
+        ("zstd.h", "core/protocol/record"),
         ("regex", "standard headers listed"),
     ],
 )
 def test_a_header_outside_its_modules(tree, header, rule):
-    tree.file("core/model/a.cc", f"#include <{header}>\n")
+    tree.file("core/foundation/model/a.cc", f"#include <{header}>\n")
     assert rule in only(tree.findings())
 
 
 @pytest.mark.parametrize("header", ["kj/async.h", "thread", "sys/socket.h", "unistd.h"])
 def test_cluster_may_use_what_core_may_not(tree, header):
-    tree.file("cluster/net/a.cc", f"#include <{header}>\n")
+    tree.file("cluster/transport/net/a.cc", f"#include <{header}>\n")
     assert tree.findings() == []
 
 
 @pytest.mark.parametrize("header", ["spdlog/spdlog.h", "kj/async.h"])
 def test_the_node_logs_and_has_a_loop(tree, header):
-    tree.file("cluster/node/a.cc", f"#include <{header}>\n")
+    tree.file("cluster/server/node/a.cc", f"#include <{header}>\n")
     assert tree.findings() == []
 
 
 @pytest.mark.parametrize(
     "path, header, rule",
     [
-        ("cluster/net/a.cc", "spdlog/spdlog.h", "spdlog only"),
+        ("cluster/transport/net/a.cc", "spdlog/spdlog.h", "spdlog only"),
         ("cluster/cli/a.cc", "kj/async.h", "modules of cluster/ that have a loop"),
         ("cluster/cli/a.cc", "capnp/rpc.h", "modules of cluster/ that have a loop"),
-        ("cluster/node/a.cc", "sys/socket.h", "sockets only"),
+        ("cluster/server/node/a.cc", "sys/socket.h", "sockets only"),
     ],
 )
 def test_a_header_outside_its_module_of_cluster(tree, path, header, rule):
@@ -166,9 +166,9 @@ def test_a_header_outside_its_module_of_cluster(tree, path, header, rule):
     ],
 )
 def test_a_word_that_cluster_may_not_use(tree, line, rule):
-    tree.file("cluster/net/a.cc", f"void f() {{\n  {line}\n}}\n")
+    tree.file("cluster/transport/net/a.cc", f"void f() {{\n  {line}\n}}\n")
     found = only(tree.findings())
-    assert found.startswith("cluster/net/a.cc:2: ") and rule in found
+    assert found.startswith("cluster/transport/net/a.cc:2: ") and rule in found
 
 
 @pytest.mark.parametrize(
@@ -196,9 +196,9 @@ def test_a_word_that_cluster_may_not_use(tree, line, rule):
     ],
 )
 def test_a_word_that_core_may_not_use(tree, line, rule):
-    tree.file("core/model/a.cc", f"void f() {{\n  {line}\n}}\n")
+    tree.file("core/foundation/model/a.cc", f"void f() {{\n  {line}\n}}\n")
     found = only(tree.findings())
-    assert found.startswith("core/model/a.cc:2: ") and rule in found
+    assert found.startswith("core/foundation/model/a.cc:2: ") and rule in found
 
 
 @pytest.mark.parametrize(
@@ -211,24 +211,24 @@ def test_a_word_that_core_may_not_use(tree, line, rule):
     ],
 )
 def test_an_include_in_disguise(tree, text, rule):
-    tree.file("core/model/a.cc", text)
+    tree.file("core/foundation/model/a.cc", text)
     assert rule in only(tree.findings())
 
 
 def test_an_include_in_a_comment_is_none(tree):
-    tree.file("core/model/a.cc", "/*\n#include <thread>\n*/\n")
+    tree.file("core/foundation/model/a.cc", "/*\n#include <thread>\n*/\n")
     assert tree.findings() == []
 
 
 @pytest.mark.parametrize("name", ["a.inc", "a.cpp", "a.c", "a.ipp"])
 def test_a_source_by_another_suffix(tree, name):
-    tree.file(f"core/model/{name}", "#include <thread>\n")
+    tree.file(f"core/foundation/model/{name}", "#include <thread>\n")
     assert "no threads" in only(tree.findings())
 
 
 def test_line_numbers_stay_right_after_a_continued_line(tree):
-    tree.file("core/model/a.cc", "#define TWO(a) \\\n  (a, \\\n   a)\nstd::mutex lock;\n")
-    assert only(tree.findings()).startswith("core/model/a.cc:4: std::mutex lock;")
+    tree.file("core/foundation/model/a.cc", "#define TWO(a) \\\n  (a, \\\n   a)\nstd::mutex lock;\n")
+    assert only(tree.findings()).startswith("core/foundation/model/a.cc:4: std::mutex lock;")
 
 
 @pytest.mark.parametrize(
@@ -258,34 +258,34 @@ def test_a_handler_may_look_up_through_the_request_authorizer(tree):
 
 
 def test_a_property_whose_result_is_ignored(tree):
-    tree.file("core/io/tests/a_test.cc", "TEST(A, b) {\n  rc::check([] {});\n}\n")
+    tree.file("core/foundation/io/tests/a_test.cc", "TEST(A, b) {\n  rc::check([] {});\n}\n")
     assert "must check the result" in only(tree.findings())
 
 
 def test_a_system_call_outside_core_os(tree):
-    tree.library("core/io", "#include <unistd.h>\nlong take(char* to) { return read(0, to, 1); }")
+    tree.library("core/foundation/io", "#include <unistd.h>\nlong take(char* to) { return read(0, to, 1); }")
     found = only(tree.findings())
-    assert "calls read()" in found and "outside core/os" in found
+    assert "calls read()" in found and "outside core/foundation/os" in found
 
 
 def test_a_system_call_that_no_include_shows(tree):
-    tree.library("core/io", 'extern "C" long syscall(long, ...);\nlong f() { return syscall(39); }')
+    tree.library("core/foundation/io", 'extern "C" long syscall(long, ...);\nlong f() { return syscall(39); }')
     assert "calls syscall()" in only(tree.findings())
 
 
 def test_core_os_may_call_the_system(tree):
-    tree.library("core/os", "#include <unistd.h>\nlong take(char* to) { return read(0, to, 1); }")
+    tree.library("core/foundation/os", "#include <unistd.h>\nlong take(char* to) { return read(0, to, 1); }")
     assert tree.findings() == []
 
 
 def test_a_thread_in_a_library_of_core(tree):
-    tree.library("core/io", "#include <thread>\nvoid f() { std::thread([] {}).join(); }")
+    tree.library("core/foundation/io", "#include <thread>\nvoid f() { std::thread([] {}).join(); }")
     assert any("no threads or clocks" in found for found in tree.findings())
 
 
 def test_a_clock_in_a_library_of_core(tree):
     tree.library(
-        "core/io", "#include <chrono>\nlong f() { return std::chrono::steady_clock::now().time_since_epoch().count(); }"
+        "core/foundation/io", "#include <chrono>\nlong f() { return std::chrono::steady_clock::now().time_since_epoch().count(); }"
     )
     assert "no threads or clocks" in only(tree.findings())
 
@@ -298,12 +298,12 @@ def test_a_clock_in_a_library_of_core(tree):
     ],
 )
 def test_forbidden_functions_of_the_standard_library(tree, source, rule):
-    tree.library("core/io", source)
+    tree.library("core/foundation/io", source)
     assert rule in only(tree.findings())
 
 
 def test_an_exception_in_a_library_of_core(tree):
-    tree.library("core/io", "void f() { throw 1; }")
+    tree.library("core/foundation/io", "void f() { throw 1; }")
     assert any("no exceptions" in found for found in tree.findings())
 
 
@@ -318,19 +318,19 @@ def test_an_exception_in_a_library_of_core(tree):
     ],
 )
 def test_process_wide_mutable_state(tree, source):
-    tree.library("core/io", source)
+    tree.library("core/foundation/io", source)
     found = only(tree.findings())
     assert "count" in found and "mutable state" in found
 
 
 def test_constant_tables_with_addresses_are_allowed(tree):
-    tree.library("core/io", 'extern const char* const names[2]; const char* const names[] = {"a", "b"};')
+    tree.library("core/foundation/io", 'extern const char* const names[2]; const char* const names[] = {"a", "b"};')
     assert tree.findings() == []
 
 
 def test_arithmetic_functions_of_the_compiler_are_allowed(tree):
     tree.library(
-        "core/io",
+        "core/foundation/io",
         "int f(unsigned long n) { return __builtin_popcountl(n); }\n__int128 g(__int128 a, "
         "__int128 b) { return a / b; }",
     )
@@ -338,16 +338,16 @@ def test_arithmetic_functions_of_the_compiler_are_allowed(tree):
 
 
 def test_the_command_fails_and_names_line_and_rule(tree):
-    tree.file("core/io/a.cc", '#include "core/model/b.h"\n')
-    tree.file("core/model/b.h", "#pragma once\n")
-    tree.library("core/base", "int twice(int n) { return 2 * n; }")
+    tree.file("core/foundation/io/a.cc", '#include "core/foundation/model/b.h"\n')
+    tree.file("core/foundation/model/b.h", "#pragma once\n")
+    tree.library("core/foundation/base", "int twice(int n) { return 2 * n; }")
     done = subprocess.run(
         [sys.executable, layers.__file__, "--root", str(tree.root), "--build", str(tree.build)],
         capture_output=True,
         text=True,
     )
     assert done.returncode == 1
-    assert 'core/io/a.cc:1: #include "core/model/b.h"' in done.stdout and "rule: core/io may use" in done.stdout
+    assert 'core/foundation/io/a.cc:1: #include "core/foundation/model/b.h"' in done.stdout and "rule: core/foundation/io may use" in done.stdout
 
 
 def test_the_command_fails_where_nothing_was_built(tree):
@@ -360,13 +360,13 @@ def test_the_command_fails_where_nothing_was_built(tree):
 
 
 def test_the_command_fails_where_a_module_was_not_built(tree):
-    tree.file("core/base/a.cc", "int twice(int n) { return 2 * n; }\n")
-    tree.file("core/model/b.cc", "int thrice(int n) { return 3 * n; }\n")
-    tree.library("core/base", "int twice(int n) { return 2 * n; }")
+    tree.file("core/foundation/base/a.cc", "int twice(int n) { return 2 * n; }\n")
+    tree.file("core/foundation/model/b.cc", "int thrice(int n) { return 3 * n; }\n")
+    tree.library("core/foundation/base", "int twice(int n) { return 2 * n; }")
     command = [sys.executable, layers.__file__, "--root", str(tree.root), "--build", str(tree.build)]
     done = subprocess.run(command, capture_output=True, text=True)
-    assert done.returncode == 1 and "core/model not built" in done.stdout
-    tree.library("core/model", "int thrice(int n) { return 3 * n; }")
+    assert done.returncode == 1 and "core/foundation/model not built" in done.stdout
+    tree.library("core/foundation/model", "int thrice(int n) { return 3 * n; }")
     assert subprocess.run(command, capture_output=True, text=True).returncode == 0
 
 

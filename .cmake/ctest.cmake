@@ -1,14 +1,14 @@
 # The labels and time limits of the C++ tests. CTest reads this file after it has asked the programs for their tests.
-# A test is named PROGRAM.Suite.name, and has its module as a label: `ctest --preset test -L core_log`.
+# A test is named PROGRAM.Suite.name, and has its module as a label: `ctest --preset test -L core_storage_log`.
 
 # `make test-thorough` leaves out the slow tests. Each takes many seconds, and what it tests has quicker tests, too.
 set(slow
-    "cluster_node_test.KilledNode.*"
-    "cluster_node_test.JoinedNodes.are_unaffected_by_a_node_with_a_duplicate_id"
+    "cluster_server_node_test.KilledNode.*"
+    "cluster_server_node_test.JoinedNodes.are_unaffected_by_a_node_with_a_duplicate_id"
     "core_broker_test.Api/ExpensiveRequests.*"
-    "core_replica_test.ReplicationModel.replicated_topic_with_disk_losses"
+    "core_replication_replica_test.ReplicationModel.replicated_topic_with_disk_losses"
     "core_sim_lab_test.Explain.matches_the_nodes_in_a_thousand_random_states"
-    "core_wire_test.Golden.a_changed_byte_does_no_harm")
+    "core_protocol_wire_test.Golden.a_changed_byte_does_no_harm")
 list(JOIN slow "|" slow)
 
 # The limits are for a busy machine. They only end a test that hangs.
@@ -36,16 +36,16 @@ function(ottla_long_test module test shallow_setting)  # and perhaps a setting f
   endif()
 endfunction()
 
-ottla_long_test(core_log LogHistory.random_histories_violate_no_invariant OTTLA_SEEDS=500)
-ottla_long_test(core_raft Quorum.keeps_its_invariants_whatever_fails OTTLA_SEEDS=60)
-ottla_long_test(core_raft Rules.keep_their_invariants_in_every_order OTTLA_STATES=200000)
-ottla_long_test(core_replica Replication.keeps_every_acknowledged_record OTTLA_SEEDS=20)
+ottla_long_test(core_storage_log LogHistory.random_histories_violate_no_invariant OTTLA_SEEDS=500)
+ottla_long_test(core_replication_raft Quorum.keeps_its_invariants_whatever_fails OTTLA_SEEDS=60)
+ottla_long_test(core_replication_raft Rules.keep_their_invariants_in_every_order OTTLA_STATES=200000)
+ottla_long_test(core_replication_replica Replication.keeps_every_acknowledged_record OTTLA_SEEDS=20)
 foreach(model persisted_topic_with_disk_losses reassignments reassignments_with_an_unset_min_isr durability_changes
               two_records)
-  ottla_long_test(core_replica ReplicationModel.${model} OTTLA_STATES=500000)
+  ottla_long_test(core_replication_replica ReplicationModel.${model} OTTLA_STATES=500000)
 endforeach()
 ottla_long_test(core_sim_world Simulation.is_a_function_of_its_seed OTTLA_SEEDS=1 OTTLA_SEEDS=12)
 ottla_long_test(core_sim_world Simulation.violates_no_invariant_in_any_seed OTTLA_SEEDS=150 OTTLA_SEEDS=2000)
-ottla_long_test(cluster_admin DiagnosisSimulation.clients_make_progress_or_the_diagnosis_says_why_not
+ottla_long_test(cluster_clients_admin DiagnosisSimulation.clients_make_progress_or_the_diagnosis_says_why_not
                 OTTLA_SEEDS=60 OTTLA_SEEDS=1000)
-ottla_long_test(cluster_mirror CopySimulation.violates_no_invariant_in_any_seed OTTLA_SEEDS=40 OTTLA_SEEDS=400)
+ottla_long_test(cluster_clients_mirror CopySimulation.violates_no_invariant_in_any_seed OTTLA_SEEDS=40 OTTLA_SEEDS=400)

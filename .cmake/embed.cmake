@@ -3,7 +3,7 @@
 
 if(CMAKE_SCRIPT_MODE_FILE)
   file(GLOB_RECURSE files RELATIVE "${FOLDER}" "${FOLDER}/*")
-  set(text "#include \"cluster/console/files.h\"\nusing namespace std::literals;\nstatic constexpr ottla::console::WebFile kFiles[] = {\n")
+  set(text "#include \"cluster/server/console/files.h\"\nusing namespace std::literals;\nstatic constexpr ottla::console::WebFile kFiles[] = {\n")
   foreach(file IN LISTS files)
     file(READ "${FOLDER}/${file}" content)
     string(APPEND text "{\"${file}\", R\"ottla_file(${content})ottla_file\"sv},\n")
@@ -12,10 +12,10 @@ if(CMAKE_SCRIPT_MODE_FILE)
   return()
 endif()
 
-set(folder "${PROJECT_SOURCE_DIR}/cluster/console/web")
+set(folder "${PROJECT_SOURCE_DIR}/cluster/server/console/web")
 set(source "${PROJECT_BINARY_DIR}/console_files.cc")
 file(GLOB_RECURSE files CONFIGURE_DEPENDS "${folder}/*")
 add_custom_command(OUTPUT "${source}" DEPENDS ${files} "${CMAKE_CURRENT_LIST_FILE}" VERBATIM
                    COMMAND "${CMAKE_COMMAND}" "-DFOLDER=${folder}" "-DOUTPUT=${source}" -P "${CMAKE_CURRENT_LIST_FILE}")
 set_source_files_properties("${source}" PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS -Wno-overlength-strings)
-target_sources(cluster_console PRIVATE "${source}")
+target_sources(cluster_server_console PRIVATE "${source}")

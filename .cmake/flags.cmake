@@ -76,7 +76,7 @@ else()
   set(OTTLA_CONDA "")
 endif()
 
-# Apple's libc++ cannot read floats before macOS 26 (core/base/real_chars.h).
+# Apple's libc++ cannot read floats before macOS 26 (core/foundation/base/real_chars.h).
 if(CMAKE_CXX_COMPILER_ID MATCHES Clang)
   include(CheckCXXSourceCompiles)
   check_cxx_source_compiles("#include <charconv>\nint main(int, char** words) { double real; std::from_chars(*words, *words, real); }" OTTLA_READS_FLOATS)

@@ -12,7 +12,7 @@
 #include <functional>
 #include <string>
 
-#include "core/base/tests/sanitizer_testing.h"
+#include "core/foundation/base/tests/sanitizer_testing.h"
 
 // Under the thread sanitizer, a fork of a process with threads cannot start threads.
 #if defined(__SANITIZE_THREAD__)

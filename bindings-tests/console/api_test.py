@@ -438,7 +438,7 @@ def test_a_closed_cluster_ends_its_console_at_once_although_requests_wait():
 
 
 def test_the_files_are_small_and_all_served(api):
-    web = ROOT / "cluster/console/web"
+    web = ROOT / "cluster/server/console/web"
     files = {str(path.relative_to(web)): path.read_bytes() for path in web.rglob("*") if path.is_file()}
     assert {name: api.request("GET", f"/{name}")[2] for name in files} == files
     assert sum(map(len, files.values())) < 300_000

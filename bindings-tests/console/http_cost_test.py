@@ -229,7 +229,7 @@ def wide_record(name, count):
 
 
 def test_every_route_of_the_registry(target):
-    source = "".join(path.read_text() for path in (ROOT / "core/registry").glob("*.cc"))
+    source = "".join(path.read_text() for path in (ROOT / "core/coordinators/registry").glob("*.cc"))
     routes = re.findall(r'^ *\{"([A-Z]+)", "([^"]*)", k', source, re.M)
     parameters = sorted(set(re.findall(r'(?:parameter|flag)\((?:[\w.]+, )?"(\w+)"', source)))
     members = sorted(set(re.findall(r'\([^()"]*\bbody, "(\w+)"', source) + re.findall(r'body\.find\("(\w+)"', source)))

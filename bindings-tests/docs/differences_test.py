@@ -38,7 +38,7 @@ def spans(text):
 
 def settings(*scopes):
     """(name, Kafka's default, the rest of the row) for each row of the settings table that has one of the scopes."""
-    for path in sorted((ROOT / "core/model/settings").glob("*.inc")):
+    for path in sorted((ROOT / "core/foundation/model/settings").glob("*.inc")):
         for row in re.split(r"^(?=\w+\()", path.read_text(encoding="utf-8"), flags=re.M)[1:]:
             scope, name, default, rest = re.match(rf'(\w+)\("([^"]+)",\s*\w+,{VALUE}(.*)', row, re.S).groups()
             if scope in scopes:
@@ -61,7 +61,7 @@ def shown_values(cells):
 
 
 def test_the_apis_that_are_not_served_are_listed():
-    known = re.findall(r"^OTTLA_WIRE_API\(\d+, (\w+)", source("core/wire/apis.inc"), re.M)
+    known = re.findall(r"^OTTLA_WIRE_API\(\d+, (\w+)", source("core/protocol/wire/apis.inc"), re.M)
     served = re.findall(r"^OTTLA_SERVED\(\d+, (\w+)", source("core/broker/api/served.inc"), re.M)
     assert {name for row in table("Missing features") for name in spans(row[2])} == set(known) - set(served)
 
@@ -84,7 +84,7 @@ def test_the_limits_are_those_of_the_code():
         units = {"KiB": 2**10, "MiB": 2**20}
         return math.prod(units.get(word) or int(word) for word in re.findall(r"[KM]iB|\d+", re.sub("[,']", "", text)))
 
-    constants = dict(re.findall(r"(k\w+) =\s+([^;]+);", source("core/model/limits.h")))
+    constants = dict(re.findall(r"(k\w+) =\s+([^;]+);", source("core/foundation/model/limits.h")))
     assert [number(row[1]) for row in table("Fixed limits", "operating/limits.md")] == [
         number(constants[name]) for name in LIMITS
     ]

@@ -18,7 +18,7 @@ import pytest
 from node import Nodes
 
 PROGRAM = pathlib.Path(os.environ.get("OTTLA_PROGRAM", "build/release/bin/ottla")).resolve()
-LOG_TEST = PROGRAM.parents[1] / "test" / "core_log_test"
+LOG_TEST = PROGRAM.parents[1] / "test" / "core_storage_log_test"
 HERE = pathlib.Path(__file__).parent
 WRITTEN_BY_KAFKA = HERE / "testdata" / "written-0"
 DATA_FILES = (".log", ".index", ".timeindex", ".txnindex", ".snapshot")

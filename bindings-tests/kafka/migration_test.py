@@ -21,7 +21,7 @@ from programs import Program
 from writers import await_true
 
 KILLS = suite.count(8, 100)
-CERTIFICATE = pathlib.Path(__file__).parents[2] / "cluster/net/tests/testdata/localhost.pem"
+CERTIFICATE = pathlib.Path(__file__).parents[2] / "cluster/transport/net/tests/testdata/localhost.pem"
 CONSUMER = "org.apache.kafka.tools.consumer.ConsoleConsumer"
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 

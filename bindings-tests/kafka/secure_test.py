@@ -15,7 +15,7 @@ from node import PROGRAM, Node
 from secured import SecuredNode
 from tools_test import TOOLS, TOPICS
 
-PEM = pathlib.Path(__file__).parents[2] / "cluster/net/tests/testdata/localhost.pem"
+PEM = pathlib.Path(__file__).parents[2] / "cluster/transport/net/tests/testdata/localhost.pem"
 TIMEOUT_SECONDS = 30
 SETTINGS = {
     "listeners": "PLAINTEXT://127.0.0.1:0,SASL_SSL://127.0.0.1:0",

@@ -10,7 +10,7 @@
 
 #include "capi/src/reader.h"
 #include "capi/src/record_arrays.h"
-#include "core/base/utf8.h"
+#include "core/foundation/base/utf8.h"
 
 using ottla::BytesColumn;
 using ottla::ErrorCode;

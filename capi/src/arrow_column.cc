@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "capi/src/table_rows.h"
-#include "core/model/limits.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla::capi {
 

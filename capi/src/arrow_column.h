@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "capi/ottla.h"
-#include "cluster/client/shared_client.h"
-#include "core/base/bytes.h"
+#include "cluster/clients/records/shared_client.h"
+#include "core/foundation/base/bytes.h"
 
 namespace ottla::capi {
 

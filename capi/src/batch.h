@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "capi/src/client.h"
-#include "cluster/client/polling.h"
-#include "cluster/client/record_columns.h"
+#include "cluster/clients/records/polling.h"
+#include "cluster/clients/records/record_columns.h"
 
 struct ottla_batch : ottla::capi::Handle {
   static constexpr const char* kTypeName = "ottla_batch";

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "capi/src/options.h"
-#include "cluster/client/json_call.h"
+#include "cluster/clients/records/json_call.h"
 
 using ottla::ClientSettings;
 using ottla::Duration;

@@ -5,12 +5,12 @@
 #include <memory>
 
 #include "capi/src/handle.h"
-#include "cluster/client/event_queue.h"
-#include "cluster/client/shared_client.h"
-#include "cluster/client/takeover_ids.h"
-#include "cluster/embedded/callback_sink.h"
+#include "cluster/clients/records/event_queue.h"
+#include "cluster/clients/records/shared_client.h"
+#include "cluster/clients/records/takeover_ids.h"
+#include "cluster/server/embedded/callback_sink.h"
 #include "core/client/client_settings.h"
-#include "core/os/posix_clock.h"
+#include "core/foundation/os/posix_clock.h"
 
 struct ottla_queue : ottla::capi::Handle {
   static constexpr const char* kTypeName = "ottla_queue";

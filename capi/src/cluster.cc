@@ -10,8 +10,8 @@
 #include "capi/src/options.h"
 #include "capi/src/registry.h"
 #include "capi/src/simulation_view.h"
-#include "cluster/embedded/embedded_cluster.h"
-#include "core/json/json.h"
+#include "cluster/server/embedded/embedded_cluster.h"
+#include "core/foundation/json/json.h"
 
 using ottla::EmbeddedCluster;
 using ottla::ErrorCode;

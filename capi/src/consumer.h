@@ -9,7 +9,7 @@
 
 #include "capi/src/client.h"
 #include "capi/src/handle.h"
-#include "cluster/client/group_reader.h"
+#include "cluster/clients/records/group_reader.h"
 
 struct ottla_consumer : ottla::capi::Handle {
   static constexpr const char* kTypeName = "ottla_consumer";

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "capi/ottla.h"
-#include "core/model/errors.h"
+#include "core/foundation/model/errors.h"
 
 struct ottla_error {
   ottla::ErrorCode code;

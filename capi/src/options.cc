@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "core/model/settings.h"
+#include "core/foundation/model/settings.h"
 
 using ottla::capi::check;
 using ottla::capi::null_argument_error;

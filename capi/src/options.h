@@ -2,7 +2,7 @@
 #pragma once
 
 #include "capi/src/handle.h"
-#include "cluster/embedded/embedded_cluster.h"
+#include "cluster/server/embedded/embedded_cluster.h"
 
 struct ottla_options : ottla::capi::Handle {
   static constexpr const char* kTypeName = "ottla_options";

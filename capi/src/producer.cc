@@ -9,7 +9,7 @@
 #include "capi/src/json_rows.h"
 #include "capi/src/record_rows.h"
 #include "capi/src/registry.h"
-#include "cluster/client/record_writer.h"
+#include "cluster/clients/records/record_writer.h"
 
 using ottla::BytesView;
 using ottla::ErrorCode;

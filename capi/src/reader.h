@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "capi/src/handle.h"
-#include "cluster/client/record_reader.h"
+#include "cluster/clients/records/record_reader.h"
 
 struct ottla_reader : ottla::capi::Handle {
   static constexpr const char* kTypeName = "ottla_reader";

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/utf8.h"
+#include "core/foundation/base/utf8.h"
 
 namespace ottla::capi {
 namespace {

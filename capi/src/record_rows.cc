@@ -3,9 +3,9 @@
 #include <set>
 #include <utility>
 
-#include "cluster/client/serdes.h"
-#include "core/model/limits.h"
-#include "core/os/posix_clock.h"
+#include "cluster/clients/records/serdes.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/os/posix_clock.h"
 
 namespace ottla::capi {
 namespace {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "capi/src/handle.h"
-#include "cluster/client/registry_client.h"
-#include "cluster/client/serdes.h"
+#include "cluster/clients/records/registry_client.h"
+#include "cluster/clients/records/serdes.h"
 
 struct ottla_buffer : ottla::capi::Handle {
   static constexpr const char* kTypeName = "ottla_buffer";

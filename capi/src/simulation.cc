@@ -8,7 +8,7 @@
 #include "capi/src/arrow_parts.h"
 #include "capi/src/options.h"
 #include "capi/src/simulation_view.h"
-#include "cluster/embedded/standalone_console.h"
+#include "cluster/server/embedded/standalone_console.h"
 #include "core/sim/lab/lab.h"
 
 using ottla::Duration;

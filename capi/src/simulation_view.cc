@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <cmath>
 
-#include "core/http/message.h"
-#include "core/os/posix_clock.h"
+#include "core/foundation/http/message.h"
+#include "core/foundation/os/posix_clock.h"
 
 namespace ottla::capi {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "cluster/console/options.h"
+#include "cluster/server/console/options.h"
 #include "core/sim/lab/lab.h"
 
 namespace ottla::capi {

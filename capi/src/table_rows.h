@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "capi/ottla.h"
-#include "cluster/client/registry_client.h"
-#include "cluster/client/shared_client.h"
-#include "core/record/batch_builder.h"
+#include "cluster/clients/records/registry_client.h"
+#include "cluster/clients/records/shared_client.h"
+#include "core/protocol/record/batch_builder.h"
 
 namespace ottla::capi {
 

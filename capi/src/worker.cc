@@ -6,7 +6,7 @@
 
 #include "capi/src/batch.h"
 #include "capi/src/consumer.h"
-#include "cluster/client/job_reader.h"
+#include "cluster/clients/records/job_reader.h"
 
 using ottla::Duration;
 using ottla::ErrorCode;

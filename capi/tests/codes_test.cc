@@ -7,9 +7,9 @@
 
 #include "capi/ottla.h"
 #include "capi/tests/codes_testing.h"
-#include "core/base/tests/environment_testing.h"
-#include "core/base/tests/source_path.h"
-#include "core/model/errors.h"
+#include "core/foundation/base/tests/environment_testing.h"
+#include "core/foundation/base/tests/source_path.h"
+#include "core/foundation/model/errors.h"
 
 namespace ottla {
 namespace {

@@ -1,6 +1,6 @@
 #include "capi/tests/codes_testing.h"
 
-#include "core/model/errors.h"
+#include "core/foundation/model/errors.h"
 
 namespace ottla {
 

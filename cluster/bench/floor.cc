@@ -18,11 +18,11 @@
 #include <map>
 
 #include "cluster/bench/io.h"
-#include "core/base/crc32c.h"
-#include "core/record/batch_patch.h"
-#include "core/record/batch_view.h"
-#include "core/wire/messages/00_produce.h"
-#include "core/wire/messages/01_fetch.h"
+#include "core/foundation/base/crc32c.h"
+#include "core/protocol/record/batch_patch.h"
+#include "core/protocol/record/batch_view.h"
+#include "core/protocol/wire/messages/00_produce.h"
+#include "core/protocol/wire/messages/01_fetch.h"
 
 namespace ottla::bench {
 namespace {

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "core/wire/frame.h"
+#include "core/protocol/wire/frame.h"
 
 namespace ottla::bench {
 

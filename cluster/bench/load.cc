@@ -22,11 +22,11 @@
 #include <thread>
 
 #include "cluster/bench/io.h"
-#include "core/record/batch_builder.h"
-#include "core/record/record_iterator.h"
-#include "core/wire/messages/00_produce.h"
-#include "core/wire/messages/01_fetch.h"
-#include "core/wire/messages/78_share_fetch.h"
+#include "core/protocol/record/batch_builder.h"
+#include "core/protocol/record/record_iterator.h"
+#include "core/protocol/wire/messages/00_produce.h"
+#include "core/protocol/wire/messages/01_fetch.h"
+#include "core/protocol/wire/messages/78_share_fetch.h"
 
 namespace ottla::bench {
 namespace {

@@ -24,7 +24,7 @@ from node import reserved_port  # noqa: E402
 
 PROGRAM = pathlib.Path(os.environ.get("OTTLA_PROGRAM", ROOT / "build/release/bin/ottla")).resolve()
 BENCH_PROGRAMS = PROGRAM.parents[1] / "bench"
-CERTIFICATE = ROOT / "cluster/net/tests/testdata/localhost.pem"  # with its key
+CERTIFICATE = ROOT / "cluster/transport/net/tests/testdata/localhost.pem"  # with its key
 PATIENCE_SECONDS = 120
 ENDS_WITH_US = [shutil.which("setpriv"), "--pdeathsig", "KILL"]  # no broker outlives a benchmark that is killed
 METADATA_REQUEST = bytes.fromhex("0000000e0003000100000001ffff00000000")  # version 1, for no topic

@@ -10,8 +10,8 @@
 #include <sstream>
 
 #include "cluster/cli/commands/commands.h"
-#include "core/os/os_error.h"
-#include "core/os/system.h"
+#include "core/foundation/os/os_error.h"
+#include "core/foundation/os/system.h"
 
 #if !OTTLA_PORTABLE
 #include <sys/prctl.h>

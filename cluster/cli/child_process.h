@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "core/os/file_descriptor.h"
+#include "core/foundation/os/file_descriptor.h"
 
 namespace ottla::cli {
 

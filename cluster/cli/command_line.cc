@@ -8,7 +8,7 @@
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/habits.h"
 #include "cluster/cli/help.h"
-#include "core/model/edit_distance.h"
+#include "core/foundation/model/edit_distance.h"
 
 namespace ottla::cli {
 namespace {

@@ -10,7 +10,7 @@
 #include <mutex>
 
 #include "cluster/cli/commands/commands.h"
-#include "core/base/assert.h"
+#include "core/foundation/base/assert.h"
 
 namespace ottla::cli {
 namespace {

@@ -1,8 +1,8 @@
 // The program's standard output and error. Other clients choose many of the texts that it prints.
 #pragma once
 
-#include "core/base/printable.h"
-#include "core/base/time.h"
+#include "core/foundation/base/printable.h"
+#include "core/foundation/base/time.h"
 
 namespace ottla::cli {
 

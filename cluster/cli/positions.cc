@@ -2,7 +2,7 @@
 
 #include "cluster/cli/commands/commands.h"
 #include "core/client/admin.h"
-#include "core/model/settings.h"
+#include "core/foundation/model/settings.h"
 
 namespace ottla::cli {
 namespace {

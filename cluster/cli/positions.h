@@ -1,4 +1,4 @@
-// Positions in a partition as the command line takes them: those of cluster/admin, and the forms of kcat and rpk.
+// Positions in a partition as the command line takes them: those of cluster/clients/admin, and the forms of kcat and rpk.
 // Both functions throw an error that names the option.
 #pragma once
 
@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/admin/offset_spec.h"
+#include "cluster/clients/admin/offset_spec.h"
 
 namespace ottla::cli {
 

@@ -7,11 +7,11 @@
 #include <set>
 
 #include "cluster/cli/commands/commands.h"
-#include "cluster/node/security/client_config_file.h"
-#include "core/model/limits.h"
-#include "core/model/settings.h"
-#include "core/model/topic_name.h"
-#include "core/os/named_file.h"
+#include "cluster/server/node/security/client_config_file.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/settings.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/foundation/os/named_file.h"
 
 namespace ottla::cli {
 namespace {

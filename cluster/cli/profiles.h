@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "core/model/properties.h"
+#include "core/foundation/model/properties.h"
 
 namespace ottla::cli {
 

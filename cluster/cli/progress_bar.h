@@ -7,7 +7,7 @@
 #include <cstdio>
 #include <string>
 
-#include "core/os/posix_clock.h"
+#include "core/foundation/os/posix_clock.h"
 
 namespace ottla::cli {
 

@@ -10,8 +10,8 @@
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/admin/registry_requests.h"
 #include "cluster/cli/commands/commands.h"
-#include "cluster/node/config/load_settings.h"
-#include "core/os/posix_clock.h"
+#include "cluster/server/node/config/load_settings.h"
+#include "core/foundation/os/posix_clock.h"
 
 namespace ottla::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/client/shared_client.h"
+#include "cluster/clients/records/shared_client.h"
 #include "core/client/client_settings.h"
 
 namespace ottla::cli {

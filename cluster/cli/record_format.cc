@@ -1,7 +1,7 @@
 #include "cluster/cli/record_format.h"
 
 #include "cluster/cli/commands/commands.h"
-#include "core/base/hex.h"
+#include "core/foundation/base/hex.h"
 
 namespace ottla::cli {
 namespace {

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/client/record_columns.h"
+#include "cluster/clients/records/record_columns.h"
 
 namespace ottla::cli {
 

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/client/registry_client.h"
+#include "cluster/clients/records/registry_client.h"
 
 namespace ottla::cli {
 

@@ -2,7 +2,7 @@
 
 #include <numeric>
 
-#include "core/record/compression.h"
+#include "core/protocol/record/compression.h"
 
 namespace ottla::cli {
 namespace {

@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
-#include "core/base/bytes.h"
-#include "core/base/time.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/time.h"
 
 namespace ottla::cli {
 

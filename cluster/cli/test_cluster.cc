@@ -10,17 +10,17 @@
 #include <thread>
 
 #include "cluster/cli/admin/cluster_client.h"
-#include "cluster/embedded/embedded_cluster.h"
-#include "cluster/node/config/endpoints.h"
-#include "cluster/node/config/environment.h"
-#include "cluster/node/node_program.h"
-#include "cluster/node/run_node.h"
-#include "cluster/node/security/security_setup.h"
-#include "core/json/json.h"
-#include "core/model/settings_handles.h"
-#include "core/model/settings_load.h"
-#include "core/os/os_error.h"
-#include "core/os/system.h"
+#include "cluster/server/embedded/embedded_cluster.h"
+#include "cluster/server/node/config/endpoints.h"
+#include "cluster/server/node/config/environment.h"
+#include "cluster/server/node/node_program.h"
+#include "cluster/server/node/run_node.h"
+#include "cluster/server/node/security/security_setup.h"
+#include "core/foundation/json/json.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/settings_load.h"
+#include "core/foundation/os/os_error.h"
+#include "core/foundation/os/system.h"
 
 namespace ottla::cli {
 namespace {

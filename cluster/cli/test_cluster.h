@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/node/config/load_settings.h"
+#include "cluster/server/node/config/load_settings.h"
 
 namespace ottla::cli {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "cluster/admin/diagnosis.h"
+#include "cluster/clients/admin/diagnosis.h"
 #include "cluster/cli/output.h"
 
 namespace ottla::cli {

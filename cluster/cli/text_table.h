@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/admin/text.h"
-#include "core/base/ascii.h"
+#include "cluster/clients/admin/text.h"
+#include "core/foundation/base/ascii.h"
 
 namespace ottla::admin {
 struct Diagnosis;

@@ -5,7 +5,7 @@
 #include <set>
 
 #include "cluster/cli/admin/registry_requests.h"
-#include "core/registry/guid.h"
+#include "core/coordinators/registry/guid.h"
 
 namespace ottla::cli {
 

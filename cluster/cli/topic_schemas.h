@@ -10,8 +10,8 @@
 #include <string_view>
 #include <utility>
 
-#include "cluster/client/registry_client.h"
-#include "cluster/client/serdes.h"
+#include "cluster/clients/records/registry_client.h"
+#include "cluster/clients/records/serdes.h"
 
 namespace ottla::cli {
 

@@ -1,4 +1,4 @@
-// A schema that can also encode and decode its values (data_type.h). Payloads are as core/registry/schema.h says.
+// A schema that can also encode and decode its values (data_type.h). Payloads are as core/coordinators/registry/schema.h says.
 //
 // `message` chooses among the messages of a Protobuf file, by the full name; empty means the first. Other formats
 // ignore it.
@@ -9,8 +9,8 @@
 #include <string_view>
 
 #include "cluster/schema/data_type.h"
-#include "core/json/json.h"
-#include "core/registry/schema.h"
+#include "core/foundation/json/json.h"
+#include "core/coordinators/registry/schema.h"
 
 namespace ottla {
 

@@ -33,7 +33,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/base/bytes.h"
+#include "core/foundation/base/bytes.h"
 
 namespace ottla {
 

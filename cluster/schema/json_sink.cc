@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "cluster/schema/value_text.h"
-#include "core/base/json_writer.h"
-#include "core/base/real_chars.h"
+#include "core/foundation/base/json_writer.h"
+#include "core/foundation/base/real_chars.h"
 
 namespace ottla {
 

@@ -4,8 +4,8 @@
 #include <string>
 
 #include "cluster/schema/data_type.h"
-#include "core/base/result.h"
-#include "core/json/json.h"
+#include "core/foundation/base/result.h"
+#include "core/foundation/json/json.h"
 
 namespace ottla {
 

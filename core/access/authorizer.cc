@@ -5,8 +5,8 @@
 #include "core/access/credentials.h"
 #include "core/metadata/features.h"
 #include "core/metadata/opaque_record.h"
-#include "core/model/settings_handles.h"
-#include "core/wire/records/metadata_security.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/protocol/wire/records/metadata_security.h"
 
 namespace ottla {
 namespace {

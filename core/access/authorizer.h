@@ -17,12 +17,12 @@
 #include <utility>
 #include <vector>
 
-#include "core/base/uuid.h"
+#include "core/foundation/base/uuid.h"
 #include "core/metadata/image.h"
-#include "core/model/principal.h"
-#include "core/model/resource_pattern.h"
-#include "core/model/settings_values.h"
-#include "core/wire/types.h"
+#include "core/foundation/model/principal.h"
+#include "core/foundation/model/resource_pattern.h"
+#include "core/foundation/model/settings_values.h"
+#include "core/protocol/wire/types.h"
 
 namespace ottla {
 

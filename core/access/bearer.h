@@ -12,8 +12,8 @@
 #include <utility>
 
 #include "core/access/sasl.h"
-#include "core/base/result.h"
-#include "core/base/time.h"
+#include "core/foundation/base/result.h"
+#include "core/foundation/base/time.h"
 
 namespace ottla {
 
@@ -31,7 +31,7 @@ struct TokenRefusal {
   bool may_have_new_key = false;  // TokenValidator::await_keys() may help
 };
 
-// Signatures need a library, so the host checks tokens (cluster/node/security/jwt_validator.h).
+// Signatures need a library, so the host checks tokens (cluster/server/node/security/jwt_validator.h).
 class TokenValidator {
  public:
   virtual ~TokenValidator() = default;

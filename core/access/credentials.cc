@@ -1,7 +1,7 @@
 #include "core/access/credentials.h"
 
 #include "core/metadata/opaque_record.h"
-#include "core/wire/records/metadata_security.h"
+#include "core/protocol/wire/records/metadata_security.h"
 
 namespace ottla {
 std::optional<ScramCredential> find_credential(const MetadataImage& image, ScramMechanism mechanism,

@@ -5,9 +5,9 @@
 #include <string_view>
 
 #include "core/access/authorizer.h"
-#include "core/base/log_rate_limiter.h"
-#include "core/base/log_sink.h"
-#include "core/model/limits.h"
+#include "core/foundation/base/log_rate_limiter.h"
+#include "core/foundation/base/log_sink.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/base/time.h"
+#include "core/foundation/base/time.h"
 
 namespace ottla {
 

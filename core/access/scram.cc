@@ -4,8 +4,8 @@
 #include <charconv>
 #include <utility>
 
-#include "core/base/base64.h"
-#include "core/model/limits.h"
+#include "core/foundation/base/base64.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla {
 namespace {

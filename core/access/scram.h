@@ -15,8 +15,8 @@
 #include <string_view>
 
 #include "core/access/sasl.h"
-#include "core/base/entropy.h"
-#include "core/base/sha2.h"
+#include "core/foundation/base/entropy.h"
+#include "core/foundation/base/sha2.h"
 
 namespace ottla {
 

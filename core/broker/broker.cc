@@ -33,11 +33,11 @@
 #include "core/broker/registry/schema_registry.h"
 #include "core/broker/share/share_manager.h"
 #include "core/broker/topic_log_config.h"
-#include "core/io/whole_file.h"
+#include "core/foundation/io/whole_file.h"
 #include "core/metadata/features.h"
-#include "core/model/node_event.h"
-#include "core/model/settings_handles.h"
-#include "core/model/settings_load.h"
+#include "core/foundation/model/node_event.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/settings_load.h"
 
 namespace ottla {
 namespace {

@@ -21,10 +21,10 @@
 #include "core/broker/peers/registration.h"
 #include "core/broker/services.h"
 #include "core/broker/time_catch_up.h"
-#include "core/controller/controller_runtime.h"
-#include "core/raft/quorum.h"
-#include "core/replica/data_directories.h"
-#include "core/replica/replica_manager.h"
+#include "core/replication/controller/controller_runtime.h"
+#include "core/replication/raft/quorum.h"
+#include "core/replication/replica/data_directories.h"
+#include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 

@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "core/model/settings_handles.h"
-#include "core/replica/durability_policy.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/replication/replica/durability_policy.h"
 
 namespace ottla {
 namespace {

@@ -2,16 +2,16 @@
 // copied into the node's SettingValues. Code that keeps a value from there has to read it again after a change.
 #pragma once
 
-#include "core/base/log_sink.h"
+#include "core/foundation/base/log_sink.h"
 #include "core/metadata/image.h"
-#include "core/model/settings_values.h"
+#include "core/foundation/model/settings_values.h"
 
 namespace ottla {
 
 // Makes the values in `node` with the sources dynamic_default_broker and dynamic_broker equal to the image's. A setting
 // that this release does not know is logged and left out. Returns whether anything changed.
 //
-// A cluster-wide setting (core/replica/durability_policy.h) has no effect in the file of one node, and causes a
+// A cluster-wide setting (core/replication/replica/durability_policy.h) has no effect in the file of one node, and causes a
 // warning.
 bool apply_broker_settings(SettingValues& node, const MetadataImage& image, BrokerId self, LogSink& sink);
 

@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <map>
 
-#include "core/io/whole_file.h"
-#include "core/log/files/checkpoints.h"
+#include "core/foundation/io/whole_file.h"
+#include "core/storage/log/files/checkpoints.h"
 #include "core/metadata/features.h"
-#include "core/model/limits.h"
-#include "core/model/topic_name.h"
-#include "core/raft/snapshot_file.h"
-#include "core/record/record_iterator.h"
-#include "core/wire/internal_records.h"
-#include "core/wire/records/metadata_settings.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/replication/raft/snapshot_file.h"
+#include "core/protocol/record/record_iterator.h"
+#include "core/protocol/wire/internal_records.h"
+#include "core/protocol/wire/records/metadata_settings.h"
 
 namespace ottla {
 namespace {

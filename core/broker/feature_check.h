@@ -2,9 +2,9 @@
 // not support. A start refuses such a directory before it writes anything, so that the other program can go on with it.
 #pragma once
 
-#include "core/base/result.h"
+#include "core/foundation/base/result.h"
 #include "core/broker/start_error.h"
-#include "core/io/disk.h"
+#include "core/foundation/io/disk.h"
 
 namespace ottla {
 

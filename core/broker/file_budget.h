@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cstddef>
 
-#include "core/model/limits.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla {
 

@@ -17,9 +17,9 @@
 #include <utility>
 #include <vector>
 
-#include "core/base/fair_queue.h"
-#include "core/io/job.h"
-#include "core/model/limits.h"
+#include "core/foundation/base/fair_queue.h"
+#include "core/foundation/io/job.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla {
 

@@ -1,4 +1,4 @@
-// The sink of all modules of a broker. It counts their reports of limits (core/model/limit_report.h), and logs one
+// The sink of all modules of a broker. It counts their reports of limits (core/foundation/model/limit_report.h), and logs one
 // report a minute for each limit, with the count. All other lines go to the host's sink unchanged.
 #pragma once
 
@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
-#include "core/base/log_sink.h"
-#include "core/base/time.h"
-#include "core/model/limit_report.h"
+#include "core/foundation/base/log_sink.h"
+#include "core/foundation/base/time.h"
+#include "core/foundation/model/limit_report.h"
 
 namespace ottla {
 

@@ -4,21 +4,21 @@
 #include <optional>
 
 #include "core/access/authorizer.h"
-#include "core/base/crc32c.h"
-#include "core/base/endian.h"
-#include "core/io/whole_file.h"
-#include "core/log/files/checkpoints.h"
-#include "core/log/journal/journal_recovery.h"
-#include "core/log/salvage.h"
+#include "core/foundation/base/crc32c.h"
+#include "core/foundation/base/endian.h"
+#include "core/foundation/io/whole_file.h"
+#include "core/storage/log/files/checkpoints.h"
+#include "core/storage/log/journal/journal_recovery.h"
+#include "core/storage/log/salvage.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/features.h"
 #include "core/metadata/records.h"
-#include "core/model/data_directory.h"
-#include "core/model/limits.h"
-#include "core/model/topic_name.h"
-#include "core/raft/control_batches.h"
-#include "core/record/record_iterator.h"
-#include "core/wire/records/metadata_security.h"
+#include "core/foundation/model/data_directory.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/replication/raft/control_batches.h"
+#include "core/protocol/record/record_iterator.h"
+#include "core/protocol/wire/records/metadata_security.h"
 
 namespace ottla {
 namespace {

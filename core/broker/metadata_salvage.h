@@ -17,9 +17,9 @@
 #include <utility>
 #include <vector>
 
-#include "core/io/disk.h"
+#include "core/foundation/io/disk.h"
 #include "core/metadata/image.h"
-#include "core/raft/voters.h"
+#include "core/replication/raft/voters.h"
 
 namespace ottla {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "core/metadata/delta.h"
-#include "core/model/limits.h"
-#include "core/wire/fields.h"
+#include "core/foundation/model/limits.h"
+#include "core/protocol/wire/fields.h"
 
 namespace ottla {
 namespace {

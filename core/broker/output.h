@@ -1,9 +1,9 @@
 // What is sent on a connection. Clients use it too, so it is apart from effects.h, which includes all peer messages.
 #pragma once
 
-#include "core/base/bytes.h"
-#include "core/base/strong_id.h"
-#include "core/io/file.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/strong_id.h"
+#include "core/foundation/io/file.h"
 
 namespace ottla {
 

@@ -17,11 +17,11 @@
 #include <span>
 #include <vector>
 
-#include "core/base/strong_id.h"
-#include "core/base/time.h"
-#include "core/controller/channel.h"
-#include "core/io/job.h"
-#include "core/log/log_host.h"
+#include "core/foundation/base/strong_id.h"
+#include "core/foundation/base/time.h"
+#include "core/replication/controller/channel.h"
+#include "core/foundation/io/job.h"
+#include "core/storage/log/log_host.h"
 
 namespace ottla {
 

@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "core/broker/broker_parts.h"
-#include "core/io/whole_file.h"
-#include "core/log/files/segment_files.h"
-#include "core/log/log_directory.h"
-#include "core/log/read/batch_header_iterator.h"
-#include "core/model/limits.h"
+#include "core/foundation/io/whole_file.h"
+#include "core/storage/log/files/segment_files.h"
+#include "core/storage/log/log_directory.h"
+#include "core/storage/log/read/batch_header_iterator.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla {
 namespace {

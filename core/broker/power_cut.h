@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "core/io/disk.h"
-#include "core/log/journal/journal_file.h"
-#include "core/model/ids.h"
-#include "core/model/topic_name.h"
+#include "core/foundation/io/disk.h"
+#include "core/storage/log/journal/journal_file.h"
+#include "core/foundation/model/ids.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla {
 

@@ -5,7 +5,7 @@
 #include <new>
 #include <utility>
 
-#include "core/base/assert.h"
+#include "core/foundation/base/assert.h"
 
 namespace ottla {
 namespace {

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "core/base/hash_map.h"
-#include "core/base/turn_budget.h"
+#include "core/foundation/base/hash_map.h"
+#include "core/foundation/base/turn_budget.h"
 #include "core/broker/parking.h"
 
 namespace ottla {

@@ -6,15 +6,15 @@
 #include <utility>
 
 #include "core/broker/feature_check.h"
-#include "core/io/whole_file.h"
-#include "core/log/files/checkpoints.h"
+#include "core/foundation/io/whole_file.h"
+#include "core/storage/log/files/checkpoints.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/features.h"
 #include "core/metadata/snapshot.h"
-#include "core/model/limits.h"
-#include "core/model/topic_name.h"
-#include "core/raft/snapshot_file.h"
-#include "core/replica/data_directories.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/replication/raft/snapshot_file.h"
+#include "core/replication/replica/data_directories.h"
 
 namespace ottla {
 namespace {
@@ -76,7 +76,7 @@ Result<StoredMetadata, std::string> read_stored_metadata(Disk& disk) {
   if (files.error().has_value()) return recovery_error(disk, describe(*files.error(), metadata_log_folder()));
   if (const auto& state = files.state(); state.has_value()) {
     stored.vote_epoch = state->epoch;
-    // A start takes the directory id from here, too (core/raft/startup.cc).
+    // A start takes the directory id from here, too (core/replication/raft/startup.cc).
     const bool is_own_vote = state->voted == stored.self.id && !state->voted_directory.is_zero();
     if (is_own_vote) stored.self.directory = state->voted_directory;
   }

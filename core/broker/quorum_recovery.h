@@ -16,10 +16,10 @@
 #include <string>
 #include <vector>
 
-#include "core/base/result.h"
-#include "core/base/time.h"
+#include "core/foundation/base/result.h"
+#include "core/foundation/base/time.h"
 #include "core/broker/metadata_salvage.h"
-#include "core/io/disk.h"
+#include "core/foundation/io/disk.h"
 #include "core/metadata/image.h"
 
 namespace ottla {

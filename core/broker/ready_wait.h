@@ -9,7 +9,7 @@
 #include "core/broker/connection/request_context.h"
 #include "core/broker/parking.h"
 #include "core/broker/services.h"
-#include "core/replica/replica_manager.h"
+#include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "core/io/io_error.h"
-#include "core/model/errors.h"
+#include "core/foundation/io/io_error.h"
+#include "core/foundation/model/errors.h"
 
 namespace ottla {
 

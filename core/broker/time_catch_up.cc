@@ -6,7 +6,7 @@
 #include "core/broker/coordinators/transaction_coordinators.h"
 #include "core/broker/produce/rejected_batches.h"
 #include "core/broker/services.h"
-#include "core/replica/replica_manager.h"
+#include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 

@@ -1,4 +1,4 @@
-// Runs retention, compaction and expiration at once when a test has advanced time (core/model/time_advances.h), instead
+// Runs retention, compaction and expiration at once when a test has advanced time (core/foundation/model/time_advances.h), instead
 // of at their intervals. Only the brokers of a test cluster have one.
 //
 // A round visits each coordinator and each aged partition of this broker until it has nothing left to do. A broker that
@@ -11,9 +11,9 @@
 #include <string>
 #include <string_view>
 
-#include "core/base/time.h"
+#include "core/foundation/base/time.h"
 #include "core/metadata/delta.h"
-#include "core/model/time_advances.h"
+#include "core/foundation/model/time_advances.h"
 
 namespace ottla {
 

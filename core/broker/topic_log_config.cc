@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "core/model/limits.h"
-#include "core/model/settings_handles.h"
-#include "core/record/compression.h"
-#include "core/replica/topic_settings.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/protocol/record/compression.h"
+#include "core/replication/replica/topic_settings.h"
 
 namespace ottla {
 namespace {

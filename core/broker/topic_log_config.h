@@ -5,12 +5,12 @@
 #include <memory>
 #include <optional>
 
-#include "core/base/hash_map.h"
-#include "core/base/log_sink.h"
+#include "core/foundation/base/hash_map.h"
+#include "core/foundation/base/log_sink.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/image.h"
-#include "core/model/settings_values.h"
-#include "core/record/batch_format.h"
+#include "core/foundation/model/settings_values.h"
+#include "core/protocol/record/batch_format.h"
 
 namespace ottla {
 

@@ -2,16 +2,16 @@
 
 #include <algorithm>
 
-#include "core/wire/messages/02_list_offsets.h"
-#include "core/wire/messages/03_metadata.h"
-#include "core/wire/messages/10_find_coordinator.h"
-#include "core/wire/messages/19_create_topics.h"
-#include "core/wire/messages/20_delete_topics.h"
-#include "core/wire/messages/21_delete_records.h"
-#include "core/wire/messages/23_offset_for_leader_epoch.h"
-#include "core/wire/messages/32_describe_configs.h"
-#include "core/wire/messages/60_describe_cluster.h"
-#include "core/wire/messages/75_describe_topic_partitions.h"
+#include "core/protocol/wire/messages/02_list_offsets.h"
+#include "core/protocol/wire/messages/03_metadata.h"
+#include "core/protocol/wire/messages/10_find_coordinator.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
+#include "core/protocol/wire/messages/20_delete_topics.h"
+#include "core/protocol/wire/messages/21_delete_records.h"
+#include "core/protocol/wire/messages/23_offset_for_leader_epoch.h"
+#include "core/protocol/wire/messages/32_describe_configs.h"
+#include "core/protocol/wire/messages/60_describe_cluster.h"
+#include "core/protocol/wire/messages/75_describe_topic_partitions.h"
 
 namespace ottla {
 

@@ -6,8 +6,8 @@
 
 #include "core/access/bearer.h"
 #include "core/client/membership/classic_assignment.h"
-#include "core/model/client_settings_handles.h"
-#include "core/model/settings/rules.h"
+#include "core/foundation/model/client_settings_handles.h"
+#include "core/foundation/model/settings/rules.h"
 
 namespace ottla {
 namespace {

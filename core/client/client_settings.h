@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "core/base/result.h"
+#include "core/foundation/base/result.h"
 #include "core/client/client.h"
-#include "core/model/settings_values.h"
+#include "core/foundation/model/settings_values.h"
 
 namespace ottla {
 

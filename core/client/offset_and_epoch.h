@@ -1,7 +1,7 @@
 // A consumer's position in a partition, as it is fetched and committed.
 #pragma once
 
-#include "core/model/ids.h"
+#include "core/foundation/model/ids.h"
 
 namespace ottla {
 

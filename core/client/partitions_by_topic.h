@@ -8,8 +8,8 @@
 #include <string>
 
 #include "core/client/offset_and_epoch.h"
-#include "core/model/ids.h"
-#include "core/wire/arena.h"
+#include "core/foundation/model/ids.h"
+#include "core/protocol/wire/arena.h"
 
 namespace ottla {
 

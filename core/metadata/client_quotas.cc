@@ -3,9 +3,9 @@
 #include <vector>
 
 #include "core/metadata/opaque_record.h"
-#include "core/model/limits.h"
-#include "core/model/settings_handles.h"
-#include "core/wire/records/metadata_settings.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/protocol/wire/records/metadata_settings.h"
 
 namespace ottla {
 namespace {

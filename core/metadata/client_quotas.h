@@ -9,9 +9,9 @@
 #include <string>
 #include <string_view>
 
-#include "core/base/result.h"
+#include "core/foundation/base/result.h"
 #include "core/metadata/image.h"
-#include "core/wire/arena.h"
+#include "core/protocol/wire/arena.h"
 
 namespace ottla {
 

@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "core/metadata/client_quotas.h"
-#include "core/model/limits.h"
-#include "core/record/batch_view.h"
-#include "core/record/record_iterator.h"
-#include "core/wire/codec.h"
-#include "core/wire/records/metadata_security.h"
+#include "core/foundation/model/limits.h"
+#include "core/protocol/record/batch_view.h"
+#include "core/protocol/record/record_iterator.h"
+#include "core/protocol/wire/codec.h"
+#include "core/protocol/wire/records/metadata_security.h"
 
 namespace ottla {
 namespace {

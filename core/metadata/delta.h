@@ -15,17 +15,17 @@
 #include <string>
 #include <vector>
 
-#include "core/base/bytes.h"
-#include "core/base/hash_map.h"
-#include "core/base/result.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/hash_map.h"
+#include "core/foundation/base/result.h"
 #include "core/metadata/image.h"
-#include "core/record/decompression_scratch.h"
-#include "core/wire/arena.h"
-#include "core/wire/internal_records.h"
-#include "core/wire/records/metadata_log.h"
-#include "core/wire/records/metadata_nodes.h"
-#include "core/wire/records/metadata_settings.h"
-#include "core/wire/records/metadata_topics.h"
+#include "core/protocol/record/decompression_scratch.h"
+#include "core/protocol/wire/arena.h"
+#include "core/protocol/wire/internal_records.h"
+#include "core/protocol/wire/records/metadata_log.h"
+#include "core/protocol/wire/records/metadata_nodes.h"
+#include "core/protocol/wire/records/metadata_settings.h"
+#include "core/protocol/wire/records/metadata_topics.h"
 
 namespace ottla {
 
@@ -86,7 +86,7 @@ class MetadataDelta {
   [[nodiscard]] bool credentials_changed() const { return credentials_changed_; }
   [[nodiscard]] bool client_quotas_changed() const { return client_quotas_changed_; }
 
-  // What the records have cost so far, in the units of core/base/turn_budget.h.
+  // What the records have cost so far, in the units of core/foundation/base/turn_budget.h.
   static constexpr int64_t kRecordWork = 2;
   [[nodiscard]] int64_t work() const { return work_; }
   // False for a delta from between(): its images may have nothing in common.

@@ -1,8 +1,8 @@
 // Prints an image as text. The simulator hashes it. Equal images give equal texts, whatever records made them.
-#include "core/base/json_writer.h"
+#include "core/foundation/base/json_writer.h"
 #include "core/metadata/image.h"
-#include "core/wire/codec.h"
-#include "core/wire/internal_records.h"
+#include "core/protocol/wire/codec.h"
+#include "core/protocol/wire/internal_records.h"
 
 namespace ottla {
 

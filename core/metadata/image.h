@@ -18,12 +18,12 @@
 #include <utility>
 #include <vector>
 
-#include "core/base/bytes.h"
-#include "core/base/uuid.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/uuid.h"
 #include "core/metadata/partition_image.h"
 #include "core/metadata/shared_map.h"
-#include "core/model/ids.h"
-#include "core/model/journal_position.h"
+#include "core/foundation/model/ids.h"
+#include "core/foundation/model/journal_position.h"
 
 namespace ottla {
 

@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "core/metadata/image.h"
-#include "core/model/errors.h"
-#include "core/model/settings_handles.h"
+#include "core/foundation/model/errors.h"
+#include "core/foundation/model/settings_handles.h"
 
 namespace ottla {
 

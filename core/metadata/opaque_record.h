@@ -1,10 +1,10 @@
 // Reads the records that the metadata image stores without interpreting them (MetadataImage::for_each_opaque_record()).
 #pragma once
 
-#include "core/base/assert.h"
-#include "core/base/bytes.h"
-#include "core/wire/codec.h"
-#include "core/wire/internal_records.h"
+#include "core/foundation/base/assert.h"
+#include "core/foundation/base/bytes.h"
+#include "core/protocol/wire/codec.h"
+#include "core/protocol/wire/internal_records.h"
 
 namespace ottla {
 

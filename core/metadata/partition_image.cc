@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <new>
 
-#include "core/base/assert.h"
-#include "core/base/endian.h"
+#include "core/foundation/base/assert.h"
+#include "core/foundation/base/endian.h"
 
 namespace ottla {
 

@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/model/ids.h"
+#include "core/foundation/model/ids.h"
 
 namespace ottla {
 

@@ -1,6 +1,6 @@
 #include "core/metadata/records.h"
 
-#include "core/wire/internal_records.h"
+#include "core/protocol/wire/internal_records.h"
 
 namespace ottla {
 

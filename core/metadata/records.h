@@ -13,13 +13,13 @@
 #include <type_traits>
 #include <vector>
 
-#include "core/base/bytes.h"
-#include "core/base/time.h"
-#include "core/model/ids.h"
-#include "core/record/batch_builder.h"
-#include "core/wire/codec.h"
-#include "core/wire/records/metadata_nodes.h"
-#include "core/wire/records/metadata_topics.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/time.h"
+#include "core/foundation/model/ids.h"
+#include "core/protocol/record/batch_builder.h"
+#include "core/protocol/wire/codec.h"
+#include "core/protocol/wire/records/metadata_nodes.h"
+#include "core/protocol/wire/records/metadata_topics.h"
 
 namespace ottla {
 

@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/base/assert.h"
+#include "core/foundation/base/assert.h"
 
 namespace ottla {
 

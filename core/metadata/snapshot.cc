@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/wire/records/metadata_log.h"
-#include "core/wire/records/metadata_settings.h"
+#include "core/protocol/wire/records/metadata_log.h"
+#include "core/protocol/wire/records/metadata_settings.h"
 
 namespace ottla {
 

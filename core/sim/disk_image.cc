@@ -1,6 +1,6 @@
 #include "core/sim/disk_image.h"
 
-#include "core/io/whole_file.h"
+#include "core/foundation/io/whole_file.h"
 
 namespace ottla::sim {
 namespace {

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/io/disk.h"
+#include "core/foundation/io/disk.h"
 
 namespace ottla::sim {
 

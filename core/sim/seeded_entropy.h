@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <span>
 
-#include "core/base/entropy.h"
-#include "core/base/prng.h"
+#include "core/foundation/base/entropy.h"
+#include "core/foundation/base/prng.h"
 
 namespace ottla::sim {
 

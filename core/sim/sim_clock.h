@@ -14,7 +14,7 @@
 #include <functional>
 #include <map>
 
-#include "core/base/time.h"
+#include "core/foundation/base/time.h"
 
 namespace ottla::sim {
 

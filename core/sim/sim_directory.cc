@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "core/base/assert.h"
+#include "core/foundation/base/assert.h"
 
 namespace ottla::sim {
 

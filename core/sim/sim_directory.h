@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/base/prng.h"
+#include "core/foundation/base/prng.h"
 #include "core/sim/sim_pages.h"
 
 namespace ottla::sim {

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "core/base/ascii.h"
+#include "core/foundation/base/ascii.h"
 #include "core/sim/sim_open_file.h"
 
 namespace ottla::sim {

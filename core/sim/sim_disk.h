@@ -1,5 +1,5 @@
 // A Disk in memory that fails like a real one, but repeatably: the same seed and the same calls give the same bytes,
-// errors and damage. core/io/disk.h says what a crash may take; this disk uses every freedom that it gives.
+// errors and damage. core/foundation/io/disk.h says what a crash may take; this disk uses every freedom that it gives.
 //
 //   SimDisk disk(seed);
 //   ...                                    // a broker works on it
@@ -22,8 +22,8 @@
 #include <string_view>
 #include <vector>
 
-#include "core/base/prng.h"
-#include "core/io/disk.h"
+#include "core/foundation/base/prng.h"
+#include "core/foundation/io/disk.h"
 #include "core/sim/sim_directory.h"
 #include "core/sim/sim_faults.h"
 #include "core/sim/sim_history.h"

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/io/io_error.h"
+#include "core/foundation/io/io_error.h"
 
 namespace ottla::sim {
 

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/io/io_error.h"
+#include "core/foundation/io/io_error.h"
 #include "core/sim/trace_hash.h"
 
 namespace ottla::sim {

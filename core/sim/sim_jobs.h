@@ -12,9 +12,9 @@
 #include <memory>
 #include <optional>
 
-#include "core/base/prng.h"
-#include "core/io/job.h"
-#include "core/io/job_scheduler.h"
+#include "core/foundation/base/prng.h"
+#include "core/foundation/io/job.h"
+#include "core/foundation/io/job_scheduler.h"
 #include "core/sim/sim_clock.h"
 
 namespace ottla::sim {

@@ -1,6 +1,6 @@
 #include "core/sim/sim_log.h"
 
-#include "core/base/assert.h"
+#include "core/foundation/base/assert.h"
 
 namespace ottla::sim {
 namespace {

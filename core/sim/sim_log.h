@@ -10,9 +10,9 @@
 #include <functional>
 #include <string>
 
-#include "core/base/log_sink.h"
-#include "core/base/time.h"
-#include "core/model/node_event.h"
+#include "core/foundation/base/log_sink.h"
+#include "core/foundation/base/time.h"
+#include "core/foundation/model/node_event.h"
 #include "core/sim/trace_hash.h"
 
 namespace ottla::sim {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "core/base/assert.h"
+#include "core/foundation/base/assert.h"
 
 namespace ottla::sim {
 

@@ -13,8 +13,8 @@
 #include <span>
 #include <vector>
 
-#include "core/base/bytes.h"
-#include "core/base/prng.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/prng.h"
 
 namespace ottla::sim {
 

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "core/base/endian.h"
+#include "core/foundation/base/endian.h"
 
 namespace ottla::sim {
 

@@ -122,7 +122,7 @@ def _profile_file(name: str | None) -> str | None:
 
 
 def _read_config(file: str | None) -> dict[str, str]:
-    """Reads a client configuration file, and resolves the references of cluster/node/config/references.h."""
+    """Reads a client configuration file, and resolves the references of cluster/server/node/config/references.h."""
 
     def resolve(reference: re.Match[str]) -> str:
         kind, target, brace = reference.groups()

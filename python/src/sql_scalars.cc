@@ -4,7 +4,7 @@
 #include <charconv>
 #include <limits>
 
-#ifdef OTTLA_FAST_FLOAT  // as in core/base/real_chars.h
+#ifdef OTTLA_FAST_FLOAT  // as in core/foundation/base/real_chars.h
 #include <fast_float/fast_float.h>
 #endif
 

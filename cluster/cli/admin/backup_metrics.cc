@@ -1,12 +1,12 @@
 #include "cluster/cli/admin/backup_metrics.h"
 
 #include "cluster/cli/commands/commands.h"
-#include "cluster/http/port.h"
-#include "cluster/node/node_program.h"
+#include "cluster/transport/http/port.h"
+#include "cluster/server/node/node_program.h"
 #include "core/broker/monitoring/prometheus_page.h"
-#include "core/model/settings.h"
-#include "core/model/settings/rules.h"
-#include "core/os/posix_clock.h"
+#include "core/foundation/model/settings.h"
+#include "core/foundation/model/settings/rules.h"
+#include "core/foundation/os/posix_clock.h"
 
 namespace ottla::cli {
 

@@ -5,8 +5,8 @@
 #include <mutex>
 #include <string>
 
-#include "cluster/mirror/archive/format.h"
-#include "cluster/net/thread.h"
+#include "cluster/clients/mirror/archive/format.h"
+#include "cluster/transport/net/thread.h"
 
 namespace ottla {
 class Loop;

@@ -8,14 +8,14 @@
 #include <utility>
 
 #include "cluster/cli/profiles.h"
-#include "cluster/http/token_client.h"
-#include "cluster/node/config/references.h"
-#include "cluster/node/security/secrets_directory.h"
-#include "core/base/json_writer.h"
-#include "core/model/limits.h"
-#include "core/model/settings/rules.h"
-#include "core/os/named_file.h"
-#include "core/os/posix_clock.h"
+#include "cluster/transport/http/token_client.h"
+#include "cluster/server/node/config/references.h"
+#include "cluster/server/node/security/secrets_directory.h"
+#include "core/foundation/base/json_writer.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/settings/rules.h"
+#include "core/foundation/os/named_file.h"
+#include "core/foundation/os/posix_clock.h"
 
 namespace ottla::cli {
 namespace {

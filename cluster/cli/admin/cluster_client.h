@@ -1,4 +1,4 @@
-// How commands reach a cluster: their options, and a client that waits for the operations of cluster/admin. Requests
+// How commands reach a cluster: their options, and a client that waits for the operations of cluster/clients/admin. Requests
 // that every broker serves go to the bootstrap node, so they work where the advertised addresses cannot be reached.
 //
 //   ClusterClient client(options);
@@ -12,11 +12,11 @@
 #include <type_traits>
 #include <vector>
 
-#include "cluster/admin/topics.h"
+#include "cluster/clients/admin/topics.h"
 #include "cluster/cli/commands/commands.h"
-#include "cluster/net/client_host.h"
+#include "cluster/transport/net/client_host.h"
 #include "core/client/client_settings.h"
-#include "core/model/properties.h"
+#include "core/foundation/model/properties.h"
 
 namespace ottla::cli {
 
@@ -43,7 +43,7 @@ void print_message(const ConnectionOptions& connection_options, const std::strin
 // The same options without --json. --profile sets `config` to the file of its profile.
 void add_connection_options(CLI::App& command, std::string& bootstrap, std::string& config);
 
-// Prints a result of cluster/admin on one line, or a line for each in a list.
+// Prints a result of cluster/clients/admin on one line, or a line for each in a list.
 template <class T>
 void print_json(const T& result) {
   std::puts(admin::to_json(result).c_str());
@@ -78,7 +78,7 @@ ClientConfig find_client_config(const std::string& bootstrap, const std::string&
 // The name of a variable that is set and chooses the cluster; null if there is none.
 const char* find_cluster_variable();
 
-// An operation of cluster/admin has failed.
+// An operation of cluster/clients/admin has failed.
 struct OperationError : CommandError {
   OperationError(ErrorCode error, const std::string& text) : CommandError(text), code(error) {}
   ErrorCode code;

@@ -6,13 +6,13 @@
 
 #include <cstdio>
 
-#include "cluster/admin/offset_spec.h"
+#include "cluster/clients/admin/offset_spec.h"
 #include "cluster/cli/admin/registry_requests.h"
 #include "cluster/cli/admin/schema_import.h"
 #include "cluster/cli/record_client.h"
-#include "core/base/printable.h"
-#include "core/os/os_error.h"
-#include "core/os/posix_clock.h"
+#include "core/foundation/base/printable.h"
+#include "core/foundation/os/os_error.h"
+#include "core/foundation/os/posix_clock.h"
 
 namespace ottla::cli {
 namespace {

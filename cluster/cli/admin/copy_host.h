@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "cluster/cli/admin/cluster_client.h"
-#include "cluster/mirror/mirror.h"
-#include "cluster/mirror/process_host.h"
+#include "cluster/clients/mirror/mirror.h"
+#include "cluster/clients/mirror/process_host.h"
 
 namespace ottla::cli {
 

@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "cluster/cli/record_client.h"
-#include "cluster/http/client.h"
-#include "cluster/node/node_console.h"
-#include "core/model/settings_load.h"
+#include "cluster/transport/http/client.h"
+#include "cluster/server/node/node_console.h"
+#include "core/foundation/model/settings_load.h"
 
 namespace ottla::cli {
 namespace {

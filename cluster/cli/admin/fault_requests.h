@@ -4,11 +4,11 @@
 #include <string>
 
 #include "cluster/cli/admin/cluster_client.h"
-#include "core/json/json.h"
+#include "core/foundation/json/json.h"
 
 namespace ottla::cli {
 
-// Runs an operation of cluster/faults/operations.h, and throws a CommandError if it fails. Without the URL of a
+// Runs an operation of cluster/server/faults/operations.h, and throws a CommandError if it fails. Without the URL of a
 // `console`, it finds that of the `ottla node --dev` which has one of the bootstrap addresses.
 JsonValue request_fault(const ConnectionOptions& options, const std::string& console, const std::string& operation,
                         const JsonValue& arguments);

@@ -6,7 +6,7 @@
 #include <thread>
 
 #include "cluster/cli/text_table.h"
-#include "core/os/posix_clock.h"
+#include "core/foundation/os/posix_clock.h"
 
 namespace ottla::cli {
 namespace {

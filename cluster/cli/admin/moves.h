@@ -1,7 +1,7 @@
 // What the commands that move replicas share: they show the plan, start it, and show its progress until it is done.
 #pragma once
 
-#include "cluster/admin/moves.h"
+#include "cluster/clients/admin/moves.h"
 #include "cluster/cli/admin/cluster_client.h"
 
 namespace ottla::cli {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "cluster/cli/record_client.h"
-#include "core/os/posix_clock.h"
+#include "core/foundation/os/posix_clock.h"
 
 namespace ottla::cli {
 

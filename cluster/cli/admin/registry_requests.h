@@ -11,7 +11,7 @@
 
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
-#include "cluster/client/registry_client.h"
+#include "cluster/clients/records/registry_client.h"
 
 namespace ottla::cli {
 

@@ -5,18 +5,18 @@
 //   ottla backup list s3://backups/prod
 //   ottla backup verify s3://backups/prod
 //   ottla restore s3://backups/prod --until 2026-12-24T18:00Z
-#include "cluster/mirror/backup.h"
+#include "cluster/clients/mirror/backup.h"
 
 #include <cstdio>
 
-#include "cluster/admin/offset_spec.h"
+#include "cluster/clients/admin/offset_spec.h"
 #include "cluster/cli/admin/backup_metrics.h"
 #include "cluster/cli/admin/copy_host.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
-#include "cluster/embedded/embedded_cluster.h"
-#include "cluster/mirror/restore.h"
-#include "core/base/printable.h"
+#include "cluster/server/embedded/embedded_cluster.h"
+#include "cluster/clients/mirror/restore.h"
+#include "core/foundation/base/printable.h"
 
 namespace ottla::cli {
 namespace {

@@ -7,12 +7,12 @@
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
-#include "cluster/node/security/ca_rotation.h"
-#include "cluster/node/security/client_config_file.h"
-#include "core/base/printable.h"
-#include "core/os/named_file.h"
-#include "core/os/posix_clock.h"
-#include "core/os/posix_entropy.h"
+#include "cluster/server/node/security/ca_rotation.h"
+#include "cluster/server/node/security/client_config_file.h"
+#include "core/foundation/base/printable.h"
+#include "core/foundation/os/named_file.h"
+#include "core/foundation/os/posix_clock.h"
+#include "core/foundation/os/posix_entropy.h"
 
 namespace ottla::cli {
 namespace {

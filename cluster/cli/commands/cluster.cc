@@ -13,12 +13,12 @@
 #include <memory>
 #include <thread>
 
-#include "cluster/admin/diagnosis.h"
+#include "cluster/clients/admin/diagnosis.h"
 #include "cluster/cli/admin/moves.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
-#include "cluster/net/socket.h"
-#include "core/os/posix_clock.h"
+#include "cluster/transport/net/socket.h"
+#include "core/foundation/os/posix_clock.h"
 
 namespace ottla::cli {
 namespace {

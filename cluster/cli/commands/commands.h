@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "core/base/result.h"
+#include "core/foundation/base/result.h"
 
 namespace ottla::cli {
 

@@ -14,14 +14,14 @@
 #include <memory>
 #include <set>
 
-#include "cluster/admin/groups.h"
+#include "cluster/clients/admin/groups.h"
 #include "cluster/cli/admin/registry_requests.h"
 #include "cluster/cli/command_line.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/help.h"
 #include "cluster/cli/output.h"
 #include "cluster/cli/profiles.h"
-#include "core/model/settings.h"
+#include "core/foundation/model/settings.h"
 
 namespace ottla::cli {
 namespace {

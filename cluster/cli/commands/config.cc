@@ -9,11 +9,11 @@
 #include <cstdio>
 #include <memory>
 
-#include "cluster/admin/settings.h"
+#include "cluster/clients/admin/settings.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
-#include "cluster/node/config/load_settings.h"
+#include "cluster/server/node/config/load_settings.h"
 
 namespace ottla::cli {
 namespace {

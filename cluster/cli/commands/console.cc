@@ -2,7 +2,7 @@
 //
 //   ottla console --bootstrap-server kafka:9092
 //   ottla console --command-config admin.properties      its link has a one-time token
-#include "cluster/console/console.h"
+#include "cluster/server/console/console.h"
 
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
@@ -11,7 +11,7 @@
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/record_client.h"
-#include "cluster/node/node_program.h"
+#include "cluster/server/node/node_program.h"
 
 namespace ottla::cli {
 namespace {
@@ -69,7 +69,7 @@ void add_console_command(CLI::App& program) {
       ->type_name("PORT");
   command->add_flag("--read-only", options->is_read_only, "Refuse every change.");
   command
-      ->add_option("--files", options->files, "Read the pages from this copy of cluster/console/web, to work on them.")
+      ->add_option("--files", options->files, "Read the pages from this copy of cluster/server/console/web, to work on them.")
       ->type_name("DIR");
   command->callback([options] { serve_console(*options); });
 }

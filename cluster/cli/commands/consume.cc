@@ -29,13 +29,13 @@
 #include "cluster/cli/record_format.h"
 #include "cluster/cli/text_table.h"
 #include "cluster/cli/topic_schemas.h"
-#include "cluster/client/group_reader.h"
-#include "cluster/client/record_reader.h"
-#include "cluster/embedded/callback_sink.h"
-#include "core/base/json_writer.h"
-#include "core/base/utf8.h"
-#include "core/model/topic_name.h"
-#include "core/os/posix_clock.h"
+#include "cluster/clients/records/group_reader.h"
+#include "cluster/clients/records/record_reader.h"
+#include "cluster/server/embedded/callback_sink.h"
+#include "core/foundation/base/json_writer.h"
+#include "core/foundation/base/utf8.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/foundation/os/posix_clock.h"
 
 namespace ottla::cli {
 namespace {

@@ -17,10 +17,10 @@
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/progress_bar.h"
-#include "cluster/embedded/embedded_cluster.h"
-#include "cluster/net/client_host.h"
-#include "core/model/settings.h"
-#include "core/os/posix_clock.h"
+#include "cluster/server/embedded/embedded_cluster.h"
+#include "cluster/transport/net/client_host.h"
+#include "core/foundation/model/settings.h"
+#include "core/foundation/os/posix_clock.h"
 
 namespace ottla::cli {
 namespace {

@@ -1,5 +1,5 @@
 // ottla fault: causes and heals the faults of an `ottla node --dev`. Its commands and their options come from the table
-// of cluster/faults/operations.h.
+// of cluster/server/faults/operations.h.
 //
 //   ottla fault inject Produce --error NOT_LEADER_OR_FOLLOWER --times 2
 //   ottla fault slow-disk 2 300ms
@@ -12,11 +12,11 @@
 #include <cstdio>
 #include <memory>
 
-#include "cluster/admin/text.h"
+#include "cluster/clients/admin/text.h"
 #include "cluster/cli/admin/fault_requests.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
-#include "cluster/faults/operations.h"
+#include "cluster/server/faults/operations.h"
 
 namespace ottla::cli {
 namespace {

@@ -11,8 +11,8 @@
 #include <cstdio>
 #include <memory>
 
-#include "cluster/admin/groups.h"
-#include "cluster/admin/share_offsets.h"
+#include "cluster/clients/admin/groups.h"
+#include "cluster/clients/admin/share_offsets.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/output.h"

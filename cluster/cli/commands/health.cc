@@ -10,9 +10,9 @@
 #include <thread>
 
 #include "cluster/cli/commands/commands.h"
-#include "cluster/http/client.h"
-#include "core/model/settings/rules.h"
-#include "core/os/posix_clock.h"
+#include "cluster/transport/http/client.h"
+#include "core/foundation/model/settings/rules.h"
+#include "core/foundation/os/posix_clock.h"
 
 namespace ottla::cli {
 namespace {

@@ -4,9 +4,9 @@
 
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
-#include "cluster/node/security/client_config_file.h"
-#include "cluster/node/security/invitation.h"
-#include "core/os/posix_entropy.h"
+#include "cluster/server/node/security/client_config_file.h"
+#include "cluster/server/node/security/invitation.h"
+#include "core/foundation/os/posix_entropy.h"
 
 namespace ottla::cli {
 namespace {

@@ -14,11 +14,11 @@
 
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/dump/dump_files.h"
-#include "cluster/mirror/archive/format.h"
-#include "core/io/whole_file.h"
-#include "core/log/journal/journal_file.h"
-#include "core/model/limits.h"
-#include "core/os/posix_disk.h"
+#include "cluster/clients/mirror/archive/format.h"
+#include "core/foundation/io/whole_file.h"
+#include "core/storage/log/journal/journal_file.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/os/posix_disk.h"
 
 namespace ottla::cli {
 namespace {

@@ -10,8 +10,8 @@
 #include "cluster/cli/admin/copy_host.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
-#include "cluster/mirror/compare.h"
-#include "core/base/printable.h"
+#include "cluster/clients/mirror/compare.h"
+#include "core/foundation/base/printable.h"
 
 namespace ottla::cli {
 namespace {

@@ -19,10 +19,10 @@
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/test_cluster.h"
-#include "cluster/faults/control.h"
-#include "cluster/node/node_threads.h"
-#include "cluster/node/run_node.h"
-#include "core/model/limits.h"
+#include "cluster/server/faults/control.h"
+#include "cluster/server/node/node_threads.h"
+#include "cluster/server/node/run_node.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla::cli {
 

@@ -27,10 +27,10 @@
 #include "cluster/cli/record_client.h"
 #include "cluster/cli/record_format.h"
 #include "cluster/cli/topic_schemas.h"
-#include "cluster/client/message_json.h"
-#include "cluster/client/record_writer.h"
-#include "core/base/base64.h"
-#include "core/os/posix_clock.h"
+#include "cluster/clients/records/message_json.h"
+#include "cluster/clients/records/record_writer.h"
+#include "core/foundation/base/base64.h"
+#include "core/foundation/os/posix_clock.h"
 
 namespace ottla::cli {
 namespace {

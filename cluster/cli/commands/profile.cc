@@ -14,8 +14,8 @@
 #include "cluster/cli/profiles.h"
 #include "cluster/cli/record_client.h"
 #include "cluster/cli/text_table.h"
-#include "cluster/node/config/load_settings.h"
-#include "cluster/node/config/references.h"
+#include "cluster/server/node/config/load_settings.h"
+#include "cluster/server/node/config/references.h"
 
 namespace ottla::cli {
 namespace {

@@ -13,16 +13,16 @@
 #include <optional>
 #include <set>
 
-#include "cluster/admin/diagnosis.h"
+#include "cluster/clients/admin/diagnosis.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/output.h"
 #include "cluster/cli/text_table.h"
-#include "cluster/net/tcp_probe.h"
-#include "cluster/node/security/secrets_directory.h"
+#include "cluster/transport/net/tcp_probe.h"
+#include "cluster/server/node/security/secrets_directory.h"
 #include "core/broker/quorum_recovery.h"
-#include "core/os/posix_clock.h"
-#include "core/os/posix_disk.h"
+#include "core/foundation/os/posix_clock.h"
+#include "core/foundation/os/posix_disk.h"
 
 namespace ottla::cli {
 namespace {

@@ -7,11 +7,11 @@
 #include <cstdio>
 #include <memory>
 
-#include "cluster/admin/quotas.h"
+#include "cluster/clients/admin/quotas.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
-#include "core/model/settings.h"
+#include "core/foundation/model/settings.h"
 
 namespace ottla::cli {
 namespace {

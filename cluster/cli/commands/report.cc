@@ -15,21 +15,21 @@
 #include <filesystem>
 #include <memory>
 
-#include "cluster/admin/diagnosis.h"
-#include "cluster/admin/groups.h"
-#include "cluster/admin/redaction.h"
-#include "cluster/admin/text.h"
-#include "cluster/admin/transactions.h"
-#include "cluster/admin/upgrade.h"
+#include "cluster/clients/admin/diagnosis.h"
+#include "cluster/clients/admin/groups.h"
+#include "cluster/clients/admin/redaction.h"
+#include "cluster/clients/admin/text.h"
+#include "cluster/clients/admin/transactions.h"
+#include "cluster/clients/admin/upgrade.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/tar_archive.h"
-#include "cluster/client/registry_transport.h"
-#include "cluster/http/client.h"
-#include "core/model/data_directory.h"
-#include "core/os/named_file.h"
-#include "core/os/os_error.h"
-#include "core/os/posix_clock.h"
+#include "cluster/clients/records/registry_transport.h"
+#include "cluster/transport/http/client.h"
+#include "core/foundation/model/data_directory.h"
+#include "core/foundation/os/named_file.h"
+#include "core/foundation/os/os_error.h"
+#include "core/foundation/os/posix_clock.h"
 
 namespace ottla::cli {
 namespace {

@@ -17,12 +17,12 @@
 #include "cluster/cli/child_process.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/test_cluster.h"
-#include "cluster/node/config/environment.h"
-#include "cluster/node/node_program.h"
-#include "core/json/json.h"
-#include "core/model/limits.h"
-#include "core/os/os_error.h"
-#include "core/os/system.h"
+#include "cluster/server/node/config/environment.h"
+#include "cluster/server/node/node_program.h"
+#include "core/foundation/json/json.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/os/os_error.h"
+#include "core/foundation/os/system.h"
 
 namespace ottla::cli {
 namespace {

@@ -20,8 +20,8 @@
 #include "cluster/cli/output.h"
 #include "cluster/cli/schema_text.h"
 #include "cluster/cli/text_table.h"
-#include "core/model/settings.h"
-#include "core/os/named_file.h"
+#include "core/foundation/model/settings.h"
+#include "core/foundation/os/named_file.h"
 
 namespace ottla::cli {
 namespace {

@@ -3,7 +3,7 @@
 //   ottla scrub
 //   ottla scrub orders
 //   ottla scrub --status
-#include "cluster/admin/scrub.h"
+#include "cluster/clients/admin/scrub.h"
 
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>

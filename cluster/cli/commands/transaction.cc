@@ -11,13 +11,13 @@
 #include <cstdio>
 #include <memory>
 
-#include "cluster/admin/diagnosis.h"
-#include "cluster/admin/transactions.h"
+#include "cluster/clients/admin/diagnosis.h"
+#include "cluster/clients/admin/transactions.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/output.h"
 #include "cluster/cli/text_table.h"
-#include "core/os/posix_clock.h"
+#include "core/foundation/os/posix_clock.h"
 
 namespace ottla::cli {
 namespace {

@@ -2,7 +2,7 @@
 //
 //   ottla upgrade                the finalized level of ottla.version, and the levels that each node supports
 //   ottla upgrade finalize       turns on what is new; no node can go back afterwards
-#include "cluster/admin/upgrade.h"
+#include "cluster/clients/admin/upgrade.h"
 
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>

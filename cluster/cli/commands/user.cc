@@ -6,21 +6,21 @@
 #include <CLI/CLI.hpp>
 #include <filesystem>
 
-#include "cluster/admin/access.h"
+#include "cluster/clients/admin/access.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/output.h"
 #include "cluster/cli/text_table.h"
-#include "cluster/net/socket.h"
-#include "cluster/node/security/client_config_file.h"
-#include "cluster/node/security/members.h"
-#include "cluster/node/security/security_setup.h"
+#include "cluster/transport/net/socket.h"
+#include "cluster/server/node/security/client_config_file.h"
+#include "cluster/server/node/security/members.h"
+#include "cluster/server/node/security/security_setup.h"
 #include "core/access/scram.h"
-#include "core/model/data_directory.h"
-#include "core/model/settings/rules.h"
-#include "core/os/named_file.h"
-#include "core/os/posix_disk.h"
-#include "core/os/posix_entropy.h"
+#include "core/foundation/model/data_directory.h"
+#include "core/foundation/model/settings/rules.h"
+#include "core/foundation/os/named_file.h"
+#include "core/foundation/os/posix_disk.h"
+#include "core/foundation/os/posix_entropy.h"
 
 namespace ottla::cli {
 namespace {

@@ -19,15 +19,15 @@
 
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/output.h"
-#include "cluster/client/message_json.h"
-#include "core/base/hex.h"
-#include "core/base/json_writer.h"
-#include "core/model/limits.h"
-#include "core/wire/codec.h"
-#include "core/wire/frame.h"
-#include "core/wire/header.h"
-#include "core/wire/internal_records.h"
-#include "core/wire/registry.h"
+#include "cluster/clients/records/message_json.h"
+#include "core/foundation/base/hex.h"
+#include "core/foundation/base/json_writer.h"
+#include "core/foundation/model/limits.h"
+#include "core/protocol/wire/codec.h"
+#include "core/protocol/wire/frame.h"
+#include "core/protocol/wire/header.h"
+#include "core/protocol/wire/internal_records.h"
+#include "core/protocol/wire/registry.h"
 
 namespace ottla::cli {
 namespace {

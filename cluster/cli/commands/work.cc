@@ -19,17 +19,17 @@
 #include <optional>
 #include <vector>
 
-#include "cluster/admin/queues.h"
-#include "cluster/admin/topics.h"
+#include "cluster/clients/admin/queues.h"
+#include "cluster/clients/admin/topics.h"
 #include "cluster/cli/child_process.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/output.h"
 #include "cluster/cli/record_client.h"
 #include "cluster/cli/topic_schemas.h"
-#include "cluster/client/job_reader.h"
-#include "cluster/net/hang_up.h"
-#include "core/os/posix_clock.h"
-#include "core/os/system.h"
+#include "cluster/clients/records/job_reader.h"
+#include "cluster/transport/net/hang_up.h"
+#include "core/foundation/os/posix_clock.h"
+#include "core/foundation/os/system.h"
 
 namespace ottla::cli {
 namespace {

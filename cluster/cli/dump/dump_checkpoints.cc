@@ -2,9 +2,9 @@
 #include <utility>
 
 #include "cluster/cli/dump/dump_files.h"
-#include "core/base/crc32c.h"
-#include "core/log/files/checksums.h"
-#include "core/log/files/leader_epochs.h"
+#include "core/foundation/base/crc32c.h"
+#include "core/storage/log/files/checksums.h"
+#include "core/storage/log/files/leader_epochs.h"
 
 namespace ottla::cli {
 

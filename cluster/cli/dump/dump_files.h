@@ -6,9 +6,9 @@
 #include <string_view>
 
 #include "cluster/cli/dump/file_dump.h"
-#include "core/base/bytes.h"
-#include "core/io/disk.h"
-#include "core/log/files/checkpoints.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/io/disk.h"
+#include "core/storage/log/files/checkpoints.h"
 
 namespace ottla::cli {
 

@@ -4,12 +4,12 @@
 #include <utility>
 
 #include "cluster/cli/dump/dump_files.h"
-#include "core/base/endian.h"
-#include "core/log/files/aborted_index.h"
-#include "core/log/files/offset_index.h"
-#include "core/log/files/time_index.h"
-#include "core/log/producer_state.h"
-#include "core/record/batch_format.h"
+#include "core/foundation/base/endian.h"
+#include "core/storage/log/files/aborted_index.h"
+#include "core/storage/log/files/offset_index.h"
+#include "core/storage/log/files/time_index.h"
+#include "core/storage/log/producer_state.h"
+#include "core/protocol/record/batch_format.h"
 
 namespace ottla::cli {
 namespace {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "cluster/cli/dump/dump_files.h"
-#include "core/log/journal/journal_file.h"
+#include "core/storage/log/journal/journal_file.h"
 
 namespace ottla::cli {
 namespace {

@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "cluster/cli/dump/dump_files.h"
-#include "core/record/batch_check.h"
-#include "core/record/batch_format.h"
-#include "core/record/batch_view.h"
-#include "core/record/control_records.h"
-#include "core/record/record_iterator.h"
+#include "core/protocol/record/batch_check.h"
+#include "core/protocol/record/batch_format.h"
+#include "core/protocol/record/batch_view.h"
+#include "core/protocol/record/control_records.h"
+#include "core/protocol/record/record_iterator.h"
 
 namespace ottla::cli {
 namespace {

@@ -5,8 +5,8 @@
 #include <ctime>
 #include <utility>
 
-#include "core/base/hex.h"
-#include "core/base/utf8.h"
+#include "core/foundation/base/hex.h"
+#include "core/foundation/base/utf8.h"
 
 namespace ottla::cli {
 namespace {

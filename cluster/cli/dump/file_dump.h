@@ -15,12 +15,12 @@
 #include <string_view>
 
 #include "cluster/cli/dump/dump_table.h"
-#include "core/base/bytes.h"
-#include "core/base/json_writer.h"
-#include "core/base/time.h"
-#include "core/io/io_error.h"
-#include "core/log/log_error.h"
-#include "core/record/record_iterator.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/json_writer.h"
+#include "core/foundation/base/time.h"
+#include "core/foundation/io/io_error.h"
+#include "core/storage/log/log_error.h"
+#include "core/protocol/record/record_iterator.h"
 
 namespace ottla::cli {
 

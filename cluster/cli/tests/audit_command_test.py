@@ -206,7 +206,7 @@ def test_each_change_has_exactly_one_entry_whether_it_is_made_or_denied(secure):
 def test_each_route_of_the_registry_that_writes_has_exactly_one_entry(secure):
     bodies = {"versions": {"schema": '"string"'}, "config": {"compatibility": "NONE"}, "mode": {"mode": "READWRITE"}}
     bodies["id-floor"] = {"floor": 100}
-    routes = re.findall(r'\{"(\w+)", "(.+)", kOnLeader', (ROOT / "core/registry/registry.cc").read_text())
+    routes = re.findall(r'\{"(\w+)", "(.+)", kOnLeader', (ROOT / "core/coordinators/registry/registry.cc").read_text())
     assert len(routes) >= 11
     expected = []
 

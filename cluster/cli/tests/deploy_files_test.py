@@ -18,7 +18,7 @@ def read(path):
 
 @pytest.mark.parametrize("path", [RULES, DASHBOARD, RUNBOOK, "docs/reference/jmx.md", "docs/operating/backups.md"])
 def test_a_file_names_only_metrics_that_exist(path):
-    sources = read("core/broker/monitoring/metrics_page.cc") + read("cluster/node/process_metrics.cc")
+    sources = read("core/broker/monitoring/metrics_page.cc") + read("cluster/server/node/process_metrics.cc")
     sources += read("core/broker/mirror/mirror_reports.cc") + read("cluster/cli/admin/backup_metrics.cc")
     sources += read("core/broker/audit/audit_log.cc")
     known = set(re.findall(f'"({METRIC})"', sources))

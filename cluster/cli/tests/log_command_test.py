@@ -1,6 +1,6 @@
 """The `ottla log dump` command as a person uses it. OTTLA_PROGRAM names the program.
 
-The files are what Kafka's classes wrote (core/record/tests/testdata, core/log/tests/testdata), what is made by hand
+The files are what Kafka's classes wrote (core/protocol/record/tests/testdata, core/storage/log/tests/testdata), what is made by hand
 here, and the journal of a real node.
 """
 

@@ -129,7 +129,7 @@ def test_a_second_signal_ends_it_at_once(node):
     assert it.stop() == 0
 
 
-# ---- Hostile clients (cluster/node/tests/many_clients_test.cc checks how much they slow others)
+# ---- Hostile clients (cluster/server/node/tests/many_clients_test.cc checks how much they slow others)
 
 
 @pytest.mark.not_sanitized("it measures resident memory, and the sanitizer keeps what was freed")

@@ -8,8 +8,8 @@ import subprocess
 import pytest
 
 PROGRAM = os.environ.get("OTTLA_PROGRAM", "build/release/bin/ottla")
-GOLDEN = pathlib.Path(__file__).parents[3] / "core/wire/tests/testdata/golden"
-EVERY = 9  # only one golden line in nine goes through the program, since core_wire_test checks them all
+GOLDEN = pathlib.Path(__file__).parents[3] / "core/protocol/wire/tests/testdata/golden"
+EVERY = 9  # only one golden line in nine goes through the program, since core_protocol_wire_test checks them all
 
 
 def ottla(*arguments, text="", ok=True):

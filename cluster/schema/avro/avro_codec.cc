@@ -6,7 +6,7 @@
 #include "cluster/schema/avro/plan.h"
 #include "cluster/schema/avro/printer.h"
 #include "cluster/schema/formats.h"
-#include "core/base/sha2.h"
+#include "core/foundation/base/sha2.h"
 
 namespace ottla::avro {
 

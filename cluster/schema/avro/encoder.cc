@@ -6,10 +6,10 @@
 #include <limits>
 
 #include "cluster/schema/value_text.h"
-#include "core/base/base64.h"
-#include "core/base/hex.h"
-#include "core/base/real_chars.h"
-#include "core/base/varint.h"
+#include "core/foundation/base/base64.h"
+#include "core/foundation/base/hex.h"
+#include "core/foundation/base/real_chars.h"
+#include "core/foundation/base/varint.h"
 
 namespace ottla::avro {
 

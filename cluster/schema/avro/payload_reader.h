@@ -3,8 +3,8 @@
 #pragma once
 
 #include "cluster/schema/avro/types.h"
-#include "core/base/utf8.h"
-#include "core/base/varint.h"
+#include "core/foundation/base/utf8.h"
+#include "core/foundation/base/varint.h"
 
 namespace ottla::avro {
 

@@ -1,4 +1,4 @@
-// The texts of an Avro schema (core/registry/schema.h).
+// The texts of an Avro schema (core/coordinators/registry/schema.h).
 #pragma once
 
 #include "cluster/schema/avro/types.h"

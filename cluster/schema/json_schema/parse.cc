@@ -5,7 +5,7 @@
 #include "cluster/schema/json_schema/compatibility.h"
 #include "cluster/schema/json_schema/typed.h"
 #include "cluster/schema/json_schema/validator.h"
-#include "core/base/sha2.h"
+#include "core/foundation/base/sha2.h"
 
 namespace ottla::json_schema {
 

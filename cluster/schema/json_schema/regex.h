@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/registry/schema_budget.h"
+#include "core/coordinators/registry/schema_budget.h"
 
 namespace re2 {
 class RE2;

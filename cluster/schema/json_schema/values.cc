@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "core/base/assert.h"
+#include "core/foundation/base/assert.h"
 
 namespace ottla::json_schema {
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "core/json/json.h"
+#include "core/foundation/json/json.h"
 
 namespace ottla::json_schema {
 

@@ -2,7 +2,7 @@
 #include <tuple>
 
 #include "cluster/schema/protobuf/payload.h"
-#include "core/base/utf8.h"
+#include "core/foundation/base/utf8.h"
 
 namespace ottla::protobuf {
 

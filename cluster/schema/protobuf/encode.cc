@@ -4,7 +4,7 @@
 
 #include "cluster/schema/protobuf/payload.h"
 #include "cluster/schema/value_text.h"
-#include "core/base/base64.h"
+#include "core/foundation/base/base64.h"
 
 namespace ottla::protobuf {
 

@@ -14,7 +14,7 @@
 
 #include "cluster/schema/data_type.h"
 #include "cluster/schema/protobuf/wire.h"
-#include "core/base/keyed_hash.h"
+#include "core/foundation/base/keyed_hash.h"
 
 namespace ottla::protobuf {
 

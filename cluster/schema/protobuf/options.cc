@@ -11,7 +11,7 @@
 #include "cluster/schema/protobuf/imports.h"
 #include "cluster/schema/protobuf/source.h"
 #include "cluster/schema/protobuf/wire.h"
-#include "core/base/real_chars.h"
+#include "core/foundation/base/real_chars.h"
 
 namespace ottla::protobuf {
 

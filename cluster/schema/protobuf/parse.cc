@@ -5,7 +5,7 @@
 #include "cluster/schema/protobuf/payload.h"
 #include "cluster/schema/protobuf/printer.h"
 #include "cluster/schema/protobuf/source.h"
-#include "core/base/base64.h"
+#include "core/foundation/base/base64.h"
 
 namespace ottla::protobuf {
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "cluster/schema/protobuf/options.h"
-#include "core/base/utf8.h"
+#include "core/foundation/base/utf8.h"
 
 namespace ottla::protobuf {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "cluster/schema/protobuf/imports.h"
-#include "core/base/base64.h"
+#include "core/foundation/base/base64.h"
 
 namespace ottla::protobuf {
 

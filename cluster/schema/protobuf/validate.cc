@@ -1,5 +1,5 @@
 #include "cluster/schema/protobuf/payload.h"
-#include "core/base/utf8.h"
+#include "core/foundation/base/utf8.h"
 
 namespace ottla::protobuf {
 

@@ -5,8 +5,8 @@
 #include <cstring>
 
 #include "cluster/schema/protobuf/library.h"
-#include "core/base/bytes.h"
-#include "core/base/varint.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/varint.h"
 
 namespace ottla::protobuf {
 

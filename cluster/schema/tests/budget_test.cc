@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "cluster/schema/codec.h"
-#include "core/base/prng.h"
-#include "core/base/tests/alloc_count_testing.h"
+#include "core/foundation/base/prng.h"
+#include "core/foundation/base/tests/alloc_count_testing.h"
 
 namespace ottla::budget_test {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "cluster/schema/codec.h"
 #include "cluster/schema/json_sink.h"
-#include "core/base/base64.h"
+#include "core/foundation/base/base64.h"
 
 namespace ottla {
 namespace {

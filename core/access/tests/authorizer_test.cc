@@ -4,7 +4,7 @@
 
 #include "core/metadata/delta.h"
 #include "core/metadata/records.h"
-#include "core/wire/records/metadata_security.h"
+#include "core/protocol/wire/records/metadata_security.h"
 
 namespace ottla::authorizer_test {
 namespace {

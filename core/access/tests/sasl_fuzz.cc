@@ -5,7 +5,7 @@
 
 #include "core/access/plain.h"
 #include "core/access/tests/sasl_testing.h"
-#include "core/base/assert.h"
+#include "core/foundation/base/assert.h"
 
 namespace ottla {
 

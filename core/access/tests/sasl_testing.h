@@ -5,7 +5,7 @@
 
 #include "core/access/bearer.h"
 #include "core/access/scram.h"
-#include "core/base/base64.h"
+#include "core/foundation/base/base64.h"
 
 namespace ottla::sasl_testing {
 

@@ -41,13 +41,13 @@
 #include "core/broker/ready_wait.h"
 #include "core/broker/services.h"
 #include "core/metadata/mirror_topics.h"
-#include "core/model/limit_report.h"
-#include "core/model/limits.h"
-#include "core/model/settings_handles.h"
-#include "core/model/topic_name.h"
-#include "core/replica/replica.h"
-#include "core/replica/replica_manager.h"
-#include "core/wire/messages/00_produce.h"
+#include "core/foundation/model/limit_report.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/replication/replica/replica.h"
+#include "core/replication/replica/replica_manager.h"
+#include "core/protocol/wire/messages/00_produce.h"
 
 namespace ottla::api::produce {
 namespace {

@@ -34,8 +34,8 @@
 #include "core/broker/partition_access.h"
 #include "core/broker/quotas/client_throttle.h"
 #include "core/broker/services.h"
-#include "core/model/limits.h"
-#include "core/wire/messages/01_fetch.h"
+#include "core/foundation/model/limits.h"
+#include "core/protocol/wire/messages/01_fetch.h"
 
 namespace ottla::api::fetch {
 namespace {

@@ -22,8 +22,8 @@
 // Topics that the client may not describe are left out of a list of all, and refused by name.
 #include <optional>
 
-#include "core/base/endian.h"
-#include "core/base/varint.h"
+#include "core/foundation/base/endian.h"
+#include "core/foundation/base/varint.h"
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/audit/audited_requests.h"
@@ -31,11 +31,11 @@
 #include "core/broker/metadata_cache.h"
 #include "core/broker/metrics.h"
 #include "core/broker/quotas/mutation_charge.h"
-#include "core/model/limits.h"
-#include "core/model/settings_handles.h"
-#include "core/model/topic_name.h"
-#include "core/wire/messages/03_metadata.h"
-#include "core/wire/messages/19_create_topics.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/protocol/wire/messages/03_metadata.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
 
 namespace ottla::api::metadata {
 namespace {

@@ -1,8 +1,8 @@
 // OffsetCommit, versions 0 to 10: stores how far a group has read. From version 10 on topics are named by id.
-#include "core/wire/messages/08_offset_commit.h"
+#include "core/protocol/wire/messages/08_offset_commit.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
-#include "core/group/offsets/offset_commit_response.h"
+#include "core/coordinators/group/offsets/offset_commit_response.h"
 #include "core/metadata/mirror_topics.h"
 
 namespace ottla::api::offset_commit {

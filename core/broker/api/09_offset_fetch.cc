@@ -4,20 +4,20 @@
 //
 // A coordinator behind a network partition may have been replaced, and would return stale offsets. So the followers of
 // its partition first confirm that it still leads.
-#include "core/wire/messages/09_offset_fetch.h"
+#include "core/protocol/wire/messages/09_offset_fetch.h"
 
 #include <algorithm>
 #include <functional>
 #include <string_view>
 #include <vector>
 
-#include "core/base/hash_map.h"
+#include "core/foundation/base/hash_map.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/confirmation_wait.h"
-#include "core/group/state/wire_values.h"
-#include "core/model/limit_report.h"
-#include "core/model/limits.h"
+#include "core/coordinators/group/state/wire_values.h"
+#include "core/foundation/model/limit_report.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla::api::offset_fetch {
 namespace {

@@ -8,7 +8,7 @@
 // The response waits until the high watermark has reached the log end. After a new log start or an abort it also waits
 // until the followers have confirmed that this broker leads, as for DeleteRecords. A log that is loading returns a
 // retriable error.
-#include "core/wire/messages/1000_mirror_append.h"
+#include "core/protocol/wire/messages/1000_mirror_append.h"
 
 #include <algorithm>
 #include <memory>
@@ -24,8 +24,8 @@
 #include "core/broker/produce/batch_validator.h"
 #include "core/broker/request_steps.h"
 #include "core/metadata/mirror_topics.h"
-#include "core/record/batch_builder.h"
-#include "core/record/control_records.h"
+#include "core/protocol/record/batch_builder.h"
+#include "core/protocol/record/control_records.h"
 
 namespace ottla::api::mirror_append {
 namespace {

@@ -4,7 +4,7 @@
 //
 // A share group is found like any group. Only Kafka's brokers ask for a share coordinator, and there is none:
 // COORDINATOR_NOT_AVAILABLE.
-#include "core/wire/messages/10_find_coordinator.h"
+#include "core/protocol/wire/messages/10_find_coordinator.h"
 
 #include <algorithm>
 
@@ -13,7 +13,7 @@
 #include "core/broker/api/internal_topics.h"
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/request_steps.h"
-#include "core/model/topic_name.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla::api::find_coordinator {
 namespace {

@@ -1,5 +1,5 @@
 // JoinGroup, versions 0 to 9: a member joins a group of the classic protocol. The response waits for the other members.
-#include "core/wire/messages/11_join_group.h"
+#include "core/protocol/wire/messages/11_join_group.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 

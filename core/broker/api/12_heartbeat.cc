@@ -1,5 +1,5 @@
 // Heartbeat, versions 0 to 4: a member reports that it is alive, and learns of rebalances.
-#include "core/wire/messages/12_heartbeat.h"
+#include "core/protocol/wire/messages/12_heartbeat.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 

@@ -1,5 +1,5 @@
 // LeaveGroup, versions 0 to 5: members leave a group, from version 3 on several at once.
-#include "core/wire/messages/13_leave_group.h"
+#include "core/protocol/wire/messages/13_leave_group.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 

@@ -1,6 +1,6 @@
 // SyncGroup, versions 0 to 5: returns each member's assignment. The response waits until the group's leader has
 // assigned them.
-#include "core/wire/messages/14_sync_group.h"
+#include "core/protocol/wire/messages/14_sync_group.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 

@@ -1,6 +1,6 @@
 // DescribeGroups, versions 0 to 6: groups of the classic protocol, with their members. A group that is named
 // twice is answered once.
-#include "core/wire/messages/15_describe_groups.h"
+#include "core/protocol/wire/messages/15_describe_groups.h"
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"

@@ -1,11 +1,11 @@
 // ListGroups, versions 0 to 5: the groups that this broker coordinates. States and types to filter by may be in
 // upper or lower case.
-#include "core/wire/messages/16_list_groups.h"
+#include "core/protocol/wire/messages/16_list_groups.h"
 
 #include <algorithm>
 #include <map>
 
-#include "core/base/ascii.h"
+#include "core/foundation/base/ascii.h"
 #include "core/broker/api/arena_list.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"

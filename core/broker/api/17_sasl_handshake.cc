@@ -1,6 +1,6 @@
 // SaslHandshake, versions 0 to 1: the client names its SASL mechanism. A connection that needs no authentication, or
 // has completed one that does not expire, refuses it (ILLEGAL_SASL_STATE), as Kafka does.
-#include "core/wire/messages/17_sasl_handshake.h"
+#include "core/protocol/wire/messages/17_sasl_handshake.h"
 
 #include <algorithm>
 

@@ -17,9 +17,9 @@
 #include "core/broker/auth/sasl_authenticator.h"
 #include "core/broker/services.h"
 #include "core/metadata/features.h"
-#include "core/wire/messages/18_api_versions.h"
-#include "core/wire/messages/71_get_telemetry_subscriptions.h"
-#include "core/wire/messages/72_push_telemetry.h"
+#include "core/protocol/wire/messages/18_api_versions.h"
+#include "core/protocol/wire/messages/71_get_telemetry_subscriptions.h"
+#include "core/protocol/wire/messages/72_push_telemetry.h"
 
 namespace ottla::api::api_versions {
 namespace {

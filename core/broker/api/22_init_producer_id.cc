@@ -3,7 +3,7 @@
 // Without a transactional id every call gets a new producer id with epoch 0, from a block that the controller gave to
 // this broker. With one the coordinator of that id responds. The request waits for a block only if that coordinator
 // needs a new producer id. A request that waits may outlive its process, and then fences the one that has replaced it.
-#include "core/wire/messages/22_init_producer_id.h"
+#include "core/protocol/wire/messages/22_init_producer_id.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/transaction_requests.h"
 #include "core/broker/coordinators/producer_ids.h"

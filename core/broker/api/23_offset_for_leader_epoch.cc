@@ -11,7 +11,7 @@
 #include "core/broker/ready_wait.h"
 #include "core/broker/request_steps.h"
 #include "core/broker/services.h"
-#include "core/wire/messages/23_offset_for_leader_epoch.h"
+#include "core/protocol/wire/messages/23_offset_for_leader_epoch.h"
 
 namespace ottla::api::offset_for_leader_epoch {
 namespace {

@@ -1,7 +1,7 @@
 // AddPartitionsToTxn, versions 0 to 5: adds partitions to a transaction. Up to version 3 producers send it, and all
 // partitions are added or none. From version 4 on brokers send it for many transactions at once, to add partitions or
 // to verify them.
-#include "core/wire/messages/24_add_partitions_to_txn.h"
+#include "core/protocol/wire/messages/24_add_partitions_to_txn.h"
 
 #include <algorithm>
 #include <set>
@@ -9,7 +9,7 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/transaction_requests.h"
 #include "core/broker/coordinators/transaction_check.h"
-#include "core/model/topic_name.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla::api::add_partitions_to_txn {
 namespace {

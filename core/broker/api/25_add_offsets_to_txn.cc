@@ -1,11 +1,11 @@
 // AddOffsetsToTxn, versions 0 to 4: adds the partition of __consumer_offsets that holds a group's offsets to a
 // transaction.
-#include "core/wire/messages/25_add_offsets_to_txn.h"
+#include "core/protocol/wire/messages/25_add_offsets_to_txn.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/internal_topics.h"
 #include "core/broker/api/transaction_requests.h"
 #include "core/broker/coordinators/group_coordinators.h"
-#include "core/model/topic_name.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla::api::add_offsets_to_txn {
 namespace {

@@ -11,10 +11,10 @@
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/coordinators/markers.h"
 #include "core/broker/services.h"
-#include "core/model/limit_report.h"
-#include "core/model/limits.h"
-#include "core/model/topic_name.h"
-#include "core/wire/messages/27_write_txn_markers.h"
+#include "core/foundation/model/limit_report.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/protocol/wire/messages/27_write_txn_markers.h"
 
 namespace ottla::api::write_txn_markers {
 namespace {

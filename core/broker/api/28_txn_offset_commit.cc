@@ -12,10 +12,10 @@
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/coordinators/transaction_check.h"
-#include "core/group/offsets/offset_commit_response.h"
-#include "core/model/settings_handles.h"
-#include "core/model/topic_name.h"
-#include "core/wire/messages/28_txn_offset_commit.h"
+#include "core/coordinators/group/offsets/offset_commit_response.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/protocol/wire/messages/28_txn_offset_commit.h"
 
 namespace ottla::api::txn_offset_commit {
 namespace {

@@ -1,6 +1,6 @@
 // DescribeAcls, versions 0 to 3: the ACLs that a filter selects, from this broker's image. Without an
 // authorizer the response is SECURITY_DISABLED, as in Kafka.
-#include "core/wire/messages/29_describe_acls.h"
+#include "core/protocol/wire/messages/29_describe_acls.h"
 
 #include <map>
 #include <vector>

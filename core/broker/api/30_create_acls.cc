@@ -1,6 +1,6 @@
 // CreateAcls, versions 0 to 3: forwarded to the controller. Without an authorizer nothing would enforce the ACLs, so
 // each is answered with SECURITY_DISABLED.
-#include "core/wire/messages/30_create_acls.h"
+#include "core/protocol/wire/messages/30_create_acls.h"
 
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"

@@ -1,5 +1,5 @@
 // DeleteAcls, versions 0 to 3: forwarded to the controller, or with SECURITY_DISABLED without an authorizer.
-#include "core/wire/messages/31_delete_acls.h"
+#include "core/protocol/wire/messages/31_delete_acls.h"
 
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"

@@ -16,11 +16,11 @@
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/limit_monitor.h"
 #include "core/broker/request_steps.h"
-#include "core/model/limit_report.h"
-#include "core/model/limits.h"
-#include "core/model/topic_name.h"
-#include "core/replica/durability_policy.h"
-#include "core/wire/messages/32_describe_configs.h"
+#include "core/foundation/model/limit_report.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/replication/replica/durability_policy.h"
+#include "core/protocol/wire/messages/32_describe_configs.h"
 
 namespace ottla::api::describe_configs {
 namespace {

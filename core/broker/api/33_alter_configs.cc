@@ -1,6 +1,6 @@
 // AlterConfigs, versions 0 to 2: replaces all settings of a resource; forwarded to the controller. Old clients send it,
 // newer ones IncrementalAlterConfigs. Broker loggers cannot be changed.
-#include "core/wire/messages/33_alter_configs.h"
+#include "core/protocol/wire/messages/33_alter_configs.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 

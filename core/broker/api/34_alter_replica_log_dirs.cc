@@ -1,10 +1,10 @@
 // AlterReplicaLogDirs, versions 0 to 2. Replicas do not move between the directories of a node. The request succeeds
 // for a replica that is in the directory already, and is POLICY_VIOLATION for one that is in another.
-#include "core/wire/messages/34_alter_replica_log_dirs.h"
+#include "core/protocol/wire/messages/34_alter_replica_log_dirs.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
-#include "core/model/topic_name.h"
-#include "core/replica/replica_manager.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/replication/replica/replica_manager.h"
 
 namespace ottla::api::alter_replica_log_dirs {
 namespace {

@@ -1,6 +1,6 @@
 // SaslAuthenticate, versions 0 to 2: one message of the mechanism that SaslHandshake has named. After a refusal the
 // connection is closed. An unauthenticated client never learns whether a user exists.
-#include "core/wire/messages/36_sasl_authenticate.h"
+#include "core/protocol/wire/messages/36_sasl_authenticate.h"
 
 #include <string>
 

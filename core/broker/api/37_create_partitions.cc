@@ -1,5 +1,5 @@
 // CreatePartitions, versions 0 to 3: forwarded to the controller.
-#include "core/wire/messages/37_create_partitions.h"
+#include "core/protocol/wire/messages/37_create_partitions.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 

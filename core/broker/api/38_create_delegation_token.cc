@@ -1,5 +1,5 @@
 // CreateDelegationToken, versions 0 to 3: always refused.
-#include "core/wire/messages/38_create_delegation_token.h"
+#include "core/protocol/wire/messages/38_create_delegation_token.h"
 #include "core/broker/api/delegation_tokens.h"
 #include "core/broker/api/handlers.h"
 

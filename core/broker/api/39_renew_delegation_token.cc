@@ -1,5 +1,5 @@
 // RenewDelegationToken, versions 0 to 2: always refused.
-#include "core/wire/messages/39_renew_delegation_token.h"
+#include "core/protocol/wire/messages/39_renew_delegation_token.h"
 #include "core/broker/api/delegation_tokens.h"
 #include "core/broker/api/handlers.h"
 

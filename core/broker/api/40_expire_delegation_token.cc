@@ -1,5 +1,5 @@
 // ExpireDelegationToken, versions 0 to 2: always refused.
-#include "core/wire/messages/40_expire_delegation_token.h"
+#include "core/protocol/wire/messages/40_expire_delegation_token.h"
 #include "core/broker/api/delegation_tokens.h"
 #include "core/broker/api/handlers.h"
 

@@ -1,6 +1,6 @@
 // DeleteGroups, versions 0 to 3: deletes groups without members, with all offsets that they have committed. The
 // response comes when the last of them is deleted for good. A group that is named twice is answered once.
-#include "core/wire/messages/42_delete_groups.h"
+#include "core/protocol/wire/messages/42_delete_groups.h"
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"

@@ -1,6 +1,6 @@
 // ElectLeaders, versions 0 to 2: forwarded to the controller. Version 0 has no error for the whole request, so every
 // partition carries it.
-#include "core/wire/messages/43_elect_leaders.h"
+#include "core/protocol/wire/messages/43_elect_leaders.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 

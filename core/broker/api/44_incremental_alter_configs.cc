@@ -1,7 +1,7 @@
 // IncrementalAlterConfigs, versions 0 to 1: sets and deletes single settings of a resource; forwarded to the
 // controller. Settings of brokers take effect when the image has them (dynamic_settings.h). The broker changes its
 // logger itself (broker_loggers.h), so a request that names one may name nothing else.
-#include "core/wire/messages/44_incremental_alter_configs.h"
+#include "core/protocol/wire/messages/44_incremental_alter_configs.h"
 #include "core/broker/api/broker_loggers.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"

@@ -1,5 +1,5 @@
 // AlterPartitionReassignments, versions 0 to 1: forwarded to the controller.
-#include "core/wire/messages/45_alter_partition_reassignments.h"
+#include "core/protocol/wire/messages/45_alter_partition_reassignments.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 

@@ -6,7 +6,7 @@
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
-#include "core/wire/messages/46_list_partition_reassignments.h"
+#include "core/protocol/wire/messages/46_list_partition_reassignments.h"
 
 namespace ottla::api::list_partition_reassignments {
 namespace {

@@ -1,5 +1,5 @@
 // OffsetDelete, version 0: deletes the offsets of partitions that no member of the group reads.
-#include "core/wire/messages/47_offset_delete.h"
+#include "core/protocol/wire/messages/47_offset_delete.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 

@@ -1,5 +1,5 @@
 // AlterClientQuotas, versions 0 to 1: forwarded to the controller.
-#include "core/wire/messages/49_alter_client_quotas.h"
+#include "core/protocol/wire/messages/49_alter_client_quotas.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 

@@ -1,6 +1,6 @@
 // DescribeUserScramCredentials, version 0: the SCRAM mechanisms of users. A user that is asked for by name and
 // has none is RESOURCE_NOT_FOUND, or DUPLICATE_RESOURCE if it is named twice.
-#include "core/wire/messages/50_describe_user_scram_credentials.h"
+#include "core/protocol/wire/messages/50_describe_user_scram_credentials.h"
 
 #include <map>
 #include <string>

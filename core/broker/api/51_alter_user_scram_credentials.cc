@@ -1,5 +1,5 @@
 // AlterUserScramCredentials, version 0: forwarded to the controller.
-#include "core/wire/messages/51_alter_user_scram_credentials.h"
+#include "core/protocol/wire/messages/51_alter_user_scram_credentials.h"
 
 #include <set>
 

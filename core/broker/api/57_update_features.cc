@@ -1,5 +1,5 @@
 // UpdateFeatures, versions 0 to 2: forwarded to the controller.
-#include "core/wire/messages/57_update_features.h"
+#include "core/protocol/wire/messages/57_update_features.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 

@@ -5,7 +5,7 @@
 // at the wrong one is refused. Without an authorizer every operation is authorized.
 //
 // With tagged fields of Ottla's own, a client learns of the schema registry and of the recent activity.
-#include "core/wire/messages/60_describe_cluster.h"
+#include "core/protocol/wire/messages/60_describe_cluster.h"
 
 #include <algorithm>
 #include <memory>
@@ -17,7 +17,7 @@
 #include "core/broker/api/internal_topics.h"
 #include "core/broker/monitoring/activity.h"
 #include "core/broker/registry/registry_times.h"
-#include "core/model/topic_name.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla::api::describe_cluster {
 namespace {

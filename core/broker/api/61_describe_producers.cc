@@ -11,7 +11,7 @@
 #include "core/broker/ready_wait.h"
 #include "core/broker/request_steps.h"
 #include "core/broker/services.h"
-#include "core/wire/messages/61_describe_producers.h"
+#include "core/protocol/wire/messages/61_describe_producers.h"
 
 namespace ottla::api::describe_producers {
 namespace {

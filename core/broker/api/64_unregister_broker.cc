@@ -1,5 +1,5 @@
 // UnregisterBroker, version 0: forwarded to the controller.
-#include "core/wire/messages/64_unregister_broker.h"
+#include "core/protocol/wire/messages/64_unregister_broker.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"

@@ -1,5 +1,5 @@
 // DescribeTransactions, version 0: the details of transactions that this broker coordinates, each once.
-#include "core/wire/messages/65_describe_transactions.h"
+#include "core/protocol/wire/messages/65_describe_transactions.h"
 
 #include <algorithm>
 

@@ -1,17 +1,17 @@
 // ListTransactions, versions 0 to 2: the transactions that this broker coordinates. In version 2 a pattern may
-// select ids; it has to match a whole id, and never matches one with characters beyond ASCII (core/base/pattern.h).
-#include "core/wire/messages/66_list_transactions.h"
+// select ids; it has to match a whole id, and never matches one with characters beyond ASCII (core/foundation/base/pattern.h).
+#include "core/protocol/wire/messages/66_list_transactions.h"
 
 #include <algorithm>
 #include <bitset>
 
-#include "core/base/pattern.h"
+#include "core/foundation/base/pattern.h"
 #include "core/broker/api/arena_list.h"
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/transaction_requests.h"
 #include "core/broker/request_steps.h"
-#include "core/model/limits.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla::api::list_transactions {
 namespace {

@@ -1,6 +1,6 @@
 // ConsumerGroupHeartbeat, versions 0 and 1: the only request of the consumer protocol. A member uses it to join, to
 // stay and to leave, and gets its assignment in the response.
-#include "core/wire/messages/68_consumer_group_heartbeat.h"
+#include "core/protocol/wire/messages/68_consumer_group_heartbeat.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 

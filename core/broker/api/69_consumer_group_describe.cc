@@ -1,6 +1,6 @@
 // ConsumerGroupDescribe, versions 0 and 1: groups of the consumer protocol, with their members and assignments. A group
 // that is named twice is answered once.
-#include "core/wire/messages/69_consumer_group_describe.h"
+#include "core/protocol/wire/messages/69_consumer_group_describe.h"
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 // GetTelemetrySubscriptions, version 0: UNSUPPORTED_VERSION. This broker receives no metrics of clients, so it does not
 // list the API, like a broker of Kafka's without a receiver.
-#include "core/wire/messages/71_get_telemetry_subscriptions.h"
+#include "core/protocol/wire/messages/71_get_telemetry_subscriptions.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/connection/request_context.h"
 

@@ -1,6 +1,6 @@
 // PushTelemetry, version 0: UNSUPPORTED_VERSION. This broker receives no metrics of clients, so it does not list the
 // API, like a broker of Kafka's without a receiver.
-#include "core/wire/messages/72_push_telemetry.h"
+#include "core/protocol/wire/messages/72_push_telemetry.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/connection/request_context.h"
 

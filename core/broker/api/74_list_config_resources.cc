@@ -9,7 +9,7 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/services.h"
-#include "core/wire/messages/74_list_config_resources.h"
+#include "core/protocol/wire/messages/74_list_config_resources.h"
 
 namespace ottla::api::list_config_resources {
 namespace {

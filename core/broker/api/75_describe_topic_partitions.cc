@@ -7,9 +7,9 @@
 
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
-#include "core/model/settings_handles.h"
-#include "core/model/topic_name.h"
-#include "core/wire/messages/75_describe_topic_partitions.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/protocol/wire/messages/75_describe_topic_partitions.h"
 
 namespace ottla::api::describe_topic_partitions {
 namespace {

@@ -1,5 +1,5 @@
 // ShareGroupHeartbeat, version 1: a member joins a share group, stays or leaves. The first response has its assignment.
-#include "core/wire/messages/76_share_group_heartbeat.h"
+#include "core/protocol/wire/messages/76_share_group_heartbeat.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 

@@ -1,5 +1,5 @@
 // ShareGroupDescribe, version 1: share groups with their members and assignments.
-#include "core/wire/messages/77_share_group_describe.h"
+#include "core/protocol/wire/messages/77_share_group_describe.h"
 
 #include <algorithm>
 

@@ -3,7 +3,7 @@
 // The partitions of a session take turns, and max_records holds for them together. A fetch that finds nothing waits
 // until one partition has a record or an error, or until the session's next request comes. Any min_bytes above 0 counts
 // as 1. The response has the partitions that the request names, and those with records or an error.
-#include "core/wire/messages/78_share_fetch.h"
+#include "core/protocol/wire/messages/78_share_fetch.h"
 
 #include <algorithm>
 
@@ -13,7 +13,7 @@
 #include "core/broker/quotas/client_throttle.h"
 #include "core/broker/share/share_manager.h"
 #include "core/broker/share/share_operation.h"
-#include "core/model/limit_report.h"
+#include "core/foundation/model/limit_report.h"
 
 namespace ottla::api::share_fetch {
 namespace {

@@ -1,6 +1,6 @@
 // ShareAcknowledge, versions 1 and 2. The response waits until the acknowledgements are committed at the group's
 // coordinator. Renewals alone do not wait, because locks are only in memory.
-#include "core/wire/messages/79_share_acknowledge.h"
+#include "core/protocol/wire/messages/79_share_acknowledge.h"
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/share/share_manager.h"

@@ -1,5 +1,5 @@
 // AddRaftVoter, versions 0 and 1: forwarded to the leader of the metadata quorum (peers/quorum_requests.cc).
-#include "core/wire/messages/80_add_raft_voter.h"
+#include "core/protocol/wire/messages/80_add_raft_voter.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"

@@ -1,5 +1,5 @@
 // RemoveRaftVoter, version 0: forwarded to the leader of the metadata quorum (peers/quorum_requests.cc).
-#include "core/wire/messages/81_remove_raft_voter.h"
+#include "core/protocol/wire/messages/81_remove_raft_voter.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"

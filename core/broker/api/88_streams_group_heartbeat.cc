@@ -1,6 +1,6 @@
 // StreamsGroupHeartbeat, versions 0 and 1: a member joins a streams group, stays or leaves, and gets its tasks. The
 // response does not wait for the internal topics that the request has created.
-#include "core/wire/messages/88_streams_group_heartbeat.h"
+#include "core/protocol/wire/messages/88_streams_group_heartbeat.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/coordinators/streams_topics.h"

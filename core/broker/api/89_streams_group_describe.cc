@@ -1,5 +1,5 @@
 // StreamsGroupDescribe, versions 0 and 1: streams groups with their topologies, members and tasks.
-#include "core/wire/messages/89_streams_group_describe.h"
+#include "core/protocol/wire/messages/89_streams_group_describe.h"
 
 #include <algorithm>
 

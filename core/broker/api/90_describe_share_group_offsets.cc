@@ -1,7 +1,7 @@
 // DescribeShareGroupOffsets, versions 0 and 1: the start offsets and the lag of share groups, from their committed
 // snapshots. The lag needs the bounds of each log, so the response waits for the leaders. It is -1 where a leader does
 // not respond. A partition without state has the start offset -1 and no error. What is named twice is described once.
-#include "core/wire/messages/90_describe_share_group_offsets.h"
+#include "core/protocol/wire/messages/90_describe_share_group_offsets.h"
 
 #include <map>
 #include <memory>
@@ -12,7 +12,7 @@
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/peers/log_bounds_router.h"
-#include "core/model/limits.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla::api::describe_share_group_offsets {
 namespace {

@@ -1,5 +1,5 @@
 // AlterShareGroupOffsets, version 0: resets a share group without members to new start offsets, or creates it there.
-#include "core/wire/messages/91_alter_share_group_offsets.h"
+#include "core/protocol/wire/messages/91_alter_share_group_offsets.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 #include "core/metadata/mirror_topics.h"

@@ -1,5 +1,5 @@
 // DeleteShareGroupOffsets, version 0: deletes the state that a share group without members has in some topics.
-#include "core/wire/messages/92_delete_share_group_offsets.h"
+#include "core/protocol/wire/messages/92_delete_share_group_offsets.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 

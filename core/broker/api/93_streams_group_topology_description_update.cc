@@ -1,6 +1,6 @@
 // StreamsGroupTopologyDescriptionUpdate, version 0. Descriptions are not stored, as in Kafka without its plug-in. No
 // heartbeat asks a member for one.
-#include "core/wire/messages/93_streams_group_topology_description_update.h"
+#include "core/protocol/wire/messages/93_streams_group_topology_description_update.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"

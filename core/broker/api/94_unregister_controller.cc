@@ -1,5 +1,5 @@
 // UnregisterController, version 0: forwarded to the controller. It is authorized here first, as UnregisterBroker is.
-#include "core/wire/messages/94_unregister_controller.h"
+#include "core/protocol/wire/messages/94_unregister_controller.h"
 #include "core/broker/api/forward.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"

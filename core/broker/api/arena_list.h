@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <span>
 
-#include "core/wire/arena.h"
+#include "core/protocol/wire/arena.h"
 
 namespace ottla {
 

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string_view>
 
-#include "core/base/log_sink.h"
+#include "core/foundation/base/log_sink.h"
 
 namespace ottla::broker_loggers {
 

@@ -1,8 +1,8 @@
 #include "core/broker/api/cluster_view.h"
 
 #include "core/broker/health/isolation_check.h"
-#include "core/controller/replica_placer.h"
-#include "core/replica/replica_manager.h"
+#include "core/replication/controller/replica_placer.h"
+#include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 namespace {

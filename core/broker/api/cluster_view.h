@@ -13,7 +13,7 @@
 #include "core/broker/peers/node_liveness.h"
 #include "core/broker/services.h"
 #include "core/metadata/image.h"
-#include "core/wire/arena.h"
+#include "core/protocol/wire/arena.h"
 
 namespace ottla {
 

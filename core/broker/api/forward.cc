@@ -5,7 +5,7 @@
 #include "core/broker/health/isolation_check.h"
 #include "core/broker/metrics.h"
 #include "core/broker/quotas/mutation_charge.h"
-#include "core/wire/messages/55_describe_quorum.h"
+#include "core/protocol/wire/messages/55_describe_quorum.h"
 
 namespace ottla {
 namespace {

@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "core/model/limits.h"
-#include "core/model/settings_handles.h"
-#include "core/model/topic_name.h"
-#include "core/wire/messages/19_create_topics.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
 
 namespace ottla {
 namespace {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "core/broker/ready_wait.h"
-#include "core/controller/channel.h"
+#include "core/replication/controller/channel.h"
 
 namespace ottla {
 

@@ -6,8 +6,8 @@
 #include "core/broker/api/handlers.h"
 #include "core/broker/audit/audited_requests.h"
 #include "core/broker/services.h"
-#include "core/model/limit_report.h"
-#include "core/model/limits.h"
+#include "core/foundation/model/limit_report.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla {
 namespace {

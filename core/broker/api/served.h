@@ -6,9 +6,9 @@
 #include <span>
 #include <string_view>
 
-#include "core/base/log_sink.h"
+#include "core/foundation/base/log_sink.h"
 #include "core/broker/connection/request_context.h"
-#include "core/wire/registry.h"
+#include "core/protocol/wire/registry.h"
 
 namespace ottla {
 

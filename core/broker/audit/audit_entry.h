@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/model/principal.h"
+#include "core/foundation/model/principal.h"
 
 namespace ottla {
 

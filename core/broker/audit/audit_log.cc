@@ -2,16 +2,16 @@
 
 #include <algorithm>
 
-#include "core/base/ascii.h"
-#include "core/base/endian.h"
-#include "core/base/json_writer.h"
+#include "core/foundation/base/ascii.h"
+#include "core/foundation/base/endian.h"
+#include "core/foundation/base/json_writer.h"
 #include "core/broker/api/internal_topics.h"
 #include "core/broker/monitoring/prometheus_page.h"
 #include "core/broker/peers/share_router.h"
-#include "core/model/limits.h"
-#include "core/model/settings_handles.h"
-#include "core/model/topic_name.h"
-#include "core/record/batch_builder.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/protocol/record/batch_builder.h"
 
 namespace ottla {
 namespace {

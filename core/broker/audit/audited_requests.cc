@@ -7,11 +7,11 @@
 #include "core/broker/api/broker_loggers.h"
 #include "core/broker/api/served.h"
 #include "core/broker/audit/audit_log.h"
-#include "core/json/json.h"
-#include "core/model/limit_report.h"
-#include "core/model/limits.h"
-#include "core/wire/json.h"
-#include "core/wire/messages/08_offset_commit.h"
+#include "core/foundation/json/json.h"
+#include "core/foundation/model/limit_report.h"
+#include "core/foundation/model/limits.h"
+#include "core/protocol/wire/json.h"
+#include "core/protocol/wire/messages/08_offset_commit.h"
 
 namespace ottla {
 namespace {

@@ -1,12 +1,12 @@
 // Makes entries of the audit log from requests and their responses. Kafka's messages are written by the tables of
-// core/wire, so an API needs only its word in served.inc.
+// core/protocol/wire, so an API needs only its word in served.inc.
 #pragma once
 
 #include <memory>
 
 #include "core/broker/audit/audit_entry.h"
 #include "core/broker/services.h"
-#include "core/http/message.h"
+#include "core/foundation/http/message.h"
 
 namespace ottla {
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "core/base/result.h"
+#include "core/foundation/base/result.h"
 #include "core/broker/broker.h"
 
 namespace ottla {

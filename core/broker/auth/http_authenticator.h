@@ -7,9 +7,9 @@
 #include <string>
 
 #include "core/access/sasl.h"
-#include "core/base/log_rate_limiter.h"
+#include "core/foundation/base/log_rate_limiter.h"
 #include "core/broker/services.h"
-#include "core/http/message.h"
+#include "core/foundation/http/message.h"
 
 namespace ottla {
 

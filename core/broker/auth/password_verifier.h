@@ -7,8 +7,8 @@
 #include <string>
 
 #include "core/access/plain.h"
-#include "core/base/fair_queue.h"
-#include "core/io/job.h"
+#include "core/foundation/base/fair_queue.h"
+#include "core/foundation/io/job.h"
 
 namespace ottla {
 

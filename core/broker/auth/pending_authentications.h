@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "core/base/time.h"
+#include "core/foundation/base/time.h"
 #include "core/broker/effects.h"
 
 namespace ottla {

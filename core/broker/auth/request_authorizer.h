@@ -1,7 +1,7 @@
 // Authorizes the client of a request. This is a handler's only way to a topic, a group or a transaction that the client
 // names, and each lookup requires a permission. `.ci/layers.py` finds any other lookup in a handler. A group
 // coordinator authorizes its topics through GroupReply. Changes of the metadata are authorized by the controller
-// (core/controller/operation.cc).
+// (core/replication/controller/operation.cc).
 //
 //   const TopicLookup topic = RequestAuthorizer(services, *context).find_topic(AclOperation::read, name);
 //   if (!topic.allowed) return refuse(..., ErrorCode::topic_authorization_failed);

@@ -14,7 +14,7 @@
 
 #include "core/access/sasl.h"
 #include "core/broker/auth/password_verifier.h"
-#include "core/model/limits.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla {
 

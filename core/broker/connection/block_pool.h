@@ -12,7 +12,7 @@
 #include <cstddef>
 #include <memory>
 
-#include "core/base/bytes.h"
+#include "core/foundation/base/bytes.h"
 
 namespace ottla {
 

@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/assert.h"
-#include "core/base/endian.h"
+#include "core/foundation/base/assert.h"
+#include "core/foundation/base/endian.h"
 #include "core/broker/connection/connections.h"
 #include "core/broker/metrics.h"
-#include "core/model/limit_report.h"
-#include "core/model/limits.h"
-#include "core/wire/frame.h"
+#include "core/foundation/model/limit_report.h"
+#include "core/foundation/model/limits.h"
+#include "core/protocol/wire/frame.h"
 
 namespace ottla {
 namespace {

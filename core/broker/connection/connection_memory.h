@@ -20,9 +20,9 @@
 #include <optional>
 #include <string>
 
-#include "core/base/fair_queue.h"
-#include "core/base/memory_account.h"
-#include "core/base/time.h"
+#include "core/foundation/base/fair_queue.h"
+#include "core/foundation/base/memory_account.h"
+#include "core/foundation/base/time.h"
 #include "core/broker/effects.h"
 
 namespace ottla {

@@ -11,15 +11,15 @@
 #include <string>
 #include <vector>
 
-#include "core/base/hash_map.h"
-#include "core/base/log_rate_limiter.h"
-#include "core/base/log_sink.h"
-#include "core/base/turn_budget.h"
+#include "core/foundation/base/hash_map.h"
+#include "core/foundation/base/log_rate_limiter.h"
+#include "core/foundation/base/log_sink.h"
+#include "core/foundation/base/turn_budget.h"
 #include "core/broker/auth/pending_authentications.h"
 #include "core/broker/connection/block_pool.h"
 #include "core/broker/connection/connection.h"
-#include "core/model/limits.h"
-#include "core/model/memory_budget.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/memory_budget.h"
 
 namespace ottla {
 

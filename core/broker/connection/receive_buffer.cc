@@ -2,8 +2,8 @@
 
 #include <cstring>
 
-#include "core/base/assert.h"
-#include "core/model/limits.h"
+#include "core/foundation/base/assert.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla {
 

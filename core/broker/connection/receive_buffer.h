@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <span>
 
-#include "core/base/bytes.h"
+#include "core/foundation/base/bytes.h"
 #include "core/broker/connection/block_pool.h"
 
 namespace ottla {

@@ -2,11 +2,11 @@
 
 #include <utility>
 
-#include "core/base/assert.h"
-#include "core/base/endian.h"
-#include "core/model/limits.h"
-#include "core/wire/frame.h"
-#include "core/wire/throttle_time.h"
+#include "core/foundation/base/assert.h"
+#include "core/foundation/base/endian.h"
+#include "core/foundation/model/limits.h"
+#include "core/protocol/wire/frame.h"
+#include "core/protocol/wire/throttle_time.h"
 
 namespace ottla {
 

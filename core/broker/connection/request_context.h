@@ -12,15 +12,15 @@
 #include <string_view>
 #include <vector>
 
-#include "core/base/bytes.h"
-#include "core/base/time.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/time.h"
 #include "core/broker/effects.h"
-#include "core/model/errors.h"
-#include "core/model/principal.h"
-#include "core/wire/arena.h"
-#include "core/wire/codec.h"
-#include "core/wire/header.h"
-#include "core/wire/registry.h"
+#include "core/foundation/model/errors.h"
+#include "core/foundation/model/principal.h"
+#include "core/protocol/wire/arena.h"
+#include "core/protocol/wire/codec.h"
+#include "core/protocol/wire/header.h"
+#include "core/protocol/wire/registry.h"
 
 namespace ottla {
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <span>
 
-#include "core/base/time.h"
+#include "core/foundation/base/time.h"
 #include "core/broker/api/served.h"
 
 namespace ottla {

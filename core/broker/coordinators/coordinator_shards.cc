@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/model/limits.h"
-#include "core/model/topic_name.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla {
 namespace {

@@ -17,8 +17,8 @@
 
 #include "core/broker/parking.h"
 #include "core/metadata/delta.h"
-#include "core/replica/replica_manager.h"
-#include "core/state_machine/coordinator_runtime.h"
+#include "core/replication/replica/replica_manager.h"
+#include "core/replication/state_machine/coordinator_runtime.h"
 
 namespace ottla {
 

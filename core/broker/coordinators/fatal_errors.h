@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "core/broker/confirmation_wait.h"
-#include "core/model/errors.h"
+#include "core/foundation/model/errors.h"
 
 namespace ottla {
 

@@ -1,7 +1,7 @@
 #include "core/broker/coordinators/group_coordinators.h"
 
-#include "core/model/settings_handles.h"
-#include "core/model/topic_name.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla {
 

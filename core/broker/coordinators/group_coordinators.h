@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "core/broker/coordinators/coordinator_shards.h"
-#include "core/group/group_coordinator.h"
-#include "core/model/settings_values.h"
+#include "core/coordinators/group/group_coordinator.h"
+#include "core/foundation/model/settings_values.h"
 
 namespace ottla {
 

@@ -7,7 +7,7 @@
 #include "core/broker/partition_access.h"
 #include "core/broker/produce/internal_append.h"
 #include "core/broker/services.h"
-#include "core/model/topic_name.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla {
 namespace {

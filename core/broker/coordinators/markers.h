@@ -9,10 +9,10 @@
 #include <functional>
 #include <memory>
 
-#include "core/log/log.h"
-#include "core/record/control_records.h"
-#include "core/replica/replica.h"
-#include "core/transaction/marker_channel.h"
+#include "core/storage/log/log.h"
+#include "core/protocol/record/control_records.h"
+#include "core/replication/replica/replica.h"
+#include "core/coordinators/transaction/marker_channel.h"
 
 namespace ottla {
 

@@ -7,8 +7,8 @@
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/quotas/client_throttle.h"
 #include "core/broker/quotas/mutation_charge.h"
-#include "core/group/state/wire_values.h"
-#include "core/wire/messages/19_create_topics.h"
+#include "core/coordinators/group/state/wire_values.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
 
 namespace ottla {
 namespace {

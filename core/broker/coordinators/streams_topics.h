@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "core/broker/services.h"
-#include "core/group/streams/topology.h"
+#include "core/coordinators/group/streams/topology.h"
 
 namespace ottla {
 

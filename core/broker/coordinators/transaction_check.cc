@@ -8,7 +8,7 @@
 #include "core/broker/coordinators/transaction_coordinators.h"
 #include "core/broker/peers/transaction_router.h"
 #include "core/broker/services.h"
-#include "core/model/settings_handles.h"
+#include "core/foundation/model/settings_handles.h"
 
 namespace ottla {
 namespace {

@@ -2,8 +2,8 @@
 
 #include "core/broker/coordinators/producer_ids.h"
 #include "core/broker/services.h"
-#include "core/model/settings_handles.h"
-#include "core/model/topic_name.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla {
 namespace {

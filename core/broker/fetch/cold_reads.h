@@ -5,9 +5,9 @@
 #include <set>
 #include <utility>
 
-#include "core/base/hash_map.h"
-#include "core/io/job.h"
-#include "core/log/log.h"
+#include "core/foundation/base/hash_map.h"
+#include "core/foundation/io/job.h"
+#include "core/storage/log/log.h"
 
 namespace ottla {
 

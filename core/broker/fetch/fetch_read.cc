@@ -4,7 +4,7 @@
 
 #include "core/broker/fetch/cold_reads.h"
 #include "core/broker/partition_access.h"
-#include "core/log/files/checksums.h"
+#include "core/storage/log/files/checksums.h"
 
 namespace ottla {
 namespace {

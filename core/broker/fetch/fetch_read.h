@@ -8,10 +8,10 @@
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/fetch/fetch_sessions.h"
 #include "core/broker/services.h"
-#include "core/io/file.h"
-#include "core/replica/replica.h"
-#include "core/wire/arena.h"
-#include "core/wire/messages/01_fetch.h"
+#include "core/foundation/io/file.h"
+#include "core/replication/replica/replica.h"
+#include "core/protocol/wire/arena.h"
+#include "core/protocol/wire/messages/01_fetch.h"
 
 namespace ottla {
 

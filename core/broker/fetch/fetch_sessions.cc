@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/assert.h"
-#include "core/base/endian.h"
-#include "core/model/limit_report.h"
-#include "core/model/limits.h"
+#include "core/foundation/base/assert.h"
+#include "core/foundation/base/endian.h"
+#include "core/foundation/model/limit_report.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla {
 namespace {

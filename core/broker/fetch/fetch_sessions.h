@@ -18,13 +18,13 @@
 #include <string_view>
 #include <vector>
 
-#include "core/base/entropy.h"
-#include "core/base/hash_map.h"
-#include "core/base/log_sink.h"
-#include "core/base/memory_account.h"
-#include "core/base/time.h"
+#include "core/foundation/base/entropy.h"
+#include "core/foundation/base/hash_map.h"
+#include "core/foundation/base/log_sink.h"
+#include "core/foundation/base/memory_account.h"
+#include "core/foundation/base/time.h"
 #include "core/broker/parking.h"
-#include "core/model/ids.h"
+#include "core/foundation/model/ids.h"
 
 namespace ottla {
 

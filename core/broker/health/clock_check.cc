@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/model/node_event.h"
+#include "core/foundation/model/node_event.h"
 
 namespace ottla {
 namespace {

@@ -8,9 +8,9 @@
 // and write timestamps by which other nodes delete offsets and abort transactions.
 #pragma once
 
-#include "core/base/log_sink.h"
-#include "core/base/time.h"
-#include "core/controller/channel.h"
+#include "core/foundation/base/log_sink.h"
+#include "core/foundation/base/time.h"
+#include "core/replication/controller/channel.h"
 
 namespace ottla {
 

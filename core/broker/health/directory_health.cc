@@ -5,11 +5,11 @@
 
 #include "core/broker/peers/registration.h"
 #include "core/metadata/features.h"
-#include "core/model/node_event.h"
-#include "core/model/settings_handles.h"
-#include "core/raft/quorum.h"
-#include "core/replica/data_directories.h"
-#include "core/replica/replica_manager.h"
+#include "core/foundation/model/node_event.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/replication/raft/quorum.h"
+#include "core/replication/replica/data_directories.h"
+#include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 

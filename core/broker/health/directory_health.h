@@ -7,7 +7,7 @@
 
 #include "core/broker/health/stall_check.h"
 #include "core/broker/services.h"
-#include "core/replica/disk_monitor.h"
+#include "core/replication/replica/disk_monitor.h"
 
 namespace ottla {
 

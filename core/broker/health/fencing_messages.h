@@ -2,7 +2,7 @@
 // sent from ottla_version::kGrayFailures on.
 #pragma once
 
-#include "core/model/ids.h"
+#include "core/foundation/model/ids.h"
 
 namespace ottla {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/model/node_event.h"
-#include "core/replica/data_directories.h"
+#include "core/foundation/model/node_event.h"
+#include "core/replication/replica/data_directories.h"
 
 namespace ottla {
 namespace {

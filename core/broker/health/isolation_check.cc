@@ -5,9 +5,9 @@
 
 #include "core/broker/peers/peer_requests.h"
 #include "core/metadata/features.h"
-#include "core/model/node_event.h"
-#include "core/model/settings_handles.h"
-#include "core/replica/replica_manager.h"
+#include "core/foundation/model/node_event.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 namespace {

@@ -1,7 +1,7 @@
 #include "core/broker/health/memory_check.h"
 
 #include "core/broker/coordinators/group_coordinators.h"
-#include "core/replica/replica_manager.h"
+#include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 

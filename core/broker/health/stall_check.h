@@ -10,7 +10,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/time.h"
+#include "core/foundation/base/time.h"
 
 namespace ottla {
 

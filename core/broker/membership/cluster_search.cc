@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
-#include "core/io/whole_file.h"
-#include "core/model/topic_name.h"
+#include "core/foundation/io/whole_file.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla {
 namespace {

@@ -5,7 +5,7 @@
 //   no contacts     It bootstraps a cluster alone.
 //   initial voters  If one of them belongs to a cluster, this node does too. If all of them report that they have none,
 //                   the one with the lowest id names the cluster. So there is no format step, and a node that has lost
-//                   its disk makes no second cluster. The id is only a name: core/raft/bootstrap.cc founds the quorum.
+//                   its disk makes no second cluster. The id is only a name: core/replication/raft/bootstrap.cc founds the quorum.
 //   nodes to join   It never bootstraps. If it has no id, the controller admits it with a free one.
 //
 // The node that names the cluster also gives it a founding id, which the others learn with the name.
@@ -20,11 +20,11 @@
 #include <utility>
 #include <vector>
 
-#include "core/base/entropy.h"
-#include "core/base/log_sink.h"
+#include "core/foundation/base/entropy.h"
+#include "core/foundation/base/log_sink.h"
 #include "core/broker/broker.h"
 #include "core/broker/membership/node_description.h"
-#include "core/controller/channel.h"
+#include "core/replication/controller/channel.h"
 
 namespace ottla {
 

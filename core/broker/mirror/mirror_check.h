@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "core/base/bytes.h"
-#include "core/io/job.h"
-#include "core/model/errors.h"
-#include "core/model/ids.h"
-#include "core/record/decompression_scratch.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/io/job.h"
+#include "core/foundation/model/errors.h"
+#include "core/foundation/model/ids.h"
+#include "core/protocol/record/decompression_scratch.h"
 
 namespace ottla {
 

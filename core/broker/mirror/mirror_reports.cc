@@ -7,9 +7,9 @@
 #include "core/broker/services.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/mirror_topics.h"
-#include "core/model/limits.h"
-#include "core/replica/replica_manager.h"
-#include "core/wire/messages/1000_mirror_append.h"
+#include "core/foundation/model/limits.h"
+#include "core/replication/replica/replica_manager.h"
+#include "core/protocol/wire/messages/1000_mirror_append.h"
 
 namespace ottla {
 namespace {

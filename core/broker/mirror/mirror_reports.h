@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
-#include "core/base/time.h"
-#include "core/model/ids.h"
+#include "core/foundation/base/time.h"
+#include "core/foundation/model/ids.h"
 
 namespace ottla {
 

@@ -4,7 +4,7 @@
 
 #include "core/broker/metrics.h"
 #include "core/metadata/delta.h"
-#include "core/model/limits.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla {
 

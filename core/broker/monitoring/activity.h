@@ -10,8 +10,8 @@
 #include <string_view>
 #include <utility>
 
-#include "core/base/time.h"
-#include "core/model/ids.h"
+#include "core/foundation/base/time.h"
+#include "core/foundation/model/ids.h"
 
 namespace ottla {
 

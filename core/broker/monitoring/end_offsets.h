@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "core/model/ids.h"
+#include "core/foundation/model/ids.h"
 
 namespace ottla {
 

@@ -6,8 +6,8 @@
 #include "core/broker/metrics.h"
 #include "core/broker/monitoring/prometheus_page.h"
 #include "core/broker/peers/log_bounds_router.h"
-#include "core/model/limits.h"
-#include "core/model/settings_handles.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/settings_handles.h"
 
 namespace ottla {
 namespace {

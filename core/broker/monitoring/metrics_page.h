@@ -10,8 +10,8 @@
 #include "core/broker/metrics.h"
 #include "core/broker/monitoring/group_lag.h"
 #include "core/metadata/image.h"
-#include "core/raft/quorum.h"
-#include "core/replica/replica_manager.h"
+#include "core/replication/raft/quorum.h"
+#include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 

@@ -1,8 +1,8 @@
 #include "core/broker/monitoring/prometheus_page.h"
 
-#include "core/base/bytes.h"
-#include "core/base/hex.h"
-#include "core/base/utf8.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/hex.h"
+#include "core/foundation/base/utf8.h"
 #include "core/broker/metrics.h"
 
 namespace ottla {

@@ -6,8 +6,8 @@
 #include <map>
 #include <vector>
 
-#include "core/controller/channel.h"
-#include "core/replica/replica_manager.h"
+#include "core/replication/controller/channel.h"
+#include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/model/limit_report.h"
-#include "core/model/limits.h"
+#include "core/foundation/model/limit_report.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla {
 namespace {

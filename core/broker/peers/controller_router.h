@@ -23,9 +23,9 @@
 #include <utility>
 #include <vector>
 
-#include "core/base/log_sink.h"
+#include "core/foundation/base/log_sink.h"
 #include "core/broker/peers/peer_requests.h"
-#include "core/controller/channel.h"
+#include "core/replication/controller/channel.h"
 
 namespace ottla {
 

@@ -1,7 +1,7 @@
 #include "core/broker/peers/log_bounds_router.h"
 
 #include "core/metadata/features.h"
-#include "core/replica/replica_manager.h"
+#include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 

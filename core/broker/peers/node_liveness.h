@@ -5,10 +5,10 @@
 #include <map>
 #include <optional>
 
-#include "core/base/time.h"
+#include "core/foundation/base/time.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/image.h"
-#include "core/model/ids.h"
+#include "core/foundation/model/ids.h"
 
 namespace ottla {
 

@@ -1,8 +1,8 @@
 // The messages between nodes. A message is a value without pointers into either side: the simulator passes it on as
-// it is, and cluster/rpc serializes it.
+// it is, and cluster/transport/rpc serializes it.
 //
 // A request has a correlation id, which its sender chooses, and a timeout. The response has the same id. Raft and
-// replication messages (core/raft/messages.h, core/replica/replication_messages.h) have neither, because their senders
+// replication messages (core/replication/raft/messages.h, core/replication/replica/replication_messages.h) have neither, because their senders
 // retry by themselves. Requests about a transaction are split if it has many partitions, so that votes need not wait
 // behind them.
 //
@@ -14,16 +14,16 @@
 #include <variant>
 #include <vector>
 
-#include "core/base/time.h"
+#include "core/foundation/base/time.h"
 #include "core/broker/coordinators/transaction_check.h"
 #include "core/broker/health/fencing_messages.h"
 #include "core/broker/monitoring/end_offsets.h"
 #include "core/broker/peers/share_messages.h"
 #include "core/broker/registry/registry_messages.h"
-#include "core/controller/channel.h"
-#include "core/raft/messages.h"
-#include "core/replica/replication_messages.h"
-#include "core/transaction/marker_channel.h"
+#include "core/replication/controller/channel.h"
+#include "core/replication/raft/messages.h"
+#include "core/replication/replica/replication_messages.h"
+#include "core/coordinators/transaction/marker_channel.h"
 
 namespace ottla {
 

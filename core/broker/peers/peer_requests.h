@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/base/result.h"
+#include "core/foundation/base/result.h"
 #include "core/broker/peers/peer_message.h"
 
 namespace ottla {

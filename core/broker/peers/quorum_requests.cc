@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "core/metadata/features.h"
-#include "core/model/limits.h"
-#include "core/model/topic_name.h"
-#include "core/wire/codec.h"
-#include "core/wire/messages/64_unregister_broker.h"
-#include "core/wire/messages/94_unregister_controller.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/protocol/wire/codec.h"
+#include "core/protocol/wire/messages/64_unregister_broker.h"
+#include "core/protocol/wire/messages/94_unregister_controller.h"
 
 namespace ottla {
 namespace {

@@ -12,12 +12,12 @@
 #include <string>
 #include <vector>
 
-#include "core/base/log_sink.h"
-#include "core/base/time.h"
+#include "core/foundation/base/log_sink.h"
+#include "core/foundation/base/time.h"
 #include "core/broker/health/clock_check.h"
-#include "core/controller/channel.h"
+#include "core/replication/controller/channel.h"
 #include "core/metadata/image.h"
-#include "core/replica/replica_manager.h"
+#include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 

@@ -8,8 +8,8 @@
 #include "core/broker/produce/batch_validator.h"
 #include "core/broker/produce/internal_append.h"
 #include "core/broker/services.h"
-#include "core/model/settings_handles.h"
-#include "core/model/topic_name.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla {
 namespace {

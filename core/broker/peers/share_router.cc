@@ -5,9 +5,9 @@
 
 #include "core/broker/coordinators/coordinator_shards.h"
 #include "core/broker/peers/share_requests.h"
-#include "core/model/limits.h"
-#include "core/model/settings_handles.h"
-#include "core/model/topic_name.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla {
 namespace {

@@ -5,8 +5,8 @@
 
 #include "core/broker/coordinators/coordinator_shards.h"
 #include "core/broker/coordinators/markers.h"
-#include "core/model/limits.h"
-#include "core/model/topic_name.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "core/model/limits.h"
-#include "core/record/record_errors.h"
-#include "core/record/record_iterator.h"
+#include "core/foundation/model/limits.h"
+#include "core/protocol/record/record_errors.h"
+#include "core/protocol/record/record_iterator.h"
 
 namespace ottla {
 namespace {

@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "core/metadata/mirror_topics.h"
-#include "core/replica/replica.h"
+#include "core/replication/replica/replica.h"
 
 namespace ottla {
 

@@ -21,14 +21,14 @@
 #include <optional>
 #include <utility>
 
-#include "core/base/hash_map.h"
-#include "core/log/log.h"
-#include "core/log/log_host.h"
-#include "core/model/errors.h"
-#include "core/model/ids.h"
-#include "core/model/limit_report.h"
-#include "core/model/limits.h"
-#include "core/record/batch_view.h"
+#include "core/foundation/base/hash_map.h"
+#include "core/storage/log/log.h"
+#include "core/storage/log/log_host.h"
+#include "core/foundation/model/errors.h"
+#include "core/foundation/model/ids.h"
+#include "core/foundation/model/limit_report.h"
+#include "core/foundation/model/limits.h"
+#include "core/protocol/record/batch_view.h"
 
 namespace ottla {
 

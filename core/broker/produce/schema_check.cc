@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/registry/guid.h"
+#include "core/coordinators/registry/guid.h"
 
 namespace ottla {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/broker/registry/schema_registry.h"
-#include "core/registry/analysis.h"
+#include "core/coordinators/registry/analysis.h"
 
 namespace ottla {
 

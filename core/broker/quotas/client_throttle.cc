@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/wire/frame.h"
+#include "core/protocol/wire/frame.h"
 
 namespace ottla {
 namespace {

@@ -3,10 +3,10 @@
 #include <optional>
 
 #include "core/broker/quotas/client_throttle.h"
-#include "core/model/settings_handles.h"
-#include "core/wire/messages/19_create_topics.h"
-#include "core/wire/messages/20_delete_topics.h"
-#include "core/wire/messages/37_create_partitions.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
+#include "core/protocol/wire/messages/20_delete_topics.h"
+#include "core/protocol/wire/messages/37_create_partitions.h"
 
 namespace ottla {
 namespace {

@@ -1,10 +1,10 @@
 #include "core/broker/quotas/quota_manager.h"
 
-#include "core/base/ip_address.h"
-#include "core/base/sha2.h"
+#include "core/foundation/base/ip_address.h"
+#include "core/foundation/base/sha2.h"
 #include "core/metadata/delta.h"
-#include "core/model/limit_report.h"
-#include "core/model/settings_handles.h"
+#include "core/foundation/model/limit_report.h"
+#include "core/foundation/model/settings_handles.h"
 
 namespace ottla {
 namespace {

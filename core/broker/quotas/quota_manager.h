@@ -10,11 +10,11 @@
 #include <memory>
 #include <string>
 
-#include "core/base/log_rate_limiter.h"
-#include "core/base/log_sink.h"
-#include "core/base/token_bucket.h"
+#include "core/foundation/base/log_rate_limiter.h"
+#include "core/foundation/base/log_sink.h"
+#include "core/foundation/base/token_bucket.h"
 #include "core/metadata/client_quotas.h"
-#include "core/model/limits.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla {
 

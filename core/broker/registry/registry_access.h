@@ -4,7 +4,7 @@
 #include <string>
 
 #include "core/broker/services.h"
-#include "core/registry/registry.h"
+#include "core/coordinators/registry/registry.h"
 
 namespace ottla {
 

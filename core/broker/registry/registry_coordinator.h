@@ -1,5 +1,5 @@
 // Serves the requests of all nodes while this one leads __schemas. Writes are decided on the state of a coordinator
-// shard (core/state_machine). Views get the committed batches of the log.
+// shard (core/replication/state_machine). Views get the committed batches of the log.
 //
 // A leader behind a network partition may have been replaced without knowing it. So each request first waits until the
 // followers have confirmed the leadership. A write needs that too, because it may be answered without a record.
@@ -13,7 +13,7 @@
 #include "core/broker/registry/registry_router.h"
 #include "core/broker/registry/schema_jobs.h"
 #include "core/broker/registry/user_shares.h"
-#include "core/registry/state.h"
+#include "core/coordinators/registry/state.h"
 
 namespace ottla {
 

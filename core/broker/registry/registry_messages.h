@@ -5,10 +5,10 @@
 #include <string>
 #include <variant>
 
-#include "core/base/bytes.h"
-#include "core/model/errors.h"
-#include "core/model/ids.h"
-#include "core/model/principal.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/model/errors.h"
+#include "core/foundation/model/ids.h"
+#include "core/foundation/model/principal.h"
 
 namespace ottla {
 

@@ -1,7 +1,7 @@
 #include "core/broker/registry/registry_router.h"
 
 #include "core/broker/api/internal_topics.h"
-#include "core/model/topic_name.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla {
 namespace {

@@ -1,7 +1,7 @@
 // How long the schema registry waits. docs/internals/schema-registry.md says what clients see then.
 #pragma once
 
-#include "core/base/time.h"
+#include "core/foundation/base/time.h"
 
 namespace ottla {
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "core/broker/registry/registry_times.h"
-#include "core/model/topic_name.h"
-#include "core/record/record_iterator.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/protocol/record/record_iterator.h"
 
 namespace ottla {
 

@@ -11,7 +11,7 @@
 #include <optional>
 
 #include "core/broker/registry/registry_router.h"
-#include "core/registry/state.h"
+#include "core/coordinators/registry/state.h"
 
 namespace ottla {
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "core/broker/job_queue.h"
-#include "core/registry/parsed_schemas.h"
+#include "core/coordinators/registry/parsed_schemas.h"
 
 namespace ottla {
 

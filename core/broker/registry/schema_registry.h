@@ -1,4 +1,4 @@
-// The schema registry of a broker: core/registry on the replicated topic __schemas. docs/internals/schema-registry.md
+// The schema registry of a broker: core/coordinators/registry on the replicated topic __schemas. docs/internals/schema-registry.md
 // explains the protocol.
 //
 //   a client's request -> RegistryRequests -> read:  RegistryView   -> RegistryRouter -> RegistryCoordinator

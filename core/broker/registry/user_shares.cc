@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/model/limits.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla {
 

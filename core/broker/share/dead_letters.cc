@@ -7,8 +7,8 @@
 #include "core/broker/produce/batch_validator.h"
 #include "core/broker/topic_log_config.h"
 #include "core/metadata/features.h"
-#include "core/model/limit_report.h"
-#include "core/model/settings_handles.h"
+#include "core/foundation/model/limit_report.h"
+#include "core/foundation/model/settings_handles.h"
 
 namespace ottla {
 namespace {

@@ -10,8 +10,8 @@
 
 #include "core/broker/share/share_context.h"
 #include "core/broker/share/slice_reader.h"
-#include "core/io/job.h"
-#include "core/record/batch_builder.h"
+#include "core/foundation/io/job.h"
+#include "core/protocol/record/batch_builder.h"
 
 namespace ottla {
 

@@ -1,8 +1,8 @@
 #include "core/broker/share/share_context.h"
 
-#include "core/group/group_context.h"
-#include "core/model/settings/rules.h"
-#include "core/model/settings_handles.h"
+#include "core/coordinators/group/group_context.h"
+#include "core/foundation/model/settings/rules.h"
+#include "core/foundation/model/settings_handles.h"
 
 namespace ottla {
 

@@ -3,7 +3,7 @@
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/share/share_manager.h"
 #include "core/metadata/features.h"
-#include "core/model/limits.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla {
 

@@ -1,7 +1,7 @@
 #include "core/broker/share/share_sessions.h"
 
-#include "core/model/limits.h"
-#include "core/model/settings_handles.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/settings_handles.h"
 
 namespace ottla {
 

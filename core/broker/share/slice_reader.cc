@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/model/limits.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla {
 namespace {

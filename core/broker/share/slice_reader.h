@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "core/broker/fetch/cold_reads.h"
-#include "core/log/log.h"
+#include "core/storage/log/log.h"
 
 namespace ottla {
 

@@ -4,12 +4,12 @@
 
 #include "core/access/authorizer.h"
 #include "core/broker/tests/broker_testing.h"
-#include "core/wire/messages/10_find_coordinator.h"
-#include "core/wire/messages/22_init_producer_id.h"
-#include "core/wire/messages/26_end_txn.h"
-#include "core/wire/messages/30_create_acls.h"
-#include "core/wire/messages/31_delete_acls.h"
-#include "core/wire/messages/32_describe_configs.h"
+#include "core/protocol/wire/messages/10_find_coordinator.h"
+#include "core/protocol/wire/messages/22_init_producer_id.h"
+#include "core/protocol/wire/messages/26_end_txn.h"
+#include "core/protocol/wire/messages/30_create_acls.h"
+#include "core/protocol/wire/messages/31_delete_acls.h"
+#include "core/protocol/wire/messages/32_describe_configs.h"
 
 namespace ottla::attack_test {
 namespace {

@@ -8,10 +8,10 @@
 #include <string>
 #include <string_view>
 
-#include "core/base/endian.h"
+#include "core/foundation/base/endian.h"
 #include "core/broker/api/served.h"
 #include "core/broker/tests/broker_testing.h"
-#include "core/wire/messages/60_describe_cluster.h"
+#include "core/protocol/wire/messages/60_describe_cluster.h"
 
 namespace ottla {
 namespace {

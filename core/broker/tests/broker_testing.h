@@ -17,13 +17,13 @@
 #include <vector>
 
 #include "core/broker/broker.h"
-#include "core/record/batch_builder.h"
+#include "core/protocol/record/batch_builder.h"
 #include "core/sim/seeded_entropy.h"
 #include "core/sim/sim_disk.h"
 #include "core/sim/sim_log.h"
-#include "core/wire/frame.h"
-#include "core/wire/messages/00_produce.h"
-#include "core/wire/messages/01_fetch.h"
+#include "core/protocol/wire/frame.h"
+#include "core/protocol/wire/messages/00_produce.h"
+#include "core/protocol/wire/messages/01_fetch.h"
 
 namespace ottla {
 

@@ -4,7 +4,7 @@
 
 #include "core/metadata/tests/image_testing.h"
 #include "core/sim/sim_log.h"
-#include "core/wire/records/metadata_settings.h"
+#include "core/protocol/wire/records/metadata_settings.h"
 
 namespace ottla::dynamic_settings_test {
 namespace {

@@ -1,5 +1,5 @@
 // Generates requests that are small and expensive, and measures what they cost a broker. It works from the tables of
-// core/wire and of served.inc, so it covers a new API or field by itself.
+// core/protocol/wire and of served.inc, so it covers a new API or field by itself.
 //
 // A request has one element in each array, with values that the broker accepts and names that it knows. One array has
 // very many.
@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "core/base/time.h"
-#include "core/model/memory_budget.h"
-#include "core/wire/registry.h"
+#include "core/foundation/base/time.h"
+#include "core/foundation/model/memory_budget.h"
+#include "core/protocol/wire/registry.h"
 
 namespace ottla::expensive {
 

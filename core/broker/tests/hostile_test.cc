@@ -4,15 +4,15 @@
 #include <gtest/gtest.h>
 #include <malloc.h>
 
-#include "core/base/endian.h"
+#include "core/foundation/base/endian.h"
 #include "core/broker/api/served.h"
 #include "core/broker/tests/broker_testing.h"
-#include "core/model/limits.h"
-#include "core/wire/frame.h"
-#include "core/wire/messages/03_metadata.h"
-#include "core/wire/messages/18_api_versions.h"
-#include "core/wire/messages/60_describe_cluster.h"
-#include "core/wire/tests/random_testing.h"
+#include "core/foundation/model/limits.h"
+#include "core/protocol/wire/frame.h"
+#include "core/protocol/wire/messages/03_metadata.h"
+#include "core/protocol/wire/messages/18_api_versions.h"
+#include "core/protocol/wire/messages/60_describe_cluster.h"
+#include "core/protocol/wire/tests/random_testing.h"
 
 namespace ottla::hostile_test {
 namespace {

@@ -8,14 +8,14 @@
 #include "core/broker/tests/share/share_testing.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/snapshot.h"
-#include "core/wire/messages/03_metadata.h"
-#include "core/wire/messages/18_api_versions.h"
-#include "core/wire/messages/19_create_topics.h"
-#include "core/wire/messages/20_delete_topics.h"
-#include "core/wire/messages/37_create_partitions.h"
-#include "core/wire/messages/47_offset_delete.h"
-#include "core/wire/messages/48_describe_client_quotas.h"
-#include "core/wire/messages/49_alter_client_quotas.h"
+#include "core/protocol/wire/messages/03_metadata.h"
+#include "core/protocol/wire/messages/18_api_versions.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
+#include "core/protocol/wire/messages/20_delete_topics.h"
+#include "core/protocol/wire/messages/37_create_partitions.h"
+#include "core/protocol/wire/messages/47_offset_delete.h"
+#include "core/protocol/wire/messages/48_describe_client_quotas.h"
+#include "core/protocol/wire/messages/49_alter_client_quotas.h"
 
 namespace ottla::quotas_test {
 namespace {

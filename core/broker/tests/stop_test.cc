@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/broker_testing.h"
-#include "core/wire/messages/19_create_topics.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
 
 namespace ottla::stop_test {
 namespace {

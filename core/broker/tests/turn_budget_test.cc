@@ -6,11 +6,11 @@
 
 #include "core/broker/tests/broker_testing.h"
 #include "core/broker/tests/fetch/fetch_testing.h"
-#include "core/wire/messages/02_list_offsets.h"
-#include "core/wire/messages/18_api_versions.h"
-#include "core/wire/messages/21_delete_records.h"
-#include "core/wire/messages/23_offset_for_leader_epoch.h"
-#include "core/wire/messages/35_describe_log_dirs.h"
+#include "core/protocol/wire/messages/02_list_offsets.h"
+#include "core/protocol/wire/messages/18_api_versions.h"
+#include "core/protocol/wire/messages/21_delete_records.h"
+#include "core/protocol/wire/messages/23_offset_for_leader_epoch.h"
+#include "core/protocol/wire/messages/35_describe_log_dirs.h"
 
 namespace ottla::turn_budget_test {
 namespace {

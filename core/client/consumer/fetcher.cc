@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/wire/messages/01_fetch.h"
+#include "core/protocol/wire/messages/01_fetch.h"
 
 namespace ottla {
 

@@ -26,7 +26,7 @@
 #include "core/client/admin.h"
 #include "core/client/network/metadata.h"
 #include "core/client/offset_and_epoch.h"
-#include "core/record/record_iterator.h"
+#include "core/protocol/record/record_iterator.h"
 
 namespace ottla {
 

@@ -7,7 +7,7 @@
 #include <set>
 #include <span>
 
-#include "core/model/ids.h"
+#include "core/foundation/model/ids.h"
 
 namespace ottla {
 

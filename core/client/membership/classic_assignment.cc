@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-#include "core/assignor/assignor.h"
-#include "core/base/endian.h"
+#include "core/protocol/assignor/assignor.h"
+#include "core/foundation/base/endian.h"
 #include "core/client/partitions_by_topic.h"
-#include "core/wire/codec.h"
-#include "core/wire/internal_records.h"
-#include "core/wire/records/consumer_protocol.h"
+#include "core/protocol/wire/codec.h"
+#include "core/protocol/wire/internal_records.h"
+#include "core/protocol/wire/records/consumer_protocol.h"
 
 namespace ottla {
 namespace {

@@ -1,5 +1,5 @@
 // The subscriptions and assignments that members of a classic group exchange through its coordinator, and the
-// assignment that their leader computes. The assignors are in core/assignor. Kafka's own clients use the same ones,
+// assignment that their leader computes. The assignors are in core/protocol/assignor. Kafka's own clients use the same ones,
 // under the same names.
 #pragma once
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/wire/messages/12_heartbeat.h"
-#include "core/wire/messages/13_leave_group.h"
+#include "core/protocol/wire/messages/12_heartbeat.h"
+#include "core/protocol/wire/messages/13_leave_group.h"
 
 namespace ottla {
 namespace {

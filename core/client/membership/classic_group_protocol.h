@@ -7,8 +7,8 @@
 #pragma once
 
 #include "core/client/membership/classic_assignment.h"
-#include "core/wire/messages/11_join_group.h"
-#include "core/wire/messages/14_sync_group.h"
+#include "core/protocol/wire/messages/11_join_group.h"
+#include "core/protocol/wire/messages/14_sync_group.h"
 
 namespace ottla {
 

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "core/client/membership/membership.h"
-#include "core/wire/messages/68_consumer_group_heartbeat.h"
-#include "core/wire/messages/69_consumer_group_describe.h"
+#include "core/protocol/wire/messages/68_consumer_group_heartbeat.h"
+#include "core/protocol/wire/messages/69_consumer_group_describe.h"
 
 namespace ottla {
 

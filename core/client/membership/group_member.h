@@ -17,10 +17,10 @@
 #include <string>
 #include <vector>
 
-#include "core/base/pattern.h"
+#include "core/foundation/base/pattern.h"
 #include "core/client/membership/group_offsets.h"
 #include "core/client/membership/membership.h"
-#include "core/wire/messages/03_metadata.h"
+#include "core/protocol/wire/messages/03_metadata.h"
 
 namespace ottla {
 

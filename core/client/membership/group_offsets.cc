@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "core/client/partitions_by_topic.h"
-#include "core/wire/messages/08_offset_commit.h"
-#include "core/wire/messages/09_offset_fetch.h"
+#include "core/protocol/wire/messages/08_offset_commit.h"
+#include "core/protocol/wire/messages/09_offset_fetch.h"
 
 namespace ottla {
 namespace {

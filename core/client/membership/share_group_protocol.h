@@ -3,7 +3,7 @@
 #pragma once
 
 #include "core/client/membership/membership.h"
-#include "core/wire/messages/76_share_group_heartbeat.h"
+#include "core/protocol/wire/messages/76_share_group_heartbeat.h"
 
 namespace ottla {
 

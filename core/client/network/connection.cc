@@ -4,11 +4,11 @@
 
 #include "core/access/bearer.h"
 #include "core/access/plain.h"
-#include "core/base/endian.h"
-#include "core/wire/messages/17_sasl_handshake.h"
-#include "core/wire/messages/18_api_versions.h"
-#include "core/wire/messages/36_sasl_authenticate.h"
-#include "core/wire/throttle_time.h"
+#include "core/foundation/base/endian.h"
+#include "core/protocol/wire/messages/17_sasl_handshake.h"
+#include "core/protocol/wire/messages/18_api_versions.h"
+#include "core/protocol/wire/messages/36_sasl_authenticate.h"
+#include "core/protocol/wire/throttle_time.h"
 
 namespace ottla {
 

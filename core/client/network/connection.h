@@ -24,15 +24,15 @@
 #include <string>
 
 #include "core/access/sasl.h"
-#include "core/base/bytes.h"
-#include "core/base/entropy.h"
-#include "core/base/time.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/entropy.h"
+#include "core/foundation/base/time.h"
 #include "core/client/network/credentials.h"
-#include "core/model/errors.h"
-#include "core/model/limits.h"
-#include "core/wire/codec.h"
-#include "core/wire/frame.h"
-#include "core/wire/registry.h"
+#include "core/foundation/model/errors.h"
+#include "core/foundation/model/limits.h"
+#include "core/protocol/wire/codec.h"
+#include "core/protocol/wire/frame.h"
+#include "core/protocol/wire/registry.h"
 
 namespace ottla {
 

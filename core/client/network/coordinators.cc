@@ -1,6 +1,6 @@
 #include "core/client/network/coordinators.h"
 
-#include "core/wire/messages/10_find_coordinator.h"
+#include "core/protocol/wire/messages/10_find_coordinator.h"
 
 namespace ottla {
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "core/base/time.h"
+#include "core/foundation/base/time.h"
 
 namespace ottla {
 
@@ -23,7 +23,7 @@ struct TokenEndpoint {
   Duration backoff_max = Duration::from_s(10);
 };
 
-// Requests to the endpoint need sockets, so the host makes them (cluster/http/token_client.h).
+// Requests to the endpoint need sockets, so the host makes them (cluster/transport/http/token_client.h).
 class TokenSource {
  public:
   // With neither a token nor an error, a request is under way.

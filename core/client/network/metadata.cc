@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/wire/messages/03_metadata.h"
+#include "core/protocol/wire/messages/03_metadata.h"
 
 namespace ottla {
 namespace {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "core/client/network/network.h"
-#include "core/model/ids.h"
-#include "core/wire/arena.h"
+#include "core/foundation/model/ids.h"
+#include "core/protocol/wire/arena.h"
 
 namespace ottla {
 

@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "core/client/network/connection.h"
-#include "core/model/ids.h"
+#include "core/foundation/model/ids.h"
 
 namespace ottla {
 

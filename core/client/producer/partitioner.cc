@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "core/base/assert.h"
+#include "core/foundation/base/assert.h"
 
 namespace ottla {
 namespace {

@@ -6,10 +6,10 @@
 #include <optional>
 #include <span>
 
-#include "core/base/bytes.h"
-#include "core/base/prng.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/prng.h"
 #include "core/client/network/metadata.h"
-#include "core/model/ids.h"
+#include "core/foundation/model/ids.h"
 
 namespace ottla {
 

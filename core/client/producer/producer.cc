@@ -5,10 +5,10 @@
 #include <tuple>
 #include <utility>
 
-#include "core/base/crc32c.h"
-#include "core/base/endian.h"
-#include "core/wire/messages/00_produce.h"
-#include "core/wire/messages/22_init_producer_id.h"
+#include "core/foundation/base/crc32c.h"
+#include "core/foundation/base/endian.h"
+#include "core/protocol/wire/messages/00_produce.h"
+#include "core/protocol/wire/messages/22_init_producer_id.h"
 
 namespace ottla {
 

@@ -34,9 +34,9 @@
 #include "core/client/network/metadata.h"
 #include "core/client/producer/partitioner.h"
 #include "core/client/producer/transaction_manager.h"
-#include "core/model/limits.h"
-#include "core/record/batch_builder.h"
-#include "core/record/decompression_scratch.h"
+#include "core/foundation/model/limits.h"
+#include "core/protocol/record/batch_builder.h"
+#include "core/protocol/record/decompression_scratch.h"
 
 namespace ottla {
 

@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "core/client/partitions_by_topic.h"
-#include "core/wire/messages/22_init_producer_id.h"
-#include "core/wire/messages/24_add_partitions_to_txn.h"
-#include "core/wire/messages/25_add_offsets_to_txn.h"
-#include "core/wire/messages/26_end_txn.h"
-#include "core/wire/messages/28_txn_offset_commit.h"
+#include "core/protocol/wire/messages/22_init_producer_id.h"
+#include "core/protocol/wire/messages/24_add_partitions_to_txn.h"
+#include "core/protocol/wire/messages/25_add_offsets_to_txn.h"
+#include "core/protocol/wire/messages/26_end_txn.h"
+#include "core/protocol/wire/messages/28_txn_offset_commit.h"
 
 namespace ottla {
 namespace {

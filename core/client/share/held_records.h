@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "core/base/time.h"
-#include "core/model/ids.h"
+#include "core/foundation/base/time.h"
+#include "core/foundation/model/ids.h"
 
 namespace ottla {
 

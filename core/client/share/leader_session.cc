@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/wire/messages/79_share_acknowledge.h"
+#include "core/protocol/wire/messages/79_share_acknowledge.h"
 
 namespace ottla {
 namespace {

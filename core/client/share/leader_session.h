@@ -14,7 +14,7 @@
 #include "core/client/consumer/fetcher.h"
 #include "core/client/membership/membership.h"
 #include "core/client/share/held_records.h"
-#include "core/wire/messages/78_share_fetch.h"
+#include "core/protocol/wire/messages/78_share_fetch.h"
 
 namespace ottla {
 

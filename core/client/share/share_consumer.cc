@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/utf8.h"
-#include "core/model/limits.h"
+#include "core/foundation/base/utf8.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla {
 namespace {

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "core/client/tests/fake_broker_testing.h"
-#include "core/wire/messages/00_produce.h"
-#include "core/wire/messages/03_metadata.h"
+#include "core/protocol/wire/messages/00_produce.h"
+#include "core/protocol/wire/messages/03_metadata.h"
 
 namespace ottla {
 namespace {

@@ -2,16 +2,16 @@
 
 #include <algorithm>
 
-#include "core/base/endian.h"
+#include "core/foundation/base/endian.h"
 #include "core/client/tests/fake_frames_testing.h"
-#include "core/record/record_iterator.h"
-#include "core/wire/messages/00_produce.h"
-#include "core/wire/messages/01_fetch.h"
-#include "core/wire/messages/02_list_offsets.h"
-#include "core/wire/messages/03_metadata.h"
-#include "core/wire/messages/18_api_versions.h"
-#include "core/wire/messages/19_create_topics.h"
-#include "core/wire/messages/22_init_producer_id.h"
+#include "core/protocol/record/record_iterator.h"
+#include "core/protocol/wire/messages/00_produce.h"
+#include "core/protocol/wire/messages/01_fetch.h"
+#include "core/protocol/wire/messages/02_list_offsets.h"
+#include "core/protocol/wire/messages/03_metadata.h"
+#include "core/protocol/wire/messages/18_api_versions.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
+#include "core/protocol/wire/messages/22_init_producer_id.h"
 
 namespace ottla::client_testing {
 

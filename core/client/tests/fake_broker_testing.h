@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "core/base/prng.h"
+#include "core/foundation/base/prng.h"
 #include "core/client/client.h"
 #include "core/client/tests/fake_group_testing.h"
 

@@ -3,8 +3,8 @@
 
 #include <optional>
 
-#include "core/model/errors.h"
-#include "core/wire/frame.h"
+#include "core/foundation/model/errors.h"
+#include "core/protocol/wire/frame.h"
 
 namespace ottla::client_testing {
 

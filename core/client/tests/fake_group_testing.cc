@@ -3,15 +3,15 @@
 #include <algorithm>
 
 #include "core/client/tests/fake_frames_testing.h"
-#include "core/wire/messages/08_offset_commit.h"
-#include "core/wire/messages/09_offset_fetch.h"
-#include "core/wire/messages/10_find_coordinator.h"
-#include "core/wire/messages/11_join_group.h"
-#include "core/wire/messages/12_heartbeat.h"
-#include "core/wire/messages/13_leave_group.h"
-#include "core/wire/messages/14_sync_group.h"
-#include "core/wire/messages/68_consumer_group_heartbeat.h"
-#include "core/wire/messages/69_consumer_group_describe.h"
+#include "core/protocol/wire/messages/08_offset_commit.h"
+#include "core/protocol/wire/messages/09_offset_fetch.h"
+#include "core/protocol/wire/messages/10_find_coordinator.h"
+#include "core/protocol/wire/messages/11_join_group.h"
+#include "core/protocol/wire/messages/12_heartbeat.h"
+#include "core/protocol/wire/messages/13_leave_group.h"
+#include "core/protocol/wire/messages/14_sync_group.h"
+#include "core/protocol/wire/messages/68_consumer_group_heartbeat.h"
+#include "core/protocol/wire/messages/69_consumer_group_describe.h"
 
 namespace ottla::client_testing {
 

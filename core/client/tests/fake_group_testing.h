@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "core/base/bytes.h"
-#include "core/base/uuid.h"
-#include "core/model/ids.h"
-#include "core/wire/frame.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/uuid.h"
+#include "core/foundation/model/ids.h"
+#include "core/protocol/wire/frame.h"
 
 namespace ottla::client_testing {
 

@@ -4,9 +4,9 @@
 
 #include "core/client/client_settings.h"
 #include "core/client/tests/fake_broker_testing.h"
-#include "core/record/control_records.h"
-#include "core/wire/messages/11_join_group.h"
-#include "core/wire/messages/22_init_producer_id.h"
+#include "core/protocol/record/control_records.h"
+#include "core/protocol/wire/messages/11_join_group.h"
+#include "core/protocol/wire/messages/22_init_producer_id.h"
 
 namespace ottla {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "core/metadata/snapshot.h"
 #include "core/metadata/tests/image_testing.h"
-#include "core/wire/records/metadata_log.h"
+#include "core/protocol/wire/records/metadata_log.h"
 
 namespace ottla {
 namespace {

@@ -5,12 +5,12 @@
 
 #include <map>
 
-#include "core/base/tests/alloc_count_testing.h"
-#include "core/base/tests/sanitizer_testing.h"
+#include "core/foundation/base/tests/alloc_count_testing.h"
+#include "core/foundation/base/tests/sanitizer_testing.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/snapshot.h"
 #include "core/metadata/tests/image_testing.h"
-#include "core/wire/records/metadata_log.h"
+#include "core/protocol/wire/records/metadata_log.h"
 
 namespace ottla {
 namespace {

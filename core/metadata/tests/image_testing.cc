@@ -3,10 +3,10 @@
 #include <gtest/gtest.h>
 
 #include "core/metadata/snapshot.h"
-#include "core/wire/records/metadata_log.h"
-#include "core/wire/records/metadata_security.h"
-#include "core/wire/records/metadata_settings.h"
-#include "core/wire/tests/random_testing.h"
+#include "core/protocol/wire/records/metadata_log.h"
+#include "core/protocol/wire/records/metadata_security.h"
+#include "core/protocol/wire/records/metadata_settings.h"
+#include "core/protocol/wire/tests/random_testing.h"
 
 namespace ottla::metadata_testing {
 

@@ -3,7 +3,7 @@
 
 #include <span>
 
-#include "core/base/prng.h"
+#include "core/foundation/base/prng.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/records.h"
 

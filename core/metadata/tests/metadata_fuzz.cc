@@ -5,7 +5,7 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "core/base/endian.h"
+#include "core/foundation/base/endian.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/snapshot.h"
 

@@ -8,9 +8,9 @@
 
 #include "core/broker/broker.h"
 #include "core/client/consumer/group_consumer.h"
-#include "core/group/group_coordinator.h"
-#include "core/replica/replica.h"
-#include "core/transaction/transaction_coordinator.h"
+#include "core/coordinators/group/group_coordinator.h"
+#include "core/replication/replica/replica.h"
+#include "core/coordinators/transaction/transaction_coordinator.h"
 
 namespace ottla::sim {
 

@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "core/model/topic_name.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla::sim {
 

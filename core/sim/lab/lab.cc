@@ -2,16 +2,16 @@
 
 #include <algorithm>
 
-#include "core/base/assert.h"
-#include "core/model/limits.h"
-#include "core/model/settings.h"
-#include "core/model/topic_name.h"
+#include "core/foundation/base/assert.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/settings.h"
+#include "core/foundation/model/topic_name.h"
 #include "core/sim/lab/explain.h"
 #include "core/sim/lab/lab_reader.h"
 #include "core/sim/lab/lab_worker.h"
 #include "core/sim/lab/stored_log.h"
 #include "core/sim/world/workloads/workloads.h"
-#include "core/wire/messages/10_find_coordinator.h"
+#include "core/protocol/wire/messages/10_find_coordinator.h"
 
 namespace ottla::sim {
 

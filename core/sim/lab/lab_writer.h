@@ -6,7 +6,7 @@
 
 #include "core/sim/lab/lab_world.h"
 #include "core/sim/lab/table.h"
-#include "core/wire/messages/00_produce.h"
+#include "core/protocol/wire/messages/00_produce.h"
 
 namespace ottla::sim {
 

@@ -16,9 +16,9 @@
 #include <string_view>
 #include <vector>
 
-#include "core/base/result.h"
-#include "core/base/time.h"
-#include "core/model/errors.h"
+#include "core/foundation/base/result.h"
+#include "core/foundation/base/time.h"
+#include "core/foundation/model/errors.h"
 
 namespace ottla::sim {
 

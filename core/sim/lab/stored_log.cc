@@ -2,8 +2,8 @@
 
 #include <map>
 
-#include "core/record/control_records.h"
-#include "core/record/record_iterator.h"
+#include "core/protocol/record/control_records.h"
+#include "core/protocol/record/record_iterator.h"
 #include "core/sim/world/invariants/stored_replica.h"
 
 namespace ottla::sim {

@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "core/base/assert.h"
-#include "core/base/time.h"
+#include "core/foundation/base/assert.h"
+#include "core/foundation/base/time.h"
 
 namespace ottla::sim {
 

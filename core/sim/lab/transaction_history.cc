@@ -1,6 +1,6 @@
 #include "core/sim/lab/transaction_history.h"
 
-#include "core/model/topic_name.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla::sim {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "core/io/tests/disk_test_testing.h"
+#include "core/foundation/io/tests/disk_test_testing.h"
 #include "core/sim/sim_disk.h"
 #include "core/sim/tests/sim_disk_testing.h"
 

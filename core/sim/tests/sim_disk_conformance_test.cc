@@ -1,4 +1,4 @@
-#include "core/io/tests/disk_conformance_testing.h"
+#include "core/foundation/io/tests/disk_conformance_testing.h"
 #include "core/sim/sim_disk.h"
 
 namespace ottla::sim {

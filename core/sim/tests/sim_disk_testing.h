@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/io/whole_file.h"
+#include "core/foundation/io/whole_file.h"
 #include "core/sim/sim_disk.h"
 
 namespace ottla::sim {

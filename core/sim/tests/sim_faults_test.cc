@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-#include "core/io/tests/disk_test_testing.h"
+#include "core/foundation/io/tests/disk_test_testing.h"
 #include "core/sim/sim_disk.h"
 #include "core/sim/tests/sim_disk_testing.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "core/base/uuid.h"
+#include "core/foundation/base/uuid.h"
 #include "core/sim/seeded_entropy.h"
 #include "core/sim/sim_clock.h"
 #include "core/sim/sim_disk.h"

@@ -7,7 +7,7 @@
 #include <map>
 #include <string>
 
-#include "core/base/prng.h"
+#include "core/foundation/base/prng.h"
 #include "core/sim/sim_disk.h"
 
 namespace ottla::sim {

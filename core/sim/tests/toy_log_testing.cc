@@ -4,9 +4,9 @@
 #include <optional>
 #include <utility>
 
-#include "core/base/crc32c.h"
-#include "core/base/endian.h"
-#include "core/io/whole_file.h"
+#include "core/foundation/base/crc32c.h"
+#include "core/foundation/base/endian.h"
+#include "core/foundation/io/whole_file.h"
 
 namespace ottla::sim {
 namespace {

@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "core/model/node_event.h"
+#include "core/foundation/model/node_event.h"
 
 namespace ottla::sim {
 

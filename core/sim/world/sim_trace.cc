@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "core/base/json_writer.h"
-#include "core/wire/codec.h"
-#include "core/wire/registry.h"
+#include "core/foundation/base/json_writer.h"
+#include "core/protocol/wire/codec.h"
+#include "core/protocol/wire/registry.h"
 
 namespace ottla::sim {
 namespace {

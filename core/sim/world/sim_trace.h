@@ -13,9 +13,9 @@
 #include <utility>
 
 #include "core/client/network/connection.h"
-#include "core/model/ids.h"
+#include "core/foundation/model/ids.h"
 #include "core/sim/sim_clock.h"
-#include "core/wire/schema.h"
+#include "core/protocol/wire/schema.h"
 
 namespace ottla::sim {
 

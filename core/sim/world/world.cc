@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "core/io/whole_file.h"
-#include "core/model/limits.h"
-#include "core/replica/data_directories.h"
+#include "core/foundation/io/whole_file.h"
+#include "core/foundation/model/limits.h"
+#include "core/replication/replica/data_directories.h"
 
 namespace ottla::sim {
 

@@ -4,7 +4,7 @@
 
 #include "cluster/schema/codec.h"
 #include "cluster/schema/json_sink.h"
-#include "core/base/assert.h"
+#include "core/foundation/base/assert.h"
 
 namespace ottla {
 namespace {

@@ -3,7 +3,7 @@
 // and decoded.
 #include "cluster/schema/codec.h"
 #include "cluster/schema/json_sink.h"
-#include "core/base/base64.h"
+#include "core/foundation/base/base64.h"
 
 namespace ottla {
 namespace {

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/api/handler_testing.h"
-#include "core/wire/messages/18_api_versions.h"
+#include "core/protocol/wire/messages/18_api_versions.h"
 
 namespace ottla::api_versions_test {
 namespace {

@@ -4,9 +4,9 @@
 
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/tests/api/handler_testing.h"
-#include "core/wire/messages/46_list_partition_reassignments.h"
-#include "core/wire/messages/60_describe_cluster.h"
-#include "core/wire/messages/75_describe_topic_partitions.h"
+#include "core/protocol/wire/messages/46_list_partition_reassignments.h"
+#include "core/protocol/wire/messages/60_describe_cluster.h"
+#include "core/protocol/wire/messages/75_describe_topic_partitions.h"
 
 namespace ottla::cluster_test {
 namespace {

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/api/handler_testing.h"
-#include "core/wire/messages/32_describe_configs.h"
-#include "core/wire/messages/74_list_config_resources.h"
+#include "core/protocol/wire/messages/32_describe_configs.h"
+#include "core/protocol/wire/messages/74_list_config_resources.h"
 
 namespace ottla::describe_configs_test {
 namespace {

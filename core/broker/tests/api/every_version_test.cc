@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/api/handler_testing.h"
-#include "core/wire/tests/random_testing.h"
+#include "core/protocol/wire/tests/random_testing.h"
 
 namespace ottla::every_version_test {
 namespace {

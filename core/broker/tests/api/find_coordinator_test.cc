@@ -2,10 +2,10 @@
 #include <map>
 
 #include "core/broker/tests/api/handler_testing.h"
-#include "core/wire/messages/10_find_coordinator.h"
-#include "core/wire/messages/11_join_group.h"
-#include "core/wire/messages/16_list_groups.h"
-#include "core/wire/messages/19_create_topics.h"
+#include "core/protocol/wire/messages/10_find_coordinator.h"
+#include "core/protocol/wire/messages/11_join_group.h"
+#include "core/protocol/wire/messages/16_list_groups.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
 
 namespace ottla::find_coordinator_test {
 namespace {

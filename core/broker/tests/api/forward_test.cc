@@ -3,12 +3,12 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/api/handler_testing.h"
-#include "core/wire/messages/19_create_topics.h"
-#include "core/wire/messages/20_delete_topics.h"
-#include "core/wire/messages/43_elect_leaders.h"
-#include "core/wire/messages/44_incremental_alter_configs.h"
-#include "core/wire/messages/45_alter_partition_reassignments.h"
-#include "core/wire/messages/57_update_features.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
+#include "core/protocol/wire/messages/20_delete_topics.h"
+#include "core/protocol/wire/messages/43_elect_leaders.h"
+#include "core/protocol/wire/messages/44_incremental_alter_configs.h"
+#include "core/protocol/wire/messages/45_alter_partition_reassignments.h"
+#include "core/protocol/wire/messages/57_update_features.h"
 
 namespace ottla::forward_test {
 namespace {

@@ -2,8 +2,8 @@
 
 #include "core/broker/metadata_cache.h"
 #include "core/metadata/tests/image_testing.h"
-#include "core/wire/frame.h"
-#include "core/wire/records/metadata_settings.h"
+#include "core/protocol/wire/frame.h"
+#include "core/protocol/wire/records/metadata_settings.h"
 
 namespace ottla {
 

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/broker_testing.h"
-#include "core/wire/messages/03_metadata.h"
-#include "core/wire/messages/35_describe_log_dirs.h"
+#include "core/protocol/wire/messages/03_metadata.h"
+#include "core/protocol/wire/messages/35_describe_log_dirs.h"
 
 namespace ottla::log_dirs_test {
 namespace {

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/api/handler_testing.h"
-#include "core/wire/messages/03_metadata.h"
-#include "core/wire/messages/19_create_topics.h"
+#include "core/protocol/wire/messages/03_metadata.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
 
 namespace ottla::metadata_creation_test {
 namespace {

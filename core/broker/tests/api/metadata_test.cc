@@ -5,9 +5,9 @@
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/metadata_cache.h"
 #include "core/broker/tests/api/handler_testing.h"
-#include "core/wire/messages/03_metadata.h"
-#include "core/wire/messages/18_api_versions.h"
-#include "core/wire/records/metadata_topics.h"
+#include "core/protocol/wire/messages/03_metadata.h"
+#include "core/protocol/wire/messages/18_api_versions.h"
+#include "core/protocol/wire/records/metadata_topics.h"
 
 namespace ottla::metadata_test {
 namespace {

@@ -2,13 +2,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "core/base/tests/alloc_count_testing.h"
+#include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/broker/tests/broker_testing.h"
-#include "core/record/batch_builder.h"
-#include "core/wire/messages/02_list_offsets.h"
-#include "core/wire/messages/21_delete_records.h"
-#include "core/wire/messages/23_offset_for_leader_epoch.h"
-#include "core/wire/messages/61_describe_producers.h"
+#include "core/protocol/record/batch_builder.h"
+#include "core/protocol/wire/messages/02_list_offsets.h"
+#include "core/protocol/wire/messages/21_delete_records.h"
+#include "core/protocol/wire/messages/23_offset_for_leader_epoch.h"
+#include "core/protocol/wire/messages/61_describe_producers.h"
 
 namespace ottla::offsets_test {
 namespace {

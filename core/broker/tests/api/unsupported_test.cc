@@ -3,16 +3,16 @@
 
 #include "core/broker/tests/api/handler_testing.h"
 #include "core/broker/tests/broker_testing.h"
-#include "core/wire/messages/10_find_coordinator.h"
-#include "core/wire/messages/16_list_groups.h"
-#include "core/wire/messages/17_sasl_handshake.h"
-#include "core/wire/messages/29_describe_acls.h"
-#include "core/wire/messages/30_create_acls.h"
-#include "core/wire/messages/31_delete_acls.h"
-#include "core/wire/messages/36_sasl_authenticate.h"
-#include "core/wire/messages/38_create_delegation_token.h"
-#include "core/wire/messages/71_get_telemetry_subscriptions.h"
-#include "core/wire/messages/72_push_telemetry.h"
+#include "core/protocol/wire/messages/10_find_coordinator.h"
+#include "core/protocol/wire/messages/16_list_groups.h"
+#include "core/protocol/wire/messages/17_sasl_handshake.h"
+#include "core/protocol/wire/messages/29_describe_acls.h"
+#include "core/protocol/wire/messages/30_create_acls.h"
+#include "core/protocol/wire/messages/31_delete_acls.h"
+#include "core/protocol/wire/messages/36_sasl_authenticate.h"
+#include "core/protocol/wire/messages/38_create_delegation_token.h"
+#include "core/protocol/wire/messages/71_get_telemetry_subscriptions.h"
+#include "core/protocol/wire/messages/72_push_telemetry.h"
 
 namespace ottla::unsupported_test {
 namespace {

@@ -7,12 +7,12 @@
 #include "core/access/scram.h"
 #include "core/access/tests/sasl_testing.h"
 #include "core/broker/tests/broker_testing.h"
-#include "core/wire/messages/03_metadata.h"
-#include "core/wire/messages/17_sasl_handshake.h"
-#include "core/wire/messages/18_api_versions.h"
-#include "core/wire/messages/36_sasl_authenticate.h"
-#include "core/wire/messages/50_describe_user_scram_credentials.h"
-#include "core/wire/messages/51_alter_user_scram_credentials.h"
+#include "core/protocol/wire/messages/03_metadata.h"
+#include "core/protocol/wire/messages/17_sasl_handshake.h"
+#include "core/protocol/wire/messages/18_api_versions.h"
+#include "core/protocol/wire/messages/36_sasl_authenticate.h"
+#include "core/protocol/wire/messages/50_describe_user_scram_credentials.h"
+#include "core/protocol/wire/messages/51_alter_user_scram_credentials.h"
 
 namespace ottla::sasl_authenticator_test {
 namespace {

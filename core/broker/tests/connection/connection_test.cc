@@ -6,10 +6,10 @@
 #include <map>
 #include <numeric>
 
-#include "core/base/endian.h"
-#include "core/base/prng.h"
+#include "core/foundation/base/endian.h"
+#include "core/foundation/base/prng.h"
 #include "core/broker/tests/connection/connection_testing.h"
-#include "core/model/limits.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla::connection_test {
 namespace {

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "core/base/endian.h"
-#include "core/wire/frame.h"
-#include "core/wire/messages/12_heartbeat.h"
-#include "core/wire/messages/16_list_groups.h"
+#include "core/foundation/base/endian.h"
+#include "core/protocol/wire/frame.h"
+#include "core/protocol/wire/messages/12_heartbeat.h"
+#include "core/protocol/wire/messages/16_list_groups.h"
 
 namespace ottla {
 

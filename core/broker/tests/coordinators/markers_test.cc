@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/coordinators/transactions_testing.h"
-#include "core/wire/messages/27_write_txn_markers.h"
-#include "core/wire/messages/61_describe_producers.h"
+#include "core/protocol/wire/messages/27_write_txn_markers.h"
+#include "core/protocol/wire/messages/61_describe_producers.h"
 
 namespace ottla::markers_test {
 namespace {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "core/broker/tests/broker_testing.h"
-#include "core/model/limits.h"
-#include "core/wire/messages/22_init_producer_id.h"
+#include "core/foundation/model/limits.h"
+#include "core/protocol/wire/messages/22_init_producer_id.h"
 
 namespace ottla::producer_ids_test {
 namespace {

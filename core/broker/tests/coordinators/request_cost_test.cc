@@ -1,12 +1,12 @@
 // Requests about groups and transactions that are small and could be expensive.
 #include <gtest/gtest.h>
 
-#include "core/base/tests/alloc_count_testing.h"
+#include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/broker/tests/coordinators/transactions_testing.h"
-#include "core/wire/messages/09_offset_fetch.h"
-#include "core/wire/messages/11_join_group.h"
-#include "core/wire/messages/42_delete_groups.h"
-#include "core/wire/messages/66_list_transactions.h"
+#include "core/protocol/wire/messages/09_offset_fetch.h"
+#include "core/protocol/wire/messages/11_join_group.h"
+#include "core/protocol/wire/messages/42_delete_groups.h"
+#include "core/protocol/wire/messages/66_list_transactions.h"
 
 namespace ottla::coordinator_cost_test {
 namespace {

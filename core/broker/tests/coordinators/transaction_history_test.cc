@@ -5,7 +5,7 @@
 #include <map>
 #include <set>
 
-#include "core/base/prng.h"
+#include "core/foundation/base/prng.h"
 #include "core/broker/tests/coordinators/transactions_testing.h"
 
 namespace ottla::transaction_history_test {

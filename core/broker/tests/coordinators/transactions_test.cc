@@ -4,17 +4,17 @@
 
 #include "core/broker/tests/broker_testing.h"
 #include "core/metadata/features.h"
-#include "core/model/topic_name.h"
-#include "core/transaction/transaction_state.h"
-#include "core/wire/messages/10_find_coordinator.h"
-#include "core/wire/messages/22_init_producer_id.h"
-#include "core/wire/messages/24_add_partitions_to_txn.h"
-#include "core/wire/messages/25_add_offsets_to_txn.h"
-#include "core/wire/messages/26_end_txn.h"
-#include "core/wire/messages/57_update_features.h"
-#include "core/wire/messages/61_describe_producers.h"
-#include "core/wire/messages/65_describe_transactions.h"
-#include "core/wire/messages/66_list_transactions.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/coordinators/transaction/transaction_state.h"
+#include "core/protocol/wire/messages/10_find_coordinator.h"
+#include "core/protocol/wire/messages/22_init_producer_id.h"
+#include "core/protocol/wire/messages/24_add_partitions_to_txn.h"
+#include "core/protocol/wire/messages/25_add_offsets_to_txn.h"
+#include "core/protocol/wire/messages/26_end_txn.h"
+#include "core/protocol/wire/messages/57_update_features.h"
+#include "core/protocol/wire/messages/61_describe_producers.h"
+#include "core/protocol/wire/messages/65_describe_transactions.h"
+#include "core/protocol/wire/messages/66_list_transactions.h"
 
 namespace ottla::transactions_test {
 namespace {

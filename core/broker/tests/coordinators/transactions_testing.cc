@@ -5,16 +5,16 @@
 
 #include <gtest/gtest.h>
 
-#include "core/record/control_records.h"
-#include "core/record/record_iterator.h"
-#include "core/wire/messages/09_offset_fetch.h"
-#include "core/wire/messages/10_find_coordinator.h"
-#include "core/wire/messages/22_init_producer_id.h"
-#include "core/wire/messages/24_add_partitions_to_txn.h"
-#include "core/wire/messages/25_add_offsets_to_txn.h"
-#include "core/wire/messages/26_end_txn.h"
-#include "core/wire/messages/27_write_txn_markers.h"
-#include "core/wire/messages/28_txn_offset_commit.h"
+#include "core/protocol/record/control_records.h"
+#include "core/protocol/record/record_iterator.h"
+#include "core/protocol/wire/messages/09_offset_fetch.h"
+#include "core/protocol/wire/messages/10_find_coordinator.h"
+#include "core/protocol/wire/messages/22_init_producer_id.h"
+#include "core/protocol/wire/messages/24_add_partitions_to_txn.h"
+#include "core/protocol/wire/messages/25_add_offsets_to_txn.h"
+#include "core/protocol/wire/messages/26_end_txn.h"
+#include "core/protocol/wire/messages/27_write_txn_markers.h"
+#include "core/protocol/wire/messages/28_txn_offset_commit.h"
 
 namespace ottla {
 namespace {

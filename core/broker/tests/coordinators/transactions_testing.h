@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "core/broker/tests/broker_testing.h"
-#include "core/state_machine/coordinator_shard.h"
+#include "core/replication/state_machine/coordinator_shard.h"
 
 namespace ottla {
 

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/fetch/fetch_testing.h"
-#include "core/wire/messages/02_list_offsets.h"
+#include "core/protocol/wire/messages/02_list_offsets.h"
 
 namespace ottla::fetch_test {
 namespace {

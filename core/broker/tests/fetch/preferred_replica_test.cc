@@ -4,7 +4,7 @@
 
 #include "core/broker/tests/fetch/fetch_testing.h"
 #include "core/broker/tests/peers/other_node_testing.h"
-#include "core/wire/messages/61_describe_producers.h"
+#include "core/protocol/wire/messages/61_describe_producers.h"
 
 namespace ottla::preferred_replica_test {
 namespace {

@@ -3,12 +3,12 @@
 // not fail or lose what was acknowledged.
 #include <algorithm>
 
-#include "core/base/crc32c.h"
-#include "core/base/endian.h"
+#include "core/foundation/base/crc32c.h"
+#include "core/foundation/base/endian.h"
 #include "core/broker/tests/mirror/mirror_testing.h"
-#include "core/record/batch_builder.h"
-#include "core/record/control_records.h"
-#include "core/wire/messages/02_list_offsets.h"
+#include "core/protocol/record/batch_builder.h"
+#include "core/protocol/record/control_records.h"
+#include "core/protocol/wire/messages/02_list_offsets.h"
 
 namespace ottla {
 namespace {

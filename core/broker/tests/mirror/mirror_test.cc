@@ -1,17 +1,17 @@
 #include <gmock/gmock.h>
 
 #include "core/broker/tests/mirror/mirror_testing.h"
-#include "core/record/batch_builder.h"
-#include "core/record/batch_patch.h"
-#include "core/record/control_records.h"
-#include "core/wire/messages/08_offset_commit.h"
-#include "core/wire/messages/10_find_coordinator.h"
-#include "core/wire/messages/18_api_versions.h"
-#include "core/wire/messages/22_init_producer_id.h"
-#include "core/wire/messages/27_write_txn_markers.h"
-#include "core/wire/messages/33_alter_configs.h"
-#include "core/wire/messages/37_create_partitions.h"
-#include "core/wire/messages/91_alter_share_group_offsets.h"
+#include "core/protocol/record/batch_builder.h"
+#include "core/protocol/record/batch_patch.h"
+#include "core/protocol/record/control_records.h"
+#include "core/protocol/wire/messages/08_offset_commit.h"
+#include "core/protocol/wire/messages/10_find_coordinator.h"
+#include "core/protocol/wire/messages/18_api_versions.h"
+#include "core/protocol/wire/messages/22_init_producer_id.h"
+#include "core/protocol/wire/messages/27_write_txn_markers.h"
+#include "core/protocol/wire/messages/33_alter_configs.h"
+#include "core/protocol/wire/messages/37_create_partitions.h"
+#include "core/protocol/wire/messages/91_alter_share_group_offsets.h"
 
 namespace ottla {
 namespace {

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "core/broker/tests/broker_testing.h"
-#include "core/wire/messages/1000_mirror_append.h"
-#include "core/wire/messages/44_incremental_alter_configs.h"
+#include "core/protocol/wire/messages/1000_mirror_append.h"
+#include "core/protocol/wire/messages/44_incremental_alter_configs.h"
 
 namespace ottla {
 

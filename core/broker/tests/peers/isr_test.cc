@@ -3,7 +3,7 @@
 
 #include "core/broker/metrics.h"
 #include "core/broker/tests/peers/other_node_testing.h"
-#include "core/wire/messages/21_delete_records.h"
+#include "core/protocol/wire/messages/21_delete_records.h"
 
 namespace ottla::isr_test {
 namespace {

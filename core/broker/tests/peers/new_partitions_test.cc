@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/peers/other_node_testing.h"
-#include "core/wire/messages/19_create_topics.h"
-#include "core/wire/messages/37_create_partitions.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
+#include "core/protocol/wire/messages/37_create_partitions.h"
 
 namespace ottla {
 namespace {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <stdexcept>
 
-#include "core/wire/messages/19_create_topics.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
 
 namespace ottla {
 namespace {

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/peers/quorum_requests.h"
-#include "core/controller/tests/cluster_testing.h"
-#include "core/raft/tests/cluster_testing.h"
+#include "core/replication/controller/tests/cluster_testing.h"
+#include "core/replication/raft/tests/cluster_testing.h"
 
 namespace ottla::quorum_requests_test {
 namespace {

@@ -6,10 +6,10 @@
 
 #include "core/broker/tests/api/handler_testing.h"
 #include "core/broker/tests/peers/other_node_testing.h"
-#include "core/model/topic_name.h"
-#include "core/wire/messages/90_describe_share_group_offsets.h"
-#include "core/wire/messages/91_alter_share_group_offsets.h"
-#include "core/wire/records/metadata_topics.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/protocol/wire/messages/90_describe_share_group_offsets.h"
+#include "core/protocol/wire/messages/91_alter_share_group_offsets.h"
+#include "core/protocol/wire/records/metadata_topics.h"
 
 namespace ottla::share_route_test {
 namespace {

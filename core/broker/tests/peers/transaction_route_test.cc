@@ -6,7 +6,7 @@
 
 #include "core/broker/coordinators/coordinator_shards.h"
 #include "core/broker/tests/peers/other_node_testing.h"
-#include "core/model/limits.h"
+#include "core/foundation/model/limits.h"
 
 namespace ottla::transaction_route_test {
 namespace {

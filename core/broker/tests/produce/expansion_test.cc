@@ -4,7 +4,7 @@
 
 #include "core/broker/produce/batch_validator.h"
 #include "core/broker/tests/broker_testing.h"
-#include "core/replica/replica.h"
+#include "core/replication/replica/replica.h"
 
 namespace ottla::expansion_test {
 namespace {

@@ -2,12 +2,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "core/base/endian.h"
+#include "core/foundation/base/endian.h"
 #include "core/broker/tests/broker_testing.h"
-#include "core/model/limits.h"
-#include "core/record/batch_view.h"
-#include "core/wire/messages/02_list_offsets.h"
-#include "core/wire/messages/22_init_producer_id.h"
+#include "core/foundation/model/limits.h"
+#include "core/protocol/record/batch_view.h"
+#include "core/protocol/wire/messages/02_list_offsets.h"
+#include "core/protocol/wire/messages/22_init_producer_id.h"
 
 namespace ottla::produce_test {
 namespace {

@@ -4,7 +4,7 @@
 #include <numeric>
 
 #include "core/broker/tests/share/share_testing.h"
-#include "core/wire/messages/30_create_acls.h"
+#include "core/protocol/wire/messages/30_create_acls.h"
 
 namespace ottla::share_test {
 namespace {

@@ -2,11 +2,11 @@
 
 #include <gtest/gtest.h>
 
-#include "core/wire/messages/21_delete_records.h"
-#include "core/wire/messages/44_incremental_alter_configs.h"
-#include "core/wire/messages/76_share_group_heartbeat.h"
-#include "core/wire/messages/79_share_acknowledge.h"
-#include "core/wire/messages/91_alter_share_group_offsets.h"
+#include "core/protocol/wire/messages/21_delete_records.h"
+#include "core/protocol/wire/messages/44_incremental_alter_configs.h"
+#include "core/protocol/wire/messages/76_share_group_heartbeat.h"
+#include "core/protocol/wire/messages/79_share_acknowledge.h"
+#include "core/protocol/wire/messages/91_alter_share_group_offsets.h"
 
 namespace ottla::share_test {
 namespace {

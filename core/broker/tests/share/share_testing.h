@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "core/broker/tests/coordinators/transactions_testing.h"
-#include "core/wire/messages/78_share_fetch.h"
-#include "core/wire/messages/90_describe_share_group_offsets.h"
+#include "core/protocol/wire/messages/78_share_fetch.h"
+#include "core/protocol/wire/messages/90_describe_share_group_offsets.h"
 
 namespace ottla::share_test {
 

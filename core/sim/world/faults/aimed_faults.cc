@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/raft/control_batches.h"
+#include "core/replication/raft/control_batches.h"
 
 namespace ottla::sim {
 namespace {

@@ -11,7 +11,7 @@
 #include <optional>
 #include <utility>
 
-#include "core/record/decompression_scratch.h"
+#include "core/protocol/record/decompression_scratch.h"
 #include "core/sim/world/faults/fault_plan.h"
 #include "core/sim/world/world.h"
 

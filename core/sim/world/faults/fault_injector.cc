@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "core/broker/quorum_recovery.h"
-#include "core/log/log_error.h"
-#include "core/model/topic_name.h"
+#include "core/storage/log/log_error.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla::sim {
 

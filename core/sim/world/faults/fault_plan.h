@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/base/prng.h"
+#include "core/foundation/base/prng.h"
 #include "core/sim/world/counts.h"
 
 namespace ottla::sim {

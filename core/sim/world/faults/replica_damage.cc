@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <set>
 
-#include "core/base/crc32c.h"
-#include "core/log/files/checkpoints.h"
-#include "core/replica/replica.h"
+#include "core/foundation/base/crc32c.h"
+#include "core/storage/log/files/checkpoints.h"
+#include "core/replication/replica/replica.h"
 #include "core/sim/world/invariants/stored_replica.h"
 
 namespace ottla::sim {

@@ -1,5 +1,5 @@
 // Observes the nodes of a cluster after each of their turns. It checks the invariants of the metadata, and the
-// events that the nodes report (core/model/node_event.h).
+// events that the nodes report (core/foundation/model/node_event.h).
 #pragma once
 
 #include <cstdint>

@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "core/base/prng.h"
-#include "core/base/time.h"
+#include "core/foundation/base/prng.h"
+#include "core/foundation/base/time.h"
 #include "core/sim/world/invariants/invariants.h"
 
 namespace ottla::sim {

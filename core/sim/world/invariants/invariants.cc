@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/base/endian.h"
-#include "core/base/prng.h"
+#include "core/foundation/base/endian.h"
+#include "core/foundation/base/prng.h"
 
 namespace ottla::sim {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/replica/replica.h"
+#include "core/replication/replica/replica.h"
 
 namespace ottla::sim {
 

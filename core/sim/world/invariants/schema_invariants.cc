@@ -1,7 +1,7 @@
 #include "core/sim/world/invariants/schema_invariants.h"
 
-#include "core/registry/entities.h"
-#include "core/registry/toy_format.h"
+#include "core/coordinators/registry/entities.h"
+#include "core/coordinators/registry/toy_format.h"
 
 namespace ottla::sim {
 namespace {

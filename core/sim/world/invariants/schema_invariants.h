@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "core/http/message.h"
+#include "core/foundation/http/message.h"
 #include "core/sim/world/invariants/invariants.h"
 
 namespace ottla::sim {

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "core/base/crc32c.h"
-#include "core/io/whole_file.h"
-#include "core/log/files/checkpoints.h"
-#include "core/log/journal/journal_recovery.h"
+#include "core/foundation/base/crc32c.h"
+#include "core/foundation/io/whole_file.h"
+#include "core/storage/log/files/checkpoints.h"
+#include "core/storage/log/journal/journal_recovery.h"
 
 namespace ottla::sim {
 

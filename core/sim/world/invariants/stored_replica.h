@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "core/log/journal/log_manifest.h"
-#include "core/model/ids.h"
-#include "core/record/batch_view.h"
+#include "core/storage/log/journal/log_manifest.h"
+#include "core/foundation/model/ids.h"
+#include "core/protocol/record/batch_view.h"
 #include "core/sim/world/machine/sim_machine.h"
 
 namespace ottla::sim {

@@ -18,7 +18,7 @@
 #include <set>
 #include <utility>
 
-#include "core/base/prng.h"
+#include "core/foundation/base/prng.h"
 #include "core/broker/peers/peer_message.h"
 #include "core/sim/sim_clock.h"
 #include "core/sim/world/sim_trace.h"

@@ -1,4 +1,4 @@
-// A simulated machine with one broker on it. It is a host, as cluster/node is: it gives the broker time, bytes and
+// A simulated machine with one broker on it. It is a host, as cluster/server/node is: it gives the broker time, bytes and
 // finished jobs, and carries out the broker's effects. Its disks, its network and its threads are simulated from the
 // seed.
 //

@@ -8,8 +8,8 @@
 #include <functional>
 #include <string>
 
-#include "core/base/bytes.h"
-#include "core/base/prng.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/prng.h"
 #include "core/sim/sim_clock.h"
 
 namespace ottla::sim {

@@ -3,7 +3,7 @@
 
 #include "core/access/authorizer.h"
 #include "core/sim/world/world.h"
-#include "core/wire/messages/30_create_acls.h"
+#include "core/protocol/wire/messages/30_create_acls.h"
 
 namespace ottla::sim {
 namespace {

@@ -4,9 +4,9 @@
 #include <algorithm>
 
 #include "core/sim/world/world.h"
-#include "core/wire/messages/55_describe_quorum.h"
-#include "core/wire/messages/80_add_raft_voter.h"
-#include "core/wire/messages/81_remove_raft_voter.h"
+#include "core/protocol/wire/messages/55_describe_quorum.h"
+#include "core/protocol/wire/messages/80_add_raft_voter.h"
+#include "core/protocol/wire/messages/81_remove_raft_voter.h"
 
 namespace ottla::sim {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include "core/base/tests/environment_testing.h"
-#include "core/base/tests/generated_page_testing.h"
+#include "core/foundation/base/tests/environment_testing.h"
+#include "core/foundation/base/tests/generated_page_testing.h"
 #include "core/sim/world/tests/seeds_testing.h"
 
 namespace ottla::sim {

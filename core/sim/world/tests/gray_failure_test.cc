@@ -3,8 +3,8 @@
 #include <array>
 
 #include "core/sim/world/tests/repair_testing.h"
-#include "core/wire/messages/02_list_offsets.h"
-#include "core/wire/messages/19_create_topics.h"
+#include "core/protocol/wire/messages/02_list_offsets.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
 
 namespace ottla::sim {
 namespace {

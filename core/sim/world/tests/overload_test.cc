@@ -5,11 +5,11 @@
 
 #include <list>
 
-#include "core/model/limits.h"
+#include "core/foundation/model/limits.h"
 #include "core/sim/world/invariants/cluster_monitor.h"
 #include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/world.h"
-#include "core/wire/messages/44_incremental_alter_configs.h"
+#include "core/protocol/wire/messages/44_incremental_alter_configs.h"
 
 namespace ottla::sim {
 namespace {

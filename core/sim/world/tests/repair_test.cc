@@ -2,7 +2,7 @@
 #include "core/sim/world/tests/repair_testing.h"
 
 #include "core/sim/world/workloads/partition_clients.h"
-#include "core/wire/messages/10_find_coordinator.h"
+#include "core/protocol/wire/messages/10_find_coordinator.h"
 
 namespace ottla::sim {
 namespace {

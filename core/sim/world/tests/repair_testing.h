@@ -6,11 +6,11 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "core/io/whole_file.h"
-#include "core/log/files/checkpoints.h"
-#include "core/log/journal/journal_recovery.h"
-#include "core/log/salvage.h"
-#include "core/replica/replica.h"
+#include "core/foundation/io/whole_file.h"
+#include "core/storage/log/files/checkpoints.h"
+#include "core/storage/log/journal/journal_recovery.h"
+#include "core/storage/log/salvage.h"
+#include "core/replication/replica/replica.h"
 #include "core/sim/world/invariants/stored_replica.h"
 #include "core/sim/world/tests/seeds_testing.h"
 #include "core/sim/world/workloads/record_clients.h"

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "core/base/time.h"
-#include "core/base/turn_budget.h"
+#include "core/foundation/base/time.h"
+#include "core/foundation/base/turn_budget.h"
 
 namespace ottla::sim {
 

@@ -1,4 +1,4 @@
-// Runs every scenario file on a simulated broker. The tests of cluster/node run the same files over sockets.
+// Runs every scenario file on a simulated broker. The tests of cluster/server/node run the same files over sockets.
 #include "core/sim/world/tests/scenario/scenario_testing.h"
 
 #include <gtest/gtest.h>
@@ -8,8 +8,8 @@
 #include <fstream>
 #include <sstream>
 
-#include "core/base/tests/environment_testing.h"
-#include "core/base/tests/source_path.h"
+#include "core/foundation/base/tests/environment_testing.h"
+#include "core/foundation/base/tests/source_path.h"
 #include "core/sim/world/tests/scenario/world_scenario_testing.h"
 
 namespace ottla::sim {

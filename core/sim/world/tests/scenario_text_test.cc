@@ -2,10 +2,10 @@
 
 #include <gtest/gtest.h>
 
-#include "core/record/record_iterator.h"
-#include "core/wire/messages/00_produce.h"
-#include "core/wire/messages/03_metadata.h"
-#include "core/wire/messages/19_create_topics.h"
+#include "core/protocol/record/record_iterator.h"
+#include "core/protocol/wire/messages/00_produce.h"
+#include "core/protocol/wire/messages/03_metadata.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
 
 namespace ottla::sim {
 namespace {

@@ -4,7 +4,7 @@
 #include <iomanip>
 #include <sstream>
 
-#include "core/base/tests/environment_testing.h"
+#include "core/foundation/base/tests/environment_testing.h"
 
 namespace ottla::sim {
 namespace {

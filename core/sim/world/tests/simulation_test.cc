@@ -15,7 +15,7 @@
 #include <sstream>
 #include <thread>
 
-#include "core/base/tests/environment_testing.h"
+#include "core/foundation/base/tests/environment_testing.h"
 #include "core/sim/world/tests/seeds_testing.h"
 
 namespace ottla::sim {

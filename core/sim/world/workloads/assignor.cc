@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/wire/internal_records.h"
-#include "core/wire/records/consumer_protocol.h"
+#include "core/protocol/wire/internal_records.h"
+#include "core/protocol/wire/records/consumer_protocol.h"
 
 namespace ottla::sim {
 

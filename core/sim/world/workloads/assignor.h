@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/model/ids.h"
+#include "core/foundation/model/ids.h"
 
 namespace ottla::sim {
 

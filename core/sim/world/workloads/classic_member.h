@@ -7,8 +7,8 @@
 
 #include "core/sim/world/workloads/assignor.h"
 #include "core/sim/world/workloads/group_member.h"
-#include "core/wire/messages/11_join_group.h"
-#include "core/wire/messages/14_sync_group.h"
+#include "core/protocol/wire/messages/11_join_group.h"
+#include "core/protocol/wire/messages/14_sync_group.h"
 
 namespace ottla::sim {
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "core/sim/world/workloads/group_member.h"
-#include "core/wire/messages/68_consumer_group_heartbeat.h"
+#include "core/protocol/wire/messages/68_consumer_group_heartbeat.h"
 
 namespace ottla::sim {
 

@@ -2,7 +2,7 @@
 
 #include "core/broker/coordinators/coordinator_shards.h"
 #include "core/sim/world/workloads/group_requests.h"
-#include "core/wire/messages/01_fetch.h"
+#include "core/protocol/wire/messages/01_fetch.h"
 
 namespace ottla::sim {
 

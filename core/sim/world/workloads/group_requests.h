@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "core/sim/world/invariants/group_invariants.h"
-#include "core/wire/arena.h"
-#include "core/wire/messages/08_offset_commit.h"
-#include "core/wire/messages/09_offset_fetch.h"
+#include "core/protocol/wire/arena.h"
+#include "core/protocol/wire/messages/08_offset_commit.h"
+#include "core/protocol/wire/messages/09_offset_fetch.h"
 
 namespace ottla::sim {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "core/model/topic_name.h"
+#include "core/foundation/model/topic_name.h"
 #include "core/sim/world/workloads/classic_member.h"
 #include "core/sim/world/workloads/consumer_member.h"
 

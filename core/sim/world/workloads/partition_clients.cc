@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <numeric>
 
-#include "core/wire/messages/45_alter_partition_reassignments.h"
+#include "core/protocol/wire/messages/45_alter_partition_reassignments.h"
 
 namespace ottla::sim {
 

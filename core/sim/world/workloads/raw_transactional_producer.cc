@@ -2,9 +2,9 @@
 
 #include <set>
 
-#include "core/model/topic_name.h"
-#include "core/wire/messages/09_offset_fetch.h"
-#include "core/wire/messages/10_find_coordinator.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/protocol/wire/messages/09_offset_fetch.h"
+#include "core/protocol/wire/messages/10_find_coordinator.h"
 
 namespace ottla::sim {
 namespace {

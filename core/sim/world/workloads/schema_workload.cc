@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <deque>
 
-#include "core/model/limits.h"
-#include "core/model/topic_name.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/topic_name.h"
 #include "core/sim/world/invariants/schema_invariants.h"
 #include "core/sim/world/workloads/simulation_run.h"
 

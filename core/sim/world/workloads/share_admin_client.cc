@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "core/wire/messages/76_share_group_heartbeat.h"
-#include "core/wire/messages/90_describe_share_group_offsets.h"
-#include "core/wire/messages/91_alter_share_group_offsets.h"
+#include "core/protocol/wire/messages/76_share_group_heartbeat.h"
+#include "core/protocol/wire/messages/90_describe_share_group_offsets.h"
+#include "core/protocol/wire/messages/91_alter_share_group_offsets.h"
 
 namespace ottla::sim {
 

@@ -14,8 +14,8 @@
 
 #include "core/sim/world/invariants/share_invariants.h"
 #include "core/sim/world/workloads/record_clients.h"
-#include "core/wire/messages/78_share_fetch.h"
-#include "core/wire/messages/79_share_acknowledge.h"
+#include "core/protocol/wire/messages/78_share_fetch.h"
+#include "core/protocol/wire/messages/79_share_acknowledge.h"
 
 namespace ottla::sim {
 

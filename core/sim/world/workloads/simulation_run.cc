@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/model/topic_name.h"
-#include "core/replica/replica.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/replication/replica/replica.h"
 #include "core/sim/world/faults/cluster_shape.h"
-#include "core/wire/messages/10_find_coordinator.h"
+#include "core/protocol/wire/messages/10_find_coordinator.h"
 
 namespace ottla::sim {
 

@@ -1,7 +1,7 @@
 #include "core/sim/world/workloads/topic_admin_client.h"
 
-#include "core/wire/messages/03_metadata.h"
-#include "core/wire/messages/19_create_topics.h"
+#include "core/protocol/wire/messages/03_metadata.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
 
 namespace ottla::sim {
 namespace {

@@ -5,14 +5,14 @@
 #include <type_traits>
 
 #include "core/client/admin.h"
-#include "core/model/errors.h"
-#include "core/state_machine/coordinator_shard.h"
-#include "core/wire/arena.h"
-#include "core/wire/messages/00_produce.h"
-#include "core/wire/messages/24_add_partitions_to_txn.h"
-#include "core/wire/messages/25_add_offsets_to_txn.h"
-#include "core/wire/messages/26_end_txn.h"
-#include "core/wire/messages/28_txn_offset_commit.h"
+#include "core/foundation/model/errors.h"
+#include "core/replication/state_machine/coordinator_shard.h"
+#include "core/protocol/wire/arena.h"
+#include "core/protocol/wire/messages/00_produce.h"
+#include "core/protocol/wire/messages/24_add_partitions_to_txn.h"
+#include "core/protocol/wire/messages/25_add_offsets_to_txn.h"
+#include "core/protocol/wire/messages/26_end_txn.h"
+#include "core/protocol/wire/messages/28_txn_offset_commit.h"
 
 namespace ottla::sim {
 

@@ -4,10 +4,10 @@
 
 #include "core/broker/coordinators/coordinator_shards.h"
 #include "core/metadata/features.h"
-#include "core/model/topic_name.h"
-#include "core/transaction/transaction_records.h"
-#include "core/wire/messages/22_init_producer_id.h"
-#include "core/wire/messages/57_update_features.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/coordinators/transaction/transaction_records.h"
+#include "core/protocol/wire/messages/22_init_producer_id.h"
+#include "core/protocol/wire/messages/57_update_features.h"
 
 namespace ottla::sim {
 namespace {

@@ -1,9 +1,9 @@
 #include "core/sim/world/workloads/voter_admin_client.h"
 
-#include "core/model/topic_name.h"
-#include "core/wire/messages/55_describe_quorum.h"
-#include "core/wire/messages/80_add_raft_voter.h"
-#include "core/wire/messages/81_remove_raft_voter.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/protocol/wire/messages/55_describe_quorum.h"
+#include "core/protocol/wire/messages/80_add_raft_voter.h"
+#include "core/protocol/wire/messages/81_remove_raft_voter.h"
 
 namespace ottla::sim {
 namespace {

@@ -5,7 +5,7 @@
 #include <map>
 #include <vector>
 
-#include "core/raft/voters.h"
+#include "core/replication/raft/voters.h"
 #include "core/sim/world/invariants/cluster_invariants.h"
 #include "core/sim/world/workloads/record_clients.h"
 

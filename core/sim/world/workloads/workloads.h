@@ -12,7 +12,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/base/time.h"
+#include "core/foundation/base/time.h"
 #include "core/sim/world/faults/fault_plan.h"
 #include "core/sim/world/invariants/exemption.h"
 #include "core/sim/world/sim_trace.h"

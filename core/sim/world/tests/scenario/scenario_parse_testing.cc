@@ -1,8 +1,8 @@
 #include <charconv>
 #include <optional>
 
-#include "core/base/hex.h"
-#include "core/record/batch_builder.h"
+#include "core/foundation/base/hex.h"
+#include "core/protocol/record/batch_builder.h"
 #include "core/sim/world/tests/scenario/scenario_text_testing.h"
 
 namespace ottla::sim {

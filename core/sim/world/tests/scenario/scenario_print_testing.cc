@@ -1,12 +1,12 @@
 #include <algorithm>
 
-#include "core/base/endian.h"
-#include "core/base/hex.h"
-#include "core/base/json_writer.h"
-#include "core/model/errors.h"
-#include "core/record/record_iterator.h"
+#include "core/foundation/base/endian.h"
+#include "core/foundation/base/hex.h"
+#include "core/foundation/base/json_writer.h"
+#include "core/foundation/model/errors.h"
+#include "core/protocol/record/record_iterator.h"
 #include "core/sim/world/tests/scenario/scenario_text_testing.h"
-#include "core/wire/codec.h"
+#include "core/protocol/wire/codec.h"
 
 namespace ottla::sim {
 

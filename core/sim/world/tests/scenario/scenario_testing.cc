@@ -5,11 +5,11 @@
 
 #include <deque>
 
-#include "core/model/limits.h"
+#include "core/foundation/model/limits.h"
 #include "core/sim/world/tests/scenario/scenario_text_testing.h"
-#include "core/wire/codec.h"
-#include "core/wire/frame.h"
-#include "core/wire/registry.h"
+#include "core/protocol/wire/codec.h"
+#include "core/protocol/wire/frame.h"
+#include "core/protocol/wire/registry.h"
 
 namespace ottla::sim {
 

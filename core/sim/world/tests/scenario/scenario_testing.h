@@ -22,7 +22,7 @@
 #include <string>
 #include <string_view>
 
-#include "core/base/bytes.h"
+#include "core/foundation/base/bytes.h"
 
 namespace ottla::sim {
 

@@ -16,10 +16,10 @@
 #include <string_view>
 #include <vector>
 
-#include "core/base/time.h"
-#include "core/base/uuid.h"
-#include "core/wire/arena.h"
-#include "core/wire/schema.h"
+#include "core/foundation/base/time.h"
+#include "core/foundation/base/uuid.h"
+#include "core/protocol/wire/arena.h"
+#include "core/protocol/wire/schema.h"
 
 namespace ottla::sim {
 

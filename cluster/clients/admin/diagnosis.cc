@@ -1,0 +1,790 @@
+#include "cluster/clients/admin/diagnosis.h"
+
+#include <algorithm>
+
+#include "cluster/clients/admin/moves.h"
+#include "cluster/clients/admin/upgrade.h"
+#include "core/foundation/model/topic_name.h"
+
+namespace ottla::admin {
+namespace {
+
+constexpr const char* kMetadataUnavailable = "nothing can be created or changed";
+constexpr size_t kNamesMax = 3;
+constexpr size_t kGroupsMax = 3;  // of partitions that have the same problem because of different nodes
+
+std::string capital(std::string text) {
+  text[0] = static_cast<char>(text[0] - 'a' + 'A');
+  return text;
+}
+
+// "Partition orders-2", "3 partitions (orders-0, orders-1, orders-2)". It names those of internal topics last.
+std::string partitions_text(std::vector<const PartitionInfo*> partitions) {
+  if (partitions.size() == 1) return "Partition " + partitions[0]->name();
+  std::stable_partition(partitions.begin(), partitions.end(),
+                        [](const PartitionInfo* partition) { return !is_internal_topic(partition->topic); });
+  std::string names;
+  for (size_t i = 0; i < partitions.size() && i < kNamesMax; ++i) names += (i == 0 ? "" : ", ") + partitions[i]->name();
+  if (partitions.size() > kNamesMax) names += ", ...";
+  return std::to_string(partitions.size()) + " partitions (" + names + ")";
+}
+
+using Nodes = std::set<int32_t>;
+using ByNodes = std::map<Nodes, std::vector<const PartitionInfo*>>;
+
+// A few failed nodes of a large cluster occur in many combinations. Then the partitions become one group, with all
+// these nodes. Returns whether they have.
+bool merge_if_many(ByNodes& groups) {
+  if (groups.size() <= kGroupsMax) return false;
+  Nodes nodes;
+  std::vector<const PartitionInfo*> all;
+  for (const auto& [some, partitions] : groups) {
+    nodes.insert(some.begin(), some.end());
+    all.insert(all.end(), partitions.begin(), partitions.end());
+  }
+  std::ranges::sort(all);  // they are in one vector, in the order of their names
+  groups.clear();
+  groups.emplace(std::move(nodes), std::move(all));
+  return true;
+}
+
+// Sorts partitions that have no leader by the nodes that have their records. The node may be down. Or it is up, but the
+// replica was in a directory that it does not have any more.
+void sort_offline(const ClusterDescription& cluster, ByNodes& by_down, ByNodes& by_diskless) {
+  for (const PartitionInfo& partition : cluster.partitions) {
+    if (partition.leader >= 0) continue;
+    const Nodes all(partition.replicas.begin(), partition.replicas.end());
+    Nodes down;
+    for (const int32_t id : all) {
+      if (!cluster.brokers.at(id).is_up) down.insert(id);
+    }
+    (down.empty() ? by_diskless[all] : by_down[down]).push_back(&partition);
+  }
+}
+
+// The node follows the metadata log with another directory than the one in the voter set.
+bool has_new_disk(const QuorumInfo& quorum, int32_t id) {
+  const QuorumMember* observer = quorum.find(id, false);
+  return quorum.find(id, true) != nullptr && observer != nullptr && quorum.is_responsive(*observer);
+}
+
+// Whether the node reports why the controller does not hear from it.
+bool explains_fencing(const ClusterDescription& cluster, int32_t id) {
+  return std::ranges::any_of(cluster.directories, [&](const LogDirectory& directory) {
+    return directory.node == id && (directory.is_isolated || directory.is_stalled);
+  });
+}
+
+// "8 days", "3 hours", "90 seconds".
+std::string time_text(int64_t ms) {
+  constexpr std::pair<int64_t, const char*> kUnits[] = {{86'400'000, "day"}, {3'600'000, "hour"}, {60'000, "minute"}};
+  ms = std::abs(ms);
+  for (const auto& [size, name] : kUnits) {
+    if (ms >= 2 * size) return count_text(static_cast<size_t>((ms + size / 2) / size), name);
+  }
+  return count_text(static_cast<size_t>((ms + 500) / 1000), "second");
+}
+
+void find_down(const ClusterDescription& cluster, const ByNodes& offline, std::vector<Diagnosis>& found) {
+  Nodes down;
+  for (const auto& [id, broker] : cluster.brokers) {
+    if (!broker.is_up && !explains_fencing(cluster, id) &&
+        !(cluster.quorum.has_value() && has_new_disk(*cluster.quorum, id)))
+      down.insert(id);
+  }
+  if (down.empty()) {
+    for (const auto& [nodes, partitions] : offline) {
+      found.push_back({partitions_text(partitions) + (partitions.size() == 1 ? " is" : " are") +
+                           " offline, because only " + nodes_text(nodes) + (nodes.size() == 1 ? " has" : " have") +
+                           " the records.",
+                       "They return when the controller hears from " + nodes_text(nodes) + " again."});
+    }
+    return;
+  }
+  const bool is_single = down.size() == 1;
+  std::string what = capital(nodes_text(down)) + (is_single ? " is" : " are") +
+                     " down: the controller gets no heartbeats from " + (is_single ? "it." : "them.");
+  for (const auto& [nodes, partitions] : offline) {
+    what += " " + partitions_text(partitions) + (partitions.size() == 1 ? " is" : " are") + " offline, because only " +
+            nodes_text(nodes) + (nodes.size() == 1 ? " has" : " have") + " the records.";
+  }
+  const int32_t first = *down.begin();
+  const std::string gone = cluster.brokers.at(first).replica_count > 0
+                               ? replacement_text(first)
+                               : "If node " + std::to_string(first) + " is permanently gone, `ottla cluster remove " +
+                                     std::to_string(first) + "` unregisters it.";
+  found.push_back(
+      {what, "Start " + nodes_text(down) + " again. " +
+                 (is_single ? "If it runs, its log shows the cause. " : "If they run, their logs show the cause. ") +
+                 gone});
+}
+
+// A node that has lost its directory has lost its id, too. If it joins again, it gets a new one.
+void diagnose_changed_node_ids(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  for (const auto& [id, broker] : cluster.brokers) {
+    if (broker.is_up || broker.replica_count == 0) continue;
+    for (const auto& [new_id, other] : cluster.brokers) {
+      if (!other.is_up || new_id < id || other.endpoint.host != broker.endpoint.host ||
+          other.endpoint.port != broker.endpoint.port || other.replica_count > 0)
+        continue;
+      const std::string was = std::to_string(id);
+      const std::string is = std::to_string(new_id);
+      found.push_back({"Node " + is + " runs at the address of node " + was + ", and has no replicas.",
+                       "If it is node " + was + " with an empty directory, stop it, run `ottla cluster remove " + is +
+                           "`, delete its directory, and start it with `--set node.id=" + was + "`."});
+    }
+  }
+}
+
+void diagnose_lost_disks(const ByNodes& offline, std::vector<Diagnosis>& found) {
+  for (const auto& [nodes, partitions] : offline) {
+    const bool is_single = partitions.size() == 1;
+    found.push_back(
+        {partitions_text(partitions) + (is_single ? " is" : " are") + " offline: " + nodes_text(nodes) +
+             (nodes.size() == 1 ? " runs" : " run") + " without the disk that has the records.",
+         "Start " + nodes_text(nodes) + " with the old directories in log.dirs. If they are lost, " +
+             (nodes.size() == 1
+                  ? "read what you need from the topic's other partitions, then delete the topic and create it again."
+                  : "`kafka-leader-election.sh --election-type unclean` makes another replica the "
+                    "leader.")});
+  }
+}
+
+void find_under_replicated(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  ByNodes refusing;
+  ByNodes writable;
+  for (const PartitionInfo& partition : cluster.partitions) {
+    if (!partition.is_under_replicated()) continue;
+    Nodes behind(partition.replicas.begin(), partition.replicas.end());
+    for (const int32_t id : partition.isr) behind.erase(id);
+    (partition.isr.size() < partition.min_isr ? refusing : writable)[behind].push_back(&partition);
+  }
+  merge_if_many(refusing);
+  const std::string lacks = merge_if_many(writable) ? "each ISR lacks some of " : "the ISR lacks ";
+  const auto remedy = [&](const Nodes& behind) -> std::string {
+    Nodes unable;
+    for (const int32_t id : behind) {
+      if (!cluster.brokers.at(id).is_up) unable.insert(id);
+    }
+    for (const LogDirectory& directory : cluster.directories) {
+      if (behind.contains(directory.node) && (directory.is_full || directory.is_stalled)) unable.insert(directory.node);
+    }
+    if (unable.empty()) return "Replicas catch up by themselves while their node runs.";
+    return "The replicas catch up once the problem of " + nodes_text(unable) + " is solved.";
+  };
+  for (const auto& [nodes, partitions] : refusing) {
+    found.push_back({partitions_text(partitions) + (partitions.size() == 1 ? " refuses" : " refuse") +
+                         " writes with acks=all, because the ISR is smaller than min.insync.replicas. " +
+                         capital(nodes_text(nodes)) + (nodes.size() == 1 ? " is" : " are") + " out of sync.",
+                     remedy(nodes)});
+  }
+  for (const auto& [nodes, partitions] : writable) {
+    found.push_back({partitions_text(partitions) + (partitions.size() == 1 ? " is" : " are") +
+                         " under-replicated: " + lacks + nodes_text(nodes) + ".",
+                     remedy(nodes)});
+  }
+}
+
+void find_moving(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  std::vector<const PartitionInfo*> moving;
+  for (const PartitionInfo& partition : cluster.partitions) {
+    if (partition.is_moving) moving.push_back(&partition);
+  }
+  if (moving.empty()) return;
+  found.push_back({partitions_text(moving) + (moving.size() == 1 ? " is" : " are") + " moving to other nodes.",
+                   "The old replicas are in sync, and stay until the new ones have caught up.", true});
+}
+
+void find_cordoned(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  Nodes cordoned;
+  for (const LogDirectory& directory : cluster.directories) {
+    if (directory.is_cordoned) cordoned.insert(directory.node);
+  }
+  if (cordoned.empty()) return;
+  found.push_back({capital(nodes_text(cordoned)) +
+                       (cordoned.size() == 1 ? " is cordoned, and gets" : " are cordoned, and get") +
+                       " no new replicas.",
+                   "`ottla cluster drain " + std::to_string(*cordoned.begin()) + " --cancel` ends that."});
+}
+
+void find_unresponsive_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
+  size_t voter_count = 0;
+  Nodes unreachable;
+  for (const QuorumMember& member : quorum.members) {
+    if (!member.votes) continue;
+    ++voter_count;
+    if (has_new_disk(quorum, member.id)) {
+      found.push_back(
+          {"Node " + std::to_string(member.id) + " runs with a new disk, and is not a voter yet.",
+           "It rejoins the voters as soon as it has caught up, if its process.roles has controller. Do not stop "
+           "another node until then."});
+    } else if (!quorum.is_responsive(member)) {
+      unreachable.insert(member.id);
+    }
+  }
+  if (unreachable.empty()) return;
+  const bool is_single = unreachable.size() == 1;
+  const size_t spare = (voter_count - 1) / 2 - std::min(unreachable.size(), (voter_count - 1) / 2);
+  found.push_back({capital(nodes_text(unreachable)) + (is_single ? " is a voter, and does" : " are voters, and do") +
+                       " not fetch from the leader. " +
+                       (spare == 0 ? "If one more voter stops, " + std::string(kMetadataUnavailable) + "."
+                                   : "Another voter may stop without harm."),
+                   "Start " + nodes_text(unreachable) + " again. If " + (is_single ? "it is" : "one is") +
+                       " permanently gone, remove it from the voters: `ottla quorum remove " +
+                       std::to_string(*unreachable.begin()) + "`."});
+}
+
+void find_slow_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
+  for (const QuorumMember& member : quorum.members) {
+    if (!member.votes || quorum.is_caught_up(member) || !quorum.is_responsive(member)) continue;
+    found.push_back({"Node " + std::to_string(member.id) + " is a voter, and lags the leader by " +
+                         std::to_string(quorum.lag_of(member)) + " records.",
+                     "Its log may show why. A slow disk is the usual reason."});
+  }
+}
+
+void diagnose_too_few_voters(const QuorumInfo& quorum, std::vector<Diagnosis>& found) {
+  std::vector<int32_t> voters;
+  std::vector<int32_t> others;
+  // A machine gets one voter, so `others` has one node of each machine that has none.
+  std::set<std::string_view> machines;
+  for (const QuorumMember& member : quorum.members) {
+    if (!member.votes) continue;
+    voters.push_back(member.id);
+    if (!member.machine.empty()) machines.insert(member.machine);
+  }
+  for (const QuorumMember& member : quorum.members) {
+    if (member.votes || !quorum.is_responsive(member)) continue;
+    if (member.machine.empty() || machines.insert(member.machine).second) others.push_back(member.id);
+  }
+  const std::string unit = machines.empty() ? "node" : "machine";
+  const std::string add = others.empty() ? "" : "`ottla quorum add " + std::to_string(others.front()) + "`";
+  if (voters.size() == 2) {
+    found.push_back({"There are two voters: while either of them is down, " + std::string(kMetadataUnavailable) + ".",
+                     others.empty() ? (machines.empty() ? "Start a third node" : "Start a node on a third machine") +
+                                          std::string(", which becomes a voter as soon as it has caught up.")
+                                    : add + " makes a third node a voter."});
+  }
+  if (voters.size() != 1 || others.empty()) return;
+  const std::string first = nodes_text({voters.front()});
+  const auto is_down = [&](const QuorumMember& member) { return !member.votes && !quorum.is_responsive(member); };
+  if (others.size() == 1 && std::ranges::any_of(quorum.members, is_down)) {
+    found.push_back({"Only " + first + " is a voter: without it, " + kMetadataUnavailable + ".",
+                     "Start the nodes that are down. Others become voters when three " + unit + "s are up."});
+  } else if (others.size() == 1) {
+    found.push_back(
+        {"There are two " + unit + "s, and " + first + " must stay up: without it, " + kMetadataUnavailable + ".",
+         "Start a third " + unit + ". Once it is up, any one of the three may stop."});
+  } else {
+    found.push_back(
+        {"Only " + first + " is a voter: without it, " + kMetadataUnavailable + ".",
+         "Others become voters when they have caught up. " + add + " requests that, and reports what prevents it."});
+  }
+}
+
+// A node with a misspelt name can still connect to the others. It looks healthy until somebody has to connect to it.
+void find_unknown_names(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  std::map<std::string, Nodes> by_host;
+  for (const auto& [id, broker] : cluster.brokers) {
+    if (broker.is_up && cluster.unresolved_hosts.contains(broker.endpoint.host))
+      by_host[broker.endpoint.host].insert(id);
+  }
+  const std::string remedy =
+      "Clients and other nodes must know it. If it is wrong, start the node again with another --name or "
+      "advertised.listeners.";
+  if (by_host.size() > kGroupsMax) {
+    Nodes all;
+    for (const auto& [host, nodes] : by_host) all.insert(nodes.begin(), nodes.end());
+    found.push_back({capital(nodes_text(all)) + " advertise hosts such as " + by_host.begin()->first +
+                         ", and this machine cannot resolve their names.",
+                     remedy});
+    return;
+  }
+  for (const auto& [host, nodes] : by_host) {
+    found.push_back({capital(nodes_text(nodes)) + (nodes.size() == 1 ? " advertises" : " advertise") + " the host " +
+                         host + ", and this machine cannot resolve that name.",
+                     remedy});
+  }
+}
+
+// The controller hears from these nodes, so it moves no partition away from them.
+void find_unresponsive(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  Nodes nodes;
+  for (const int32_t id : cluster.unresponsive) {
+    if (!cluster.unresolved_hosts.contains(cluster.brokers.at(id).endpoint.host)) nodes.insert(id);
+  }
+  if (nodes.empty()) return;
+  found.push_back({capital(nodes_text(nodes)) + (nodes.size() == 1 ? " is" : " are") +
+                       " up for the controller, but cannot be reached from this machine.",
+                   "Clients here wait for the partitions that are led there. Unless a node has just stopped, check "
+                   "advertised.listeners, the network and the firewalls."});
+}
+
+void find_foreign_clusters(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  for (const auto& [id, other] : cluster.foreign_clusters) {
+    found.push_back({"Another cluster, " + other + ", runs at the address of " + nodes_text({id}) +
+                         ". Clients that connect there first write to that cluster.",
+                     "If the node has started without its volume, stop it, and mount the volume. With ottla.join, a "
+                     "node bootstraps no cluster on an empty directory."});
+  }
+  if (!cluster.foreign_clusters.empty()) return;
+  std::map<std::string, Nodes> refused;
+  for (const LogDirectory& directory : cluster.directories) {
+    for (const std::string& other : directory.foreign_nodes) refused[other].insert(directory.node);
+  }
+  for (const auto& [other, nodes] : refused) {
+    found.push_back({capital(other) + " belongs to another cluster than " + nodes_text(nodes) +
+                         ". The two clusters were founded separately, and refuse each other.",
+                     "One side has probably started without its volume. Stop that node, and start it with its volume. "
+                     "If the disk is lost, move its new directory away, and start it with --join and its node.id."});
+  }
+}
+
+// How many machines these nodes are on, and how many of them are on the fullest one.
+std::pair<size_t, size_t> count_machines(const ClusterDescription& cluster, std::span<const int32_t> nodes) {
+  std::vector<std::string_view> named;
+  for (const int32_t id : nodes) {
+    const auto broker = cluster.brokers.find(id);
+    if (broker != cluster.brokers.end() && !broker->second.machine.empty()) named.push_back(broker->second.machine);
+  }
+  size_t count = nodes.size() - named.size();
+  size_t fullest = 1;
+  for (auto at = named.begin(); at != named.end(); ++at) {
+    const auto before = static_cast<size_t>(std::count(named.begin(), at, *at));
+    count += before == 0 ? 1 : 0;
+    fullest = std::max(fullest, before + 1);
+  }
+  return {count, fullest};
+}
+
+// Ottla spreads replicas and voters over the machines that it has at that time. An operator may place them anywhere.
+void find_shared_machines(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  std::vector<int32_t> brokers;
+  for (const auto& [id, broker] : cluster.brokers) brokers.push_back(id);
+  const size_t machine_count = count_machines(cluster, brokers).first;
+  if (machine_count == brokers.size()) return;
+  std::vector<const PartitionInfo*> crowded;
+  for (const PartitionInfo& partition : cluster.partitions) {
+    const size_t used = count_machines(cluster, partition.replicas).first;
+    if (used < std::min(partition.replicas.size(), machine_count)) crowded.push_back(&partition);
+  }
+  if (!crowded.empty()) {
+    found.push_back({partitions_text(crowded) + (crowded.size() == 1 ? " has" : " have") +
+                         " several replicas on one machine, and none on another.",
+                     "`ottla balance` moves replicas."});
+  }
+  if (!cluster.quorum.has_value() || machine_count < 3) return;
+  std::vector<int32_t> voters;
+  for (const QuorumMember& member : cluster.quorum->members) {
+    if (member.votes) voters.push_back(member.id);
+  }
+  if (voters.size() < 3 || count_machines(cluster, voters).second * 2 < voters.size()) return;
+  found.push_back(
+      {"Half of the voters or more are on one machine: without it, " + std::string(kMetadataUnavailable) + ".",
+       "Move a vote to another machine, with `ottla quorum add` and `ottla quorum remove`."});
+}
+
+void find_bad_disks(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  std::map<std::string, std::vector<const ReplicaDamage*>> by_state;
+  for (const LogDirectory& directory : cluster.directories) {
+    const std::string disk = "The disk of " + directory.path + " on " + nodes_text({directory.node});
+    if (directory.error != ErrorCode::none) {
+      found.push_back(
+          {disk + " has failed. Its replicas are rebuilt on the node's other disks, if other nodes have them.",
+           "Replace the disk or take it out of log.dirs, and restart the node."});
+    } else if (directory.is_full) {
+      found.push_back({disk + " is full. Its partitions refuse writes, unless enough other replicas have space.",
+                       "Free space, enlarge the disk, lower retention.ms of a topic, or delete one. Writes return by "
+                       "themselves. A lower retention.bytes does not free the newest segment of a partition."});
+    }
+    constexpr int64_t kSyncAgeMaxMs = 3'000;
+    if (directory.is_stalled || directory.sync_age_ms >= kSyncAgeMaxMs) {
+      const std::string age = directory.sync_age_ms < kSyncAgeMaxMs
+                                  ? " has hung a moment ago."
+                                  : " hangs: a sync has not finished for " + time_text(directory.sync_age_ms) + ".";
+      found.push_back({disk + age + (directory.is_stalled ? " Other nodes lead its partitions, where they can." : ""),
+                       "Look at the device and at the kernel's log. The node takes its partitions back when its syncs "
+                       "are quick again."});
+    } else if (directory.slow_sync_ms > 0) {
+      found.push_back({disk + " is slow: a sync has just taken " + time_text(directory.slow_sync_ms) + ".",
+                       "Writes wait for such syncs. Look at the device, and at what else uses it.", true});
+    }
+    for (const ReplicaDamage& damage : directory.damage) by_state[damage.state].push_back(&damage);
+    if (directory.strays.empty()) continue;
+    found.push_back({capital(nodes_text({directory.node})) + " has set records aside, which no client can read: " +
+                         directory.path + "/" + directory.strays.front() +
+                         (directory.strays.size() > 1 ? ", and other folders that end in -stray." : "."),
+                     "The node's log says why. It happens if a topic is deleted or moved while the node is down. "
+                     "`ottla log dump` prints the records. Delete the folders if nobody needs them.",
+                     true});
+  }
+  const auto add = [&](const char* state, const char* verb, const char* remedy) {
+    const std::vector<const ReplicaDamage*>& all = by_state[state];
+    if (all.empty()) return;
+    const ReplicaDamage& first = *all.front();
+    const std::string more =
+        all.size() == 1 ? "" : " `ottla scrub --status` lists all " + std::to_string(all.size()) + ".";
+    found.push_back(
+        {"Partition " + first.partition + verb + " on " + nodes_text({first.node}) + ": " + first.reason + "." + more,
+         remedy});
+  };
+  add("lost", " has lost records", "Its other records are readable. Delete the report to acknowledge the loss.");
+  add("damaged", " is damaged",
+      "It is repaired from the other replicas when their nodes run. If there is no other, restore a backup, or set "
+      "unclean.leader.election.enable=true for the topic to go on without the damaged records.");
+  add("ahead", " has records that its leader lacks",
+      "The replica keeps them. It takes over from the leader, or copies them to a folder before it follows.");
+  add("copying", " was damaged", "The node copies it from the leader, and needs no help.");
+}
+
+Diagnosis describe_shortage(const std::string& node, const MemoryShortage& shortage) {
+  const std::string percent = std::to_string(shortage.percent) + " %";
+  if (shortage.what == "producers") {
+    return {capital(node) + " remembers " + percent + " of the producers that it can. At 100 % it makes new ones wait.",
+            "Let applications keep their producers, instead of making one for each task. Or raise "
+            "ottla.memory.budget.bytes."};
+  }
+  const bool are_groups = shortage.what == "groups";
+  const std::string after =
+      shortage.failover_percent == shortage.percent
+          ? ""
+          : ", and would fill " + std::to_string(shortage.failover_percent) + " % after a failover";
+  return {"Groups and transactional ids fill " + percent + " of their memory on " + node + after +
+              ". From 75 % on, new ones are refused. The " + (are_groups ? "groups" : "transactional ids") + " of " +
+              (shortage.user.empty() ? "anonymous clients" : "user " + shortage.user) + " hold most.",
+          std::string(are_groups ? "Delete unused groups with `ottla group delete`, or lower offsets.retention.minutes."
+                                 : "Let applications reuse their ids, and lower transactional.id.expiration.ms.") +
+              " Or raise ottla.memory.budget.bytes."};
+}
+
+void find_sick_nodes(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  Nodes seen;
+  for (const LogDirectory& directory : cluster.directories) {
+    if (!seen.insert(directory.node).second) continue;
+    const std::string node = nodes_text({directory.node});
+    const auto hangs = [&](const LogDirectory& other) { return other.node == directory.node && other.is_stalled; };
+    if (directory.is_isolated && std::ranges::none_of(cluster.directories, hangs)) {
+      found.push_back(
+          {capital(node) + " runs, but is cut off from the other nodes. It sends its clients to them.",
+           "Check the network and the firewalls between the nodes, in both directions. It rejoins by itself."});
+    }
+    for (const MemoryShortage& shortage : directory.shortages) found.push_back(describe_shortage(node, shortage));
+    if (directory.clock_skew_ms == 0) continue;
+    const std::string skew = time_text(directory.clock_skew_ms);
+    const bool is_ahead = directory.clock_skew_ms > 0;
+    const std::string what = directory.has_clock_jumped
+                                 ? " has jumped " + std::string(is_ahead ? "ahead" : "back") + " by " + skew
+                                 : " is " + skew + (is_ahead ? " ahead of" : " behind") + " those of other nodes";
+    found.push_back({"The clock of " + node + what + ". That node deletes nothing by time, and compacts nothing.",
+                     directory.has_clock_jumped
+                         ? "Set the clock right. If it is right, this ends an hour after the jump."
+                         : "Set the clock right, and let NTP keep it so."});
+  }
+}
+
+void find_restored(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  for (const LogDirectory& directory : cluster.directories) {
+    if (!directory.is_restored) continue;
+    found.push_back({capital(nodes_text({directory.node})) + " has started on an older copy of " + directory.path + ".",
+                     "Its replicas count again once they have caught up from the other nodes. A partition that has no "
+                     "other replica lacks the newer records. This note ends with the node's next start."});
+  }
+}
+
+void find_unfinalized_upgrade(const ClusterDescription& cluster, std::vector<Diagnosis>& found) {
+  if (cluster.finalizable_level == 0) return;
+  found.push_back({"All nodes support level " + std::to_string(cluster.finalizable_level) + " of " + kVersionFeature +
+                       ", and it is not finalized. What is new in it stays off.",
+                   "`ottla upgrade finalize` turns it on. No node can go back to an older version afterwards."});
+}
+
+// Marks what was found from `first` on.
+void mark_as_advice(std::vector<Diagnosis>& found, size_t first) {
+  for (Diagnosis& diagnosis : std::span(found).subspan(first)) diagnosis.is_advice = true;
+}
+
+// --- Stopping nodes
+
+// The controller fences a node only after its session timeout. Its fetches of the metadata show sooner that it is gone.
+Nodes find_live_nodes(const ClusterDescription& cluster) {
+  Nodes live;
+  for (const QuorumMember& member : cluster.quorum->members) {
+    if (cluster.quorum->is_responsive(member)) live.insert(member.id);
+  }
+  for (const auto& [id, broker] : cluster.brokers) {
+    if (!broker.is_up) {
+      live.erase(id);
+    } else if (cluster.quorum->find(id, true) == nullptr && cluster.quorum->find(id, false) == nullptr) {
+      live.insert(id);
+    }
+  }
+  return live;
+}
+
+bool depends_on(const PartitionInfo& partition, const Nodes& nodes) {
+  return partition.leader >= 0 && std::ranges::any_of(partition.isr, [&](int32_t id) { return nodes.contains(id); });
+}
+
+void find_lost_majority(const QuorumInfo& quorum, const Nodes& stopping, const Nodes& live,
+                        std::vector<Diagnosis>& found) {
+  size_t voter_count = 0;
+  size_t left_count = 0;
+  bool loses_voter = false;
+  Nodes unfit;
+  for (const QuorumMember& member : quorum.members) {
+    if (!member.votes) continue;
+    ++voter_count;
+    if (stopping.contains(member.id)) {
+      loses_voter |= quorum.is_responsive(member);
+    } else if (live.contains(member.id) && quorum.is_responsive(member) && quorum.is_caught_up(member) &&
+               !has_new_disk(quorum, member.id)) {
+      ++left_count;
+    } else {
+      unfit.insert(member.id);
+    }
+  }
+  if (!loses_voter || left_count * 2 > voter_count) return;
+  found.push_back({"The metadata quorum would lose its majority: " + std::to_string(left_count) + " of " +
+                       count_text(voter_count, "voter") + " would be up and caught up.",
+                   !unfit.empty()    ? "Wait for " + nodes_text(unfit) + " to run and to catch up."
+                   : voter_count < 3 ? "It takes three voters to do without one; `ottla quorum` shows them."
+                                     : "Stop fewer voters at a time."});
+}
+
+StopVerdict judge_stop(const ClusterDescription& cluster, const Nodes& stopping) {
+  const Nodes live = find_live_nodes(cluster);
+  std::vector<const PartitionInfo*> offline;
+  std::vector<const PartitionInfo*> refusing;
+  Nodes awaited_by_offline;
+  Nodes awaited_by_refusing;
+  for (const PartitionInfo& partition : cluster.partitions) {
+    if (!depends_on(partition, stopping)) continue;
+    const auto stays = [&](int32_t id) {
+      return !stopping.contains(id) && live.contains(id) && partition.is_in_isr(id);
+    };
+    const auto left_count = static_cast<size_t>(std::ranges::count_if(partition.replicas, stays));
+    if (left_count > 0 && partition.min_isr == 0) {
+      throw Error(ErrorCode::invalid_state, "cannot tell: min.insync.replicas of topic " + partition.topic +
+                                                " is not known. The user needs the ACL describe_configs for it");
+    }
+    if (left_count > 0 && left_count >= partition.min_isr) continue;
+    (left_count == 0 ? offline : refusing).push_back(&partition);
+    for (const int32_t id : partition.replicas) {
+      if (!stopping.contains(id) && !stays(id)) (left_count == 0 ? awaited_by_offline : awaited_by_refusing).insert(id);
+    }
+  }
+  const auto remedy = [&](const Nodes& awaited) -> std::string {
+    if (!awaited.empty()) return "Wait for the replicas on " + nodes_text(awaited) + " to be in sync.";
+    return std::string(stopping.size() > 1 ? "Stop fewer nodes at a time. " : "") +
+           "`ottla topic alter --replication-factor` adds replicas on other nodes.";
+  };
+  StopVerdict verdict{stopping, {}};
+  find_lost_majority(*cluster.quorum, stopping, live, verdict.obstacles);
+  if (!offline.empty()) {
+    verdict.obstacles.push_back(
+        {partitions_text(offline) + " would be offline: no other replica is in sync.", remedy(awaited_by_offline)});
+  }
+  if (!refusing.empty()) {
+    verdict.obstacles.push_back({partitions_text(refusing) +
+                                     " would refuse writes with acks=all: the ISR would be smaller than "
+                                     "min.insync.replicas.",
+                                 remedy(awaited_by_refusing)});
+  }
+  return verdict;
+}
+
+void check_can_judge(const ClusterDescription& cluster, const Nodes& stopping) {
+  if (cluster.hides_quorum) {
+    throw Error(
+        ErrorCode::cluster_authorization_failed,
+        "cannot tell: this user may not describe the metadata quorum. It needs the ACL describe for the cluster");
+  }
+  if (!cluster.quorum) {
+    throw Error(ErrorCode::not_controller,
+                "cannot tell: the metadata quorum has no leader, so the state of nodes and partitions is not known");
+  }
+  Nodes known;
+  for (const NodeInfo& node : cluster.nodes()) known.insert(node.id);
+  for (const int32_t id : stopping) {
+    if (known.contains(id)) continue;
+    throw Error(ErrorCode::invalid_argument, "the cluster has no " + nodes_text({id}) + ", only " + nodes_text(known));
+  }
+}
+
+}  // namespace
+
+std::string replacement_text(int32_t node) {
+  return "If node " + std::to_string(node) +
+         " is permanently gone, start one in its place, with an empty directory: `ottla node --join ADDRESS --set "
+         "node.id=" +
+         std::to_string(node) +
+         "`. It gets back the records that other nodes have. A secure cluster admits it with a token of `ottla "
+         "invite`.";
+}
+
+std::vector<Diagnosis> diagnose(const QuorumInfo& quorum) {
+  std::vector<Diagnosis> found;
+  find_unresponsive_voters(quorum, found);
+  find_slow_voters(quorum, found);
+  const size_t problem_count = found.size();
+  diagnose_too_few_voters(quorum, found);
+  mark_as_advice(found, problem_count);
+  return found;
+}
+
+std::vector<Diagnosis> diagnose_partitions(const ClusterDescription& cluster) {
+  std::vector<Diagnosis> found;
+  if (!cluster.quorum.has_value() && !cluster.hides_quorum) {
+    found.push_back(
+        {"The metadata quorum has no leader: " + std::string(kMetadataUnavailable) + ", and failures go unnoticed.",
+         "A majority of the voters must run, and reach each other. " +
+             (cluster.unreachable.empty()
+                  ? "The nodes' logs show the cause."
+                  : capital(nodes_text(cluster.unreachable)) + " cannot be reached from here.")});
+    return found;  // the metadata of nodes and partitions is stale, and advice from it could do harm
+  }
+  ByNodes by_down;
+  ByNodes by_diskless;
+  sort_offline(cluster, by_down, by_diskless);
+  merge_if_many(by_down);
+  merge_if_many(by_diskless);
+  find_down(cluster, by_down, found);
+  diagnose_lost_disks(by_diskless, found);
+  find_under_replicated(cluster, found);
+  find_moving(cluster, found);
+  return found;
+}
+
+std::vector<Diagnosis> diagnose(const ClusterDescription& cluster) {
+  std::vector<Diagnosis> found;
+  find_bad_disks(cluster, found);
+  find_sick_nodes(cluster, found);
+  find_foreign_clusters(cluster, found);
+  std::ranges::move(diagnose_partitions(cluster), std::back_inserter(found));
+  if (cluster.quorum.has_value()) {
+    diagnose_changed_node_ids(cluster, found);
+    std::ranges::move(diagnose(*cluster.quorum), std::back_inserter(found));
+  }
+  const size_t first_advice = found.size();
+  find_restored(cluster, found);
+  find_cordoned(cluster, found);
+  find_unknown_names(cluster, found);
+  find_unresponsive(cluster, found);
+  find_shared_machines(cluster, found);
+  find_unfinalized_upgrade(cluster, found);
+  mark_as_advice(found, first_advice);
+  return found;
+}
+
+Health health_of(const ClusterDescription& cluster, const std::vector<Diagnosis>& diagnoses) {
+  if (!cluster.quorum.has_value() && !cluster.hides_quorum) return Health::unavailable;
+  if (!std::ranges::all_of(diagnoses, &Diagnosis::is_advice)) return Health::degraded;
+  return cluster.hides_quorum ? Health::unknown : Health::healthy;
+}
+
+Future<ClusterDescription> inspect_cluster(Admin admin) {
+  return fetch_cluster(admin, {}).then([admin](ClusterDescription fetched) -> Future<ClusterDescription> {
+    if (fetched.hides_quorum) return fetched;
+    const Future<int16_t> finalizable =
+        fetched.quorum.has_value() ? find_finalizable_level(admin, fetched) : Future<int16_t>(0);
+    const auto cluster = std::make_shared<ClusterDescription>(std::move(fetched));
+    return finalizable
+        .then([admin, cluster](int16_t level) {
+          cluster->finalizable_level = level;
+          return inspect_nodes(admin, std::move(*cluster));
+        })
+        .then([admin](ClusterDescription inspected) -> Future<ClusterDescription> {
+          if (!inspected.quorum.has_value()) return inspected;
+          return mark_moves(admin, std::move(inspected));
+        });
+  });
+}
+
+Future<StopVerdict> can_stop(Admin admin, std::set<int32_t> nodes) {
+  return fetch_cluster(admin, {})
+      .then([admin, nodes](ClusterDescription cluster) {
+        check_can_judge(cluster, nodes);
+        return fetch_min_isr(admin, std::move(cluster), [&](const PartitionInfo& partition) {
+          return partition.min_isr == 0 && depends_on(partition, nodes);
+        });
+      })
+      .then([nodes](const ClusterDescription& cluster) { return judge_stop(cluster, nodes); });
+}
+
+void write(const Diagnosis& diagnosis, JsonWriter& json) {
+  json.begin_object();
+  json.key("problem"), json.string(diagnosis.what);
+  json.key("remedy"), json.string(diagnosis.remedy);
+  json.key("advice"), json.boolean(diagnosis.is_advice);
+  json.end_object();
+}
+
+void write(const QuorumInfo& quorum, JsonWriter& json) {
+  json.begin_object();
+  json.key("leaderId"), json.number(quorum.leader);
+  json.key("leaderEpoch"), json.number(quorum.epoch);
+  json.key("highWatermark"), json.number(quorum.high_watermark);
+  json.key("nodes"), json.begin_array();
+  for (const QuorumMember& member : quorum.members) {
+    json.begin_object();
+    json.key("id"), json.number(member.id);
+    json.key("directoryId"), json.string(member.directory.text());
+    json.key("role"), json.string(quorum.role_of(member));
+    json.key("logEndOffset"), json.number(member.log_end);
+    json.key("lag"), json.number(quorum.lag_of(member));
+    json.key("lastFetchTimestamp"), json.number(member.last_fetch_ms);
+    json.key("lastCaughtUpTimestamp"), json.number(member.caught_up_ms);
+    json.end_object();
+  }
+  json.end_array();
+  json.key("problems"), write(diagnose(quorum), json);
+  json.end_object();
+}
+
+void write(const ClusterDescription& cluster, JsonWriter& json) {
+  json.begin_object();
+  write_members(cluster, json);
+  json.key("partitions"), json.begin_array();
+  for (const PartitionInfo& partition : cluster.partitions) write_briefly(partition, json);
+  json.end_array();
+  json.end_object();
+}
+
+void write_members(const ClusterDescription& cluster, JsonWriter& json) {
+  constexpr const char* kHealthNames[] = {"healthy", "degraded", "unavailable", "unknown"};
+  const std::vector<Diagnosis> diagnoses = diagnose(cluster);
+  json.key("clusterId"), json.string(cluster.id);
+  json.key("health"), json.string(kHealthNames[static_cast<size_t>(health_of(cluster, diagnoses))]);
+  json.key("controllerId"), json.number(cluster.quorum.has_value() ? cluster.quorum->leader : -1);
+  json.key("controllerEpoch"), json.number(cluster.quorum.has_value() ? cluster.quorum->epoch : -1);
+  json.key("nodes"), json.begin_array();
+  for (const NodeInfo& node : cluster.nodes()) {
+    const BrokerInfo broker = node.broker.value_or(BrokerInfo());
+    json.begin_object();
+    json.key("id"), json.number(node.id);
+    json.key("roles"), json.begin_array();
+    for (const std::string& role : node.roles) json.string(role);
+    json.end_array();
+    json.key("address"), json.string(node.address);
+    if (!broker.machine.empty()) json.key("machine"), json.string(broker.machine);
+    if (!broker.rack.empty()) json.key("rack"), json.string(broker.rack);
+    json.key("state"), json.string(node.state);
+    json.key("leaderCount"), json.number(broker.leader_count);
+    json.key("replicaCount"), json.number(broker.replica_count);
+    json.end_object();
+  }
+  json.end_array();
+  if (cluster.quorum && !cluster.quorum->balancer_status.empty())
+    json.key("balancer"), json.string(cluster.quorum->balancer_status);
+  json.key("problems"), write(diagnoses, json);
+}
+
+void write(const StopVerdict& verdict, JsonWriter& json) {
+  json.begin_object();
+  json.key("nodes"), write_ids(std::vector(verdict.nodes.begin(), verdict.nodes.end()), json);
+  json.key("canStop"), json.boolean(verdict.obstacles.empty());
+  json.key("problems"), write(verdict.obstacles, json);
+  json.end_object();
+}
+
+}  // namespace ottla::admin

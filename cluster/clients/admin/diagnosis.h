@@ -1,0 +1,58 @@
+// What is wrong with a cluster and what to do about it, and whether nodes may stop.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cluster/clients/admin/cluster.h"
+
+namespace ottla::admin {
+
+// Something that is wrong, or will be, and what the operator can do about it.
+struct Diagnosis {
+  std::string what;
+  std::string remedy;
+  // All runs as it was set up, and may stay so: too few voters, replicas or voters that share a machine, nodes that only
+  // this machine cannot resolve or reach, an upgrade that is not finalized, moves, cordons, stray folders and slow syncs. Advice does not count for a cluster's health.
+  bool is_advice = false;
+};
+void write(const Diagnosis& diagnosis, JsonWriter& json);
+
+// The most urgent comes first.
+std::vector<Diagnosis> diagnose(const QuorumInfo& quorum);
+std::vector<Diagnosis> diagnose(const ClusterDescription& cluster);
+// Diagnoses only these partitions, and the nodes that host their replicas.
+std::vector<Diagnosis> diagnose_partitions(const ClusterDescription& cluster);
+// How to replace a node that has replicas and is permanently gone.
+std::string replacement_text(int32_t node);
+
+enum class Health : uint8_t {
+  healthy,      // there is at most advice
+  degraded,     // it has a quorum, and problems
+  unavailable,  // it has no quorum
+  unknown,      // this user may not describe the quorum, and nothing else is wrong
+};
+Health health_of(const ClusterDescription& cluster, const std::vector<Diagnosis>& diagnoses);
+
+// All that diagnose() needs: fetch_cluster(), the nodes' disks, and whether an upgrade could be finalized.
+Future<ClusterDescription> inspect_cluster(Admin admin);
+
+// Both have their diagnoses, as the member "problems".
+void write(const QuorumInfo& quorum, JsonWriter& json);
+void write(const ClusterDescription& cluster, JsonWriter& json);
+// All but its partitions, as members of an object.
+void write_members(const ClusterDescription& cluster, JsonWriter& json);
+
+struct StopVerdict {
+  std::set<int32_t> nodes;
+  std::vector<Diagnosis> obstacles;  // none: they may stop together
+};
+void write(const StopVerdict& verdict, JsonWriter& json);
+// Whether a partition would go offline or fall below min.insync.replicas without these nodes, or the quorum would lose
+// its majority. The verdict is about this moment, and reserves nothing. It fails if there is no such node, and if the
+// answer is not known: the quorum has no leader, or the user may not describe it or a topic's settings. Topics that the
+// user may not describe at all are not seen.
+Future<StopVerdict> can_stop(Admin admin, std::set<int32_t> nodes);
+
+}  // namespace ottla::admin

@@ -1,0 +1,142 @@
+// Consumer groups, share groups and streams groups: their members, offsets and lag.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cluster/clients/admin/offset_spec.h"
+#include "cluster/clients/admin/share_offsets.h"
+#include "cluster/clients/admin/topics.h"
+
+namespace ottla::admin {
+
+struct GroupListing {
+  std::string name;
+  std::string type;   // "consumer", "classic", "share" or "streams"
+  std::string state;  // in lower case, as "stable" or "empty"
+  int32_t coordinator = -1;
+};
+void write(const GroupListing& group, JsonWriter& json);
+void write_members(const GroupListing& group, JsonWriter& json);
+
+struct GroupList {
+  std::vector<GroupListing> groups;  // in the order of their names
+  MissingNodes missing;
+};
+void write(const GroupList& list, JsonWriter& json);
+// It is retried while the list is incomplete, because other nodes may take over the groups of one that is missing.
+Future<GroupList> fetch_groups(Admin admin);
+
+struct MemberDescription {
+  std::string id;
+  std::string client;
+  std::string host;
+  std::string instance{};                   // of a static member
+  std::set<TopicPartition> partitions{};    // its assignment; in a streams group, the inputs of its active tasks
+  std::vector<std::string> active_tasks{};  // only in a streams group, as "0_1"
+  std::vector<std::string> standby_tasks{};
+};
+void write(const MemberDescription& member, JsonWriter& json);
+
+struct GroupPartitionInfo {
+  std::optional<Offset> committed;  // for a share group, its start offset
+  std::optional<Offset> first;      // of the log; nothing if its leader has not responded
+  std::optional<Offset> end;        // the last stable offset; for a share group, the high watermark
+  size_t member = 0;                // its number, counted from 1; 0: the partition is not assigned, or it is shared
+  ShareProgress share{};            // only for a share group
+
+  // How many offsets the group has not read yet, or a share group has not finished; -1: unknown.
+  [[nodiscard]] int64_t lag() const;
+  // The part of a share group's lag that was never delivered.
+  [[nodiscard]] std::optional<int64_t> waiting() const;
+};
+
+struct GroupDescription {
+  std::string name;
+  std::string type;   // as in GroupListing
+  std::string state;  // likewise
+  std::vector<MemberDescription> members{};
+  std::map<TopicPartition, GroupPartitionInfo> partitions{};  // of the topics that it reads or has read
+
+  [[nodiscard]] bool is_share() const { return type == "share"; }
+  [[nodiscard]] bool is_streams() const { return type == "streams"; }
+};
+
+// The sums over the partitions of a share group.
+struct ShareTotals {
+  int64_t waiting = 0;
+  int64_t unfinished = 0;
+  int64_t dead = 0;
+  std::set<std::string> dead_letter_problems{};
+};
+// Nothing for a group of another type, and where the cluster does not report these numbers.
+std::optional<ShareTotals> share_totals(const GroupDescription& group);
+
+// The state and the members, without `partitions`. Nothing if there is no such group.
+Future<std::optional<GroupDescription>> fetch_members(Admin admin, std::string group);
+// The same, but it fails if there is no such group.
+Future<GroupDescription> fetch_existing_members(Admin admin, std::string group);
+// The same with committed offsets and lags.
+Future<GroupDescription> fetch_group(Admin admin, std::string group);
+
+// A partition of a group, or a member that has no partition to itself. It points into its description.
+struct GroupRow {
+  const GroupDescription* group;
+  const TopicPartition* name;       // may be null
+  const MemberDescription* member;  // may be null
+  GroupPartitionInfo partition;
+};
+std::vector<GroupRow> rows_of(const GroupDescription& group);
+void write(const GroupRow& row, JsonWriter& json);
+void write_members(const GroupRow& row, JsonWriter& json);
+// An array of its rows.
+void write(const GroupDescription& group, JsonWriter& json);
+
+struct CommittedOffsets {
+  std::map<TopicPartition, Offset> offsets;
+  std::map<TopicPartition, int64_t> lags{};  // only of a share group, whose lag does not follow from its offsets
+  std::map<TopicPartition, std::string> metadata{};  // that was committed with them, where it is not empty
+  std::set<TopicPartition> copies{};                 // whose offsets a mirror or a restore has committed
+};
+void write(const CommittedOffsets& committed, JsonWriter& json);
+// A share group's are its start offsets. With `requires_stable` it waits for offsets that a transaction may still change.
+Future<CommittedOffsets> fetch_committed_offsets(Admin admin, std::string group, bool requires_stable);
+// For a group without members, which need not exist yet.
+Future<Done> commit_offsets(Admin admin, std::string group, std::map<TopicPartition, Offset> offsets,
+                            OffsetDetails details);
+
+struct ResetGoal {
+  std::string group;  // it need not exist yet
+  std::string topic;  // empty: all that the group has read
+  std::optional<int32_t> partition;
+  OffsetSpec to;
+  bool is_dry_run = false;
+  bool is_share = false;  // it must be a share group, or become one; otherwise a new group is a consumer group
+};
+struct PartitionReset {
+  std::string group;
+  TopicPartition partition;
+  std::optional<Offset> previous;
+  Offset offset{0};
+  Offset end{0};  // the last stable offset
+  // Only of a share group. Its offsets hide the effect, because it may have finished records above its start offset.
+  std::optional<int64_t> previous_lag{};
+};
+void write(const PartitionReset& reset, JsonWriter& json);
+// Fails if the group has members, and if a partition has no such offset. Nothing has changed then.
+Future<std::vector<PartitionReset>> reset_offsets(Admin admin, ResetGoal goal);
+
+// Leaves the group in a member's name. It is no error if that member has left already.
+Future<Done> remove_member(Admin admin, const GroupDescription& group, const std::string& member);
+
+struct DeletedGroup {
+  std::string name;
+};
+void write(const DeletedGroup& group, JsonWriter& json);
+// Fails if the group has members.
+Future<DeletedGroup> delete_group(Admin admin, std::string group, bool may_be_missing);
+
+}  // namespace ottla::admin

@@ -1,0 +1,59 @@
+// Transactions: those that coordinators know, and hanging ones that only partitions know.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/clients/admin/topics.h"
+
+namespace ottla::admin {
+
+struct TransactionDescription {
+  std::string id;
+  std::string state;  // in lower case, as "ongoing" or "completecommit"
+  int64_t producer = -1;
+  int16_t epoch = -1;
+  int64_t timeout_ms = 0;
+  int64_t began_ms = -1;                   // since 1970; -1: none is open
+  std::vector<TopicPartition> partitions;  // of the open transaction
+
+  [[nodiscard]] bool is_open() const { return !partitions.empty(); }
+};
+void write(const TransactionDescription& transaction, JsonWriter& json);
+
+// A producer that has a transaction open in a partition, as the partition's leader reports it.
+struct OpenProducer {
+  TopicPartition partition;
+  int64_t producer = -1;
+  int16_t epoch = -1;
+  int32_t coordinator_epoch = -1;
+  Offset first;  // of the transaction's records
+};
+// As a transaction that has no id, and the state "hanging".
+void write(const OpenProducer& hanging, JsonWriter& json);
+
+struct TransactionList {
+  std::vector<TransactionDescription> transactions;  // in the order of their ids
+  MissingNodes missing;
+};
+void write(const TransactionList& list, JsonWriter& json);
+// It is retried while the list is incomplete, as fetch_groups() is.
+Future<TransactionList> fetch_transactions(Admin admin);
+// The same for those that are committed, and still lack some of their markers.
+Future<TransactionList> fetch_committing_transactions(Admin admin);
+// Fails if there is no such id.
+Future<TransactionDescription> fetch_transaction(Admin admin, std::string id);
+// Fences the producer of this id, and aborts its open transaction. Fails if there is no such id.
+Future<Done> fence_producer(Admin admin, std::string id);
+// The same, but it fails if no transaction is open.
+Future<Done> abort_transaction(Admin admin, std::string id);
+
+// The producers with open transactions in these partitions, or in all. Partitions without a leader are left out.
+Future<std::vector<OpenProducer>> fetch_open_producers(Admin admin, std::vector<TopicPartition> partitions);
+// Open transactions that no coordinator knows, so that nobody will end them. Consumers with read_committed wait there
+// for ever. Fails if a coordinator cannot be reached.
+Future<std::vector<OpenProducer>> find_hanging(Admin admin);
+// Aborts those of a partition, which is named as "orders-0". Fails if it has none.
+Future<Done> abort_hanging_in(Admin admin, std::string partition);
+
+}  // namespace ottla::admin

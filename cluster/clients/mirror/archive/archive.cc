@@ -1,0 +1,114 @@
+#include "cluster/clients/mirror/archive/archive.h"
+
+#include "core/foundation/base/crc32c.h"
+#include "core/foundation/base/hex.h"
+
+namespace ottla::mirror {
+namespace {
+
+// It is tried at least three times, and for a minute.
+template <class T>
+Future<T> with_retries(Host& host, const std::function<T()>& call, Instant begun, int attempt = 0) {
+  const Duration pause = attempt == 0 ? Duration() : Duration::from_ms(50 << std::min(attempt, 7));
+  return host.offload<T>(call, pause).recover([&host, call, begun, attempt](const Error& error) {
+    if (!admin::should_retry(error) || (attempt >= 2 && host.now() - begun > Duration::from_s(60))) throw Error(error);
+    return with_retries(host, call, begun, attempt + 1);
+  });
+}
+
+}  // namespace
+
+Archive::Archive(Host& host, std::shared_ptr<Bucket> bucket) : host_(host), bucket_(std::move(bucket)) {
+  std::array<uint8_t, 8> random{};
+  host.entropy().fill(random);
+  writer_ = hex_encode(BytesView(random));
+}
+
+std::string Archive::new_name(Timestamp time, const std::string& ending) {
+  return compact_time_text(time) + "-" + writer_ + "-" + std::to_string(++name_count_) + ending;
+}
+
+Future<Done> Archive::put(Part& part, std::string bytes) {
+  part.size = std::ssize(bytes);
+  part.crc = crc32c(BytesView::of(bytes));
+  const auto call = [bucket = bucket_, key = part.key, shared = std::make_shared<const std::string>(std::move(bytes))] {
+    return bucket->put(key, *shared), Done();
+  };
+  return with_retries<Done>(host_, call, host_.now());
+}
+
+Part Archive::store(const std::string& kind, std::string bytes) {
+  Part part{std::string(kMetadataFolder) + "/" + new_name(host_.wall(), "-" + kind + ".json")};
+  host_.await(put(part, std::move(bytes)));
+  return part;
+}
+
+Future<std::string> Archive::get(const Part& part) {
+  const auto call = [bucket = bucket_, part] {
+    std::string bytes = bucket->get(part.key);
+    if (std::ssize(bytes) == part.size && crc32c(BytesView::of(bytes)) == part.crc) return bytes;
+    const std::string why = std::ssize(bytes) == part.size ? "its checksum is wrong"
+                                                           : "it has " + std::to_string(bytes.size()) +
+                                                                 " bytes, and not " + std::to_string(part.size);
+    throw Error(ErrorCode::malformed, bucket->url(part.key) + " is damaged: " + why);
+  };
+  return with_retries<std::string>(host_, call, host_.now());
+}
+
+Future<std::string> Archive::get_damaged(const Part& part) {
+  return with_retries<std::string>(
+             host_, [bucket = bucket_, part] { return bucket->get(part.key); }, host_.now())
+      .recover([](const Error& error) { return is_damage(error) ? std::string() : throw Error(error); });
+}
+
+std::optional<Manifest> Archive::find_last_good(std::span<const std::string> names) {
+  for (auto name = names.rbegin(); name != names.rend(); ++name) {
+    try {
+      Manifest manifest = host_.await(read_manifest(*name));
+      if (manifest.is_good()) return host_.await(get(manifest.state)), manifest;
+    } catch (const Error& error) {
+      if (!is_damage(error)) throw;
+    }
+  }
+  return std::nullopt;
+}
+
+Future<Index> Archive::read_index(const IndexPart& part) {
+  return read<Index>(part).recover([this, copy = part.copy()](const Error& error) {
+    if (!is_damage(error)) throw Error(error);
+    return read<Index>(copy).recover(
+        [error](const Error& second) -> Index { throw is_damage(second) ? error : second; });
+  });
+}
+
+Future<Manifest> Archive::read_manifest(const std::string& name) {
+  const std::string key = std::string(kManifestsFolder) + "/" + name;
+  const auto call = [bucket = bucket_, key, name] {
+    return decode_file(bucket->get(key), bucket->url(key), Manifest{name});
+  };
+  return with_retries<Manifest>(host_, call, host_.now());
+}
+
+Future<std::vector<std::string>> Archive::list(const std::string& folder, const std::string& after) {
+  const auto call = [bucket = bucket_, folder, after] {
+    std::vector<std::string> names = bucket->list(folder, after);
+    std::erase_if(names, [](const std::string& name) { return !is_archive_name(name); });
+    return names;
+  };
+  return with_retries<std::vector<std::string>>(host_, call, host_.now());
+}
+
+std::vector<std::string> Archive::list_manifests(std::string after) {
+  std::vector<std::string> all;
+  for (std::vector<std::string> page; page = host_.await(list(kManifestsFolder, after)), !page.empty();
+       after = page.back())
+    std::ranges::copy_if(page, std::back_inserter(all),
+                         [](const std::string& name) { return name.ends_with(".json"); });
+  return all;
+}
+
+Future<Done> Archive::remove(const std::string& key) {
+  return with_retries<Done>(host_, [bucket = bucket_, key] { return bucket->remove(key), Done(); }, host_.now());
+}
+
+}  // namespace ottla::mirror

@@ -1,0 +1,370 @@
+#include "cluster/clients/mirror/archive/format.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <ctime>
+
+#include "cluster/clients/admin/share_offsets.h"
+#include "core/foundation/base/json_writer.h"
+#include "core/foundation/json/json.h"
+#include "core/foundation/model/settings.h"
+#include "core/foundation/model/topic_name.h"
+
+namespace ottla::mirror {
+namespace {
+
+constexpr int64_t kArchiveFormat = 1;
+constexpr size_t kTimeSize = 20;
+
+std::string format_time(Timestamp time, const char* format) {
+  const std::time_t seconds = time.ms() / 1000;
+  std::tm parts{};
+  char text[64];
+  return std::string(text, std::strftime(text, sizeof(text), format, ::gmtime_r(&seconds, &parts))) +
+         std::to_string(1000 + time.ms() % 1000).substr(1) + "Z";
+}
+
+// --- Writing
+
+template <class Write>
+std::string to_text(Write write) {
+  std::string text;
+  JsonWriter json(text);
+  json.begin_object();
+  json.key("format"), json.number(kArchiveFormat);
+  write(json);
+  json.end_object();
+  return text + "\n";
+}
+
+template <class List, class Write>
+void write_list(JsonWriter& json, std::string_view name, const List& list, Write write) {
+  json.key(name), json.begin_array();
+  for (const auto& element : list) write(element);
+  json.end_array();
+}
+
+void write_part(JsonWriter& json, const Part& part) {
+  json.key("key"), json.string(part.key);
+  json.key("size"), json.number(part.size);
+  json.key("crc32c"), json.number(part.crc);
+}
+
+void write_part_object(JsonWriter& json, const Part& part) {
+  json.begin_object(), write_part(json, part), json.end_object();
+}
+
+void write_settings(JsonWriter& json, const Settings& settings) {
+  json.key("settings"), json.begin_object();
+  for (const auto& [name, value] : settings) json.key(name), json.string(value);
+  json.end_object();
+}
+
+void write_topic(JsonWriter& json, const std::string& name, const ArchivedTopic& topic) {
+  json.begin_object();
+  json.key("name"), json.string(name);
+  json.key("id"), json.string(topic.id.text());
+  json.key("generation"), json.number(topic.generation);
+  json.key("origin"), json.number(topic.origin);
+  json.key("renewedAt"), json.number(topic.renewed_at);
+  json.key("size"), json.number(topic.size);
+  json.key("firstSize"), json.number(topic.first_size);
+  if (topic.may_lack_tombstones) json.key("mayLackTombstones"), json.boolean(true);
+  if (topic.missing_since) json.key("missingSince"), json.number(topic.missing_since->ms());
+  if (topic.schemas) json.key("schemas"), write_part_object(json, *topic.schemas);
+  if (topic.replica_count > 0) json.key("replicas"), json.number(topic.replica_count);
+  write_settings(json, topic.settings);
+  write_list(json, "partitions", topic.partitions, [&](const ArchivedPartition& partition) {
+    json.begin_object();
+    json.key("start"), json.number(partition.start.value());
+    json.key("end"), json.number(partition.end.value());
+    json.key("completeAt"), json.number(partition.complete_at.ms());
+    if (const auto& last = partition.last) {
+      const std::array<int64_t, 4> numbers{last->base.value(), last->crc, last->last_record.value() + 1,
+                                           last->last_record_crc};
+      write_list(json, "last", numbers, [&](int64_t number) { json.number(number); });
+    }
+    if (!partition.stop_reason.empty()) json.key("stopped"), json.string(partition.stop_reason);
+    json.end_object();
+  });
+  json.end_object();
+}
+
+void write_group(JsonWriter& json, const std::string& name, const GroupOffsets& group) {
+  json.begin_object();
+  json.key("name"), json.string(name);
+  json.key("share"), json.boolean(group.is_share);
+  if (!group.settings.empty()) write_settings(json, group.settings);
+  write_list(json, "offsets", group.offsets, [&](const auto& entry) {
+    json.begin_array();
+    json.string(entry.first.topic), json.number(entry.first.partition.value()), json.number(entry.second.value());
+    json.string(admin::OffsetDetails::find(group.metadata, entry.first));
+    json.end_array();
+  });
+  json.end_object();
+}
+
+void write_rules(JsonWriter& json, const AccessRules& rules) {
+  write_list(json, "acls", rules.acls, [&](const StandardAcl& acl) {
+    json.begin_array();
+    json.number(static_cast<int>(acl.resource.type)), json.string(acl.resource.name),
+        json.number(static_cast<int>(acl.resource.pattern));
+    json.string(acl.principal.text()), json.string(acl.host);
+    json.number(static_cast<int>(acl.operation)), json.number(static_cast<int>(acl.permission));
+    json.end_array();
+  });
+  write_list(json, "quotas", rules.quotas, [&](const admin::QuotaInfo& quotas) { admin::write(quotas, json); });
+  write_list(json, "users", rules.users, [&](const std::string& user) { json.string(user); });
+}
+
+// --- Reading
+
+// A value of a file, with its name for errors.
+class Field {
+ public:
+  Field(const JsonValue* value, std::string_view name) : value_(value), name_(name) {}
+
+  [[nodiscard]] bool exists() const { return value_ != nullptr && !value_->is_null(); }
+  Field operator[](std::string_view name) const { return {of(JsonValue::Kind::object).find(name), name}; }
+  [[nodiscard]] Field at(size_t index) const { return {index < list().size() ? &list()[index] : nullptr, name_}; }
+  [[nodiscard]] const std::string& text() const { return of(JsonValue::Kind::string).text(); }
+  [[nodiscard]] bool is_true() const { return exists() && of(JsonValue::Kind::boolean).is_true(); }
+  [[nodiscard]] double real() const { return of(JsonValue::Kind::number).real().value_or(0); }
+  template <class Int = int64_t>
+  [[nodiscard]] Int number(int64_t max = std::min<int64_t>(std::numeric_limits<Int>::max(),
+                                                           limits::kMirroredOffsetMax)) const {
+    const int64_t value = of(JsonValue::Kind::number).integer().value_or(-1);
+    check(value >= 0 && value <= max);
+    return static_cast<Int>(value);
+  }
+  [[nodiscard]] Offset offset() const { return Offset(number()); }
+  [[nodiscard]] Timestamp time() const { return Timestamp::from_ms(number()); }
+
+  template <class Visit>
+  void for_each(Visit visit) const {
+    for (const JsonValue& element : list()) visit(Field(&element, name_));
+  }
+  template <class Visit>
+  void for_each_member(Visit visit) const {
+    for (const auto& member : of(JsonValue::Kind::object).members())
+      visit(member.name, Field(&member.value, member.name));
+  }
+  void check(bool is_valid) const {
+    if (!is_valid) throw wrong();
+  }
+
+ private:
+  [[nodiscard]] Error wrong() const {
+    return {ErrorCode::malformed, "its member " + std::string(name_) + " is missing or wrong"};
+  }
+  [[nodiscard]] const std::vector<JsonValue>& list() const { return of(JsonValue::Kind::array).elements(); }
+  [[nodiscard]] const JsonValue& of(JsonValue::Kind kind) const {
+    if (value_ == nullptr || value_->kind() != kind) throw wrong();
+    return *value_;
+  }
+
+  const JsonValue* value_;
+  std::string_view name_;
+};
+
+JsonValue parse_file(std::string_view text) {
+  auto json = parse_json(text, {.value_count_max = limits::kArchiveJsonValuesMax});
+  if (!json.ok()) throw Error(ErrorCode::malformed, "it is not JSON: " + json.error());
+  if (Field(&*json, "format")["format"].number() != kArchiveFormat)
+    throw Error(ErrorCode::malformed, "it has the format of a later version of Ottla");
+  return std::move(*json);
+}
+
+Part read_part(const Field& field, const std::string& folder) {
+  Part part{field["key"].text(), field["size"].number(limits::kHttpResponseSizeMax),
+            field["crc32c"].number<uint32_t>()};
+  field["key"].check(part.key.starts_with(folder + "/") && is_archive_name(part.key.substr(folder.size() + 1)));
+  return part;
+}
+
+ArchivedTopic read_topic(const Field& field) {
+  const auto id = Uuid::parse(field["id"].text());
+  field["id"].check(id.has_value());
+  ArchivedTopic topic{*id,
+                      field["generation"].number(),
+                      field["origin"].number(),
+                      field["renewedAt"].number(),
+                      field["size"].number(),
+                      field["firstSize"].number(),
+                      field["mayLackTombstones"].is_true()};
+  if (field["missingSince"].exists()) topic.missing_since = field["missingSince"].time();
+  if (field["schemas"].exists()) topic.schemas = read_part(field["schemas"], kMetadataFolder);
+  if (field["replicas"].exists()) topic.replica_count = field["replicas"].number<int32_t>();
+  field["settings"].for_each_member(
+      [&](const std::string& name, const Field& value) { topic.settings[name] = value.text(); });
+  field["partitions"].for_each([&](const Field& entry) {
+    ArchivedPartition partition{entry["start"].offset(), entry["end"].offset(), std::nullopt,
+                                entry["completeAt"].time()};
+    entry["start"].check(partition.start <= partition.end);
+    if (const Field last = entry["last"]; last.exists())
+      partition.last = {last.at(0).offset(), last.at(1).number<uint32_t>(), last.at(2).offset() - 1,
+                        last.at(3).number<uint32_t>()};
+    if (entry["stopped"].exists()) partition.stop_reason = entry["stopped"].text();
+    topic.partitions.push_back(std::move(partition));
+  });
+  return topic;
+}
+
+AccessRules read_rules(const Field& state) {
+  AccessRules rules;
+  state["acls"].for_each([&](const Field& acl) {
+    const auto principal = Principal::parse(acl.at(3).text());
+    acl.check(principal.has_value());
+    const ResourcePattern resource{ResourceType(acl.at(0).number<int8_t>()), PatternType(acl.at(2).number<int8_t>()),
+                                   acl.at(1).text()};
+    rules.acls.push_back({{},
+                          resource,
+                          *principal,
+                          acl.at(4).text(),
+                          AclOperation(acl.at(5).number<int8_t>()),
+                          AclPermission(acl.at(6).number<int8_t>())});
+  });
+  state["quotas"].for_each([&](const Field& entry) {
+    admin::QuotaInfo& quotas = rules.quotas.emplace_back();
+    entry["entity"].for_each_member([&](const std::string& type, const Field& name) {
+      quotas.owner[type] = name.exists() ? std::optional(name.text()) : std::nullopt;
+    });
+    entry["quotas"].for_each_member(
+        [&](const std::string& name, const Field& value) { quotas.values[name] = value.real(); });
+  });
+  state["users"].for_each([&](const Field& user) { rules.users.push_back(user.text()); });
+  return rules;
+}
+
+}  // namespace
+
+std::string compact_time_text(Timestamp time) { return format_time(time, "%Y%m%dT%H%M%S."); }
+
+std::string time_text(Timestamp time) { return format_time(time, "%Y-%m-%dT%H:%M:%S."); }
+
+std::optional<Timestamp> time_of_name(std::string_view name) {
+  if (name.size() < kTimeSize || !std::ranges::all_of(name, is_topic_name_character)) return std::nullopt;
+  const auto number = [name](size_t at, size_t size) {
+    return static_cast<int>(read_integer(name.substr(at, size)).value_or(0));
+  };
+  std::tm parts{};
+  parts.tm_year = number(0, 4) - 1900, parts.tm_mon = number(4, 2) - 1, parts.tm_mday = number(6, 2);
+  parts.tm_hour = number(9, 2), parts.tm_min = number(11, 2), parts.tm_sec = number(13, 2);
+  const Timestamp time = Timestamp::from_ms(int64_t{::timegm(&parts)} * 1000 + number(16, 3));
+  return time.ms() >= 0 && name.starts_with(compact_time_text(time)) ? std::optional(time) : std::nullopt;
+}
+
+std::string encode(const Manifest& manifest) {
+  return to_text([&](JsonWriter& json) {
+    json.key("clusterId"), json.string(manifest.cluster_id);
+    json.key("begun"), json.number(manifest.begun.ms());
+    json.key("complete"), json.boolean(manifest.is_complete);
+    json.key("topics"), json.number(manifest.topic_count);
+    json.key("offsets"), json.number(manifest.offset_count);
+    json.key("groups"), json.number(manifest.group_count);
+    json.key("addedBytes"), json.number(manifest.added_size);
+    write_list(json, "problems", manifest.problems, [&](const std::string& problem) { json.string(problem); });
+    if (!manifest.warnings.empty())
+      write_list(json, "warnings", manifest.warnings, [&](const std::string& warning) { json.string(warning); });
+    json.key("state"), write_part_object(json, manifest.state);
+    json.key("schemas"), manifest.schemas ? write_part_object(json, *manifest.schemas) : json.null();
+    if (!manifest.earlier_schemas.empty())
+      write_list(json, "earlierSchemas", manifest.earlier_schemas,
+                 [&](const Part& part) { write_part_object(json, part); });
+    write_list(json, "indexes", manifest.indexes, [&](const IndexPart& index) {
+      json.begin_object(), write_part(json, index), json.key("extents"), json.number(index.extent_count),
+          json.end_object();
+    });
+  });
+}
+
+void decode(std::string_view text, Manifest& manifest) {
+  const JsonValue json = parse_file(text);
+  const Field root(&json, "manifest");
+  manifest.cluster_id = root["clusterId"].text();
+  manifest.begun = root["begun"].time();
+  manifest.is_complete = root["complete"].is_true();
+  manifest.topic_count = root["topics"].number();
+  manifest.offset_count = root["offsets"].number();
+  manifest.group_count = root["groups"].number();
+  manifest.added_size = root["addedBytes"].number();
+  root["problems"].for_each([&](const Field& problem) { manifest.problems.push_back(problem.text()); });
+  if (root["warnings"].exists())
+    root["warnings"].for_each([&](const Field& warning) { manifest.warnings.push_back(warning.text()); });
+  if (root["earlierSchemas"].exists())
+    root["earlierSchemas"].for_each(
+        [&](const Field& part) { manifest.earlier_schemas.push_back(read_part(part, kMetadataFolder)); });
+  manifest.state = read_part(root["state"], kMetadataFolder);
+  root.check(json.find("schemas") != nullptr);
+  if (root["schemas"].exists()) manifest.schemas = read_part(root["schemas"], kMetadataFolder);
+  root["indexes"].for_each([&](const Field& index) {
+    manifest.indexes.push_back({read_part(index, kMetadataFolder), index["extents"].number<int32_t>()});
+  });
+}
+
+std::string encode(const ArchivedState& state) {
+  return to_text([&](JsonWriter& json) {
+    write_list(json, "topics", state.topics, [&](const auto& topic) { write_topic(json, topic.first, topic.second); });
+    write_list(json, "groups", state.groups, [&](const auto& group) { write_group(json, group.first, group.second); });
+    write_rules(json, state.rules);
+    if (state.schema_id_floor > 0) json.key("schemaIdFloor"), json.number(state.schema_id_floor);
+  });
+}
+
+void decode(std::string_view text, ArchivedState& state) {
+  const JsonValue json = parse_file(text);
+  const Field root(&json, "state");
+  root["topics"].for_each([&](const Field& topic) {
+    topic["name"].check(!validate_topic_name(topic["name"].text()));
+    state.topics[topic["name"].text()] = read_topic(topic);
+  });
+  root["groups"].for_each([&](const Field& entry) {
+    GroupOffsets& group = state.groups[entry["name"].text()];
+    group.is_share = entry["share"].is_true();
+    if (entry["settings"].exists())
+      entry["settings"].for_each_member(
+          [&](const std::string& name, const Field& value) { group.settings[name] = value.text(); });
+    entry["offsets"].for_each([&](const Field& offset) {
+      const TopicPartition partition{offset.at(0).text(), PartitionIndex(offset.at(1).number<int32_t>())};
+      group.offsets[partition] = Offset(offset.at(2).number(INT64_MAX));
+      if (!offset.at(3).text().empty()) group.metadata[partition] = offset.at(3).text();
+    });
+  });
+  state.rules = read_rules(root);
+  if (root["schemaIdFloor"].exists()) state.schema_id_floor = root["schemaIdFloor"].number<int32_t>();
+}
+
+std::string encode(const Index& index) {
+  return to_text([&](JsonWriter& json) {
+    write_list(json, "objects", index, [&](const ArchivedObject& object) {
+      json.begin_object();
+      write_part(json, object);
+      json.key("topic"), json.string(object.topic);
+      json.key("generation"), json.number(object.generation);
+      write_list(json, "extents", object.extents, [&](const Extent& extent) {
+        json.begin_array();
+        json.number(extent.partition), json.number(extent.first.value()), json.number(extent.end.value()),
+            json.number(extent.size);
+        json.end_array();
+      });
+      json.end_object();
+    });
+  });
+}
+
+void decode(std::string_view text, Index& index) {
+  const JsonValue json = parse_file(text);
+  Field(&json, "index")["objects"].for_each([&](const Field& field) {
+    ArchivedObject object{read_part(field, kObjectsFolder), field["topic"].text(), field["generation"].number()};
+    int64_t left = object.size;
+    field["extents"].for_each([&](const Field& extent) {
+      object.extents.push_back(
+          {extent.at(0).number<int32_t>(), extent.at(1).offset(), extent.at(2).offset(), extent.at(3).number(left)});
+      left -= object.extents.back().size;
+    });
+    field["extents"].check(left == 0);
+    index.push_back(std::move(object));
+  });
+}
+
+}  // namespace ottla::mirror

@@ -1,0 +1,26 @@
+// Backs a cluster up into an archive while it runs. The cluster may be Apache Kafka.
+#pragma once
+
+#include <optional>
+
+#include "cluster/clients/mirror/archive/archive.h"
+#include "cluster/clients/mirror/mirror.h"
+
+namespace ottla::mirror {
+
+struct BackupOptions : CopyOptions {
+  std::optional<Duration> keep{};     // nothing: no backup is removed
+  std::optional<TopicFilter> anew{};  // the first backup copies these topics from their beginning
+};
+
+// Adds what the source has got since the newest backup, and then removes what is no longer kept. The manifest's problems
+// say what could not be copied.
+Manifest back_up(Host& host, const Cluster& source, Archive& archive, const BackupOptions& options);
+
+// Makes backups until it is interrupted, so that the newest one is never older than `interval`, if they are quick
+// enough for that. It calls `done` with each manifest, or with null after a failure, which it retries. It throws only
+// if the archive belongs to another cluster.
+[[noreturn]] void follow(Host& host, const Cluster& source, Archive& archive, BackupOptions options, Duration interval,
+                         const std::function<void(const Manifest*)>& done);
+
+}  // namespace ottla::mirror

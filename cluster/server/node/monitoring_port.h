@@ -1,0 +1,70 @@
+// The HTTP port at ottla.metrics.listener. It opens before the node has found its cluster.
+//
+//   /health/live    200 whenever the loop turns
+//   /health/ready   200 once the node has done its part (core/broker/monitoring/readiness.h), and otherwise 503
+//   /metrics        the page for Prometheus
+//
+// The probes need no authentication, and name nothing. If the node's first client listener has TLS and authentication,
+// /metrics needs both. The port then speaks TLS and plain text, so that a probe needs no certificate.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cluster/transport/http/port.h"
+#include "cluster/server/node/http_limits.h"
+#include "core/broker/broker.h"
+#include "core/broker/start_error.h"
+#include "core/foundation/model/settings_values.h"
+
+namespace ottla {
+
+class MonitoringPort final : private EventHandler {
+ public:
+  struct Options {
+    HttpLimits allowed;
+    std::vector<std::string> host_names{};   // by which clients may call the node
+    std::shared_ptr<const TlsServer> tls{};  // not null: /metrics needs TLS and authentication
+  };
+  // Null if the settings name no such port. The arguments outlive the result.
+  static Result<std::unique_ptr<MonitoringPort>, StartError> open(Loop& loop, JobThreads& threads, LogSink& sink,
+                                                                  const SettingValues& settings, Options options);
+  ~MonitoringPort() override { loop_.remove_handler(*this); }
+
+  // The node has a broker now. It and its host outlive this object. `write_more` appends the metrics of the host.
+  void attach(Broker& broker, Host& host, std::function<Readiness()> readiness,
+              std::function<void(std::string& page)> write_more);
+
+  // "http://127.0.0.1:9404/metrics", or the same with https.
+  [[nodiscard]] const std::string& metrics_url() const { return metrics_url_; }
+  Host& host() { return port_->host; }
+  [[nodiscard]] size_t memory_size() const { return port_->server.counts().memory_size; }
+
+ private:
+  explicit MonitoringPort(Loop& loop) : loop_(loop) { loop_.add_handler(*this); }
+  void probe(HttpCallId id, const HttpRequest& request);
+  void scrape(HttpCallId id, const HttpRequest& request, const ClientAddress& address);
+  [[nodiscard]] HttpResponse metrics_page(bool resets_turn) const;
+
+  // The page of a large node takes long, so a turn writes only one.
+  void turn(Instant now) override;
+  [[nodiscard]] bool wants_turn() const override { return !scrapes_.empty(); }
+  [[nodiscard]] Instant next_deadline() const override { return Instant::never(); }
+
+  Loop& loop_;
+  std::deque<std::pair<HttpCallId, bool>> scrapes_;  // that are allowed, and whether each resets the longest turn
+  bool needs_login_ = false;
+  std::string metrics_url_;
+  Broker* broker_ = nullptr;
+  Host* broker_host_ = nullptr;
+  std::function<Readiness()> readiness_ = [] { return Readiness::starting; };
+  std::function<void(std::string&)> write_more_;
+  std::unique_ptr<HttpPort> port_;
+  std::map<HttpCallId, std::shared_ptr<void>> authorizing_;  // scrapes whose passwords are being checked
+};
+
+}  // namespace ottla

@@ -1,0 +1,35 @@
+// Client configuration files with a user's credentials. Nobody but their owner may read them, from their creation on.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "core/foundation/base/entropy.h"
+#include "core/foundation/base/result.h"
+
+namespace ottla {
+
+struct ClientConfigFile {
+  std::string user;
+  std::string password;
+  std::string address;  // "host:port"
+  bool is_encrypted = true;
+  std::string trusted{};      // the PEM file with the CA of the nodes; empty: the system's trust store
+  std::string trusted_pem{};  // the same as text, which the file for Java contains instead of the path
+  std::string settings{};     // further lines
+};
+// In the syntax of Java's clients, which `ottla --command-config` reads, too.
+std::string text_of(const ClientConfigFile& config);
+// The same for librdkafka and what is built on it, such as kcat.
+std::string librdkafka_text_of(const ClientConfigFile& config);
+
+// The text of a file for Java's clients with other certificates to trust; nothing if it does not contain any.
+std::optional<std::string> with_trusted_pem(const std::string& text, const std::string& pem);
+
+// 24 letters and digits, which need no quotes anywhere.
+std::string make_password(Entropy& entropy);
+
+// Writes a file atomically, readable only by its owner.
+Result<void, std::string> write_secret(const std::string& path, const std::string& text);
+
+}  // namespace ottla

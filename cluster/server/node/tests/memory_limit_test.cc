@@ -1,0 +1,39 @@
+#include "cluster/server/node/config/memory_limit.h"
+
+#include <gtest/gtest.h>
+
+#include <fstream>
+#include <map>
+
+#include "core/foundation/os/tests/temporary_directory_testing.h"
+
+namespace ottla {
+namespace {
+
+size_t cgroup_limit_with(const std::map<std::string, std::string>& files) {
+  const TemporaryDirectory root;
+  for (const auto& [name, text] : files) {
+    std::filesystem::create_directories(std::filesystem::path(root / name).parent_path());
+    std::ofstream(root / name) << text << "\n";
+  }
+  return cgroup_memory_limit(root / ".");
+}
+
+TEST(MemoryLimit, is_the_lowest_of_a_cgroup_and_its_parents) {
+  EXPECT_EQ(cgroup_limit_with({{"proc/self/cgroup", "0::/a/b/c"},
+                               {"sys/fs/cgroup/a/memory.max", "1000"},
+                               {"sys/fs/cgroup/a/b/memory.max", "2000"},
+                               {"sys/fs/cgroup/a/b/c/memory.max", "max"}}),
+            1000U);
+  EXPECT_EQ(cgroup_limit_with({}), SIZE_MAX);
+}
+
+TEST(MemoryLimit, of_a_container_is_at_the_top_of_its_tree) {
+  EXPECT_EQ(cgroup_limit_with({{"proc/self/cgroup", "0::/"}, {"sys/fs/cgroup/memory.max", "3000"}}), 3000U);
+  EXPECT_EQ(cgroup_limit_with({{"proc/self/cgroup", "5:cpu:/docker/1\n4:memory:/docker/1"},
+                               {"sys/fs/cgroup/memory/memory.limit_in_bytes", "4000"}}),
+            4000U);
+}
+
+}  // namespace
+}  // namespace ottla

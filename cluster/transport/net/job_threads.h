@@ -1,0 +1,81 @@
+// The threads beside the loop, where jobs run. Each owner of jobs has a Submitter, which starts them and collects the
+// finished ones.
+//
+// JobScheduler decides which job takes a free thread. A job with many steps, such as a compaction, is scheduled again
+// after each step.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstddef>
+
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "cluster/transport/net/thread.h"
+#include "core/foundation/io/job.h"
+#include "core/foundation/io/job_scheduler.h"
+
+namespace ottla {
+
+class JobThreads {
+ public:
+  class Submitter;
+
+  // Throws std::system_error when the system has no more threads.
+  explicit JobThreads(size_t count);
+  ~JobThreads();  // call it when every submitter is destroyed
+  JobThreads(const JobThreads&) = delete;
+  JobThreads& operator=(const JobThreads&) = delete;
+
+ private:
+  struct Entry {
+    Submitter* submitter;
+    JobId id;
+    std::unique_ptr<Job> job;
+  };
+
+  struct WithoutThreads {};
+  JobThreads(WithoutThreads, size_t count) : scheduler_(count) {}
+  void work();
+
+  std::mutex mutex_;
+  std::condition_variable added_;
+  std::condition_variable stepped_;
+  JobScheduler<Entry> scheduler_;
+  bool stopping_ = false;
+  std::vector<Thread> threads_;
+};
+
+// Only the owner's thread may use a submitter.
+class JobThreads::Submitter {
+ public:
+  using Finished = std::vector<std::pair<JobId, JobResult>>;
+
+  // `notify` is called on one of the threads when the first job is ready for take_finished().
+  Submitter(JobThreads& threads, std::function<void()> notify) : threads_(threads), notify_(std::move(notify)) {}
+  // Drops the jobs that wait, cancels those that run, and waits for their steps. `notify` is not called any more.
+  ~Submitter();
+  Submitter(const Submitter&) = delete;
+  Submitter& operator=(const Submitter&) = delete;
+
+  void start(JobId id, std::unique_ptr<Job> job);
+  [[nodiscard]] bool any_finished() const { return any_finished_.load(std::memory_order_acquire); }
+  // Replaces the content of `into` with the finished jobs, in the order in which they finished.
+  void take_finished(Finished& into);
+
+ private:
+  friend class JobThreads;
+  JobThreads& threads_;
+  std::function<void()> notify_;
+  std::atomic<bool> any_finished_{false};
+  // Guarded by the threads' mutex:
+  Finished finished_;
+  std::vector<Job*> stepping_;
+  bool closed_ = false;
+};
+
+}  // namespace ottla

@@ -1,0 +1,111 @@
+#include "cluster/transport/net/stream_socket.h"
+
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <cerrno>
+
+#include "cluster/transport/net/socket_calls.h"
+#include "core/foundation/os/os_error.h"
+
+namespace ottla {
+
+StreamSocket::StreamSocket(FileDescriptor socket, kj::UnixEventPort& port)
+    : socket_(std::move(socket)),
+      observer_(port, socket_.number(), kj::UnixEventPort::FdObserver::OBSERVE_READ_WRITE) {}
+
+StreamSocket::~StreamSocket() {
+  tls_.reset();  // sends close_notify
+  if (socket_.is_open()) ::shutdown(socket_.number(), SHUT_RDWR);
+}
+
+StreamSocket::Handshake StreamSocket::continue_handshake() {
+  using Outcome = TlsSession::Outcome;
+  const Outcome outcome = tls_->continue_handshake();
+  if (outcome == Outcome::done) return Handshake::done;
+  if (outcome != Outcome::wants_read && outcome != Outcome::wants_write) return Handshake::failed;
+  outcome == Outcome::wants_read ? wait_until_readable() : wait_until_writable();
+  return Handshake::waits;
+}
+
+// Decrypted bytes may wait inside the session, so it is read until it is drained or wants more from the socket.
+StreamSocket::Read StreamSocket::receive_encrypted(std::span<uint8_t> into) {
+  using Outcome = TlsSession::Outcome;
+  const TlsSession::Transfer transfer = tls_->read(into);
+  if (tls_->is_drained() && !is_at_end()) wait_until_readable();
+  if (transfer.outcome == Outcome::done) return {transfer.size, false, std::max(transfer.size, tls_->last_read_cost())};
+  if (transfer.outcome == Outcome::wants_read) wait_until_readable();
+  if (transfer.outcome == Outcome::wants_write) {
+    readable_ = false;
+    wait_until_writable();
+  }
+  return {0, transfer.outcome != Outcome::wants_read && transfer.outcome != Outcome::wants_write,
+          tls_->last_read_cost()};
+}
+
+StreamSocket::Read StreamSocket::receive(std::span<uint8_t> into, int flags) {
+  const int64_t size = retry_interrupted([&] { return ::recv(socket_.number(), into.data(), into.size(), flags); });
+  if (size == 0) return {0, true};
+  if (size < 0 && errno != EAGAIN) {
+    error_ = errno;
+    return {0, true};
+  }
+  if (size < 0) {
+    wait_until_readable();
+    return {0, false};
+  }
+  return {static_cast<size_t>(size), false};
+}
+
+StreamSocket::Read StreamSocket::read(std::span<uint8_t> into) {
+  if (tls_ != nullptr) return receive_encrypted(into);
+  const Read got = receive(into, 0);
+  // KJ does not report an end that it has already seen, so read on instead of waiting for it.
+  if (got.size != 0 && got.size < into.size() && !is_at_end()) wait_until_readable();
+  return got;
+}
+
+StreamSocket::Read StreamSocket::peek(std::span<uint8_t> into) {
+  if (std::exchange(has_low_water_mark_, false)) os::set_socket_option(descriptor(), SOL_SOCKET, SO_RCVLOWAT, 1);
+  return receive(into, MSG_PEEK);
+}
+
+bool StreamSocket::wait_for_more(size_t seen_size) {
+  if (is_at_end()) return false;
+  // Where KJ uses poll(), the bytes that were seen would end every wait at once.
+  os::set_socket_option(descriptor(), SOL_SOCKET, SO_RCVLOWAT, static_cast<int>(seen_size) + 1);
+  has_low_water_mark_ = true;
+  wait_until_readable();
+  return true;
+}
+
+OutputQueue::Sent StreamSocket::send(size_t size_max) {
+  const OutputQueue::Sent sent =
+      tls_ == nullptr ? output_.send(socket_.number(), size_max) : output_.send(*tls_, size_max);
+  if (sent.state == OutputQueue::State::blocked) wait_until_writable();
+  if (sent.state == OutputQueue::State::broken) error_ = errno;
+  return sent;
+}
+
+void StreamSocket::wait_until_readable() {
+  readable_ = false;
+  became_readable_ = observer_.whenBecomesReadable()
+                         .then([this] {
+                           readable_ = true;
+                           became_ready();
+                         })
+                         .eagerlyEvaluate(nullptr);
+}
+
+void StreamSocket::wait_until_writable() {
+  writable_ = false;
+  became_writable_ = observer_.whenBecomesWritable()
+                         .then([this] {
+                           writable_ = true;
+                           readable_ |= tls_ != nullptr;  // a session may have to write before it reads on
+                           became_ready();
+                         })
+                         .eagerlyEvaluate(nullptr);
+}
+
+}  // namespace ottla

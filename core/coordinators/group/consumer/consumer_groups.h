@@ -1,0 +1,139 @@
+// Groups of the consumer protocol (KIP-848). Members subscribe to topics, and the coordinator assigns their partitions.
+// reconciling_groups.h describes epochs, reconciliation and sessions.
+//
+// A group may also have members of the classic protocol during a migration (migration.cc). For them a heartbeat returns
+// REBALANCE_IN_PROGRESS, JoinGroup reconciles their assignment, and SyncGroup returns it. Their generation is their
+// member epoch.
+//
+//   consumer_groups.cc     ConsumerGroupHeartbeat and ConsumerGroupDescribe, subscriptions
+//   target_assignment.cc   the target assignment
+//   classic_members.cc     requests of the classic protocol
+#pragma once
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/foundation/base/pattern.h"
+#include "core/coordinators/group/classic/classic_protocol.h"
+#include "core/coordinators/group/reconciling_groups.h"
+#include "core/foundation/model/limits.h"
+#include "core/protocol/wire/messages/69_consumer_group_describe.h"
+
+namespace ottla {
+
+// For subscriptions by regular expression.
+inline constexpr Pattern::Bounds kPatternBounds{.text_size_max = limits::kPatternSizeMax,
+                                                .program_size_max = limits::kPatternProgramMax,
+                                                .depth_max = limits::kPatternDepthMax};
+
+class ConsumerGroups final : public ReconcilingGroups<ConsumerProtocol> {
+ public:
+  // Called before a member is removed. True: the group was downgraded to the classic protocol, without that member.
+  using Downgrade = std::function<bool(std::string_view group, std::string_view leaving)>;
+
+  ConsumerGroups(GroupContext& context, CoordinatorWriter& writer, const GroupState& hard_state, Downgrade downgrade)
+      : ReconcilingGroups(context, writer, hard_state.consumers),
+        patterns_(hard_state.consumer_patterns),
+        downgrade_(std::move(downgrade)) {}
+
+  // Checks what does not depend on the state of the group.
+  [[nodiscard]] GroupError validate_request(const Request& request, const GroupReply& client) const;
+  // The request is valid, and no group of another kind has its id.
+  void heartbeat(const Request& request, const GroupClient& client, GroupReplyPtr reply);
+
+  // --- Requests of classic members in a consumer group
+  void classic_join(const wire::JoinGroupRequest& request, const GroupClient& client, GroupReplyPtr reply);
+  void classic_sync(const wire::SyncGroupRequest& request, GroupReplyPtr reply);
+  void classic_heartbeat(const wire::HeartbeatRequest& request, GroupReplyPtr reply);
+  // An administrator also removes members of the consumer protocol this way.
+  void classic_leave(const wire::LeaveGroupRequest& request, GroupReplyPtr reply);
+
+  // --- For the rest of the coordinator
+  // Whether members remain without `member`, and all of them use the classic protocol.
+  [[nodiscard]] bool has_only_classic_members_except(std::string_view group, std::string_view member) const;
+  void describe(std::string_view group, wire::Arena& arena, wire::ConsumerGroupDescribeResponse::Group& out) const;
+  void drop_soft_state(std::string_view group) override;
+  [[nodiscard]] OffsetUsage offset_usage(std::string_view group) const override;
+  void on_loaded(Instant now, Timestamp wall) override;
+
+ private:
+  // The names of the topics that an expression matches, sorted. They do not depend on a member's permissions.
+  struct Matches {
+    std::optional<Offset> topics_changed;  // GroupContext::topics_changed when they were listed
+    std::vector<std::string> topics;
+    std::vector<std::string> candidates;  // names that have yet to be matched
+    CoordinatorMemory::Charge charge;
+    std::string resolver;  // the member whose permissions have last filtered them for the group
+  };
+  // The soft state of a group that has members.
+  struct SoftState {
+    std::optional<Offset> topics_changed;    // when its subscriptions were last compared with the topics
+    std::map<std::string, Matches> matches;  // by expression
+  };
+  struct Update : MemberUpdate {
+    const GroupReply* client = nullptr;                                     // for authorization
+    std::map<std::string, std::vector<std::string>, std::less<>> patterns;  // of the whole group, with their topics
+    bool has_unresolved_patterns = false;                                   // a later heartbeat continues
+  };
+
+  // ConsumerGroupHeartbeat
+  static void apply_request(const Request& request, ConsumerMember& member);
+  ErrorCode update_assignment(Update& update);
+  void maybe_bump_group_epoch(Update& update);
+  void send_response(const Request& request, const Update& update, GroupReplyPtr reply);
+
+  // Subscriptions
+  bool resolve_patterns(Update& update, bool topics_changed, std::map<std::string, Matches>& matches) const;
+  bool update_matches(std::string_view pattern, Matches& matches, int64_t& steps_left) const;
+  [[nodiscard]] std::vector<std::span<const std::string>> different_subscriptions(const Update& update) const;
+  [[nodiscard]] bool has_too_many_subscriptions(const Update& update) const;
+  [[nodiscard]] std::set<std::string> patterns_in_use(std::string_view group, std::string_view except) const;
+  void drop_unused_patterns(CoordinatorRecords& records, std::string_view group,
+                            const std::set<std::string>& used) const;
+  [[nodiscard]] std::set<std::string_view> subscribed(const Update& update) const;
+  [[nodiscard]] bool is_subscribed_to(std::string_view group, std::string_view topic) const;
+
+  // target_assignment.cc
+  [[nodiscard]] std::vector<Partitions> assign(const Update& update) const;
+
+  // classic_members.cc
+  ErrorCode apply_classic_join(const wire::JoinGroupRequest& request, const GroupClient& client,
+                               std::string_view new_id, Update& update);
+  ErrorCode find_classic_member(const wire::JoinGroupRequest& request, std::string_view new_id, Update& update) const;
+  [[nodiscard]] ErrorCode check_classic_member(const MemberKeyView& key, const wire::Nullable<wire::String>& instance,
+                                               int32_t generation) const;
+  [[nodiscard]] ErrorCode check_sync(const wire::SyncGroupRequest& request) const;
+  [[nodiscard]] bool supports_protocols(std::string_view group, const wire::JoinGroupRequest& request) const;
+
+  // ReconcilingGroups
+  bool remove_member(const MemberKeyView& key) override {
+    return downgrade_(key.group, key.member) || ReconcilingGroups::remove_member(key);
+  }
+  [[nodiscard]] GroupTimeouts timeouts(std::string_view group, const ConsumerMember& member) const override;
+  [[nodiscard]] size_t size_max() const override { return context_.settings.consumer_size_max; }
+  [[nodiscard]] bool is_classic(const ConsumerMember& member) const override { return member.classic.has_value(); }
+  [[nodiscard]] Partitions conflicts(const ConsumerMember&, const Partitions& wanted, const ConsumerMember&,
+                                     const Partitions& held) const override {
+    return intersection(wanted, held);
+  }
+  [[nodiscard]] UnitFinder unit_finder(std::string_view) const override {
+    return [](const TopicImage& topic, PartitionIndex partition) { return AssignedPartition{topic.id, partition}; };
+  }
+  void add_own_member_tombstones(CoordinatorRecords& records, const MemberKeyView& key) const override {
+    if (const ConsumerMember* member = state_.members.find(key); member != nullptr && !member->pattern) return;
+    drop_unused_patterns(records, key.group, patterns_in_use(key.group, key.member));
+  }
+  void add_own_group_tombstones(CoordinatorRecords& records, std::string_view group) const override {
+    drop_unused_patterns(records, group, {});
+  }
+
+  const TimelineMap<PatternKey, ConsumerPattern, PatternKeyLess>& patterns_;
+  Downgrade downgrade_;
+  std::map<std::string, SoftState, std::less<>> soft_state_;
+};
+
+}  // namespace ottla

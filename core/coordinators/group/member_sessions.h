@@ -1,0 +1,48 @@
+// The sessions of members that send heartbeats, for all groups of one kind. They are soft state.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string_view>
+#include <utility>
+
+#include "core/foundation/base/time.h"
+#include "core/coordinators/group/state/member_state.h"
+
+namespace ottla {
+
+class MemberSessions {
+ public:
+  // Starts the session, or extends it.
+  void renew(const MemberKeyView& member, Instant expires);
+  // A rebalance timeout ends a session in spite of heartbeats. A timeout that is running already keeps its deadline.
+  void start_rebalance_timeout(const MemberKeyView& member, Instant deadline);
+  void cancel_rebalance_timeout(const MemberKeyView& member);
+  // Returns true once for each session. A load starts all sessions anew.
+  bool take_first_heartbeat(const MemberKeyView& member) {
+    return !std::exchange(find_or_add(member).has_heartbeat, true);
+  }
+  void erase(const MemberKeyView& member);
+  void erase_group(std::string_view group);
+
+  // Calls `remove` for each member whose time is up, and erases its session. If `remove` returns false, it is called
+  // again a second later. It may erase any session.
+  void expire(Instant now, const std::function<bool(const MemberKey&)>& remove);
+  // May be too early, but never too late.
+  [[nodiscard]] Instant next_deadline() const { return next_deadline_; }
+
+ private:
+  struct Session {
+    Instant expires = Instant::never();
+    Instant rebalance_deadline = Instant::never();
+    bool has_heartbeat = false;
+
+    [[nodiscard]] Instant deadline() const { return std::min(expires, rebalance_deadline); }
+  };
+  Session& find_or_add(const MemberKeyView& member);
+
+  std::map<MemberKey, Session, MemberKeyLess> sessions_;
+  Instant next_deadline_ = Instant::never();
+};
+
+}  // namespace ottla

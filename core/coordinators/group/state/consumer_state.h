@@ -1,0 +1,87 @@
+// The records of consumer groups (KIP-848), as values.
+#pragma once
+
+#include <compare>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+#include "core/coordinators/group/state/member_state.h"
+#include "core/foundation/model/ids.h"
+
+namespace ottla {
+
+struct AssignedPartition {
+  TopicId topic;
+  PartitionIndex partition;
+  friend auto operator<=>(const AssignedPartition&, const AssignedPartition&) = default;
+};
+using Partitions = std::vector<AssignedPartition>;  // ascending, each once
+
+struct ConsumerGroup {
+  int32_t epoch = 0;
+  int64_t metadata_hash = 0;  // of the subscribed topics, as they were when the epoch began
+};
+// The topics that a regular expression matched when it was last resolved.
+struct ConsumerPattern {
+  std::vector<std::string> topics;  // ascending
+  Offset image_end;                 // of the metadata that it was resolved against
+  Timestamp at;
+  [[nodiscard]] auto owned_parts() const { return std::tie(topics); }
+};
+struct PatternKey {
+  std::string group;
+  std::string pattern;
+  [[nodiscard]] auto owned_parts() const { return std::tie(group, pattern); }
+};
+struct PatternKeyView {
+  std::string_view group;
+  std::string_view pattern;
+
+  PatternKeyView(const PatternKey& key)  // NOLINT(google-explicit-constructor): a key is a view of itself
+      : group(key.group), pattern(key.pattern) {}
+  PatternKeyView(std::string_view of_group, std::string_view of_pattern) : group(of_group), pattern(of_pattern) {}
+  explicit operator PatternKey() const { return {std::string(group), std::string(pattern)}; }
+};
+struct PatternKeyLess {
+  using is_transparent = void;
+  bool operator()(const PatternKeyView& a, const PatternKeyView& b) const {
+    return std::tie(a.group, a.pattern) < std::tie(b.group, b.pattern);
+  }
+};
+
+// The JoinGroup data of a classic member in a consumer group.
+struct ClassicMemberMetadata {
+  struct Protocol {
+    std::string name;
+    std::string metadata;
+    friend bool operator==(const Protocol&, const Protocol&) = default;
+    [[nodiscard]] auto owned_parts() const { return std::tie(name, metadata); }
+  };
+  Duration session_timeout;
+  std::vector<Protocol> protocols;  // in order of preference
+  friend bool operator==(const ClassicMemberMetadata&, const ClassicMemberMetadata&) = default;
+  [[nodiscard]] auto owned_parts() const { return std::tie(protocols); }
+};
+
+struct ConsumerMember {
+  std::optional<std::string> instance;
+  std::optional<std::string> rack;
+  std::string client_id;
+  std::string client_host;
+  std::vector<std::string> topics;     // subscribed to by name, ascending
+  std::optional<std::string> pattern;  // a regular expression for further topics
+  Duration rebalance_timeout;
+  std::optional<std::string> assignor;
+  std::optional<ClassicMemberMetadata> classic;
+  friend bool operator==(const ConsumerMember&, const ConsumerMember&) = default;
+  [[nodiscard]] auto owned_parts() const {
+    return std::tie(instance, rack, client_id, client_host, topics, pattern, assignor, classic);
+  }
+};
+
+using ConsumerState = MembershipState<ConsumerGroup, ConsumerMember, AssignedPartition>;
+
+}  // namespace ottla

@@ -1,0 +1,43 @@
+// How a record names its schema, in Confluent's wire format. A key or value begins with a zero and the schema's id in
+// four bytes. Or a header has a one and the schema's GUID; then the key or value has no prefix.
+#pragma once
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/uuid.h"
+
+namespace ottla {
+
+inline constexpr std::string_view kKeySchemaHeader = "__key_schema_id";
+inline constexpr std::string_view kValueSchemaHeader = "__value_schema_id";
+inline constexpr size_t kSchemaPrefixSize = 5;
+
+struct FramedPayload {
+  int32_t id = 0;
+  std::optional<Uuid> guid{};  // if it is set, `id` means nothing
+  // With a header, Protobuf's message indexes follow the id or the GUID there. They belong before the payload.
+  BytesView indexes{};
+  BytesView payload{};
+};
+
+// `header` is the value of the last header with the name for this part of the record. Nothing: it names no schema.
+inline std::optional<FramedPayload> read_schema_frame(BytesView bytes, std::optional<BytesView> header) {
+  FramedPayload framed;
+  const BytesView prefix = header.value_or(bytes);
+  const size_t size = !prefix.empty() && prefix[0] == 1 ? 1 + sizeof(Uuid) : kSchemaPrefixSize;
+  if (prefix.size() < size || prefix[0] > 1) return std::nullopt;
+  if (prefix[0] == 1) {
+    std::copy_n(prefix.data() + 1, sizeof(Uuid), framed.guid.emplace().bytes.begin());
+  } else {
+    framed.id = static_cast<int32_t>(uint32_t{prefix[1]} << 24 | uint32_t{prefix[2]} << 16 | uint32_t{prefix[3]} << 8 |
+                                     prefix[4]);
+  }
+  if (header.has_value()) framed.indexes = prefix.from(size);
+  framed.payload = header.has_value() ? bytes : bytes.from(size);
+  return framed;
+}
+
+}  // namespace ottla

@@ -1,0 +1,24 @@
+// A power cut or an unclean election may replace the end of a log. The new records at the old offsets must not count as
+// finished. So a snapshot names the leader epochs of its last records, and the next leader compares them with its log,
+// as a follower does.
+//
+// The epoch of the saving leader is not enough. A replica that has missed that epoch may have other, older records at
+// the same offsets.
+#pragma once
+
+#include <vector>
+
+#include "core/storage/log/files/leader_epochs.h"
+#include "core/coordinators/share/snapshot.h"
+
+namespace ottla {
+
+// For ShareSnapshot::epochs.
+std::vector<ShareSnapshot::Epoch> epochs_below(Offset next, const LeaderEpochs& log);
+
+// The first offset at which this log may differ from the one that the snapshot describes, or `next`. It can be too high
+// only if the logs diverge before all of the snapshot's epochs. It can be too low only by records that compaction has
+// removed from one of the logs, because a follower never learns an epoch whose batches are gone.
+Offset divergence_offset(const ShareSnapshot& snapshot, const LeaderEpochs& log);
+
+}  // namespace ottla

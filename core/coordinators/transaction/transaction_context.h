@@ -1,0 +1,39 @@
+// What all transaction coordinators on one broker share.
+#pragma once
+
+#include <optional>
+
+#include "core/foundation/base/log_sink.h"
+#include "core/foundation/base/time.h"
+#include "core/metadata/image.h"
+#include "core/foundation/model/time_advances.h"
+#include "core/coordinators/transaction/marker_channel.h"
+
+namespace ottla {
+
+// The node's settings for transactions. A change counts from the next time that a coordinator reads them.
+struct TransactionSettings {
+  Duration timeout_max = Duration::from_s(900);
+  Duration id_retention = Duration::from_s(int64_t{7} * 24 * 3600);
+  Duration id_check_interval = Duration::from_s(3600);
+};
+
+class ProducerIdSource {
+ public:
+  virtual ~ProducerIdSource() = default;
+  // Returns nothing when no id is available; a new block has been requested then, and the caller should retry later.
+  virtual std::optional<ProducerId> take() = 0;
+};
+
+// Outlives the coordinators. The broker replaces `settings` and `image` when they change.
+struct TransactionContext {
+  TransactionSettings settings;
+  ImagePtr image;
+  MarkerChannel* markers = nullptr;
+  ProducerIdSource* producer_ids = nullptr;
+  LogSink* sink = nullptr;
+  const TimeAdvances* time_advances = nullptr;  // only in a test cluster
+  bool is_clock_trusted = true;                 // otherwise nothing expires
+};
+
+}  // namespace ottla

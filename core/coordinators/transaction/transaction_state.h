@@ -1,0 +1,93 @@
+// A transaction coordinator's hard state: the contents of its partition of __transaction_state. There is one record for
+// each transactional id, in Kafka's schema. A tombstone removes the id.
+//
+//           init          add           end                  all markers written
+//   (none) ------> empty -----> ongoing -----> prepare_commit ------------------> complete_commit
+//                    ^                  -----> prepare_abort  ------------------> complete_abort
+//                    |                                                               |
+//                    +--------------------------- init ------------------------------+   (add: to ongoing, from there)
+//
+// Epochs. A producer that starts with a transactional id (init) gets a new epoch, which fences the producer before it.
+// With transactions v2 (KIP-890) every end bumps the epoch too, so that records of an earlier transaction cannot get
+// into a later one. The last epoch of a producer id is never given to a producer: it only fences. After it the id
+// changes, and epochs begin again at 0.
+//
+// Only replay() changes this state.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/foundation/base/time.h"
+#include "core/foundation/model/ids.h"
+#include "core/replication/state_machine/coordinator_shard.h"
+#include "core/protocol/wire/arena.h"
+
+namespace ottla {
+
+// Kafka's numbers. We never write the last two: an expired id gets a tombstone, and a fence is an ordinary abort.
+enum class TransactionStatus : int8_t {
+  empty = 0,
+  ongoing = 1,
+  prepare_commit = 2,
+  prepare_abort = 3,
+  complete_commit = 4,
+  complete_abort = 5,
+  dead = 6,
+  prepare_epoch_fence = 7,
+};
+// The names that clients see, such as "PrepareCommit".
+std::string_view name_of(TransactionStatus status);
+std::optional<TransactionStatus> transaction_status(std::string_view name);
+
+// Version 2 of transactions (KIP-890): a level of the feature transaction.version, and a client's transaction version.
+inline constexpr int16_t kTransactionsV2 = 2;
+
+inline size_t owned_size(const TopicPartition& partition) { return owned_size(partition.topic); }
+
+struct Transaction {
+  ProducerId producer = kNoProducer;
+  ProducerEpoch epoch = kNoProducerEpoch;
+  // The producer id that had the previous epoch, if the same producer continued from there; none if another took over.
+  // It distinguishes a retry after a lost response from a fenced producer that tries to come back (KIP-360).
+  ProducerId previous_producer = kNoProducer;
+  // Set while the transaction ends and the epoch of `producer` is exhausted: the producer's next id.
+  ProducerId next_producer = kNoProducer;
+  Duration timeout = {};
+  TransactionStatus status = TransactionStatus::empty;
+  std::vector<TopicPartition> partitions = {};  // sorted; the producer may have written to them
+  Timestamp updated_at = Timestamp::none();
+  Timestamp started_at = Timestamp::none();
+  int16_t client_version = 0;  // the version of transactions that the producer's last request used
+
+  // The end is decided, and some partitions may lack their marker.
+  [[nodiscard]] bool is_prepared() const {
+    return status == TransactionStatus::prepare_commit || status == TransactionStatus::prepare_abort;
+  }
+  [[nodiscard]] bool open() const { return status == TransactionStatus::ongoing || is_prepared(); }
+  [[nodiscard]] bool contains(const TopicPartition& partition) const;
+  // The last epoch is reserved for fencing, so a producer may have the one below it at most.
+  [[nodiscard]] bool is_epoch_exhausted() const { return epoch.value() >= INT16_MAX - 1; }
+  [[nodiscard]] ProducerEpoch next_epoch() const { return epoch.value() == INT16_MAX ? epoch : epoch + 1; }
+  [[nodiscard]] bool matches_producer(const ProducerIdAndEpoch& claimed) const {
+    return producer == claimed.producer && epoch == claimed.epoch && epoch.value() < INT16_MAX;
+  }
+  [[nodiscard]] auto owned_parts() const { return std::tie(partitions); }
+};
+// Two equal pointers mean the same record.
+using TransactionPtr = std::shared_ptr<const Transaction>;
+
+struct TransactionState {
+  explicit TransactionState(Timeline& timeline) : transactions(timeline, 2) {}
+
+  bool replay(const ReplayedRecord& record, wire::Arena& arena);
+  // The whole state as text; equal states give equal texts.
+  [[nodiscard]] std::string dump() const;
+
+  TimelineMap<std::string, TransactionPtr> transactions;
+};
+
+}  // namespace ottla

@@ -1,0 +1,291 @@
+#include "core/foundation/model/settings_load.h"
+
+#include <algorithm>
+
+#include "core/foundation/base/ascii.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/settings/rules.h"
+#include "core/foundation/model/settings_handles.h"
+
+namespace ottla {
+namespace {
+
+SettingError config_error(std::string text) { return {ErrorCode::bad_setting, std::move(text)}; }
+
+bool contains(SettingList list, std::string_view name) {
+  while (const auto part = list.next()) {
+    if (same_listener(*part, name)) return true;
+  }
+  return false;
+}
+
+void check_listener(const SettingValues& node, const ParsedListener& listener, std::vector<SettingError>& errors) {
+  const std::string name(listener.name);
+  const std::string_view protocol = listener_protocol(node, listener.name);
+  if (protocol.empty()) {
+    errors.push_back(
+        config_error("listeners: " + name + " has no protocol; expects it in listener.security.protocol.map"));
+    return;
+  }
+  const bool uses_sasl = protocol.starts_with("SASL_");
+  const bool is_encrypted = protocol.ends_with("SSL");
+  if (protocol != "PLAINTEXT" && contains(node.get(settings::kControllerListenerNames), listener.name)) {
+    errors.push_back({ErrorCode::unsupported_setting, "listeners: " + name + " is refused: its protocol is " +
+                                                          std::string(protocol) +
+                                                          "; allowed: PLAINTEXT. `ottla node --secure` encrypts the "
+                                                          "links between nodes, and needs no such listener"});
+    return;
+  }
+  if (uses_sasl && !node.get(settings::kSaslEnabledMechanisms, listener.name).next().has_value()) {
+    errors.push_back(
+        config_error("listeners: clients authenticate with SASL at " + name +
+                     ", but sasl.enabled.mechanisms names no mechanism; expects SCRAM-SHA-512 or SCRAM-SHA-256"));
+  }
+  const bool sends_secrets = contains(node.get(settings::kSaslEnabledMechanisms, name), "PLAIN") ||
+                             contains(node.get(settings::kSaslEnabledMechanisms, name), "OAUTHBEARER");
+  if (uses_sasl && sends_secrets && !is_encrypted && !is_loopback(listener.host)) {
+    errors.push_back(
+        config_error("listeners: " + name +
+                     " has no TLS and is not on loopback, so PLAIN and OAUTHBEARER would show secrets to everyone "
+                     "on the way; expects SASL_SSL"));
+    return;
+  }
+  const bool authenticates_clients =
+      uses_sasl || (is_encrypted && node.get(settings::kSslClientAuth, name) == "required");
+  // Each protocol has another danger on an untrusted network.
+  const std::string risk = !authenticates_clients ? "who can reach it may read and write"
+                           : !is_encrypted        ? "on the way may read and change what is sent"
+                                                  : "";
+  if (!risk.empty() && !is_loopback(listener.host) && !node.get(settings::kInsecureListeners)) {
+    errors.push_back({ErrorCode::unsupported_setting,
+                      "listeners: " + name + " is refused: it is " + std::string(protocol) +
+                          " and not on loopback, so everyone " + risk +
+                          "; SASL_SSL is safe, and ottla.insecure.listeners=true allows the others"});
+  }
+}
+
+// Whether a client that connects to the endpoint can arrive at one of the node's listeners. A listener without a host
+// accepts connections to every name of the machine, so any host fits it.
+bool listens_at(const SettingValues& node, const ParsedEndpoint& endpoint) {
+  for (const auto& setting : {settings::kListeners, settings::kAdvertisedListeners}) {
+    SettingList list = node.get(setting);
+    while (const auto part = list.next()) {
+      const auto listener = read_listener(*part);
+      OTTLA_ASSERT(listener.has_value(), *part);
+      if (listener->port != endpoint.port) continue;
+      const bool is_wildcard = listener->host.empty() || listener->host == "0.0.0.0" || listener->host == "::";
+      const bool same = listener->host == endpoint.host || (is_loopback(listener->host) && is_loopback(endpoint.host));
+      if (is_wildcard || same) return true;
+    }
+  }
+  return false;
+}
+
+void check_listeners(const SettingValues& node, std::vector<SettingError>& errors) {
+  std::vector<std::string_view> seen;
+  SettingList list = node.get(settings::kListeners);
+  while (const auto part = list.next()) {
+    const auto listener = read_listener(*part);
+    OTTLA_ASSERT(listener.has_value(), *part);
+    const bool twice = std::any_of(seen.begin(), seen.end(),
+                                   [&](std::string_view name) { return same_listener(name, listener->name); });
+    if (twice) errors.push_back(config_error("listeners: " + std::string(listener->name) + " is named twice"));
+    seen.push_back(listener->name);
+    check_listener(node, *listener, errors);
+  }
+  if (seen.empty()) errors.push_back(config_error("listeners: is empty; expects addresses as NAME://host:port"));
+
+  SettingList advertised = node.get(settings::kAdvertisedListeners);
+  while (const auto part = advertised.next()) {
+    const auto listener = read_listener(*part);
+    OTTLA_ASSERT(listener.has_value(), *part);
+    const bool known = std::any_of(seen.begin(), seen.end(),
+                                   [&](std::string_view name) { return same_listener(name, listener->name); });
+    if (!known)
+      errors.push_back(
+          config_error("advertised.listeners: " + std::string(listener->name) + " is not one of listeners"));
+  }
+}
+
+// The console has the TLS and the authentication of the first listener for clients.
+void check_console_listener(const SettingValues& node, std::vector<SettingError>& errors) {
+  const std::string_view address = node.find(settings::kConsoleListener).value_or("off");
+  if (address == "off" || is_loopback(read_endpoint(address)->host) || node.get(settings::kInsecureListeners)) return;
+  SettingList list = node.get(settings::kListeners);
+  while (const auto part = list.next()) {
+    const std::string_view name = read_listener(*part)->name;
+    if (contains(node.get(settings::kControllerListenerNames), name)) continue;
+    if (listener_protocol(node, name) == "SASL_SSL") return;
+    break;
+  }
+  errors.push_back({ErrorCode::unsupported_setting,
+                    "ottla.console.listener: " + std::string(address) +
+                        " is refused: it is not on loopback, and the first listener for clients lacks TLS or SASL; "
+                        "SASL_SSL is safe, and ottla.insecure.listeners=true allows the others"});
+}
+
+// Other nodes call a broker at one of its listeners for clients, if it is no controller.
+void check_inter_broker_listener(const SettingValues& node, std::vector<SettingError>& errors) {
+  SettingList list = node.get(settings::kListeners);
+  const auto first = list.next();
+  if (!first.has_value()) return;
+  const std::string_view name = node.find(settings::kInterBrokerListenerName).value_or(read_listener(*first)->name);
+  const std::string_view protocol = listener_protocol(node, name);
+  if (protocol.empty() || protocol == "PLAINTEXT") return;
+  errors.push_back({ErrorCode::unsupported_setting,
+                    "listeners: other nodes would call this broker at " + std::string(name) + ", which is " +
+                        std::string(protocol) +
+                        "; inter.broker.listener.name must name a PLAINTEXT listener, unless the cluster is secure"});
+}
+
+// Kafka refuses such listeners, too. The default names one of each kind, so the node opens what it needs of it.
+void check_listener_roles(const SettingValues& node, std::vector<SettingError>& errors) {
+  if (node.source(settings::kListeners.name) == ConfigSource::default_config) return;
+  SettingList list = node.get(settings::kListeners);
+  while (const auto part = list.next()) {
+    const std::string name(read_listener(*part)->name);
+    const bool is_controller_listener = contains(node.get(settings::kControllerListenerNames), name);
+    if (is_controller_listener && !has_role(node, "controller")) {
+      errors.push_back(
+          config_error("listeners: " + name + " is the controller's, and process.roles says that this node is none"));
+    }
+    if (!is_controller_listener && !has_role(node, "broker")) {
+      errors.push_back(
+          config_error("listeners: " + name +
+                       " is for clients, and a node with process.roles=controller serves none; expects only "
+                       "listeners that controller.listener.names has"));
+    }
+  }
+  if (!has_role(node, "controller") && !node.get(settings::kSecure)) check_inter_broker_listener(node, errors);
+}
+
+// A controller must find itself among the voters, at an address where it listens. A broker alone never votes.
+void check_voters(const SettingValues& node, std::vector<SettingError>& errors) {
+  const std::string name = "controller.quorum.voters: ";
+  const int64_t id = node.get(settings::kNodeId);
+  std::vector<int32_t> seen;
+  SettingList voters = node.get(settings::kControllerQuorumVoters);
+  while (const auto part = voters.next()) {
+    const auto voter = read_voter(*part);
+    OTTLA_ASSERT(voter.has_value(), *part);
+    if (std::find(seen.begin(), seen.end(), voter->id) != seen.end()) {
+      errors.push_back(config_error(name + "names " + std::to_string(voter->id) + " twice"));
+    }
+    seen.push_back(voter->id);
+    if (voter->id != id) continue;
+    if (!has_role(node, "controller")) {
+      errors.push_back(
+          config_error(name + std::string(*part) + " is this node, which never votes, because process.roles=broker"));
+    } else if (!listens_at(node, voter->endpoint)) {
+      errors.push_back(config_error(name + std::string(*part) + " is this node, which does not listen there"));
+    }
+  }
+  if (seen.empty()) return;
+  if (has_role(node, "controller") && std::find(seen.begin(), seen.end(), id) == seen.end()) {
+    errors.push_back(config_error(name + "does not name this node, " + std::to_string(id) +
+                                  "; to let it join the others, use ottla.join instead"));
+  }
+  if (seen.size() > limits::kQuorumVotersMax) {
+    errors.push_back(config_error(name + "names more than " + std::to_string(limits::kQuorumVotersMax) + " nodes"));
+  }
+}
+
+size_t count(SettingList list) {
+  size_t parts = 0;
+  while (list.next()) ++parts;
+  return parts;
+}
+
+void check_quorum(const SettingValues& node, std::vector<SettingError>& errors) {
+  check_listener_roles(node, errors);
+  check_voters(node, errors);
+  const size_t servers = count(node.get(settings::kControllerQuorumBootstrapServers));
+  const bool bootstraps = count(node.get(settings::kControllerQuorumVoters)) + servers > 0;
+  const bool joins = count(node.get(settings::kJoin)) > 0;
+  if (has_role(node, "controller") && servers > limits::kQuorumVotersMax) {
+    errors.push_back(config_error("controller.quorum.bootstrap.servers: names more than " +
+                                  std::to_string(limits::kQuorumVotersMax) + " nodes"));
+  }
+  if (joins && bootstraps) {
+    errors.push_back(
+        config_error("ottla.join: cannot be combined with controller.quorum.voters or "
+                     "controller.quorum.bootstrap.servers, which bootstrap a cluster"));
+  }
+  if (!joins && !bootstraps && !has_role(node, "controller")) {
+    errors.push_back(
+        config_error("process.roles: a node that is only a broker cannot bootstrap a cluster; expects the address of "
+                     "another node in controller.quorum.bootstrap.servers, controller.quorum.voters or ottla.join"));
+  }
+}
+
+// Kafka ignores a setting whose prefix names no listener in lower case. A security setting must not be lost that way.
+void check_listener_prefixes(const SettingValues& node, std::vector<SettingError>& errors) {
+  for (const auto& [name, value] : node.values_from(ConfigSource::static_broker)) {
+    const SettingName read = *parse_setting_name(SettingScope::node, name);
+    const bool is_security = read.setting->name.starts_with("ssl.") || read.setting->name.starts_with("sasl.");
+    if (read.listener.empty() || !is_security) continue;
+    const bool is_lower = std::ranges::none_of(read.listener, [](char c) { return c >= 'A' && c <= 'Z'; });
+    if (is_lower && !listener_protocol(node, read.listener).empty()) continue;
+    errors.push_back(
+        config_error(name + ": would apply to no listener; expects a listener's name in lower case, such as sasl_ssl"));
+  }
+}
+
+}  // namespace
+
+bool same_listener(std::string_view a, std::string_view b) {
+  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) { return to_upper(x) == to_upper(y); });
+}
+
+std::string_view listener_protocol(const SettingValues& node, std::string_view listener) {
+  SettingList map = node.get(settings::kListenerSecurityProtocolMap);
+  while (const auto pair = map.next()) {
+    const size_t colon = pair->find(':');
+    if (same_listener(pair->substr(0, colon), listener)) return pair->substr(colon + 1);
+  }
+  return contains(node.get(settings::kControllerListenerNames), listener) ? "PLAINTEXT" : std::string_view();
+}
+
+bool has_role(const SettingValues& node, std::string_view role) {
+  return contains(node.get(settings::kProcessRoles), role);
+}
+
+bool is_loopback(std::string_view host) {
+  if (host == "localhost" || host == "::1") return true;
+  // Only an address counts, not a name that begins like one: 127.evil.example can be any machine.
+  return host.starts_with("127.") && std::count(host.begin(), host.end(), '.') == 3 &&
+         std::all_of(host.begin(), host.end(), [](char c) { return c == '.' || (c >= '0' && c <= '9'); });
+}
+
+SettingReport load_settings(SettingValues& values, const std::vector<Property>& properties) {
+  SettingReport report;
+  for (const Property& property : properties) {
+    const std::string where = "line " + std::to_string(property.line) + ": ";
+    const auto set = values.set(property.name, property.value, ConfigSource::static_broker);
+    if (!set) {
+      report.errors.push_back({set.error().code, where + set.error().text});
+    } else if (const std::string warning = setting_warning(**set, property.name); !warning.empty()) {
+      report.warnings.push_back(where + warning);
+    }
+  }
+  return report;
+}
+
+std::vector<SettingError> check_node_settings(const SettingValues& node) {
+  std::vector<SettingError> errors;
+  for (const Setting* setting : node.missing()) {
+    errors.push_back(config_error(std::string(setting->name) + ": must be set; expects " + expected_value(*setting)));
+  }
+  if (!errors.empty()) return errors;  // the other checks read these settings
+  check_listeners(node, errors);
+  check_listener_prefixes(node, errors);
+  check_console_listener(node, errors);
+  check_quorum(node, errors);
+  const int64_t broker_id = node.get(settings::kBrokerId);
+  if (broker_id != -1 && broker_id != node.get(settings::kNodeId)) {
+    errors.push_back(config_error("broker.id: differs from node.id; expects the same number, or no broker.id"));
+  }
+  return errors;
+}
+
+}  // namespace ottla

@@ -1,0 +1,65 @@
+// Work on whole metadata images. It grows with the cluster, so it runs beside the loop. Images are immutable, and any
+// thread may read them or drop the last reference.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "core/foundation/io/job.h"
+#include "core/storage/log/replicated_log.h"
+#include "core/metadata/delta.h"
+#include "core/protocol/record/decompression_scratch.h"
+
+namespace ottla {
+
+// Makes an image from a snapshot, or takes one that exists, and finds its changes against an earlier image.
+class ImageLoad final : public Job {
+ public:
+  static constexpr std::string_view kName = "load metadata image";
+
+  // `before` is null if nobody needs the changes.
+  ImageLoad(ImagePtr before, ReplicatedLog::Snapshot snapshot);
+  ImageLoad(ImagePtr before, ImagePtr image);
+
+  Step step() override;
+  [[nodiscard]] std::string_view name() const override { return kName; }
+
+  // About what all steps cost, in the units of core/foundation/base/turn_budget.h.
+  [[nodiscard]] int64_t work() const { return work_; }
+  [[nodiscard]] const std::optional<std::string>& error() const { return error_; }
+  [[nodiscard]] const ImagePtr& image() const { return image_; }
+  std::unique_ptr<MetadataDelta> take_changes() { return std::move(changes_); }
+
+ private:
+  MetadataResult<> apply_some();
+
+  ImagePtr before_;
+  ReplicatedLog::Snapshot snapshot_;  // with the batches that are left
+  std::unique_ptr<MetadataDelta> loading_;
+  DecompressionScratch scratch_;
+  int64_t work_ = 0;
+  std::optional<std::string> error_;
+  ImagePtr image_;
+  std::unique_ptr<MetadataDelta> changes_;
+};
+
+// Destroys a delta, and with it what only the image before it has.
+class DeltaRelease final : public Job {
+ public:
+  static constexpr std::string_view kName = "release metadata image";
+
+  explicit DeltaRelease(std::unique_ptr<MetadataDelta> delta)
+      : Job(JobPriority::background), delta_(std::move(delta)) {}
+
+  Step step() override {
+    delta_.reset();
+    return Step::done;
+  }
+  [[nodiscard]] std::string_view name() const override { return kName; }
+
+ private:
+  std::unique_ptr<MetadataDelta> delta_;
+};
+
+}  // namespace ottla

@@ -1,0 +1,65 @@
+// All operations of the controller; each has a file of its own. For this module only: other modules use the channel.
+#pragma once
+
+#include "core/replication/controller/operation.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
+#include "core/protocol/wire/messages/20_delete_topics.h"
+#include "core/protocol/wire/messages/30_create_acls.h"
+#include "core/protocol/wire/messages/31_delete_acls.h"
+#include "core/protocol/wire/messages/33_alter_configs.h"
+#include "core/protocol/wire/messages/37_create_partitions.h"
+#include "core/protocol/wire/messages/43_elect_leaders.h"
+#include "core/protocol/wire/messages/44_incremental_alter_configs.h"
+#include "core/protocol/wire/messages/45_alter_partition_reassignments.h"
+#include "core/protocol/wire/messages/49_alter_client_quotas.h"
+#include "core/protocol/wire/messages/51_alter_user_scram_credentials.h"
+#include "core/protocol/wire/messages/57_update_features.h"
+#include "core/protocol/wire/messages/64_unregister_broker.h"
+#include "core/protocol/wire/messages/94_unregister_controller.h"
+#include "core/protocol/wire/records/metadata_security.h"
+
+namespace ottla::operations {
+
+// Requests of clients. The views in a response point into the request, the image and the operation's arena.
+wire::CreateTopicsResponse create_topics(Operation& operation, const wire::CreateTopicsRequest& request);
+wire::DeleteTopicsResponse delete_topics(Operation& operation, const wire::DeleteTopicsRequest& request);
+wire::CreatePartitionsResponse create_partitions(Operation& operation, const wire::CreatePartitionsRequest& request);
+wire::AlterConfigsResponse alter_configs(Operation& operation, const wire::AlterConfigsRequest& request);
+wire::IncrementalAlterConfigsResponse incremental_alter_configs(Operation& operation,
+                                                                const wire::IncrementalAlterConfigsRequest& request);
+wire::UpdateFeaturesResponse update_features(Operation& operation, const wire::UpdateFeaturesRequest& request);
+wire::ElectLeadersResponse elect_leaders(Operation& operation, const wire::ElectLeadersRequest& request);
+wire::AlterPartitionReassignmentsResponse alter_partition_reassignments(
+    Operation& operation, const wire::AlterPartitionReassignmentsRequest& request);
+wire::CreateAclsResponse create_acls(Operation& operation, const wire::CreateAclsRequest& request);
+wire::DeleteAclsResponse delete_acls(Operation& operation, const wire::DeleteAclsRequest& request);
+wire::AlterUserScramCredentialsResponse alter_scram_credentials(Operation& operation,
+                                                                const wire::AlterUserScramCredentialsRequest& request);
+wire::UnregisterBrokerResponse unregister_broker(Operation& operation, const wire::UnregisterBrokerRequest& request);
+wire::UnregisterControllerResponse unregister_controller(Operation& operation,
+                                                         const wire::UnregisterControllerRequest& request);
+wire::AlterClientQuotasResponse alter_client_quotas(Operation& operation,
+                                                    const wire::AlterClientQuotasRequest& request);
+
+// Requests of brokers. They set the response's error, or its `what`.
+void register_broker(Operation& operation, const RegisterBroker& request, ControllerResponse& response);
+void broker_heartbeat(Operation& operation, const BrokerHeartbeat& request, ControllerResponse& response);
+void alter_partition(Operation& operation, const AlterPartition& request, ControllerResponse& response);
+void allocate_producer_ids(Operation& operation, const AllocateProducerIds& request, ControllerResponse& response);
+
+// Adds the records for the topics that delete_topics() has chosen, as many as a step may.
+void remove_topics(Operation& operation);
+// Adds the records that fence a broker, unless it is fenced already.
+void fence_broker(Operation& operation, BrokerId broker);
+void force_leader(Operation& operation, const ForcedElection& election);
+// The periodic work on the partitions of a cluster with several brokers. `rebalance`: preferred replicas become
+// leaders.
+void reconcile_partitions(Operation& operation, bool rebalance);
+// Adds the first records of an empty metadata log.
+void bootstrap(Operation& operation);
+void make_secure(Operation& operation, const AdminCredentials& admin);
+// As the metadata log has it. The record refers to the texts.
+wire::UserScramCredentialRecord credential_record(std::string_view user, ScramMechanism mechanism,
+                                                  const ScramCredential& credential);
+
+}  // namespace ottla::operations

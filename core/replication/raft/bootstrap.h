@@ -1,0 +1,33 @@
+// How a cluster begins. The configured voter with the lowest id bootstraps it, when all the others have reported in two
+// rounds that their logs are empty (rules.h). Until then it also looks for a leader: there may be a cluster already.
+#pragma once
+
+#include "core/replication/raft/context.h"
+
+namespace ottla::raft {
+
+class Bootstrap {
+ public:
+  explicit Bootstrap(Context& context);
+
+  // To be called when the start is over, and the node knows its directory id.
+  void start();
+
+  // Whether this node may write the first batch now. Its log must be empty.
+  [[nodiscard]] bool is_ready() const { return may_bootstrap(state_); }
+  [[nodiscard]] VoterSet initial_voters() const { return first_voters(state_); }
+
+  // Only the node that is to bootstrap the cluster sends requests, and only to the configured voters.
+  void send_requests();
+  void send_request(BrokerId node);
+  void on_request(BrokerId from, const BootstrapRequest& request);
+  void on_response(BrokerId from, const BootstrapResponse& response);
+
+ private:
+  Context& context_;
+  BootstrapState state_;
+  uint64_t round_ = 1;
+  Instant log_at_;  // when it next logs for which voters it waits
+};
+
+}  // namespace ottla::raft

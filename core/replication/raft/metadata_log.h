@@ -1,0 +1,103 @@
+// This node's replica of the metadata log, with the state that must change together with it: the voters that it names,
+// its snapshots, and its high watermark. It is the same in every role.
+//
+// The high watermark never goes back, and no truncation is requested below it. The journal stores it within a second,
+// so that a node also refuses a leader that lacks what was committed before its restart.
+#pragma once
+
+#include <algorithm>
+#include <map>
+#include <optional>
+
+#include "core/foundation/base/log_sink.h"
+#include "core/foundation/io/job.h"
+#include "core/storage/log/log_directory.h"
+#include "core/storage/log/read/records_reader.h"
+#include "core/replication/raft/quorum_options.h"
+#include "core/replication/raft/quorum_snapshots.h"
+#include "core/replication/raft/rules.h"
+#include "core/replication/raft/voter_history.h"
+#include "core/protocol/record/decompression_scratch.h"
+
+namespace ottla {
+
+// Kafka's fixed id for the metadata log, which is not a topic of the cluster.
+inline constexpr TopicId kMetadataTopicId{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}};
+
+namespace raft {
+
+// The offset after the last of the batches. None if they are malformed.
+std::optional<Offset> next_offset_after(BytesView batches);
+
+class MetadataLog {
+ public:
+  // The references outlive this.
+  MetadataLog(const QuorumOptions& options, LogDirectory& directory, Jobs& jobs, LogSink& sink);
+
+  [[nodiscard]] const TopicPartition& partition() const { return partition_; }
+  // The directory owns the log, and keeps it as long as it exists.
+  void attach(Log* log) { log_ = log; }
+  // Null before the log was created.
+  [[nodiscard]] Log* local() const { return log_; }
+  // Null also while the log loads, truncates or recovers from a failed sync, and while the directory stops.
+  [[nodiscard]] Log* ready() const;
+
+  [[nodiscard]] Offset start() const { return log_ == nullptr ? Offset(0) : log_->log_start(); }
+  [[nodiscard]] Offset end() const { return log_ == nullptr ? Offset(0) : log_->log_end(); }
+  [[nodiscard]] Offset durable_end() const { return log_ == nullptr ? Offset(0) : log_->durable_end(); }
+  [[nodiscard]] bool empty() const { return end() == Offset(0); }
+  [[nodiscard]] LogPosition position() const;
+
+  [[nodiscard]] Offset high_watermark() const { return high_watermark_; }
+  void advance_high_watermark(Offset offset);
+  void store_high_watermark();
+  // The high watermark, or the stored one if that is higher.
+  [[nodiscard]] Offset known_committed_end() const { return std::max(high_watermark_, log_->last_high_watermark()); }
+
+  // The checksum of the batch that began the epoch; 0 if a snapshot has replaced it. Voters that have forgotten an epoch
+  // may use its number again, and this tells the two apart.
+  [[nodiscard]] uint32_t epoch_id(LeaderEpoch epoch) const;
+  void note_epoch_start(const BatchView& batch, LeaderEpoch epoch);
+
+  // Reads for followers, and for the start. The observer has a reader of its own.
+  RecordsReader& reader() { return reader_; }
+  // Whether the batches are whole, and their checksums match.
+  bool are_intact(BytesView batches);
+
+  // --- Voters
+
+  VoterHistory& history() { return history_; }
+  [[nodiscard]] const VoterHistory& history() const { return history_; }
+  // Applies the changes of voters and of epochs in whole batches of the log. False if one of them cannot be read.
+  [[nodiscard]] bool apply_voter_changes(BytesView batches);
+
+  // --- Truncation
+
+  // Begins to truncate the log. If the log refuses, nothing changes.
+  void truncate_to(Offset offset);
+  // Begins to replace the log with a snapshot from the leader, which is on disk. False if the log refuses.
+  [[nodiscard]] bool install(SnapshotStore& stored);
+  // True after either of the two, until finish_truncation().
+  [[nodiscard]] bool is_truncating() const { return is_truncating_; }
+  // To be called when the log is ready again.
+  void finish_truncation();
+
+  QuorumSnapshots& snapshots() { return snapshots_; }
+  [[nodiscard]] const QuorumSnapshots& snapshots() const { return snapshots_; }
+
+ private:
+  // Kept, because it is needed in every turn, and its name is so long that making it would allocate.
+  const TopicPartition partition_;
+  LogDirectory& directory_;
+  Log* log_ = nullptr;
+  VoterHistory history_;
+  QuorumSnapshots snapshots_;
+  Offset high_watermark_;
+  bool is_truncating_ = false;
+  std::map<LeaderEpoch, uint32_t> epoch_ids_;  // of the latest epochs
+  RecordsReader reader_;
+  DecompressionScratch scratch_;
+};
+
+}  // namespace raft
+}  // namespace ottla

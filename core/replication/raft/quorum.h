@@ -1,0 +1,253 @@
+// The metadata log, and this node's part in the Raft quorum that replicates it. The files on disk are those of a KRaft
+// controller, so that Kafka's tools can read them:
+//
+//   __cluster_metadata-0/
+//     00000000000000000000.log ...                        the log; each epoch begins with a LeaderChange control record
+//     00000000000000004711-0000000003.checkpoint          a snapshot: everything below offset 4711, in epoch 3
+//     quorum-state                                         the epoch and the vote, as JSON
+//
+// The node has one role at a time. The roles are those of KRaft, but the leader pushes its log, as in the Raft paper.
+//
+//   to            from                    when
+//   Prospective   any but Leader          the election timeout expires at a voter
+//   Candidate     Prospective             a majority has granted the pre-vote, and the node's own vote is saved
+//                 Unattached              the same without a pre-vote: after TimeoutNow, for the only voter, to bootstrap
+//   Leader        Candidate               a majority has voted
+//   Follower      any                     a leader of this epoch or a later one sends a message, and the epoch is saved
+//   Unattached    any                     the node grants a vote, or has to save a new leader's epoch first
+//                 Follower                its leader has timed out, exited, or asked for votes
+//                 the other three         a later epoch is reported; a Leader also when it loses its majority
+//
+// Each role is a type in roles/, and its state is destroyed with it. What outlives a role is in raft::Context, or here.
+// Only Quorum changes the role, and no role calls Quorum. So a role is never destroyed while one of its methods runs.
+//
+// Every vote is durable before it is sent. With one voter, a durable record is committed. rules.h has the safety rules.
+//
+// turn() does what can be done now, and notifies the observer of what has changed. completed() takes the results of
+// jobs; those of the log's own jobs go to its directory. After a failed sync the log is `not_ready` for a while.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "core/foundation/base/log_sink.h"
+#include "core/foundation/base/time.h"
+#include "core/foundation/io/job.h"
+#include "core/storage/log/leadership_check.h"
+#include "core/storage/log/log_directory.h"
+#include "core/storage/log/read/records_reader.h"
+#include "core/storage/log/replicated_log.h"
+#include "core/replication/raft/administration.h"
+#include "core/replication/raft/bootstrap.h"
+#include "core/replication/raft/context.h"
+#include "core/replication/raft/messages.h"
+#include "core/replication/raft/quorum_options.h"
+#include "core/replication/raft/roles/candidate.h"
+#include "core/replication/raft/roles/follower.h"
+#include "core/replication/raft/roles/leader.h"
+#include "core/replication/raft/startup.h"
+
+namespace ottla {
+
+class Quorum final : public ReplicatedLog, public LeadershipCheck {
+ public:
+  using Options = QuorumOptions;
+
+  // Begins to start. The directory must have started, and must outlive this.
+  Quorum(const Options& options, LogDirectory& directory, Jobs& jobs, LogSink& sink, Instant now, Timestamp wall_time);
+  ~Quorum() override;
+
+  void tick(Instant now, Timestamp wall_time);
+  [[nodiscard]] Instant next_deadline() const;
+  // Returns false if the job belongs to another owner. The broker offers every job here first, and then to the
+  // directories.
+  bool completed(JobId id, Job& result);
+  // Returns true if it has notified the observer. The observer may have appended then, so another turn is needed.
+  bool turn();
+  [[nodiscard]] int64_t turn_work() const { return context_.budget.spent(); }
+
+  // --- The other nodes
+
+  void receive(BrokerId from, const QuorumMessage& message);
+  // The node's process has exited: its connections have closed, and it accepts no new ones.
+  void on_peer_exited(BrokerId peer);
+  // So many voters have exited that no majority is left, as far as this node knows.
+  [[nodiscard]] bool has_lost_majority() const;
+  // What has to be sent, in order. To be called after turn().
+  std::vector<QuorumEnvelope> take_messages() { return std::exchange(context_.outbox, {}); }
+
+  // --- Voters
+
+  // The nodes that this leader knows, in the order of their ids. Observers are forgotten after a while.
+  [[nodiscard]] std::vector<QuorumNode> nodes() const;
+  VoterChange add_voter(const Voter& node);
+  VoterChange remove_voter(const Voter& voter);
+  [[nodiscard]] bool voters_committed() const { return committed_end() >= context_.log.history().latest().end; }
+  // Transfers the leadership to a follower that has the whole log. It is over when leader() is another node. If nobody
+  // can take over, this node continues after half a second.
+  void resign();
+
+  // Whether other voters have synced records that this node has written and not synced.
+  [[nodiscard]] bool has_synced_less() const;
+
+  // Why the quorum has failed for good; empty if it has not.
+  [[nodiscard]] const std::string& failure() const { return context_.failure; }
+  [[nodiscard]] LeaderEpoch epoch() const { return context_.epoch(); }  // that it takes part in; -1 before that
+  [[nodiscard]] BrokerId leader() const;                                // kNoBroker if it knows none
+  [[nodiscard]] const VoterSet& voters() const { return context_.voters(); }
+  [[nodiscard]] bool is_voter() const { return voters().has(context_.self); }
+  // Whether this node was a voter with another directory, and the change that gives it its vote back is not committed.
+  [[nodiscard]] bool awaits_vote() const {
+    if (is_voter()) return !voters_committed();
+    const VoterSet& replaced = context_.log.history().latest().members.replaced;
+    const BrokerId id = context_.self.id;
+    return context_.options.may_vote && (voters().find(id) != nullptr || replaced.find(id) != nullptr);
+  }
+  [[nodiscard]] const Log* log() const { return context_.log.local(); }  // null before it was created
+
+  // --- ReplicatedLog. append() fails with not_ready for a while after a failed sync.
+
+  LogResult<Appended> append(LeaderEpoch expected_epoch, Bytes batch) override;
+  LogResult<std::optional<Records>> read(Offset offset, size_t size_max) override;
+  [[nodiscard]] Offset log_start() const override { return context_.log.start(); }
+  [[nodiscard]] Offset log_end() const override { return context_.log.end(); }
+  [[nodiscard]] Offset durable_end() const override { return context_.log.durable_end(); }
+  [[nodiscard]] Offset committed_end() const override { return context_.log.high_watermark(); }
+  [[nodiscard]] Offset last_stable_offset() const override { return context_.log.high_watermark(); }
+  [[nodiscard]] std::optional<LeaderEpoch> leading() const override;
+  // Drops the log at most up to the end of the older one of the two snapshots.
+  LogResult<> drop_prefix(Offset end) override;
+  std::optional<Snapshot> take_snapshot() override { return context_.log.snapshots().take_found_snapshot(); }
+  [[nodiscard]] bool should_snapshot() const override;
+  LogResult<> save_snapshot(Snapshot snapshot) override;
+  void observe(Observer* observer) override;
+
+  // --- LeadershipCheck
+
+  uint64_t request_leadership_check() override;
+  [[nodiscard]] uint64_t confirmed_leadership_check() const override;
+  [[nodiscard]] FormerLeader former_leader() const override;
+  [[nodiscard]] bool is_becoming_voter(BrokerId node) const override;
+
+ private:
+  // The role of a node that knows no leader and runs no election. It waits for the election timer.
+  struct Unattached {};
+  using Role = std::variant<Unattached, raft::Prospective, raft::Candidate, raft::Leader, raft::Follower>;
+
+  // A write of quorum-state that is under way, and what the node does when it is durable.
+  struct PendingVote {
+    enum class Then : uint8_t { become_candidate, grant_vote, become_follower };
+    Then then = Then::become_candidate;
+    raft::Vote vote;
+    BrokerId peer = kNoBroker;  // the candidate, or the leader
+  };
+
+  // The leader that this node has followed last. It is kept through the election that replaces it.
+  struct LastLeader {
+    BrokerId id = kNoBroker;
+    Instant last_contact;  // in whatever role
+    // What it had reported when the node stopped following it. Its last message and its exit may arrive in one turn,
+    // and those records are committed all the same.
+    Offset high_watermark;
+  };
+
+  // A chunk of a snapshot that is being read for a follower. The job may outlive the leadership.
+  struct ChunkRead {
+    JobId job;
+    BrokerId to;
+  };
+
+  // What the observer has been notified of.
+  struct Notified {
+    bool failure = false;
+    bool snapshot = false;
+    Offset committed_end;
+    std::optional<LeaderEpoch> leadership;
+    std::optional<Offset> pending_truncation;  // not notified yet
+  };
+
+  // Null if the node has another role. The pointer is valid until the next transition.
+  template <class R>
+  [[nodiscard]] R* as() {
+    return std::get_if<R>(&role_);
+  }
+  template <class R>
+  [[nodiscard]] const R* as() const {
+    return std::get_if<R>(&role_);
+  }
+  [[nodiscard]] raft::VoteRound* vote_round();
+  // The role, if a message of this epoch, and from this node, is meant for it.
+  [[nodiscard]] raft::Leader* as_leader_of(LeaderEpoch message_epoch);
+  [[nodiscard]] raft::Follower* as_follower_of(BrokerId node, LeaderEpoch message_epoch);
+  [[nodiscard]] bool is_established_leader() const;
+  [[nodiscard]] bool has_live_leader() const;
+
+  // --- Transitions
+  template <class R, class... Arguments>
+  R& transition_to(Arguments&&... arguments);
+  void step_down();
+  void forget_leader();
+  [[nodiscard]] bool awaits_all_voters();
+  void campaign();
+  void become_candidate();
+  void start_round(raft::VoteRound& round);
+  void become_leader();
+  void become_follower(BrokerId new_leader, LeaderEpoch new_epoch);
+  void save_vote(const PendingVote& pending);
+  void on_vote_saved(const std::optional<IoError>& error);
+
+  // --- Progress
+  void advance();
+  void on_started();
+  void finish_truncation();
+  void poll_election();
+  void find_leader();
+  void update_high_watermark();
+  void postpone_timeouts(Duration time);
+  bool notify_observer();
+  [[nodiscard]] Offset readable_end() const;
+
+  // --- Messages
+  void on_message(BrokerId from, const BootstrapRequest& request);
+  void on_message(BrokerId from, const BootstrapResponse& response);
+  void on_message(BrokerId from, const FindLeaderRequest& request);
+  void on_message(BrokerId from, const LeaderHint& hint);
+  void on_message(BrokerId from, const VoteRequest& request);
+  void on_message(BrokerId from, const VoteResponse& response);
+  void on_message(BrokerId from, const TimeoutNow& request);
+  void on_message(BrokerId from, const BeginQuorumEpoch& request);
+  void on_message(BrokerId from, const EpochFenced& response);
+  void on_message(BrokerId from, const StreamRequest& request);
+  void on_message(BrokerId from, const StreamResponse& response);
+  void on_message(BrokerId from, const AppendEntriesRequest& request);
+  void on_message(BrokerId from, const AppendEntriesResponse& response);
+  void on_message(BrokerId from, const SnapshotRequest& request);
+  void on_message(BrokerId from, const SnapshotChunk& chunk);
+  void send_vote_response(BrokerId to, LeaderEpoch vote_epoch, bool pre_vote, bool granted);
+  bool fence_if_stale(BrokerId from, LeaderEpoch leader_epoch);
+  bool on_chunk_read(JobId id, const Job& result);
+  void on_snapshot_stored(SnapshotStore& job);
+
+  raft::Context context_;
+  raft::Startup startup_;
+  raft::Bootstrap bootstrap_;
+
+  std::optional<PendingVote> pending_vote_;
+  // The tally of the last round of votes, for LeaderChange. The only voter runs no round, and leaves it as it is.
+  VoterSet granting_voters_;
+  LastLeader last_leader_;
+  Instant first_election_at_ = Instant::never();  // see awaits_all_voters()
+  raft::Leader::Counters leader_counters_;
+  std::vector<ChunkRead> chunk_reads_;
+  std::vector<BrokerId> exited_peers_;  // that have sent nothing since
+  Role role_;
+
+  Observer* observer_ = nullptr;
+  RecordsReader observer_reader_;
+  Notified notified_;
+};
+
+}  // namespace ottla

@@ -1,0 +1,96 @@
+// Who votes in the metadata quorum, as a value of fixed size.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <span>
+
+#include "core/foundation/base/assert.h"
+#include "core/foundation/base/uuid.h"
+#include "core/foundation/model/ids.h"
+#include "core/foundation/model/limits.h"
+
+namespace ottla {
+
+// A node with its data directory. A node that lost its disk is another voter: the new directory knows nothing of what
+// the old one has voted or acknowledged.
+struct Voter {
+  BrokerId id = kNoBroker;
+  Uuid directory;
+
+  friend constexpr bool operator==(const Voter&, const Voter&) = default;
+};
+
+// The voters in the order of their ids, which are unique.
+class VoterSet {
+ public:
+  VoterSet() = default;
+  VoterSet(std::initializer_list<Voter> voters) {
+    for (const Voter& voter : voters) put(voter);
+  }
+
+  [[nodiscard]] size_t count() const { return count_; }
+  [[nodiscard]] bool empty() const { return count_ == 0; }
+  [[nodiscard]] bool is_full() const { return count_ == limits::kQuorumVotersMax; }
+  [[nodiscard]] const Voter* begin() const { return voters_.data(); }
+  [[nodiscard]] const Voter* end() const { return voters_.data() + count_; }
+  // The voter with this id, whatever its directory; null if there is none.
+  [[nodiscard]] const Voter* find(BrokerId id) const {
+    for (const Voter& voter : *this) {
+      if (voter.id == id) return &voter;
+    }
+    return nullptr;
+  }
+  // Both the id and the directory are the same.
+  [[nodiscard]] bool has(const Voter& voter) const {
+    const Voter* found = find(voter.id);
+    return found != nullptr && *found == voter;
+  }
+
+  // Adds the voter, or gives the one with its id this directory. A full set takes no further id.
+  void put(const Voter& voter) {
+    size_t at = 0;
+    while (at < count_ && voters_[at].id < voter.id) ++at;
+    if (at == count_ || voters_[at].id != voter.id) {
+      OTTLA_ASSERT(!is_full());
+      for (size_t i = count_++; i > at; --i) voters_[i] = voters_[i - 1];
+    }
+    voters_[at] = voter;
+  }
+  void remove(BrokerId id) {
+    size_t retained = 0;
+    for (size_t i = 0; i < count_; ++i) {
+      if (voters_[i].id != id) voters_[retained++] = voters_[i];
+    }
+    while (count_ > retained) voters_[--count_] = {};
+  }
+  [[nodiscard]] VoterSet with(const Voter& voter) const {
+    VoterSet all = *this;
+    all.put(voter);
+    return all;
+  }
+  [[nodiscard]] VoterSet without(BrokerId id) const {
+    VoterSet rest = *this;
+    rest.remove(id);
+    return rest;
+  }
+
+  friend bool operator==(const VoterSet&, const VoterSet&) = default;
+
+ private:
+  std::array<Voter, limits::kQuorumVotersMax> voters_{};  // those from count_ on are empty
+  size_t count_ = 0;
+};
+
+// The content of a Voters record.
+struct QuorumMembers {
+  VoterSet voters;
+  VoterSet removed{};  // by an operator: each stays an observer until an operator adds it again
+  // The old directories of voters that came back with new disks. The next change makes such a node a voter again, also
+  // if another leader writes it.
+  VoterSet replaced{};
+
+  friend bool operator==(const QuorumMembers&, const QuorumMembers&) = default;
+};
+
+}  // namespace ottla

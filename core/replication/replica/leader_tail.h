@@ -1,0 +1,53 @@
+// The newest batches of a leader's log, as they are in its file, until they are sent to the followers in the ISR. So
+// they are not read back for each follower. The messages to all followers share one copy of them.
+//
+// The tails of a node hold Memory::size_max together. What does not fit is left out, and is read from the
+// log. An empty tail holds almost no memory.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "core/foundation/base/bytes.h"
+#include "core/storage/log/log_types.h"
+#include "core/foundation/model/limits.h"
+
+namespace ottla {
+
+class LeaderTail {
+ public:
+  // Of all tails of the node. It outlives them.
+  struct Memory {
+    size_t size = 0;
+    size_t size_max = limits::kLeaderTailsSizeMax;
+  };
+  explicit LeaderTail(Memory& all) : all_(all) {}
+  ~LeaderTail() { clear(); }
+  LeaderTail(const LeaderTail&) = delete;
+  LeaderTail& operator=(const LeaderTail&) = delete;
+
+  // Copies the batches that one write has appended.
+  void add(std::span<const LeaderAppend> appends, std::span<const AppendedBatch> appended);
+  struct Batches {
+    Bytes bytes;
+    Offset end;
+  };
+  // Batches from the one that begins at `start`: at least one, and at most `size_max` bytes otherwise. Nothing if that
+  // batch is not here.
+  [[nodiscard]] std::optional<Batches> read(Offset start, size_t size_max) const;
+  void drop_below(Offset offset);
+  void clear() { drop_below(Offset(INT64_MAX)); }
+
+ private:
+  struct Run {
+    Offset start;
+    Offset end;
+    Bytes bytes;
+  };
+
+  Memory& all_;
+  std::vector<Run> runs_;  // by offset; there may be gaps between them
+};
+
+}  // namespace ottla

@@ -1,0 +1,250 @@
+#include "core/replication/replica/log_maintenance.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "core/storage/cleanup/compaction_pass.h"
+#include "core/storage/cleanup/retention.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/replication/replica/data_directories.h"
+
+namespace ottla {
+namespace {
+
+// Whether a round of retention has nothing to do for the log, and need not load it.
+bool can_skip(const Log& log, Timestamp wall) {
+  switch (log.state()) {
+    case LogState::quarantined:
+    case LogState::offline: return true;
+    case LogState::loading: return false;
+    case LogState::ready: return log.size() == 0;
+    case LogState::dormant: break;
+  }
+  if (log.ends_known() && log.size() == 0) return true;
+  return !needs_retention(log, wall) && (!log.settings().compacts || is_compacted(log));
+}
+
+}  // namespace
+
+LogMaintenance::~LogMaintenance() = default;
+
+void LogMaintenance::begin(Instant now) {
+  const Compactor::Options options{.map_size_max =
+                                       std::min(map_size_max_ / directories_.size(),
+                                                static_cast<size_t>(node_.get(settings::kLogCleanerDedupeBufferSize)))};
+  for (LogDirectory* directory : directories_) cleaners_.push_back({Compactor(*directory, entropy_, options)});
+  // Shorter intervals cut the default delay, but an operator may rely on one that is set.
+  const bool is_delay_set = node_.source(settings::kLogInitialTaskDelayMs.name) != ConfigSource::default_config;
+  not_before_ = is_delay_set ? now + initial_delay() : now;
+  next_retention_ = std::max(not_before_, now + std::min(initial_delay(), retention_interval()));
+  next_search_ = std::max(not_before_, now + std::min(initial_delay(), compaction_interval()));
+}
+
+Duration LogMaintenance::initial_delay() const {
+  return Duration::from_ms(node_.get(settings::kLogInitialTaskDelayMs));
+}
+
+Duration LogMaintenance::retention_interval() const {
+  return Duration::from_ms(node_.get(settings::kLogRetentionCheckIntervalMs));
+}
+
+Duration LogMaintenance::compaction_interval() const {
+  return std::max(Duration::from_ms(node_.get(settings::kLogCleanerBackoffMs)), kStep);
+}
+
+void LogMaintenance::tick(ReplicaLookup& lookup, const Replicas& replicas, Instant now, Timestamp wall,
+                          bool is_clock_trusted) {
+  if (stopping_) return;
+  if (now >= next_retention_ || has_loaded_a_log()) {
+    if (!scan_.has_value()) scan_ = ScanPosition{};
+    scan_logs(lookup, now, wall);
+    next_retention_ = now + (scan_.has_value() ? kStep : retention_interval());
+  }
+  if (now >= next_search_) {
+    if (is_clock_trusted) search(replicas, now, wall);
+    next_search_ = now + (searched_count_ > 0 ? kStep : compaction_interval());
+  }
+  for (Cleaner& cleaner : cleaners_) {
+    if (!is_clock_trusted) cleaner.queue.clear();
+    if (cleaner.compactor.compacting() || cleaner.can_start())
+      cleaner.compactor.set_rate_max(node_.get(settings::kLogCleanerIoMaxBytesPerSecond));
+    cleaner.compactor.resume(now);
+    if (cleaner.can_start()) start_pass(lookup, cleaner, now, wall);
+    if (!cleaner.needs_search()) continue;
+    cleaner.has_worked = false;
+    next_search_ = std::min(next_search_, now + kStep);
+  }
+}
+
+Instant LogMaintenance::next_deadline() const {
+  if (stopping_) return Instant::never();
+  if (has_loaded_a_log()) return {};
+  Instant next = std::min(next_retention_, next_search_);
+  for (const Cleaner& cleaner : cleaners_) {
+    if (cleaner.can_start() || cleaner.needs_search()) return {};
+    next = std::min(next, cleaner.compactor.next_deadline());
+  }
+  return next;
+}
+
+// --- Retention
+
+Log* LogMaintenance::find_log(const TopicPartition& partition) const {
+  for (LogDirectory* directory : directories_) {
+    if (Log* log = directory->find(partition)) return log;
+  }
+  return nullptr;
+}
+
+bool LogMaintenance::has_loaded_a_log() const {
+  return std::ranges::any_of(loading_, [&](const TopicPartition& partition) {
+    const Log* log = find_log(partition);
+    return log == nullptr || log->state() != LogState::loading;
+  });
+}
+
+// Makes a step of the round. A log that has to be loaded first gets its turn when it is, and the round waits for it.
+void LogMaintenance::scan_logs(ReplicaLookup& lookup, Instant now, Timestamp wall) {
+  std::erase_if(loading_, [&](const TopicPartition& partition) {
+    Log* log = find_log(partition);
+    if (log != nullptr && log->state() == LogState::loading) return false;
+    if (Replica* replica = log != nullptr && log->state() == LogState::ready ? lookup.replica_of(*log) : nullptr) {
+      enforce_retention(*replica, now, wall);
+      if (log->settings().compacts) next_search_ = std::min(next_search_, now + kStep);
+    }
+    return true;
+  });
+
+  for (size_t count = 0; count < kLogsPerStepMax && loading_.size() < kLoadingMax;) {
+    if (scan_->directory == directories_.size()) {
+      if (loading_.empty()) scan_.reset();
+      return;
+    }
+    Log* log = directories_[scan_->directory]->next_after(scan_->after);
+    if (log == nullptr) {
+      *scan_ = ScanPosition{.directory = scan_->directory + 1};
+      continue;
+    }
+    scan_->after = log->partition();
+    ++count;
+    if (can_skip(*log, wall)) continue;
+    Replica* replica = lookup.replica_of(*log);
+    if (replica == nullptr) continue;
+    if (log->state() == LogState::ready) {
+      enforce_retention(*replica, now, wall);
+    } else {
+      loading_.push_back(log->partition());
+    }
+  }
+}
+
+bool LogMaintenance::needs(const Log& log, Offset high_watermark, Timestamp wall, Instant now) {
+  if (std::find(loading_.begin(), loading_.end(), log.partition()) != loading_.end()) return true;
+  return compactor_of(log).find_dirty(log, high_watermark, wall, now).has_value();
+}
+
+bool LogMaintenance::enforce_retention(Replica& replica, Instant now, Timestamp wall) {
+  LogDirectory& directory = *directories_[directory_of(replica.number())];
+  const auto gone = replica.enforce_retention(wall, now, directory.marks);
+  if (!gone.ok()) {
+    directory.sink.warn("could not delete old segments",
+                        {{"partition", replica.partition().text()}, {"reason", text(gone.error().code())}});
+    return false;
+  }
+  if (*gone == 0) return true;
+  directory.sink.info(
+      "deleted old segments",
+      {{"partition", replica.partition().text()}, {"segments", *gone}, {"log_start", replica.log_start().value()}});
+  return true;
+}
+
+std::string_view LogMaintenance::catch_up(Replica& replica, Instant now, Timestamp wall) {
+  if (replica.state() == ReplicaState::failed || replica.leader() == kNoBroker) return {};
+  if (!replica.ready() || cleaners_.empty()) return "the recovery";
+  Log& log = replica.log();
+  const auto is_aged = [&](Offset offset) { return offset < log.log_end() && log.added_age(offset) > Duration(); };
+  log.expire_producers(wall);
+  if (!is_aged(log.segment(0).base())) return {};
+
+  Compactor& compactor = compactor_of(log);
+  if (compactor.is_compacting(log)) return "the compaction";
+  if (is_aged(log.log_end() - 1) && !log.roll().ok()) return "a new segment";
+  // A segment is neither released nor compacted before it is synced.
+  if (log.flushed_end() < log.active().base()) {
+    if (!log.syncing()) log.request_flush();
+    return "a sync";
+  }
+  // Aged records may be above the high watermark, and so may the marker of their transaction.
+  const Offset stable = replica.last_stable_offset();
+  const bool is_behind =
+      is_aged(replica.high_watermark()) || (is_aged(stable) && stable < log.last_stable_offset(log.log_end()));
+  const bool compacts = log.settings().compacts;
+  if (is_behind && (compacts || replica.is_leader())) return "the high watermark";
+
+  if (compacts && !compactor.is_idle()) return "the compactor";
+  if (!enforce_retention(replica, now, wall)) return "the retention";
+  // The check brings the log start and the high watermark to the followers without delay.
+  (void)replica.request_leadership_check();
+  const bool is_done = !compacts || compactor.catch_up(log, replica.high_watermark(), replica.read_from(), wall, now);
+  return is_done ? "" : "the compaction";
+}
+
+// --- Compaction
+
+Compactor& LogMaintenance::compactor_of(const Log& log) { return cleaners_[directory_of(log.number())].compactor; }
+
+void LogMaintenance::search(const Replicas& replicas, Instant now, Timestamp wall) {
+  for (size_t work = 0; searched_count_ < replicas.size(); ++searched_count_, ++work) {
+    if (work >= kSearchedPerStepMax) return;
+    const Replica& replica = *replicas[searched_count_];
+    const Log& log = replica.log();
+    if (!replica.ready() || !log.settings().compacts) continue;
+    Cleaner& cleaner = cleaners_[directory_of(log.number())];
+    work += log.segment_count();
+    // The compacted end of a log rises when it has replaced its segments. Only a search after that can judge it.
+    if (cleaner.compactor.is_compacting(log)) {
+      cleaner.has_worked = true;
+    } else if (const auto range = cleaner.compactor.find_dirty(log, replica.high_watermark(), wall, now)) {
+      cleaner.found.push_back({range->overdue, range->dirty_ratio(), range->dirty_size, log.number()});
+    }
+  }
+  searched_count_ = 0;
+  for (Cleaner& cleaner : cleaners_) {
+    cleaner.queue = std::exchange(cleaner.found, {});
+    std::sort(cleaner.queue.begin(), cleaner.queue.end(), std::less<>());
+    cleaner.compactor.forget_removed_logs();
+  }
+}
+
+void LogMaintenance::start_pass(ReplicaLookup& lookup, Cleaner& cleaner, Instant now, Timestamp wall) {
+  if (Replica* replica = lookup.find(cleaner.queue.back().number); replica != nullptr && replica->ready()) {
+    // The rounds of retention may always meet a busy log while it replaces segments, and then release none.
+    if (replica->log().settings().deletes) enforce_retention(*replica, now, wall);
+    if (!cleaner.compactor.compact({replica->partition(), replica->high_watermark(), replica->read_from()}, wall, now))
+      return;
+    cleaner.has_worked |= cleaner.compactor.compacting();
+  }
+  cleaner.queue.pop_back();
+}
+
+LogMaintenance::CompactionStats LogMaintenance::compaction_stats() const {
+  CompactionStats stats;
+  for (const Cleaner& cleaner : cleaners_) {
+    cleaner.compactor.count_backlog(stats.backlog);
+    stats.passes_count += cleaner.compactor.passes_count();
+    stats.failed_passes_count += cleaner.compactor.failed_passes_count();
+  }
+  return stats;
+}
+
+bool LogMaintenance::completed(JobId id, Job& result, Instant now) {
+  return std::ranges::any_of(cleaners_, [&](Cleaner& cleaner) { return cleaner.compactor.completed(id, result, now); });
+}
+
+void LogMaintenance::stop() {
+  stopping_ = true;
+  for (Cleaner& cleaner : cleaners_) cleaner.compactor.stop();
+}
+
+}  // namespace ottla

@@ -1,0 +1,80 @@
+// The follower of one partition. It truncates its log until that is a prefix of the leader's, and then appends what the
+// leader sends. Logs are compared by leader epochs and end offsets, never by the high watermark (replication_rules.h).
+//
+//   requesting  the follower has sent its log end offset, and waits for the response
+//   truncating  the log is loading, because its tail is being removed
+//   open        batches arrive
+#pragma once
+
+#include <optional>
+
+#include "core/foundation/base/time.h"
+#include "core/storage/log/log.h"
+#include "core/replication/replica/replication_messages.h"
+
+namespace ottla {
+
+class PartitionFollower {
+ public:
+  PartitionFollower(BrokerId leader, LeaderEpoch epoch, const TopicId& topic, PartitionIndex index)
+      : leader_(leader), epoch_(epoch), topic_(topic), index_(index) {}
+
+  [[nodiscard]] BrokerId leader() const { return leader_; }
+  [[nodiscard]] bool follows(BrokerId leader, LeaderEpoch epoch) const { return leader == leader_ && epoch == epoch_; }
+
+  // The request that is due, which opens the stream `number`. The log is ready.
+  std::optional<ReplicationRequest::Partition> take_request(Log& log, StreamNumber number, int32_t partition_epoch,
+                                                            Instant now);
+  [[nodiscard]] bool is_current(const ReplicationResponse::Partition& response) const {
+    return response.stream.number == stream_ && stream_ != StreamNumber();
+  }
+  // The first offset at which the response would take records that differ from the leader's; none if it takes none.
+  [[nodiscard]] std::optional<Offset> find_divergence(const ReplicationResponse::Partition& response,
+                                                      const Log& log) const;
+  void on_response(const ReplicationResponse::Partition& response, Log& log, Instant now);
+  // Appends the batches. Returns false if they belong to an older stream, or if the follower has to send a new request.
+  bool on_batches(const ReplicationBatches::Partition& data, Log& log, Timestamp wall, Instant now);
+  // The progress to report to the leader: both ends, when either has changed.
+  std::optional<ReplicationProgress::Partition> take_progress(const Log& log);
+  // The log has changed, so an append that it has refused as not_ready may succeed now.
+  void on_log_notice(Instant now);
+  // The connection to the leader has closed.
+  void on_disconnect(Instant now);
+
+  [[nodiscard]] Instant next_deadline() const { return is_open_ ? Instant::never() : send_at_; }
+
+ private:
+  static constexpr Duration kBackoffMin = Duration::from_ms(10);
+
+  void retry_after(Instant now, Duration delay);
+  void retry_with_backoff(Instant now);  // the backoff doubles each time
+  void truncate(const ReplicationResponse::Partition& response, Log& log, Instant now);
+  void truncate_fully(const ReplicationResponse::Partition& response, Log& log, Instant now);
+  // Where the leader sends from.
+  [[nodiscard]] Offset next_offset(const Log& log) const { return start_inside_batch_.value_or(log.log_end()); }
+
+  const BrokerId leader_;
+  const LeaderEpoch epoch_;
+  const TopicId topic_;
+  const PartitionIndex index_;
+  StreamNumber stream_;
+  bool is_open_ = false;
+  bool awaits_log_ = false;
+  Instant send_at_;
+  Duration backoff_ = kBackoffMin;
+  std::optional<ReplicaEnds> reported_;
+  // A leadership check is confirmed only when the log start that came with it is durable. So a confirmation also tells
+  // the leader that no crash brings deleted records back here.
+  struct Check {
+    uint64_t number = 0;
+    Offset log_start{};
+  };
+  Check latest_check_;
+  Check awaited_check_;  // an earlier one, so that a log start that keeps rising delays no check for ever
+  uint64_t confirmed_check_ = 0;
+  uint64_t reported_check_ = 0;
+  // The leader's log starts here, within a batch. The local log is empty, and begins where that batch does.
+  std::optional<Offset> start_inside_batch_;
+};
+
+}  // namespace ottla

@@ -1,0 +1,241 @@
+// The replica of one partition on this broker, while it is in use: its leader, its ISR, its high watermark. It
+// is made when the partition is first used. An idle partition needs no more than its image and its dormant log.
+//
+// A replica leads or follows in an epoch that the image names. A leader appends, advances the high watermark
+// (replication_rules.h), and lets consumers read up to it. If the partition has no other replica, that is its own
+// durable end. A follower replicates its leader's log and high watermark.
+//
+// The two roles are in partition_leader.h and partition_follower.h, and replication_traffic.h carries their messages. A
+// partition with a single replica has neither, and pays nothing for them.
+//
+//   loading      the log is being recovered or truncated; requests wait for the notice that it is ready
+//   leading      appends and reads
+//   following    another broker leads; clients get not_leader_or_follower
+//   failed       the log is quarantined or offline: kafka_storage_error, and failure_reason() says why
+//
+// ReplicaManager owns it and may destroy it in apply() and tick(). So keep its number() and look it up again.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <queue>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/storage/log/log.h"
+#include "core/storage/log/replicated_log.h"
+#include "core/metadata/image.h"
+#include "core/foundation/model/errors.h"
+#include "core/replication/replica/leader_tail.h"
+#include "core/replication/replica/partition_follower.h"
+#include "core/replication/replica/partition_leader.h"
+#include "core/replication/replica/topic_settings.h"
+
+namespace ottla {
+
+class ReplicaLog;
+
+enum class ReplicaState : uint8_t { loading, leading, following, failed };
+std::string_view text(ReplicaState state);
+
+enum class Isolation : uint8_t { uncommitted, committed, log_end };  // log_end: for followers and old consumers
+
+enum class DiskState : uint8_t {
+  usable,
+  full,      // the metadata say that only its reserve is left
+  critical,  // less than half of the reserve is left, whatever the metadata say
+};
+
+// What the replicas of one broker share.
+struct ReplicaContext {
+  explicit ReplicaContext(LogSink& sink) : isr_changes(sink) {}
+
+  BrokerId self = kNoBroker;
+  Instant now;
+  IsrTimeouts isr_timeouts;
+  IsrChangeLog isr_changes;
+  SendWindows windows;
+  size_t replication_window_size = 0;  // as in ReplicaManager::Options
+  LeaderTail::Memory tails;
+  bool fetch_from_follower = false;  // as in ReplicaManager::Options
+  size_t catch_up_credit = 0;        // bytes that producers have added to what followers have to catch up with
+  std::vector<DiskState> disks;      // by data directory
+  std::vector<LogNumber> changed;    // replicas that changed, each once, in the order in which they did
+  std::vector<AlterIsrRequest> alter_isr_requests;  // to the controller
+  std::vector<LogNumber> diverged;                  // followers that may not truncate their logs yet (replica_repair.h)
+  std::vector<BrokerId> cut_off_from;               // see ReplicaManager::set_cut_off_from()
+  // When leaders and followers have to be polled, the earliest first. An entry counts if it is its replica's timer_.
+  using Timer = std::pair<Instant, LogNumber>;
+  std::priority_queue<Timer, std::vector<Timer>, std::greater<>> timers;
+
+  // As ReplicaManager::is_leader_uncertain().
+  [[nodiscard]] bool is_leader_uncertain(const PartitionImage& partition) const;
+};
+
+class Replica {
+ public:
+  Replica(ReplicaContext& context, Log& log, const TopicId& topic_id);
+  ~Replica();
+  Replica(const Replica&) = delete;
+  Replica& operator=(const Replica&) = delete;
+
+  [[nodiscard]] const TopicPartition& partition() const { return log_.partition(); }
+  [[nodiscard]] const TopicId& topic_id() const { return topic_id_; }
+  [[nodiscard]] LogNumber number() const { return log_.number(); }
+  [[nodiscard]] ReplicaState state() const;
+  [[nodiscard]] const std::string& failure_reason() const {
+    return failure_reason_.empty() ? log_.failure_reason() : failure_reason_;
+  }
+  [[nodiscard]] LeaderEpoch leader_epoch() const { return leader_epoch_; }
+  [[nodiscard]] BrokerId leader() const { return leader_; }
+  [[nodiscard]] bool is_leader() const { return leader_ == context_.self; }
+  [[nodiscard]] bool is_leader_uncertain() const {
+    return is_leader_uncertain_;
+  }  // see ReplicaManager::is_leader_uncertain()
+
+  // Why a client's request has to be refused, if so: not_leader_or_follower, kafka_storage_error, or, for a request
+  // that names a leader epoch (`claimed` is not -1), fenced_leader_epoch or unknown_leader_epoch. While the log is
+  // loading there is no error, and ready() is false.
+  [[nodiscard]] ErrorCode check_leader(LeaderEpoch claimed) const;
+  // Whether its log can be used, as a leader or a follower.
+  [[nodiscard]] bool ready() const { return epoch_begun_ && log_.state() == LogState::ready; }
+
+  // Fails with not_ready unless it leads and is ready. The caller has checked the batch (record/batch_check.h); its
+  // epoch is set here. For acks=all the caller looks at has_min_isr() first, and responds when high_watermark() is
+  // above the batch's last offset; for acks=1 it responds when durable_end() is. After no_space or io the next call may
+  // succeed.
+  LogResult<AppendedBatch> append(LeaderAppend append);
+  // As Log::append_together(): returns how many of the first batches one write has appended.
+  size_t append_together(std::span<LeaderAppend> appends, std::span<AppendedBatch> appended);
+  // Appends checked batches of another cluster at their own offsets, in this leader's epoch. After a failure, the
+  // batches before it are in the log.
+  LogResult<> append_mirrored(BytesView batches, Timestamp now);
+  // Whether the ISR has min.insync.replicas members, or all replicas of the partition if those are fewer.
+  [[nodiscard]] bool has_min_isr() const;
+
+  [[nodiscard]] Offset log_start() const { return log_.log_start(); }
+  [[nodiscard]] Offset log_end() const { return log_.log_end(); }
+  [[nodiscard]] Offset durable_end() const { return log_.durable_end(); }
+  // Never goes back, unless acknowledged records are lost to more faults than the topic's durability policy tolerates.
+  [[nodiscard]] Offset high_watermark() const { return high_watermark_; }
+  // False for a moment after an election: clients may have seen records above the new leader's high watermark, until
+  // that reaches the start of its epoch.
+  [[nodiscard]] bool is_high_watermark_current() const { return high_watermark_ >= epoch_start_; }
+  [[nodiscard]] Offset last_stable_offset() const { return log_.last_stable_offset(high_watermark_); }
+  // A partitioned leader may have been replaced, and then has stale state. Starts a leadership check with the replicas
+  // that may have been elected. Returns the check's number; 0: there is no such replica. The replica gives a notice
+  // when a check is confirmed.
+  uint64_t request_leadership_check();
+  [[nodiscard]] bool has_confirmed(uint64_t leadership_check) const {
+    return as_leader_ == nullptr || as_leader_->confirmed_leadership_check() >= leadership_check;
+  }
+  // Whether a consumer that wants the record at `offset` can be sent to this follower.
+  [[nodiscard]] bool can_serve(BrokerId follower, Offset offset) const {
+    return as_leader_ != nullptr && as_leader_->can_serve(follower, offset);
+  }
+  // Where a reader of this isolation stops.
+  [[nodiscard]] Offset readable_end(Isolation isolation) const;
+
+  // For reads, searches by time, epochs, producers, segments. Appends and truncations go through the replica.
+  [[nodiscard]] Log& log() { return log_; }
+  [[nodiscard]] const Log& log() const { return log_; }
+
+  // Raises the log start to `offset` for DeleteRecords; -1 means the high watermark, which is also the limit. Fails
+  // with not_ready while that is not known. An offset below the log start changes nothing. The new start is
+  // durable when Log::durable_log_start() has reached it.
+  LogResult<> delete_records(Offset offset);
+
+  // For the state machines that are built on internal topics. Lives as long as the replica. Its observer is called from
+  // ReplicaManager::take_change_events().
+  ReplicatedLog& replicated();
+
+ private:
+  friend class ReplicaLog;
+  friend class ReplicaManager;
+  friend class ReplicaRepair;
+  friend class LogMaintenance;
+  friend class ReplicationTraffic;
+
+  // --- Called by ReplicaManager and LogMaintenance
+  // The image's leader epoch must not be below leader_epoch().
+  void apply_image(const PartitionImage& image, const TopicSettings& settings);
+  void apply_settings(const TopicSettings& settings);
+  // Its log has changed, perhaps because `job` ended.
+  void on_log_notice(std::optional<JobId> job);
+  // The least offset that a follower still has to read. Compaction keeps tombstones from there on.
+  [[nodiscard]] Offset read_from() const { return as_leader_ == nullptr ? Offset(INT64_MAX) : as_leader_->read_from(); }
+  [[nodiscard]] bool has_other_replicas() const { return as_leader_ != nullptr || as_follower_ != nullptr; }
+  // Whether it follows, and has to send a request to its leader now.
+  [[nodiscard]] bool has_request_due() const;
+  // Requests an ISR change if one is due, and schedules the next poll.
+  void poll();
+  // Returns how many segments left the log.
+  LogResult<size_t> enforce_retention(Timestamp wall, Instant now, Marks& marks);
+
+  // --- Called by ReplicationTraffic
+  [[nodiscard]] PartitionLeader::LocalState local_state() const;
+  PartitionLeader::Chunk next_chunk(BrokerId follower, ReplicationWindow window, size_t size_max);
+  void on_progress(BrokerId follower, const ReplicationProgress::Partition& progress);
+  void on_batches(BrokerId leader, const ReplicationBatches::Partition& data, Timestamp wall);
+  void on_response(BrokerId leader, const ReplicationResponse::Partition& response);
+  void on_disconnect(BrokerId broker);
+
+  // Returns false if the response would take records that must be saved first, or not be taken at all.
+  bool may_truncate(const ReplicationResponse::Partition& response);
+
+  // Whether it was elected with a log that may lack committed records, and another replica may have them. It serves
+  // nothing then, because the followers would truncate these records. ReplicaRepair ends that.
+  [[nodiscard]] bool hands_over() const;
+  [[nodiscard]] DiskState disk_state() const;
+  // Whether this follower takes no batches because its disk is full. It goes on while the ISR needs it.
+  [[nodiscard]] bool waits_for_space() const;
+  void on_appended(std::span<const LeaderAppend> appends, std::span<const AppendedBatch> appended);
+  void on_log_grown(size_t size);
+  void update_role(const PartitionImage& image, bool is_new_epoch);
+  void begin_epoch();
+  void advance();
+  void follow_log_start(Offset leaders);
+  void follow_high_watermark(Offset leaders);
+  void raise_high_watermark(Offset offset);
+  void mark_changed();
+
+  ReplicaContext& context_;
+  Log& log_;
+  const TopicId topic_id_;
+  std::string failure_reason_;  // the replica's own; the log's is in log_.failure_reason()
+
+  BrokerId leader_ = kNoBroker;
+  LeaderEpoch leader_epoch_ = kNoLeaderEpoch;
+  LeaderEpoch last_unclean_epoch_ = kNoLeaderEpoch;
+  int32_t partition_epoch_ = -1;
+  int32_t min_isr_ = 1;
+  bool is_leader_uncertain_ = false;
+  bool in_isr_ = false;                             // this broker is in the ISR
+  bool is_isr_large_enough_ = false;                // for min.insync.replicas
+  std::unique_ptr<PartitionLeader> as_leader_;      // while it leads and there are other replicas
+  std::unique_ptr<PartitionFollower> as_follower_;  // while another one leads
+  Offset high_watermark_;
+  Offset epoch_start_;        // where the log ended when this broker began to lead
+  bool epoch_begun_ = false;  // the log is ready for leader_epoch_, and knows that it began if this broker leads
+  bool changed_ = false;      // is listed in context_.changed
+  Instant timer_ = Instant::never();  // its earliest entry in context_.timers
+  uint64_t disconnects_seen_ = 0;     // of those that ReplicaManager has counted
+  size_t index_ = 0;                  // in ReplicaManager's list
+  bool awaits_traffic_ = false;       // is queued in ReplicationTraffic
+  std::optional<Instant> last_used_;  // when a request last asked for it; empty if only maintenance did
+
+  // The truncation that the leader of this epoch asks for, if that has to wait for ReplicaRepair.
+  struct BlockedTruncation {
+    Offset offset;
+    TruncationVerdict verdict = TruncationVerdict::refuse;  // `truncate` once there is a copy
+    Instant judged_at{};
+  };
+  std::unique_ptr<BlockedTruncation> blocked_;
+
+  std::unique_ptr<ReplicaLog> replicated_;
+};
+
+}  // namespace ottla

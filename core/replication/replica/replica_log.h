@@ -1,0 +1,55 @@
+// A replica as the log that a state machine is built on (replicated_log.h). Its observer is notified of changes by
+// notify_observer(), which only ReplicaManager::take_change_events() calls.
+#pragma once
+
+#include <optional>
+#include <utility>
+
+#include "core/storage/log/read/records_reader.h"
+#include "core/storage/log/replicated_log.h"
+#include "core/replication/replica/replica.h"
+
+namespace ottla {
+
+class ReplicaLog final : public ReplicatedLog {
+ public:
+  explicit ReplicaLog(Replica& replica) : replica_(replica) {}
+
+  LogResult<Appended> append(LeaderEpoch expected_epoch, Bytes batch) override {
+    return append_marker(expected_epoch, std::move(batch), 0);
+  }
+  LogResult<Appended> append_marker(LeaderEpoch expected_epoch, Bytes marker, int16_t transaction_version) override;
+  LogResult<std::optional<Records>> read(Offset offset, size_t size_max) override;
+
+  [[nodiscard]] Offset log_start() const override { return replica_.log_start(); }
+  [[nodiscard]] Offset log_end() const override { return replica_.log_end(); }
+  [[nodiscard]] Offset durable_end() const override { return replica_.durable_end(); }
+  [[nodiscard]] Offset committed_end() const override { return replica_.high_watermark(); }
+  [[nodiscard]] Offset last_stable_offset() const override { return replica_.last_stable_offset(); }
+  [[nodiscard]] std::optional<LeaderEpoch> leading() const override;
+
+  LogResult<> drop_prefix(Offset end) override;
+  void observe(Observer* observer) override;
+
+  // A job of the replica's log ended.
+  void job_ended(JobId id) { reader_.job_ended(id); }
+  // Notifies the observer of what has changed since the last call.
+  void notify_observer();
+
+ private:
+  Replica& replica_;
+  Observer* observer_ = nullptr;
+  std::optional<LeaderEpoch> notified_epoch_;
+  Offset notified_committed_;
+  bool notified_failure_ = false;
+  std::optional<Offset> deferred_read_;  // a read that came while the log was not ready
+  // While the observer reads the log after it has gained the leadership.
+  struct Load {
+    Offset end;
+    Offset removed_tombstones_end;  // of the log, when the load began
+  };
+  std::optional<Load> load_;
+  RecordsReader reader_;
+};
+
+}  // namespace ottla

@@ -1,0 +1,170 @@
+// Puts replicas whose logs have failed back into service.
+//
+//   a follower     reports its failure to the controller, which takes it out of the ISR in a new leader epoch. If it is
+//                  damaged, it then sets its folder aside, and copies the partition anew. The folder is deleted when the
+//                  replica is in the ISR again
+//   a leader       resigns if another replica can be elected (partition_leader.h), and is a follower then
+//   the last one   in the ISR and the ELR is never dropped. It finds its gaps, asks all other replicas for their batches,
+//                  and mends its log (core/storage/log/salvage.h). The others answer from their logs and from the folders that
+//                  they have set aside. So a record is lost only if it is damaged on all replicas
+//
+// The last replica waits until all others have answered, and a partition's only replica stays quarantined: an operator
+// may have a disk or a backup. A leader whose recovery has truncated its log waits for a replica that has more
+// (Replica::hands_over()). With unclean.leader.election.enable all three go on with what there is.
+//
+// It also deals with a follower whose leader lacks records that may have been acknowledged (judge_truncation()). Either
+// the follower asks the controller for another leader. Or it copies the records into a folder, and writes a loss report,
+// before it truncates them.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/storage/log/log_directory.h"
+#include "core/storage/log/salvage.h"
+#include "core/storage/log/tail_copy.h"
+#include "core/foundation/model/settings_values.h"
+#include "core/replication/replica/replica.h"
+
+namespace ottla {
+
+enum class DamageState : uint8_t { damaged, copying, repaired, lost, ahead };
+std::string_view text(DamageState state);
+
+struct DamageReport {
+  std::string partition;
+  DamageState state = DamageState::damaged;
+  std::string reason;
+};
+
+class ReplicaRepair {
+ public:
+  class Owner {
+   public:
+    virtual ~Owner() = default;
+    virtual Replica* find(LogNumber number) = 0;
+    // Destroys the log's replica, calls `change`, and makes the replica anew with the log that is there then.
+    virtual void replace_log(Log& log, const std::function<void()>& change) = 0;
+  };
+
+  ReplicaRepair(Owner& owner, ReplicaContext& context, std::vector<LogDirectory*> directories,
+                const SettingValues& node, Jobs& jobs, LogSink& sink);
+
+  void on_log_notice(const Replica& replica);
+  // Returns false if the folder that it has set aside has committed records which its leader lacks.
+  bool on_joined_isr(const Replica& replica);
+  void on_report_result(LogNumber log);
+  void on_removed(const TopicPartition& partition) { found_.erase(partition); }
+  void on_image() { next_step_ = std::min(next_step_, context_.now); }
+  void tick(const MetadataImage& image, Timestamp wall);
+  [[nodiscard]] Instant next_deadline() const {
+    if (!context_.diverged.empty()) return context_.now;
+    return failed_.empty() && truncated_.empty() && diverged_.empty() ? Instant::never() : next_step_;
+  }
+  void receive(BrokerId from, const RepairMessage& message, const MetadataImage& image);
+  void drain_messages(std::vector<ReplicationEnvelope>& out);
+  bool completed(JobId id, Job& result);
+
+  // What was found since the start, and the losses whose report files still exist.
+  std::vector<DamageReport> reports(size_t directory);
+  [[nodiscard]] uint64_t damaged_count() const { return damaged_count_; }
+  [[nodiscard]] uint64_t repaired_count() const { return repaired_count_; }
+  [[nodiscard]] uint64_t refused_count() const { return refused_count_; }  // of truncations
+
+ private:
+  struct Failed {
+    LeaderEpoch epoch;  // in which it was found
+    Instant next_try{};
+    bool is_reporting = false;  // the controller's response has not come
+  };
+  // A log that may lack committed records.
+  struct Truncated {
+    Instant waits_since = Instant::never();  // as the leader
+    bool is_late = false;
+  };
+  // A follower whose truncation is blocked.
+  struct Diverged {
+    LeaderEpoch epoch;
+    Instant since{};
+    Instant next_try{};
+    bool has_refused = false;
+    bool is_reporting = false;
+  };
+  struct Copying {
+    JobId job;
+    LogNumber log;
+    LeaderEpoch epoch;
+    Offset start;
+  };
+  struct Found {
+    size_t directory = 0;
+    DamageState state = DamageState::damaged;
+    std::string reason;
+    bool is_mended = false;  // and not loaded since
+    bool is_stuck = false;   // its folder could not be set aside
+    // The last record in that folder which is known to be committed.
+    Offset committed_last{-1};
+    LeaderEpoch committed_epoch = kNoLeaderEpoch;
+  };
+  struct Loss {
+    size_t directory = 0;
+    std::string file;
+    DamageReport report;
+  };
+  // Of one log at a time.
+  struct Salvage {
+    LogNumber log;
+    std::optional<JobId> job{};
+    std::optional<LogSurvey> survey{};
+    bool is_mended = false;
+    Instant began{};
+    Instant next_request{};
+    std::map<BrokerId, std::vector<OffsetRange>> unanswered{};  // the next range last
+    std::map<Offset, Bytes> donated{};
+    size_t donated_size = 0;
+  };
+  struct Extraction {
+    JobId job;
+    BrokerId asker;
+    RepairMessage response;
+  };
+
+  [[nodiscard]] bool accepts_loss(const MetadataImage& image, const TopicImage& topic) const;
+  void step(Replica& replica, Truncated& truncated, const MetadataImage& image);
+  // Returns whether it has changed files.
+  bool step(Replica& replica, Failed& failed, const MetadataImage& image, Timestamp wall);
+  void discard(Replica& replica);
+  void step(Replica& replica, Diverged& diverged, const MetadataImage& image, Timestamp wall);
+  void refuse_truncation(const Replica& replica, Diverged& diverged, const PartitionImage& partition);
+  void on_tail_copied(const TailCopy& job);
+  void continue_salvage(Replica& replica, const PartitionImage& partition, bool may_lose, Timestamp wall);
+  void give_up_salvage(std::string_view why);
+  void on_response(BrokerId from, const RepairMessage& response);
+  void note_loss(size_t directory, std::string file);
+  void note_repaired(const TopicPartition& partition, Found& found);
+
+  Owner& owner_;
+  ReplicaContext& context_;
+  std::vector<LogDirectory*> directories_;
+  const SettingValues& node_;
+  Jobs& jobs_;
+  LogSink& sink_;
+  std::map<LogNumber, Failed> failed_;
+  std::map<LogNumber, Truncated> truncated_;
+  std::map<LogNumber, Diverged> diverged_;
+  std::optional<Copying> copying_;         // one at a time
+  std::map<TopicPartition, Found> found_;  // at most one for each replica
+  std::vector<Loss> losses_;
+  std::optional<Salvage> salvage_;
+  std::optional<Extraction> extraction_;
+  std::vector<ReplicationEnvelope> outbox_;
+  Instant next_step_;
+  uint64_t damaged_count_ = 0;
+  uint64_t repaired_count_ = 0;
+  uint64_t refused_count_ = 0;
+};
+
+}  // namespace ottla

@@ -1,0 +1,131 @@
+// Sends and receives the replication messages of this broker (replication_messages.h). It batches many partitions into
+// few messages, and stays within the followers' flow control windows.
+//
+// The leader's side keeps no queue of batches for a follower. It queues the partitions that have something to send.
+//
+// A turn looks only at partitions and peers that have work, and does a bounded amount of it. Received messages, changed
+// replicas and each of the two windows have a budget of their own. What is left continues in the next turn, in order.
+#pragma once
+
+#include <array>
+#include <deque>
+#include <map>
+#include <vector>
+
+#include "core/foundation/base/token_bucket.h"
+#include "core/foundation/base/turn_budget.h"
+#include "core/foundation/model/settings_values.h"
+#include "core/replication/replica/replica.h"
+#include "core/replication/replica/replication_messages.h"
+
+namespace ottla {
+
+class ReplicationTraffic {
+ public:
+  class ReplicaLookup {
+   public:
+    virtual ~ReplicaLookup() = default;
+    virtual Replica* find(LogNumber number) = 0;
+    // Only if it is in use.
+    virtual Replica* find(const TopicId& topic, PartitionIndex index) = 0;
+  };
+
+  // The arguments outlive this object.
+  ReplicationTraffic(ReplicaLookup& replicas, ReplicaContext& context, const SettingValues& node,
+                     int64_t turn_work_max);
+
+  // Begins a turn, and continues with the messages that earlier turns have left.
+  void tick(Timestamp wall);
+  // The replica has changed, so it may have messages to send at the end of the turn.
+  void changed(LogNumber number);
+  void receive(BrokerId from, const ReplicationMessage& message);
+  // Messages in flight are lost, and so are those that wait here. The owner notifies the replicas.
+  void peer_closed(BrokerId peer);
+
+  // Appends the messages to send, at the end of a turn. `broker_epoch` is this broker's.
+  void drain_messages(int64_t broker_epoch, std::vector<ReplicationEnvelope>& out);
+  // When the next turn is due, for work that is left or a message that was delayed.
+  [[nodiscard]] Instant next_deadline() const;
+  [[nodiscard]] int64_t work() const;  // since tick()
+  // For how long the rate for catching up has held batches back, since the start.
+  [[nodiscard]] Duration throttled_time() const { return throttled_time_; }
+
+ private:
+  struct Window {
+    SendWindow* bytes = nullptr;     // in ReplicaContext::windows
+    std::deque<LogNumber> waiting;   // partitions that have something to send to it
+    Instant due = Instant::never();  // when the first of them is due
+    bool is_listed = false;          // in Sender::followers
+  };
+  struct Peer {
+    std::array<Window, kReplicationWindowCount> windows;
+    ReplicationResponse responses;
+    // At most so many bytes of producer state are in flight. They end at this count of the window for catching up.
+    size_t producers_size = 0;
+    uint64_t producers_end = 0;
+    // To a leader: this broker's requests and progress, with the number of bytes that it has received.
+    ReplicationRequest requests;
+    ReplicationProgress progress;
+    std::array<uint64_t, kReplicationWindowCount> reported_received{};
+    bool is_listed = false;  // in to_notify_
+  };
+  // Serves one of the two windows of all followers.
+  struct Sender {
+    TurnBudget budget;
+    std::deque<BrokerId> followers{};  // for which partitions wait, in the order of their turns
+    TokenBucket throttle{};            // of the rates for catching up
+    Duration cost_of_mib{};            // at the rates with which its debt was computed
+  };
+  struct Received {
+    BrokerId from;
+    ReplicationMessage message;
+    size_t next = 0;  // the partitions before this one are done
+  };
+
+  // Bytes that a follower has received, and does not report yet: follower.replication.throttled.rate.
+  struct Withheld {
+    BrokerId leader;
+    size_t size = 0;
+  };
+
+  [[nodiscard]] Instant next_report() const;
+  // Returns false if the budget ends before the message does.
+  bool handle(BrokerId from, const ReplicationMessage& message, size_t& next);
+  void handle(BrokerId from, const ReplicationRequest& request, const ReplicationRequest::Partition& partition);
+  void handle(BrokerId from, const ReplicationResponse& response, const ReplicationResponse::Partition& partition);
+  void handle(BrokerId from, const ReplicationBatches& data, const ReplicationBatches::Partition& partition);
+  void handle(BrokerId from, const ReplicationProgress& progress, const ReplicationProgress::Partition& partition);
+  void on_bytes_received(BrokerId follower, const ReplicationProgress& progress);
+
+  Peer& peer_of(BrokerId id);
+  // The peer, to which a request, a response or progress is sent at the end of the turn.
+  Peer& notify(BrokerId id);
+  void schedule(BrokerId follower, ReplicationWindow which, Window& window);
+  void gather(Replica& replica);
+  // Returns when it has to be called again.
+  Instant serve_followers(ReplicationWindow which, std::vector<ReplicationEnvelope>& out);
+  void send_batches(BrokerId to, ReplicationWindow which, Window& window, std::vector<ReplicationEnvelope>& out);
+  [[nodiscard]] bool may_send(const Sender& sender) const {
+    return sender.budget.has_left() && sender.throttle.paid_until() <= context_.now;
+  }
+  static bool can_send(const Window& window) { return !window.waiting.empty() && window.bytes->has_room(); }
+
+  ReplicaLookup& replicas_;
+  ReplicaContext& context_;
+  const SettingValues& node_;
+  std::map<BrokerId, Peer> peers_;
+  TurnBudget receive_budget_;
+  std::deque<Received> inbox_;
+  TurnBudget gather_budget_;
+  std::deque<LogNumber> changed_;
+  std::vector<BrokerId> to_notify_;
+  std::array<Sender, kReplicationWindowCount> senders_;
+  std::deque<Withheld> withheld_;
+  TokenBucket follower_throttle_;  // has paid for the bytes that were reported
+  Instant send_at_ = Instant::never();
+  Duration throttled_time_{};
+  StreamNumber last_stream_;
+  Timestamp wall_;
+};
+
+}  // namespace ottla

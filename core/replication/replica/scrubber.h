@@ -1,0 +1,64 @@
+// Checks the stored records of a data directory against their checksums, so that damage is found before a reader or a
+// failover needs them. Damage quarantines a log, and ReplicaRepair takes over.
+//
+// A pass over all logs begins ottla.scrub.interval.ms after the last one has ended. The file `ottla.scrub` has that
+// time, so restarts neither put a pass off for ever nor repeat it. Logs that were requested come first. One job runs at a
+// time, for a piece of a segment, at ottla.scrub.bytes.per.second.
+#pragma once
+
+#include <optional>
+#include <set>
+
+#include "core/storage/log/log_directory.h"
+#include "core/replication/replica/log_maintenance.h"
+
+namespace ottla {
+
+class Scrubber {
+ public:
+  Scrubber(LogDirectory& logs, const SettingValues& node, Instant now) : logs_(logs), node_(node), started_(now) {}
+
+  void request(const TopicPartition& partition) { requested_.insert(partition); }
+  void tick(LogMaintenance::ReplicaLookup& lookup, Instant now, Timestamp wall);
+  [[nodiscard]] Instant next_deadline() const;
+  // To be called for every job, before its owner takes the result.
+  void job_ended(JobId id, const Job& result, Instant now);
+
+  [[nodiscard]] size_t requested_count() const {
+    return requested_.size() + (cursor_ && cursor_->is_requested ? 1 : 0);
+  }
+  [[nodiscard]] int64_t checked_size() const { return checked_size_; }
+  [[nodiscard]] uint64_t pass_count() const { return pass_count_; }
+
+ private:
+  struct Cursor {
+    TopicPartition partition;
+    bool is_requested = false;
+    std::optional<Offset> end{};  // of the log when its scrub began: a scrub must not chase producers
+    Offset base{0};               // of the segment
+    int64_t position = 0;
+    int64_t piece_size = 0;
+    int failure_count = 0;  // of that piece
+  };
+
+  void begin_pass_if_due(Instant now, Timestamp wall);
+  // Returns false if there is none.
+  bool take_next_log(Timestamp wall);
+  // Returns false if the log is done.
+  bool continue_log(LogMaintenance::ReplicaLookup& lookup, Instant now);
+  void on_failure(Log& log, IoError error);
+
+  LogDirectory& logs_;
+  const SettingValues& node_;
+  const Instant started_;
+  std::set<TopicPartition> requested_;
+  std::optional<TopicPartition> pass_;      // the last log that the running pass has taken
+  std::optional<Timestamp> last_pass_end_;  // none: the file was not read yet
+  std::optional<Cursor> cursor_;
+  std::optional<JobId> job_;
+  Instant next_step_;
+  int64_t checked_size_ = 0;
+  uint64_t pass_count_ = 0;
+};
+
+}  // namespace ottla

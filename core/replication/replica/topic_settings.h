@@ -1,0 +1,27 @@
+// The settings that a replica needs, parsed once and shared by all partitions of a topic. Topics that set nothing share
+// one object.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "core/foundation/base/log_sink.h"
+#include "core/storage/log/log_settings.h"
+#include "core/metadata/image.h"
+#include "core/foundation/model/settings_values.h"
+
+namespace ottla {
+
+struct TopicSettings {
+  LogSettingsPtr log;
+  int32_t min_isr = 1;  // see min_isr_of()
+};
+using TopicSettingsPtr = std::shared_ptr<const TopicSettings>;
+
+TopicSettingsPtr topic_settings(const SettingValues& topic, const SettingValues& node);
+
+// The values of a topic that sets `configs` (null: nothing), over the node's. A setting that cannot be read is logged
+// and left out, since the metadata log may hold settings that only another implementation knows.
+SettingValues topic_values(const ConfigMap* configs, const SettingValues& node, SettingProfile profile, LogSink& sink);
+
+}  // namespace ottla

@@ -1,0 +1,96 @@
+// Requests that wait until the log is committed up to some offset. They are released in the order in which they came,
+// and none waits for longer than its deadline.
+//
+// The offsets never fall from one request to the next: each request has seen everything that was written before.
+#pragma once
+
+#include <algorithm>
+#include <deque>
+#include <utility>
+#include <vector>
+
+#include "core/foundation/base/assert.h"
+#include "core/foundation/base/time.h"
+#include "core/foundation/model/ids.h"
+
+namespace ottla {
+
+template <class Request>
+class CommitQueue {
+ public:
+  void push(Offset until, Instant deadline, Request request) {
+    OTTLA_ASSERT(waiting_.empty() || until >= waiting_.back().until, until);
+    earliest_ = waiting_.empty() ? deadline : std::min(earliest_, deadline);
+    waiting_.push_back({until, deadline, std::move(request)});
+  }
+
+  [[nodiscard]] size_t size() const { return waiting_.size(); }
+  // No later than the first deadline. It may be earlier: the deadline of a request that has left the queue.
+  [[nodiscard]] Instant next_deadline() const { return waiting_.empty() ? Instant::never() : earliest_; }
+
+  // Everything below `end` is committed. `done` may lead to the client's next request, which may join the queue: so the
+  // queue is checked again each time.
+  template <class Done>
+  void release(Offset end, Done&& done) {
+    release(end, [](const Request&) { return true; }, done);
+  }
+  // The same, up to the first request that must wait for something else.
+  template <class IsReady, class Done>
+  void release(Offset end, const IsReady& is_ready, Done&& done) {
+    while (!waiting_.empty() && waiting_.front().until <= end && is_ready(waiting_.front().request)) {
+      Request request = std::move(waiting_.front().request);
+      waiting_.pop_front();
+      done(std::move(request));
+    }
+  }
+
+  template <class Late>
+  void expire(Instant now, Late&& late) {
+    if (now < next_deadline()) return;
+    take([&](const Waiting& waiting) { return waiting.deadline <= now; }, late);
+  }
+
+  // Everything from `end` on is lost. A request that waits for `end` itself has seen nothing of that, and stays.
+  template <class Lost>
+  void refuse_above(Offset end, Lost&& lost) {
+    take([&](const Waiting& waiting) { return waiting.until > end; }, lost);
+  }
+  template <class Which, class Lost>
+  void refuse(const Which& which, Lost&& lost) {
+    take([&](const Waiting& waiting) { return which(waiting.request); }, lost);
+  }
+  template <class Lost>
+  void refuse_all(Lost&& lost) {
+    take([](const Waiting&) { return true; }, lost);
+  }
+
+ private:
+  struct Waiting {
+    Offset until;
+    Instant deadline;
+    Request request;
+  };
+
+  // The requests leave the queue before `call` gets them, because `call` may use the queue.
+  template <class IsTaken, class Call>
+  void take(const IsTaken& is_taken, Call& call) {
+    std::vector<Request> taken;
+    std::deque<Waiting> kept;
+    earliest_ = Instant::never();
+    for (Waiting& waiting : waiting_) {
+      if (is_taken(waiting)) {
+        taken.push_back(std::move(waiting.request));
+      } else {
+        earliest_ = std::min(earliest_, waiting.deadline);
+        kept.push_back(std::move(waiting));
+      }
+    }
+    waiting_ = std::move(kept);
+    for (Request& request : taken) call(std::move(request));
+  }
+
+  std::deque<Waiting> waiting_;
+  Instant earliest_ = Instant::never();
+};
+
+}  // namespace ottla

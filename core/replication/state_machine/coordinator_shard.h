@@ -1,0 +1,179 @@
+// A CoordinatorShard is the replicated state machine of one partition of __consumer_offsets or __transaction_state. It
+// runs in the runtime (coordinator_runtime.h). It decides by its hard state, but never changes that directly. It writes
+// records, and only their replay changes hard state, both now and after every load. So a coordinator knows exactly what
+// its log says, after every prefix.
+//
+//   hard state   lies in TimelineMaps; only replay() and replay_end_transaction_marker() change it
+//   soft state   sessions and waiting requests; on_loaded() and on_rolled_back() make it from the hard state
+//   timers       there are none: a shard reports when it needs its next tick
+//
+// An operation reads the newest hard state, writes what it has decided (CoordinatorWriter::write), and gives its reply
+// to the writer. The reply goes out when everything that was written so far is committed, because the operation may
+// have looked at all of it. An operation that reads only committed state may respond at once.
+//
+// A shard is made for one leadership and ends with it.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/time.h"
+#include "core/foundation/base/turn_budget.h"
+#include "core/foundation/model/errors.h"
+#include "core/foundation/model/ids.h"
+#include "core/foundation/model/limits.h"
+#include "core/replication/state_machine/coordinator_memory.h"
+#include "core/replication/state_machine/timeline.h"
+
+namespace ottla {
+
+// The response channel to a client. It is used once: send() sends the response that was prepared, refuse() an error in
+// its place. A reply may also be destroyed unused, when its client has gone.
+class Reply {
+ public:
+  virtual ~Reply() = default;
+  virtual void send() = 0;
+  virtual void refuse(ErrorCode error) = 0;
+  // The client, for log lines. Empty if it is not known.
+  [[nodiscard]] virtual std::string user() const { return {}; }
+  // The user who owns the state that the operation makes. Empty for an anonymous client.
+  [[nodiscard]] virtual std::string_view owner() const { return {}; }
+};
+using ReplyPtr = std::unique_ptr<Reply>;
+
+// Decides whether an operation may make the state grow (coordinator_memory.h).
+struct StateAdmission {
+  StateGrowth growth = StateGrowth::progress;
+  const Reply* client = nullptr;
+  ErrorCode refusal = ErrorCode::group_max_size_reached;  // progress gets coordinator_not_available, and is retried
+};
+
+// The records of one operation, which are written together or not at all. Adding a record copies its key and value.
+class CoordinatorRecords {
+ public:
+  struct View {
+    BytesView key;
+    std::optional<BytesView> value;  // nothing: a tombstone
+  };
+
+  // `write_key` and `write_value` each get a buffer, and append their bytes to it.
+  template <class WriteKey, class WriteValue>
+  void add(WriteKey&& write_key, WriteValue&& write_value) {
+    write_key(bytes_);
+    const size_t key_end = bytes_.size();
+    write_value(bytes_);
+    record_bounds_.push_back({key_end, bytes_.size(), false});
+  }
+  template <class WriteKey>
+  void add_tombstone(WriteKey&& write_key) {
+    write_key(bytes_);
+    record_bounds_.push_back({bytes_.size(), bytes_.size(), true});
+  }
+
+  [[nodiscard]] size_t size() const { return record_bounds_.size(); }
+  [[nodiscard]] bool empty() const { return record_bounds_.empty(); }
+  [[nodiscard]] View operator[](size_t index) const;
+  // An upper bound for the space that the records take in a batch.
+  [[nodiscard]] size_t size_in_batch() const;
+  // No batch can hold them, so there is no point in adding more.
+  [[nodiscard]] bool is_oversized() const { return bytes_.size() > limits::kMaxMessageBytesDefault; }
+  // Records that need not be written together should be written now.
+  [[nodiscard]] bool is_large() const { return bytes_.size() > limits::kMaxMessageBytesDefault / 2; }
+  void clear();
+
+  StateAdmission admission;
+
+ private:
+  struct RecordBounds {
+    size_t key_end;
+    size_t value_end;
+    bool tombstone;
+  };
+  BytesBuffer bytes_;
+  std::vector<RecordBounds> record_bounds_;
+};
+
+// The transaction that a record belongs to. Most records belong to none.
+struct ProducerIdAndEpoch {
+  ProducerId producer = kNoProducer;
+  ProducerEpoch epoch = kNoProducerEpoch;
+  friend bool operator==(const ProducerIdAndEpoch&, const ProducerIdAndEpoch&) = default;
+};
+
+class CoordinatorWriter {
+ public:
+  virtual ~CoordinatorWriter() = default;
+  // Writes all the records, or none of them. Without an error they have been replayed. They may still be lost; then
+  // on_rolled_back() is called. message_too_large: they are more than one batch can hold, and nothing has happened.
+  // Records that make the state grow may be refused as by admit().
+  virtual ErrorCode write(const CoordinatorRecords& records, const ProducerIdAndEpoch& transaction = {}) = 0;
+  // Sends the reply when everything written so far is committed. Refuses it when that is lost or takes too long.
+  virtual void respond(ReplyPtr reply) = 0;
+  // The epoch in which this node leads the partition.
+  [[nodiscard]] virtual LeaderEpoch epoch() const = 0;
+  // For work that nobody waits for, such as expiration. What does not fit continues in the next tick.
+  virtual TurnBudget& budget() = 0;
+  virtual CoordinatorMemory& memory() = 0;
+  // Checks that there is room for `size` more bytes. Otherwise reports the limit, and returns the error for the client.
+  virtual ErrorCode admit(const StateAdmission& admission, size_t size) = 0;
+};
+
+// The error for the client when CoordinatorWriter::write refused its operation. message_too_large would speak of a
+// batch that the client sent, but this batch is ours; `too_large` is what the operation returns instead.
+[[nodiscard]] constexpr ErrorCode client_error_of_write(ErrorCode error,
+                                                        ErrorCode too_large = ErrorCode::unknown_server_error) {
+  return error == ErrorCode::message_too_large ? too_large : error;
+}
+
+struct ReplayedRecord {
+  Offset offset;
+  Timestamp timestamp;
+  BytesView key;
+  std::optional<BytesView> value;
+  ProducerIdAndEpoch transaction;
+};
+
+class CoordinatorShard {
+ public:
+  virtual ~CoordinatorShard() = default;
+
+  // --- Hard state
+  // False: the record is of an unknown kind, probably written by a newer version. It is ignored.
+  virtual bool replay(const ReplayedRecord& record) = 0;
+  virtual void replay_end_transaction_marker(const ProducerIdAndEpoch& transaction, bool committed) {
+    (void)transaction;
+    (void)committed;
+  }
+
+  // --- Soft state
+  // The hard state is complete. Operations may follow.
+  virtual void on_loaded(Instant now, Timestamp wall) = 0;
+  // Records that could not be appended are gone from the hard state again. The shard refuses the requests that wait in
+  // its soft state and rebuilds that state, because it may rest on those records.
+  virtual void on_rolled_back(ErrorCode reason) = 0;
+  // The shard ends, and refuses the requests that wait in its soft state.
+  virtual void on_unloaded(ErrorCode reason) = 0;
+
+  virtual void tick(Instant now, Timestamp wall) = 0;
+  [[nodiscard]] virtual Instant next_deadline() const = 0;
+  // Whether it has asked another module for something, and gets the result directly. It is ticked in every turn then.
+  // Otherwise it is ticked only at its deadline, and before an operation.
+  [[nodiscard]] virtual bool awaits_results() const { return false; }
+
+  // A test has advanced time (core/foundation/model/time_advances.h). The next ticks expire what is old enough now.
+  virtual void expire_now() {}
+  // Whether some of the records for that have yet to be written.
+  [[nodiscard]] virtual bool is_expiring() const { return false; }
+};
+
+class CoordinatorShardFactory {
+ public:
+  virtual ~CoordinatorShardFactory() = default;
+  // Both outlive the shard.
+  virtual std::unique_ptr<CoordinatorShard> make(Timeline& timeline, CoordinatorWriter& writer) = 0;
+};
+
+}  // namespace ottla

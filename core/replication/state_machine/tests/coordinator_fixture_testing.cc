@@ -1,0 +1,73 @@
+#include "core/replication/state_machine/tests/coordinator_fixture_testing.h"
+
+#include <gtest/gtest.h>
+#include <algorithm>
+
+#include "core/foundation/base/assert.h"
+
+namespace ottla::coordinator_testing {
+
+void CoordinatorFixture::start(std::string name) {
+  runtime = std::make_unique<CoordinatorRuntime>(
+      CoordinatorRuntime::Options{
+          .name = std::move(name), .factory = this, .log = &log, .sink = &sink, .batch_size_max = 1'000'000},
+      now, wall);
+  lead();
+}
+
+void CoordinatorFixture::lead() {
+  epoch_ += 1;
+  log.lead(epoch_);
+  log.commit();
+  runtime->tick(now, wall);
+  OTTLA_ASSERT(runtime->check() == ErrorCode::none);
+}
+
+CoordinatorShard& CoordinatorFixture::shard() {
+  OTTLA_ASSERT(runtime->check() == ErrorCode::none);
+  return runtime->shard();
+}
+
+void CoordinatorFixture::commit() {
+  if (runtime->flush()) dumps_.emplace_back(log.log_end(), dump());
+  log.commit();
+}
+
+void CoordinatorFixture::advance_time(Duration time) {
+  const Instant end = now + time;
+  while (now < end) {
+    const Duration step = std::min(end - now, step_);
+    now = now + step;
+    wall = wall + step;
+    runtime->tick(now, wall);
+    run_until_idle();
+  }
+}
+
+void CoordinatorFixture::fail_over() {
+  commit();
+  log.lose();
+  lead();
+}
+
+void CoordinatorFixture::compare_every_prefix(const std::function<void(const BatchView& batch)>& replay,
+                                              const std::function<void(const std::string& live)>& compare) {
+  commit();
+  const auto whole = log.read(Offset(0), SIZE_MAX);
+  BytesView rest = (*whole)->batches;
+  size_t compared = 0;
+  while (!rest.empty()) {
+    const auto batch = BatchView::first_of(rest);
+    replay(*batch);
+    for (const auto& [end, live] : dumps_) {
+      if (end != batch->next_offset()) continue;
+      compare(live);
+      ++compared;
+    }
+    rest = rest.from(batch->size());
+  }
+  compare(dump());
+  EXPECT_GT(compared, 0U);
+}
+
+}  // namespace ottla::coordinator_testing

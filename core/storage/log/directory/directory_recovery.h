@@ -1,0 +1,36 @@
+// The start of a data directory: compares the journal with the list of partition directories. It opens only those whose
+// batches the journal has copies of, and writes them there.
+//
+//   the journal         the directory       the log
+//   has its manifest    is there            is loaded by that manifest at its first use
+//   has its manifest    is missing          is forgotten if it was being removed, or is in another data directory.
+//                                           Otherwise the directory is made again, and the load reports the damage
+//   has lost a record   is there            is imported at its first use
+//   does not know it    is there            is imported, with what the checkpoints of Kafka or of an earlier format say
+//
+// Apache Kafka does not update the journal, so after Kafka all logs are imported. An imported log may lack records,
+// unless the shutdown was clean.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "core/foundation/io/disk.h"
+#include "core/storage/log/journal/log_manifest.h"
+#include "core/storage/log/log_host.h"
+
+namespace ottla {
+
+struct RecoveredDirectory {
+  std::vector<LogManifest> logs;
+  std::vector<LogManifest> moved;      // whose folders are in other data directories; the journal still has them
+  std::vector<DirectoryEntry> others;  // all entries but the partition directories
+};
+
+// Opens the host's journal and sets `started_clean`. From here on a crash counts as an unclean shutdown. With copies for
+// `sync_all_above` logs or more, it syncs the whole disk instead of each file.
+IoResult<RecoveredDirectory> recover_directory(LogHost& host, size_t sync_all_above,
+                                               const std::function<bool(const LogManifest&)>& is_elsewhere);
+
+}  // namespace ottla

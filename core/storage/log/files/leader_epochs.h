@@ -1,0 +1,59 @@
+// Which leader wrote which part of the log, as in Kafka's leader-epoch-checkpoint. A line (epoch, start offset) says
+// that the leader of that epoch wrote everything from that offset up to the next line's. Both numbers rise strictly
+// from line to line.
+//
+// The file is text: "0\n<count>\n", and then "<epoch> <start offset>\n" for each line.
+#pragma once
+
+#include <vector>
+
+#include "core/foundation/base/bytes.h"
+#include "core/storage/log/log_error.h"
+#include "core/foundation/model/ids.h"
+
+namespace ottla {
+
+struct EpochStart {
+  LeaderEpoch epoch = kNoLeaderEpoch;
+  Offset start_offset;
+
+  friend bool operator==(const EpochStart&, const EpochStart&) = default;
+};
+
+// The result of an OffsetForLeaderEpoch lookup: the largest known epoch at or below the requested one, and
+// where the next one starts. {kNoLeaderEpoch, -1} when there is no such epoch.
+struct EpochEnd {
+  LeaderEpoch epoch = kNoLeaderEpoch;
+  Offset end_offset{-1};
+
+  friend bool operator==(const EpochEnd&, const EpochEnd&) = default;
+};
+
+class LeaderEpochs {
+ public:
+  // Notes that `epoch` starts at `start`, unless it is the latest already. Drops lines that contradict this (same or
+  // higher offset, same or higher epoch), because the newer entry wins. True when something changed.
+  bool assign(LeaderEpoch epoch, Offset start);
+
+  [[nodiscard]] LeaderEpoch latest() const;           // kNoLeaderEpoch when empty
+  [[nodiscard]] LeaderEpoch at(Offset offset) const;  // kNoLeaderEpoch below the first line
+  [[nodiscard]] EpochEnd end_of(LeaderEpoch epoch, Offset log_end) const;
+
+  // Drops lines that start at or above `end`. True when something changed.
+  bool truncate_end(Offset end);
+  // Forgets what was before `start`. The line that covers `start` begins there now. True when something changed.
+  bool truncate_start(Offset start);
+
+  [[nodiscard]] const std::vector<EpochStart>& lines() const { return lines_; }
+  [[nodiscard]] bool empty() const { return lines_.empty(); }
+
+  void encode(BytesBuffer& out) const;
+  static FormatResult<LeaderEpochs> decode(BytesView bytes);
+
+  friend bool operator==(const LeaderEpochs&, const LeaderEpochs&) = default;
+
+ private:
+  std::vector<EpochStart> lines_;
+};
+
+}  // namespace ottla

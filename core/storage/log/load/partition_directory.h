@@ -1,0 +1,74 @@
+// Reads what a partition directory holds beside the batches: the list of its files, the topic's id and the side file.
+#pragma once
+
+#include <limits>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "core/foundation/io/disk.h"
+#include "core/storage/log/files/checkpoints.h"
+#include "core/storage/log/files/checksums.h"
+#include "core/storage/log/files/segment_files.h"
+#include "core/storage/log/marks.h"
+
+namespace ottla {
+
+// Something that was durable is missing or wrong. It is reported, and never repaired by truncation.
+struct Damage {
+  std::string what;
+};
+using LoadError = std::variant<IoError, Damage>;
+template <class T = void>
+using LoadResult = Result<T, LoadError>;
+
+inline constexpr Offset kNoOffsetMax{std::numeric_limits<int64_t>::max()};
+
+struct PartitionDirectory {
+  Disk& disk;
+  Marks& marks;
+  std::string name;
+
+  [[nodiscard]] std::string path(std::string_view file) const { return name + "/" + std::string(file); }
+  [[nodiscard]] std::string path(Offset base, std::string_view suffix) const {
+    return segment_file_path(name, base, suffix);
+  }
+  IoResult<> sync() const { return disk.sync_directory(name); }
+};
+
+// A file that was being written, replaced or deleted when a process ended.
+struct Leftover {
+  OffsetFileName name;
+  std::string file;
+};
+
+struct PartitionFiles {
+  std::vector<Offset> segments;   // in order
+  std::vector<Offset> snapshots;  // in order
+  std::vector<Leftover> leftovers;
+  bool has_auxiliary_files = false;  // any but segments and partition.metadata
+};
+
+IoResult<PartitionFiles> list_partition_directory(const PartitionDirectory& directory);
+// Removes the leftovers and corrects `files`. Without a journal that says what the segments are (`is_import`), it first
+// finishes a compaction that Kafka or an earlier format of Ottla has begun.
+IoResult<> resolve_leftovers(const PartitionDirectory& directory, bool is_import, PartitionFiles& files);
+
+// Reads partition.metadata and returns the topic's id. `wanted` is the expected one; zero: any. A file that is missing
+// or damaged is written again where the topic is known, and any other is synced unless `is_synced`.
+LoadResult<TopicId> identify_topic(const PartitionDirectory& directory, const TopicId& wanted, bool is_synced);
+
+// Returns nothing if the file is missing or damaged, or belongs to another topic than a `topic_id` that is not zero.
+IoResult<std::optional<SideFileContent>> read_side_file(const PartitionDirectory& directory, const TopicId& topic_id);
+IoResult<> write_side_file(const PartitionDirectory& directory, const SideFileContent& content);
+
+// Whether the partition directory belongs to another topic, or its side file has seen `change_count` changes. A journal
+// that knows fewer is older than the directory, and must change nothing in it.
+IoResult<bool> has_changed_since(const PartitionDirectory& directory, const TopicId& topic_id, uint32_t change_count);
+
+// Returns nothing if the file is missing, shorter than it says, or too large.
+IoResult<std::optional<Bytes>> read_if_readable(Disk& disk, std::string_view path, size_t size_max);
+
+}  // namespace ottla

@@ -1,0 +1,282 @@
+#include <algorithm>
+#include <atomic>
+#include <utility>
+
+#include "core/storage/log/log.h"
+#include "core/storage/log/read/cold_read.h"
+#include "core/storage/log/read/offset_for_time.h"
+#include "core/storage/log/read/slice_lookup.h"
+#include "core/foundation/model/limits.h"
+
+namespace ottla {
+
+namespace {
+
+// The bytes of a slice whose file may not stay open. They count in `total_size` while they exist.
+class CopiedSlice final : public File {
+ public:
+  CopiedSlice(BytesBuffer bytes, std::shared_ptr<std::atomic<int64_t>> total_size)
+      : bytes_(bytes.freeze()), total_size_(std::move(total_size)) {
+    *total_size_ += static_cast<int64_t>(bytes_.size());
+  }
+  ~CopiedSlice() override { *total_size_ -= static_cast<int64_t>(bytes_.size()); }
+
+  [[nodiscard]] IoResult<size_t> read(int64_t position, std::span<uint8_t> out) const override {
+    const BytesView rest = bytes_.view().from(std::min(static_cast<size_t>(position), bytes_.size()));
+    const size_t count = std::min(rest.size(), out.size());
+    std::copy_n(rest.begin(), count, out.begin());
+    return count;
+  }
+  [[nodiscard]] IoResult<size_t> read_cached(int64_t position, std::span<uint8_t> out) const override {
+    return read(position, out);
+  }
+  [[nodiscard]] IoResult<int64_t> size() const override { return static_cast<int64_t>(bytes_.size()); }
+  [[nodiscard]] std::string_view path() const override { return "(memory)"; }
+  IoResult<> write(int64_t, std::span<const BytesView>) override { OTTLA_UNREACHABLE("a slice is only read"); }
+  IoResult<> truncate(int64_t) override { OTTLA_UNREACHABLE("a slice is only read"); }
+  IoResult<> preallocate(int64_t) override { OTTLA_UNREACHABLE("a slice is only read"); }
+  IoResult<> sync() override { return {}; }
+
+ private:
+  const Bytes bytes_;
+  const std::shared_ptr<std::atomic<int64_t>> total_size_;
+};
+
+}  // namespace
+
+IoResult<FilePtr> Log::lend_segment(size_t index) {
+  if (!host_.files.can_lend(segments_[index]->file)) return FilePtr();
+  OTTLA_TRY(FilePtr file, open_segment(index));
+  host_.files.lend(segments_[index]->file);
+  return file;
+}
+
+LogResult<LogRead> Log::read(const ReadRequest& request) {
+  OTTLA_TRY_DONE(check_ready());
+  if (request.offset < log_start_ || request.offset > log_end_) return Failure(LogError::offset_out_of_range);
+  const Offset end = std::min(request.end, log_end_);
+  const LogRead nothing{.records = {}, .first_base = request.offset};
+  const size_t index = segment_at(request.offset);
+  if (request.offset >= end || index == segments_.size()) return nothing;
+
+  Segment& segment = *segments_[index];
+  // The page cache may have dropped these bytes. The metadata log is read only as far as its own file is synced.
+  if (segment.syncing && *sync_.has_failed && !is_metadata_log()) return Failure(LogError::io);
+  const LogRead cold{.records = {}, .first_base = request.offset, .needs_cold_read = true};
+  if (segment.content().indexes() == nullptr) return cold;
+  const auto opened = open_segment(index);
+  if (!opened.ok()) return Failure(LogError(opened.error()));
+  const bool copies = request.is_kept && !host_.files.can_lend(segment.file);
+  ReadRequest bounded = request;
+  if (copies) {
+    const int64_t size_left = int64_t{limits::kCopiedSlicesSizeMax} - host_.copied_size->load();
+    bounded.size_max = std::min(request.size_max, std::max<int64_t>(size_left, 0));
+  }
+  SegmentSlice slice;
+  const auto lookup = find_slice(segment, **opened, bounded, end, slice);
+  if (!lookup.ok()) return Failure(lookup_failed(segment, lookup.error()));
+  if (*lookup != Lookup::found) return *lookup == Lookup::cold ? cold : nothing;
+  LogRead read{.records = {.file = *opened, .position = slice.position, .size = slice.size},
+               .first_base = slice.first_base,
+               .end_max = std::min(end, segment.end())};
+  if (copies) {
+    BytesBuffer bytes;
+    bytes.resize(static_cast<size_t>(slice.size));
+    const auto copied = read_exactly(**opened, slice.position, {bytes.data(), bytes.size()});
+    if (!copied.ok()) return Failure(LogError(copied.error()));
+    read.records = {
+        .file = std::make_shared<CopiedSlice>(std::move(bytes), host_.copied_size), .position = 0, .size = slice.size};
+    return read;
+  }
+  if (request.is_kept) host_.files.lend(segment.file);
+  segment.served(slice.position + slice.size);
+  return read;
+}
+
+// The bytes were good when they were written or checked, and are not now. If some of the file is unsynced, a sync may
+// have failed without the log having learned of it yet: the cache dropped what the disk never got, and the journal or
+// memory still has it.
+LogError Log::lookup_failed(const Segment& segment, IoError error) {
+  if (error != IoError::short_read) return LogError(error);
+  if (segment.is_unsynced()) {
+    request_flush();
+    return LogError::io;
+  }
+  quarantine("batch headers damaged in " + path_of(segment));
+  return LogError::quarantined;
+}
+
+LogResult<JobId> Log::start_cold_read(const ReadRequest& request) {
+  OTTLA_TRY_DONE(check_ready());
+  const size_t index = segment_at(request.offset);
+  if (index == segments_.size()) return Failure(LogError::offset_out_of_range);
+  const auto file = lend_segment(index);
+  if (!file.ok()) return Failure(LogError(file.error()));
+  return start_cold_read(*segments_[index], *file, request.offset, request.size_max, std::nullopt);
+}
+
+LogResult<JobId> Log::start_scrub(size_t index, int64_t start, int64_t end) {
+  OTTLA_TRY_DONE(check_ready());
+  const auto file = lend_segment(index);
+  if (!file.ok()) return Failure(LogError(file.error()));
+  return start_cold_read(*segments_[index], *file, segments_[index]->base(),
+                         std::min(end, segments_[index]->size()) - start, start);
+}
+
+JobId Log::start_cold_read(Segment& segment, FilePtr file, Offset offset, int64_t size_max,
+                           std::optional<int64_t> scrub_start) {
+  const SegmentIndexes* indexes = segment.content().indexes();
+  ColdRead::Input input{.disk = &host_.disk,
+                        .marks = &host_.marks,
+                        .directory = directory(),
+                        .file = std::move(file),
+                        .generation = generation_,
+                        .summary = segment.content().summary(),
+                        .has_indexes = indexes != nullptr,
+                        .floor = indexes != nullptr ? indexes->offsets.floor(offset).position : 0,
+                        .offset = offset,
+                        .size_max = size_max,
+                        .scrub_start = scrub_start,
+                        .index_interval = settings_->index_interval,
+                        .snapshot_crc = segment.snapshot_crc};
+  input.has_indexes ? segment.expect_disk_read(scrub_start.value_or(input.floor), size_max)
+                    : segment.expect_disk_read();
+  auto job = std::make_unique<ColdRead>(std::move(input));
+  if (scrub_start.has_value()) job->set_priority(JobPriority::background);
+  const JobId id = host_.start(number_, std::move(job));
+  read_jobs_.push_back(id);
+  return id;
+}
+
+// A job's result counts only for the segment that it was started for: the same base, not truncated, and not replaced by
+// compaction, whose files the job may have read.
+Segment* Log::find_unchanged(const SegmentSummary& summary) {
+  Segment* const found = find_segment(summary.base);
+  if (found == nullptr) return nullptr;
+  Segment& segment = *found;
+  const bool is_same = found == &active()
+                           ? segment.size() >= summary.size
+                           : segment.size() == summary.size && segment.content().checksums().all() == summary.chunks;
+  return is_same ? &segment : nullptr;
+}
+
+void Log::cold_read_done(ColdRead& job) {
+  if (job.generation() != generation_) return;
+  Segment* const segment = find_unchanged(job.summary());
+  if (segment == nullptr) return;
+  if (job.error().has_value()) {
+    ++host_.io_error_count;
+    host_.sink.warn("cannot read a segment", {{"error", describe(*job.error(), path_of(*segment))}});
+    return;
+  }
+  if (job.damage().has_value()) {
+    if (!segment->is_unsynced()) return quarantine(*job.damage());  // see lookup_failed()
+    // The active segment of a busy log is never without unsynced bytes.
+    segment->on_damage(job.position());
+    if (suspected_ != nullptr && suspected_->generation == generation_) return;
+    suspected_ = std::make_unique<SuspectedDamage>(SuspectedDamage{*job.damage(), log_end_, generation_});
+    return request_flush();
+  }
+  if (segment->content().indexes() == nullptr) {
+    segment->content().set_indexes(job.take_indexes());
+    if (job.rebuilt()) segment->set_sealed(false);  // to be written again
+  }
+  for (const auto& [start, end] : job.verified()) segment->verify(start, end);
+}
+
+void Log::search_done(const OffsetForTime& job) {
+  if (job.generation() != generation_ || !job.damage().has_value()) return;
+  const Segment* const segment = find_unchanged(job.damaged_segment());
+  if (segment == nullptr) return;
+  if (!segment->is_unsynced()) return quarantine(*job.damage());
+  // The disk failed to take these bytes. The sync will report that, and they are written again. If it
+  // reports nothing, the next reader comes here again.
+  host_.sink.warn("found damage in bytes that are not synced yet",
+                  {{"partition", directory()}, {"reason", *job.damage()}});
+  request_flush();
+}
+
+LogResult<AbortedRead> Log::aborted_in(Offset start, Offset end) {
+  OTTLA_TRY_DONE(check_ready());
+  AbortedRead read;
+  for (size_t index = segment_at(start); index < segments_.size(); ++index) {
+    const Segment& segment = *segments_[index];
+    // Compaction's file may hold no batch that counts, if an original that is left begins before its first one. No read
+    // can ask for an offset in it, so no cold read could fetch its indexes.
+    if (segment.empty()) continue;
+    if (segment.content().indexes() == nullptr) {
+      // The side file says that no transaction was aborted in this segment.
+      if (segment.content().aborted_index_checksum().size == 0) continue;
+      read.needs_cold_read = true;
+      read.cold_offset = std::max(segment.base(), start);
+      return read;
+    }
+    if (segment.content().indexes()->aborted.collect(start, end, read.aborted)) break;
+  }
+  return read;
+}
+
+LogResult<JobId> Log::start_offset_for_time(Timestamp timestamp, Offset end) {
+  OTTLA_TRY_DONE(check_ready());
+  std::vector<size_t> segments;
+  for (size_t index = 0; index < segments_.size(); ++index) {
+    const SegmentContent& content = segments_[index]->content();
+    if (content.largest_timestamp() < timestamp || content.base() >= end) continue;
+    if (content.largest_timestamp_offset() < Offset(0) || content.end() <= log_start_) continue;
+    segments.push_back(index);
+    // A segment may reach the timestamp only with records below the log start. Then the next segment has the record.
+    if (segments.size() == OffsetForTime::kPartsMax) break;
+  }
+  return start_search(segments, TimestampSearch::first, timestamp, end);
+}
+
+// For a segment that lies whole within the bounds, its latest timestamp is known, so the best one of those is enough.
+// The job also looks into those that reach over a bound.
+LogResult<JobId> Log::start_latest_record(Offset end) {
+  OTTLA_TRY_DONE(check_ready());
+  end = std::min(end, log_end_);
+  std::vector<size_t> segments;
+  std::optional<size_t> latest;
+  for (size_t index = 0; index < segments_.size(); ++index) {
+    const SegmentContent& content = segments_[index]->content();
+    if (content.largest_timestamp_offset() < Offset(0) || content.end() <= log_start_ || content.base() >= end)
+      continue;
+    if (content.base() < log_start_ || content.end() > end) {
+      segments.push_back(index);
+    } else if (!latest || content.largest_timestamp() > segments_[*latest]->content().largest_timestamp()) {
+      latest = index;
+    }
+  }
+  Timestamp known = Timestamp::from_ms(0);
+  if (latest) {
+    known = std::max(known, segments_[*latest]->content().largest_timestamp());
+    segments.insert(std::upper_bound(segments.begin(), segments.end(), *latest), *latest);
+  }
+  for (const size_t index : segments) {
+    const SegmentIndexes* indexes = segments_[index]->content().indexes();
+    if (indexes != nullptr) known = std::max(known, OffsetForTime::latest_indexed_timestamp(*indexes, log_start_, end));
+  }
+  return start_search(segments, TimestampSearch::latest, known, end);
+}
+
+LogResult<JobId> Log::start_search(std::span<const size_t> segments, TimestampSearch wanted, Timestamp timestamp,
+                                   Offset end) {
+  std::vector<OffsetForTime::Part> parts;
+  for (const size_t index : segments) {
+    const SegmentContent& content = segments_[index]->content();
+    const auto file = lend_segment(index);
+    if (!file.ok()) return Failure(LogError(file.error()));
+    segments_[index]->expect_disk_read();
+    parts.push_back({.file = *file, .summary = content.summary(), .start = std::nullopt});
+    if (content.indexes() != nullptr) {
+      parts.back().start = OffsetForTime::search_start(*content.indexes(), timestamp);
+    }
+  }
+  const JobId id = host_.start(number_, std::make_unique<OffsetForTime>(
+                                            host_.disk, host_.marks, directory(), std::move(parts), wanted, timestamp,
+                                            log_start_, std::min(end, log_end_), generation_, host_.job_size_max));
+  read_jobs_.push_back(id);
+  return id;
+}
+
+}  // namespace ottla

@@ -1,0 +1,100 @@
+// Finds the first record at or after a timestamp, or the latest one. It is a job because it may have to fetch cold
+// bytes and to decompress. It checks what it reads: first the chunk's checksum, then the record.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/foundation/base/time.h"
+#include "core/foundation/io/disk.h"
+#include "core/foundation/io/job.h"
+#include "core/storage/log/marks.h"
+#include "core/storage/log/segment/segment_content.h"
+#include "core/protocol/record/decompression_scratch.h"
+
+namespace ottla {
+
+enum class TimestampSearch : uint8_t {
+  first,   // at or after the timestamp
+  latest,  // the first with the largest timestamp; the given timestamp is a lower bound for that
+};
+
+class OffsetForTime final : public Job {
+ public:
+  static constexpr std::string_view kName = "offset for time";
+  static constexpr size_t kPartsMax = 2;
+  // A segment that may hold the record. No earlier one does.
+  struct Part {
+    FilePtr file;  // null: the job opens it
+    SegmentSummary summary;
+    std::optional<int64_t> start;  // where to begin, if its indexes are in memory
+  };
+  struct Found {
+    Offset offset;
+    Timestamp timestamp;
+    LeaderEpoch epoch = kNoLeaderEpoch;
+
+    friend bool operator==(const Found&, const Found&) = default;
+  };
+
+  // Within [start, end). A codec may take `codec_size_max` bytes of memory.
+  OffsetForTime(Disk& disk, Marks& marks, std::string directory, std::vector<Part> parts, TimestampSearch wanted,
+                Timestamp timestamp, Offset start, Offset end, uint64_t generation, size_t codec_size_max)
+      : disk_(disk),
+        marks_(marks),
+        directory_(std::move(directory)),
+        parts_(std::move(parts)),
+        wanted_(wanted),
+        timestamp_(timestamp),
+        start_(start),
+        end_(end),
+        generation_(generation),
+        scratch_(codec_size_max) {}
+
+  // These two look at indexes only. The first returns a timestamp that some record in [start, end) has, so that earlier
+  // ones can be skipped. The second returns where in the file a search for records from `timestamp` on begins.
+  static Timestamp latest_indexed_timestamp(const SegmentIndexes& indexes, Offset start, Offset end);
+  static int64_t search_start(const SegmentIndexes& indexes, Timestamp timestamp);
+
+  Step step() override;
+  [[nodiscard]] std::string_view name() const override { return kName; }
+  [[nodiscard]] bool is_throttled() const override { return true; }
+
+  // None when no record is that late. Meaningless if the search has failed.
+  [[nodiscard]] const std::optional<Found>& found() const { return found_; }
+  [[nodiscard]] bool has_failed() const { return error_.has_value() || damage_.has_value() || exceeds_memory_; }
+  // A batch needs more memory than the job has. It was stored under a larger budget.
+  [[nodiscard]] bool exceeds_memory() const { return exceeds_memory_; }
+  [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
+  [[nodiscard]] const std::optional<std::string>& damage() const { return damage_; }
+  // The segment in which the search ended.
+  [[nodiscard]] const SegmentSummary& damaged_segment() const { return parts_[part_].summary; }
+  [[nodiscard]] uint64_t generation() const { return generation_; }
+
+ private:
+  Step begin_part(Part& part);
+  Step search_chunk(const Part& part);
+  bool search_batch(BytesView rest, size_t& size);
+
+  Disk& disk_;
+  Marks& marks_;
+  std::string directory_;
+  std::vector<Part> parts_;
+  TimestampSearch wanted_;
+  Timestamp timestamp_;  // records below it are skipped; rises as later ones are found
+  Offset start_;
+  Offset end_;
+  uint64_t generation_;
+  size_t part_ = 0;
+  std::optional<ChunkChecksums> checksums_;
+  int64_t position_ = 0;
+  BytesBuffer buffer_;
+  DecompressionScratch scratch_;
+  std::optional<Found> found_;
+  std::optional<IoError> error_;
+  std::optional<std::string> damage_;
+  bool exceeds_memory_ = false;
+};
+
+}  // namespace ottla

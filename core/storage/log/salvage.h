@@ -1,0 +1,208 @@
+// Gets what is intact out of the files of a damaged log, and puts the log together again. It is for the last replica of
+// a partition: any other one is copied anew (core/replication/replica/replica_repair.h).
+//
+//   SurveyJob    finds the gaps: the offsets whose batches are damaged or missing
+//   ExtractJob   reads the intact batches of a gap from another replica's files, which may be damaged elsewhere
+//   MendJob      rewrites the segments that have gaps
+//
+// A batch is intact if its checksum matches, and the fields outside the checksum fit its neighbours and the leader
+// epochs. An offset that no replica has gets an empty batch, as compaction leaves them, so that no offset is used
+// twice. A loss report in the data directory names these offsets, and keeps the damaged bytes.
+//
+// Each segment is replaced by one rename, after its loss report is durable. Before that, the side file counts a change
+// that the journal does not know, so the next load is an import. An import cannot see all damage. So it quarantines
+// the log again unless the side file says that the repair has finished.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/foundation/io/job.h"
+#include "core/storage/log/files/leader_epochs.h"
+#include "core/storage/log/journal/log_manifest.h"
+#include "core/storage/log/load/partition_directory.h"
+#include "core/protocol/record/batch_view.h"
+
+namespace ottla {
+
+// The first line of a loss report is "<partition> <first offset> <last offset>".
+inline constexpr std::string_view kLossReportPrefix = "ottla.lost.";
+// Some offsets of a compacted log could not be restored exactly. No value is missing, but deleted or aborted ones may be
+// back, or a batch may have another offset.
+inline constexpr std::string_view kUnverifiedReportPrefix = "ottla.lost.unverified.";
+
+struct OffsetRange {
+  Offset start;
+  Offset end;
+};
+
+struct Gap : OffsetRange {
+  // Of the intact batches around it.
+  LeaderEpoch epoch_before{0};
+  LeaderEpoch epoch_after{INT32_MAX};
+};
+
+// What is known of a quarantined log.
+struct DamagedLog {
+  std::string directory;
+  TopicId topic_id;
+  Offset log_start;
+  Offset trusted_end;   // the log had all offsets below this one
+  LeaderEpochs epochs;  // empty: unknown
+  bool is_compacted = false;
+  // Of its manifest:
+  uint32_t change_count = 0;
+  std::vector<SegmentEntry> segments{};
+};
+
+struct LogSurvey {
+  struct Segment {
+    Offset base;
+    Offset offset_end;  // the next one's base
+    bool exists = true;
+    std::vector<Gap> gaps{};
+    bool has_wrong_checksum = false;
+  };
+  DamagedLog log;
+  std::vector<Segment> segments{};  // those with damage
+  // Another replica has no damage in these ranges. If it lacks an offset there, compaction has removed that record.
+  std::vector<OffsetRange> complete{};
+
+  // The log start may lie inside a batch. If the first segment is missing and this is that batch, the segment begins there.
+  void align_start(const BatchView& batch);
+  // Whether a batch of another replica is one that this log has lost.
+  [[nodiscard]] bool lacks(const BatchView& batch) const;
+  [[nodiscard]] bool is_complete_elsewhere(OffsetRange range) const;
+};
+
+// Compares the batches of a segment with the manifest's checksum. Nothing else shows that a flipped bit has
+// moved a batch to offsets that compaction has freed.
+class SegmentChecksum {
+ public:
+  SegmentChecksum() = default;
+  SegmentChecksum(const DamagedLog& log, Offset base);
+  void add(BytesView batch);
+  // The difference of the two checksums, or 0 if they do not cover the same number of bytes.
+  [[nodiscard]] uint32_t syndrome() const { return size_left_ == 0 ? crc_ ^ listed_crc_ : 0; }
+  // The bit of the next batch's base offset whose flip causes this difference, or 0.
+  [[nodiscard]] int64_t flipped_offset_bit(uint32_t syndrome) const;
+
+ private:
+  int64_t size_left_ = 0;
+  uint32_t listed_crc_ = 0;
+  uint32_t crc_ = 0;
+};
+
+// Returns the batch that these bytes begin with, if one flipped bit explains their damage. Otherwise it returns nothing.
+// The base offset and the leader epoch are outside the checksum, so they may still be wrong.
+Bytes correct_flipped_bit(BytesView damaged);
+
+class IntactBatches;
+
+// The common part: a job that reads segments, and ends at the first error.
+class SalvageJob : public Job {
+ public:
+  ~SalvageJob() override;
+  Step step() final;
+  [[nodiscard]] bool is_throttled() const final { return true; }
+  [[nodiscard]] const std::string& error() const { return error_; }  // empty: it has succeeded
+
+ protected:
+  SalvageJob(Disk& disk, Marks& marks, std::string directory);
+  virtual LoadResult<Step> advance() = 0;
+  // The partition directory's segments, by base.
+  static std::vector<LogSurvey::Segment> segments_of(const PartitionFiles& files);
+  IoResult<> open(const LogSurvey::Segment& segment, Offset trusted_end, const LeaderEpochs& epochs);
+
+  PartitionDirectory directory_;
+  std::unique_ptr<IntactBatches> reader_;
+  SegmentChecksum checksum_;
+
+ private:
+  std::string error_;
+};
+
+class SurveyJob final : public SalvageJob {
+ public:
+  static constexpr std::string_view kName = "survey log";
+  SurveyJob(Disk& disk, Marks& marks, DamagedLog log);
+  [[nodiscard]] std::string_view name() const override { return kName; }
+  [[nodiscard]] LogSurvey& survey() { return survey_; }
+
+ private:
+  LoadResult<Step> advance() override;
+  LoadResult<> list();
+
+  LogSurvey survey_;
+  std::optional<size_t> next_;  // segment; none before the listing
+  LeaderEpoch last_epoch_{0};
+  std::vector<size_t> open_gaps_;  // segments whose last gap has no batch after it yet
+};
+
+// It changes nothing, so the log may be in use.
+class ExtractJob final : public SalvageJob {
+ public:
+  static constexpr std::string_view kName = "extract batches";
+  // `directories` are of one partition: its log, and an earlier one that was set aside.
+  ExtractJob(Disk& disk, Marks& marks, std::vector<std::string> directories, OffsetRange wanted);
+  [[nodiscard]] std::string_view name() const override { return kName; }
+  // Returns the intact batches from the start of the wanted range up to end(). If the range holds too many bytes, end()
+  // is below the range's end.
+  [[nodiscard]] Bytes batches() const;
+  [[nodiscard]] Offset end() const { return wanted_.end; }
+  // Whether one of the directories covers the range up to end(), and has no damage in it.
+  [[nodiscard]] bool is_complete() const { return is_complete_; }
+
+ private:
+  LoadResult<Step> advance() override;
+
+  std::vector<std::string> directories_;      // still to be read, in reverse order
+  std::vector<LogSurvey::Segment> segments_;  // the same
+  OffsetRange wanted_;
+  std::map<Offset, Bytes> found_;
+  size_t found_size_ = 0;
+  bool is_complete_ = false;
+  // Of the directory that is being read:
+  Offset segment_end_;
+  bool is_intact_ = false;
+  int later_count_ = 0;  // batches behind the range
+};
+
+class MendJob final : public SalvageJob {
+ public:
+  static constexpr std::string_view kName = "mend log";
+  struct Loss {
+    std::string file;
+    OffsetRange offsets;
+  };
+  // `donated` are batches that the log lacks, by their base offsets.
+  MendJob(Disk& disk, Marks& marks, LogSurvey survey, std::map<Offset, Bytes> donated, Timestamp now);
+  [[nodiscard]] std::string_view name() const override { return kName; }
+  [[nodiscard]] const std::vector<Loss>& losses() const { return losses_; }  // also after an error
+
+ private:
+  LoadResult<Step> advance() override;
+  IoResult<> note_repair(bool is_finished);
+  IoResult<> end_segment(const LogSurvey::Segment& segment);
+  IoResult<> fill(Gap gap);
+  IoResult<> report_loss(OffsetRange offsets);
+  IoResult<> write_empty(OffsetRange offsets);
+  IoResult<> write(BytesView batch);
+
+  LogSurvey survey_;
+  std::map<Offset, Bytes> donated_;
+  Timestamp last_timestamp_;    // of the batch that was written last; an empty batch gets it
+  std::optional<size_t> next_;  // segment
+  size_t next_gap_ = 0;
+  FilePtr out_;
+  int64_t out_size_ = 0;
+  Offset out_end_;
+  uint32_t syndrome_ = 0;  // not 0: the segment is written a second time, to correct an offset
+  LeaderEpoch last_epoch_ = kNoLeaderEpoch;
+  std::vector<Loss> losses_;
+};
+
+}  // namespace ottla

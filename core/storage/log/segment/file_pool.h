@@ -1,0 +1,122 @@
+// Limits how many segment files a data directory keeps open, however many partitions and segments it has.
+//
+// Each segment has a PooledFile, which costs no descriptor while it is closed. Opening one more file than the limit
+// closes the one that was used longest ago. Two kinds of files cannot be closed that way, and each has a share:
+//
+//   pinned  The file has unsynced bytes. The system reports a failed write-back only to files that were open. A file
+//           that gets no pin is synced with the whole disk instead (closed_files.h).
+//   lent    A slice or a job holds the file. It counts until they let it go, even if the pool has closed it.
+//
+// The pool outlives its files, and is used on one loop.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/foundation/io/disk.h"
+
+namespace ottla {
+
+class FilePool;
+
+class PooledFile {
+ public:
+  PooledFile() = default;
+  PooledFile(const PooledFile&) = delete;
+  PooledFile& operator=(const PooledFile&) = delete;
+  ~PooledFile() { close(); }
+
+  [[nodiscard]] bool is_open() const { return file_ != nullptr; }
+  [[nodiscard]] bool is_pinned() const { return pinned_; }
+  // Closes the file, and removes its pin.
+  void close();
+
+ private:
+  friend class FilePool;
+
+  FilePool* pool_ = nullptr;  // while open
+  PooledFile* newer_ = nullptr;
+  PooledFile* older_ = nullptr;
+  FilePtr file_;
+  static constexpr uint32_t kNotLent = UINT32_MAX;
+  uint32_t lent_index_ = kNotLent;
+  bool writable_ = false;
+  bool pinned_ = false;
+};
+
+class FilePool {
+ public:
+  // More than `open_max` files are open only if they were pinned or kept without asking.
+  FilePool(Disk& disk, size_t open_max) : disk_(disk), open_max_(open_max) {}
+  FilePool(const FilePool&) = delete;
+  FilePool& operator=(const FilePool&) = delete;
+  ~FilePool();
+
+  // Returns the file, and opens it if it is closed. `path()` returns a std::string and is called only then. A file that
+  // was opened for reading is opened again when it is wanted for writing. When the system has no descriptor left, the
+  // pool closes other files and tries again.
+  template <class Path>
+  IoResult<FilePtr> use(PooledFile& file, Access access, Path&& path) {
+    if (file.is_open() && (access == Access::read || file.writable_)) {
+      touch(file);
+      return file.file_;
+    }
+    return open(file, access, path());
+  }
+  // Creates a file, for adopt(). Closes others when the system has no descriptor left.
+  IoResult<FilePtr> create(const std::string& path);
+  // Puts a file that was just created into the pool.
+  void adopt(PooledFile& file, FilePtr opened);
+  // Closes the file used longest ago, for a job that failed with too_many_files. False when there is none to close.
+  bool close_one();
+
+  // A pinned file is not closed by the pool.
+  [[nodiscard]] bool can_pin() const { return pinned_count_ + std::max(lingering_count_, lent_max()) + 1 < open_max_; }
+  void pin(PooledFile& file);
+  void unpin(PooledFile& file);
+
+  // Whether somebody may keep this file beyond the present call. Then lend() must follow, once the file is open.
+  [[nodiscard]] bool can_lend(const PooledFile& file);
+  void lend(PooledFile& file);
+  // Checks a few lent files, and takes back those that their holders have released. Call it once in each turn.
+  void tick();
+
+  [[nodiscard]] size_t open_max() const { return open_max_; }
+  [[nodiscard]] size_t open_count() const { return open_count_ + lingering_count_; }  // at most so many are open
+  [[nodiscard]] size_t pinned_count() const { return pinned_count_; }
+
+ private:
+  friend class PooledFile;
+
+  IoResult<FilePtr> open(PooledFile& file, Access access, const std::string& path);
+  void touch(PooledFile& file);
+  void link(PooledFile& file);
+  void unlink(PooledFile& file);
+  void shrink();
+  [[nodiscard]] size_t lent_max() const { return std::max<size_t>(1, open_max_ / 4); }
+  // Removes an entry of lent_ if no slice or job holds its file any more. The last entry takes its place.
+  bool take_back(size_t index);
+
+  struct Lent {
+    std::weak_ptr<File> file;
+    PooledFile* owner = nullptr;  // null: the pool has closed it
+  };
+
+  Disk& disk_;
+  size_t open_max_;
+  size_t open_count_ = 0;
+  size_t pinned_count_ = 0;
+  std::vector<Lent> lent_;
+  size_t lingering_count_ = 0;    // lent files that the pool has closed
+  size_t next_lent_ = 0;          // where tick() continues
+  bool all_lent_ = false;         // a search in this turn has found no released file
+  PooledFile* newest_ = nullptr;  // of the files that are open and not pinned
+  PooledFile* oldest_ = nullptr;
+};
+
+}  // namespace ottla
