@@ -29,22 +29,36 @@ CORE_STANDARD = set(
 """.split()
 )
 
+NO_HASH_ORDER = "no order that depends on a hash: use core/foundation/base/hash_map.h, which cannot be iterated"
+
 # Headers with a rule that only some modules may break. `modules` are prefixes of folders.
 ONLY_IN = [
     (
         r"^(unordered_map|unordered_set)$",
         ["core/foundation/base/hash_map.h", "cluster", "capi"],
-        "iteration over a hash container is an order that depends on a hash: use core/foundation/base/hash_map.h, which has none",
+        NO_HASH_ORDER,
     ),
-    (r"^(immintrin|nmmintrin|wmmintrin|arm_acle|cpuid)\.h$", ["core/foundation/base"], "intrinsics only in core/foundation/base"),
-    (r"^(crt_externs|libproc|malloc)\.h$", ["core/foundation/os/system.cc"], "the systems differ only in core/foundation/os/system.cc"),
+    (
+        r"^(immintrin|nmmintrin|wmmintrin|arm_acle|cpuid)\.h$",
+        ["core/foundation/base"],
+        "intrinsics only in core/foundation/base",
+    ),
+    (
+        r"^(crt_externs|libproc|malloc)\.h$",
+        ["core/foundation/os/system.cc"],
+        "the systems differ only in core/foundation/os/system.cc",
+    ),
     (r"^(sys/auxv|asm/hwcap)\.h$", ["core/foundation/base"], "only core/foundation/base asks what the CPU can do"),
     (
         r"^sys/random\.h$",
         ["core/foundation/base/keyed_hash.cc", "core/foundation/os"],
         "no random device in core, except for the secret of hash tables, which nothing can observe",
     ),
-    (r"^(zlib|isa-l/.*|lz4.*|zstd.*|snappy.*)\.h$", ["core/protocol/record"], "compression libraries only in core/protocol/record"),
+    (
+        r"^(zlib|isa-l/.*|lz4.*|zstd.*|snappy.*)\.h$",
+        ["core/protocol/record"],
+        "compression libraries only in core/protocol/record",
+    ),
     (
         r"^(kj|capnp)/",
         ["cluster/transport/net", "cluster/server/node", "cluster/transport/rpc", "cluster/server/embedded"],
@@ -62,11 +76,23 @@ ONLY_IN = [
     ),
     (r"^spdlog/", ["cluster/server/node"], "spdlog only in cluster/server/node; other modules log through LogSink"),
     (r"^(pybind11/|Python\.h$)", ["python"], "pybind11 only in python/"),
-    (r"^nlohmann/", ["cluster", "core/foundation/json/json.cc"], "nlohmann/json only in cluster/; core reads JSON with core/foundation/json"),
-    (r"^fast_float/", ["core/foundation/base/real_chars.h", "python"], "fast_float only behind core/foundation/base/real_chars.h"),
+    (
+        r"^nlohmann/",
+        ["cluster", "core/foundation/json/json.cc"],
+        "nlohmann/json only in cluster/; core reads JSON with core/foundation/json",
+    ),
+    (
+        r"^fast_float/",
+        ["core/foundation/base/real_chars.h", "python"],
+        "fast_float only behind core/foundation/base/real_chars.h",
+    ),
     (r"^llhttp\.h$", ["cluster/transport/http/parser.cc"], "llhttp only behind cluster/transport/http/parser.h"),
     (r"^CLI/", ["cluster"], "CLI11 only in cluster/"),
-    (r"^mutex$", ["cluster", "capi", "python", "core/foundation/os"], "no threads below cluster/; only core/foundation/os is called by them"),
+    (
+        r"^mutex$",
+        ["cluster", "capi", "python", "core/foundation/os"],
+        "no threads below cluster/; only core/foundation/os is called by them",
+    ),
     (
         r"^(thread|shared_mutex|condition_variable|future|semaphore|barrier|latch|stop_token|pthread\.h)$",
         ["cluster", "capi", "python"],
@@ -112,7 +138,7 @@ CORE_WORDS = [
     ),
     (
         r"\bunordered_(multi)?(map|set)\b|\b_Hashtable\b|\b__gnu_cxx\b",
-        "iteration over a hash container is an order that depends on a hash: use core/foundation/base/hash_map.h, which has none",
+        NO_HASH_ORDER,
     ),
     (
         r"\bstd\s*::\s*((multi)?(map|set)|less|greater)\s*<\s*(const\s+)?[\w:]+(\s+const)?\s*\*|\bu?intptr_t\b",
@@ -141,7 +167,7 @@ LINUX_WORDS = (
     r"\b(accept4|pipe2|eventfd|epoll_\w+|sendfile|memfd_create|prctl|execvpe|fallocate|fdatasync|syncfs|"
     r"preadv2|renameat2|getrandom|sigtimedwait|mallopt|fopencookie|pthread_setname_np|environ|SOCK_(CLOEXEC|NONBLOCK)|"
     r"MSG_MORE|POLLRDHUP|SO_PEERCRED|TCP_(KEEPIDLE|USER_TIMEOUT))\b",
-    "macOS lacks this: use core/foundation/os/system.h, cluster/transport/net/socket_calls.h or cluster/transport/net/thread.h",
+    "macOS lacks this: use core/foundation/os/system.h, or socket_calls.h or thread.h in cluster/transport/net",
 )
 LINUX_WORDS_IN = (
     "core/foundation/os/system.cc",
@@ -176,7 +202,11 @@ CORE_C_SYMBOLS = re.compile(
 )
 # More C functions for some modules, each with its reason.
 MODULE_C_SYMBOLS = [
-    ("core/foundation/base", r"^(fprintf|stderr|__fprintf_chk)$", "the report of a failed assertion when no hook is set"),
+    (
+        "core/foundation/base",
+        r"^(fprintf|stderr|__fprintf_chk)$",
+        "the report of a failed assertion when no hook is set",
+    ),
     ("core/foundation/base", r"^getentropy$", "the secret of hash tables"),
     (
         "core/protocol/record",
@@ -474,7 +504,10 @@ def check_symbols(layers, archive, module):
             for pattern, rule in CORE_CXX_FORBIDDEN:
                 if re.search(pattern, name) and module != "core/foundation/os":
                     layers.find(where, f"needs {name}", rule)
-        elif re.match(r"__cxa_(throw|rethrow|begin_catch|allocate_exception)$", symbol) and module != "core/foundation/os":
+        elif (
+            re.match(r"__cxa_(throw|rethrow|begin_catch|allocate_exception)$", symbol)
+            and module != "core/foundation/os"
+        ):
             layers.find(where, f"needs {symbol}", "no exceptions in core")
         elif not CORE_C_SYMBOLS.match(symbol) and not any(r.match(symbol) for r in own_rules):
             layers.find(

@@ -9,10 +9,16 @@ import layers
 import pytest
 import suite
 
-MODULES = (
-    "core/foundation/base: \ncore/foundation/model: core/foundation/base\ncore/foundation/io: core/foundation/base\ncore/foundation/os: core/foundation/base core/foundation/io\ncore/broker: core/foundation/base\n"
-    "cluster/transport/net: core/foundation/base core/foundation/io\ncluster/server/node: core/foundation/base cluster/transport/net\ncluster/cli: core/foundation/base cluster/server/node\n"
-)
+MODULES = """\
+core/foundation/base:
+core/foundation/model: core/foundation/base
+core/foundation/io: core/foundation/base
+core/foundation/os: core/foundation/base core/foundation/io
+core/broker: core/foundation/base
+cluster/transport/net: core/foundation/base core/foundation/io
+cluster/server/node: core/foundation/base cluster/transport/net
+cluster/cli: core/foundation/base cluster/server/node
+"""
 
 
 class Tree:
@@ -51,7 +57,9 @@ def only(findings):
 
 def test_finds_nothing_when_all_rules_are_kept(tree):
     tree.file("core/foundation/base/a.h", "#pragma once\n#include <vector>\n// a thread would throw std::thread here\n")
-    tree.file("core/foundation/model/b.cc", '#include "core/foundation/base/a.h"\nconst char* text = "throw std::mutex";\n')
+    tree.file(
+        "core/foundation/model/b.cc", '#include "core/foundation/base/a.h"\nconst char* text = "throw std::mutex";\n'
+    )
     tree.library("core/foundation/base", "int twice(int n) { return 2 * n; }")
     assert tree.findings() == []
 
@@ -88,7 +96,9 @@ def test_a_test_outside_the_tests_folder(tree):
 
 
 def test_a_cycle_in_the_table(tree):
-    (tree.build / "modules.txt").write_text("core/foundation/base: core/foundation/io\ncore/foundation/io: core/foundation/base\n")
+    (tree.build / "modules.txt").write_text(
+        "core/foundation/base: core/foundation/io\ncore/foundation/io: core/foundation/base\n"
+    )
     assert "no cycles" in only(tree.findings())
 
 
@@ -285,7 +295,8 @@ def test_a_thread_in_a_library_of_core(tree):
 
 def test_a_clock_in_a_library_of_core(tree):
     tree.library(
-        "core/foundation/io", "#include <chrono>\nlong f() { return std::chrono::steady_clock::now().time_since_epoch().count(); }"
+        "core/foundation/io",
+        "#include <chrono>\nlong f() { return std::chrono::steady_clock::now().time_since_epoch().count(); }",
     )
     assert "no threads or clocks" in only(tree.findings())
 
@@ -347,7 +358,10 @@ def test_the_command_fails_and_names_line_and_rule(tree):
         text=True,
     )
     assert done.returncode == 1
-    assert 'core/foundation/io/a.cc:1: #include "core/foundation/model/b.h"' in done.stdout and "rule: core/foundation/io may use" in done.stdout
+    assert (
+        'core/foundation/io/a.cc:1: #include "core/foundation/model/b.h"' in done.stdout
+        and "rule: core/foundation/io may use" in done.stdout
+    )
 
 
 def test_the_command_fails_where_nothing_was_built(tree):

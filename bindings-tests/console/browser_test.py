@@ -54,7 +54,10 @@ def download(tab, kind):
 def test_the_pages_have_their_types_and_their_format():
     environment = fetched.languages.environment("node")
     web = ["cluster/server/console/web/**/*.{js,css}"]
-    for tool, *words in (["tsc", "-p", "cluster/server/console"], ["prettier", "--print-width", "120", "--check", *web]):
+    for tool, *words in (
+        ["tsc", "-p", "cluster/server/console"],
+        ["prettier", "--print-width", "120", "--check", *web],
+    ):
         command = [tools() / "node_modules/.bin" / tool, *words]
         done = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True)
         assert done.returncode == 0, done.stdout + done.stderr

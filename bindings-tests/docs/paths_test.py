@@ -25,8 +25,8 @@ def test_a_page_names_only_files_that_exist(page):
 
 
 def test_a_missing_file_is_found():
-    text = "`core/storage/log/log.h`, `core/storage/log/gone.h`, `core/NAME.h`, [a](../LICENSE), [b](gone.md#top), [c](#top)"
-    assert missing_paths(Page("docs/wrong.md", text)) == ["core/storage/log/gone.h", "docs/gone.md"]
+    text = "`core/client/client.h`, `core/client/gone.h`, `core/NAME.h`, [a](../LICENSE), [b](gone.md#top), [c](#top)"
+    assert missing_paths(Page("docs/wrong.md", text)) == ["core/client/gone.h", "docs/gone.md"]
 
 
 def test_the_table_of_modules_is_complete_and_its_files_exist():

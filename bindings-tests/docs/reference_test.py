@@ -1,6 +1,7 @@
 """The pages of docs/reference agree with their sources. `make docs-update` regenerates them.
 
-core/foundation/model/tests/pages_test.cc makes settings.md and errors.md, and ../kafka/authorization_test.py makes acls.md.
+core/foundation/model/tests/pages_test.cc makes settings.md and errors.md, and
+../kafka/authorization_test.py makes acls.md.
 The site fills the Python pages from the docstrings; site_test.py checks that they have the members of each class.
 """
 

@@ -1,4 +1,4 @@
-"""Sends any request in any version, thousands a second. The layouts come from the declarations in core/protocol/wire/messages.
+"""Sends any request in any version, thousands a second. The layouts come from core/protocol/wire/messages.
 
 Messages are dictionaries. A version leaves out the members that it does not have. Tagged members are written but not
 read.

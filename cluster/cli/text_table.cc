@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "cluster/clients/admin/diagnosis.h"
 #include "cluster/cli/output.h"
+#include "cluster/clients/admin/diagnosis.h"
 
 namespace ottla::cli {
 namespace {

@@ -9,8 +9,8 @@
 #include <string_view>
 
 #include "cluster/schema/data_type.h"
-#include "core/foundation/json/json.h"
 #include "core/coordinators/registry/schema.h"
+#include "core/foundation/json/json.h"
 
 namespace ottla {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "core/access/credentials.h"
+#include "core/foundation/model/settings_handles.h"
 #include "core/metadata/features.h"
 #include "core/metadata/opaque_record.h"
-#include "core/foundation/model/settings_handles.h"
 #include "core/protocol/wire/records/metadata_security.h"
 
 namespace ottla {

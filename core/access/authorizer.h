@@ -18,10 +18,10 @@
 #include <vector>
 
 #include "core/foundation/base/uuid.h"
-#include "core/metadata/image.h"
 #include "core/foundation/model/principal.h"
 #include "core/foundation/model/resource_pattern.h"
 #include "core/foundation/model/settings_values.h"
+#include "core/metadata/image.h"
 #include "core/protocol/wire/types.h"
 
 namespace ottla {

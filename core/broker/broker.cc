@@ -34,10 +34,10 @@
 #include "core/broker/share/share_manager.h"
 #include "core/broker/topic_log_config.h"
 #include "core/foundation/io/whole_file.h"
-#include "core/metadata/features.h"
 #include "core/foundation/model/node_event.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/settings_load.h"
+#include "core/metadata/features.h"
 
 namespace ottla {
 namespace {

@@ -18,21 +18,21 @@
 #include <vector>
 
 #include "core/access/credentials.h"
+#include "core/broker/effects.h"
+#include "core/broker/monitoring/readiness.h"
+#include "core/broker/start_error.h"
 #include "core/foundation/base/entropy.h"
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/result.h"
 #include "core/foundation/base/time.h"
 #include "core/foundation/base/turn_budget.h"
-#include "core/broker/effects.h"
-#include "core/broker/monitoring/readiness.h"
-#include "core/broker/start_error.h"
 #include "core/foundation/io/disk.h"
-#include "core/metadata/image.h"
 #include "core/foundation/model/client_address.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/memory_budget.h"
 #include "core/foundation/model/principal.h"
 #include "core/foundation/model/settings_values.h"
+#include "core/metadata/image.h"
 
 namespace ottla {
 

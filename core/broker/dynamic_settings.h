@@ -3,8 +3,8 @@
 #pragma once
 
 #include "core/foundation/base/log_sink.h"
-#include "core/metadata/image.h"
 #include "core/foundation/model/settings_values.h"
+#include "core/metadata/image.h"
 
 namespace ottla {
 

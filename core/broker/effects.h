@@ -7,9 +7,9 @@
 #include <memory>
 #include <vector>
 
-#include "core/foundation/base/strong_id.h"
 #include "core/broker/output.h"
 #include "core/broker/peers/peer_message.h"
+#include "core/foundation/base/strong_id.h"
 #include "core/foundation/http/message.h"
 #include "core/foundation/io/job.h"
 

@@ -4,14 +4,14 @@
 #include <map>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/storage/log/files/checkpoints.h"
-#include "core/metadata/features.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/topic_name.h"
-#include "core/replication/raft/snapshot_file.h"
+#include "core/metadata/features.h"
 #include "core/protocol/record/record_iterator.h"
 #include "core/protocol/wire/internal_records.h"
 #include "core/protocol/wire/records/metadata_settings.h"
+#include "core/replication/raft/snapshot_file.h"
+#include "core/storage/log/files/checkpoints.h"
 
 namespace ottla {
 namespace {

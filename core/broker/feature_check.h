@@ -2,8 +2,8 @@
 // not support. A start refuses such a directory before it writes anything, so that the other program can go on with it.
 #pragma once
 
-#include "core/foundation/base/result.h"
 #include "core/broker/start_error.h"
+#include "core/foundation/base/result.h"
 #include "core/foundation/io/disk.h"
 
 namespace ottla {

@@ -11,12 +11,12 @@
 #include <utility>
 #include <vector>
 
-#include "core/foundation/base/hash_map.h"
-#include "core/foundation/base/turn_budget.h"
 #include "core/broker/effects.h"
 #include "core/broker/peers/node_liveness.h"
-#include "core/metadata/delta.h"
+#include "core/foundation/base/hash_map.h"
+#include "core/foundation/base/turn_budget.h"
 #include "core/foundation/model/limits.h"
+#include "core/metadata/delta.h"
 
 namespace ottla {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/metadata/delta.h"
 #include "core/foundation/model/limits.h"
+#include "core/metadata/delta.h"
 #include "core/protocol/wire/fields.h"
 
 namespace ottla {

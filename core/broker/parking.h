@@ -19,8 +19,8 @@
 
 #include "core/foundation/base/strong_id.h"
 #include "core/foundation/base/time.h"
-#include "core/replication/controller/channel.h"
 #include "core/foundation/io/job.h"
+#include "core/replication/controller/channel.h"
 #include "core/storage/log/log_host.h"
 
 namespace ottla {

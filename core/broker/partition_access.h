@@ -6,8 +6,8 @@
 #include <string>
 
 #include "core/broker/services.h"
-#include "core/replication/replica/replica_manager.h"
 #include "core/protocol/wire/arena.h"
+#include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 

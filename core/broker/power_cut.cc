@@ -6,10 +6,10 @@
 
 #include "core/broker/broker_parts.h"
 #include "core/foundation/io/whole_file.h"
+#include "core/foundation/model/limits.h"
 #include "core/storage/log/files/segment_files.h"
 #include "core/storage/log/log_directory.h"
 #include "core/storage/log/read/batch_header_iterator.h"
-#include "core/foundation/model/limits.h"
 
 namespace ottla {
 namespace {

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "core/foundation/io/disk.h"
-#include "core/storage/log/journal/journal_file.h"
 #include "core/foundation/model/ids.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/storage/log/journal/journal_file.h"
 
 namespace ottla {
 

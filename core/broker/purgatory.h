@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include "core/broker/parking.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/base/turn_budget.h"
-#include "core/broker/parking.h"
 
 namespace ottla {
 

@@ -7,14 +7,14 @@
 
 #include "core/broker/feature_check.h"
 #include "core/foundation/io/whole_file.h"
-#include "core/storage/log/files/checkpoints.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/topic_name.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/features.h"
 #include "core/metadata/snapshot.h"
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/topic_name.h"
 #include "core/replication/raft/snapshot_file.h"
 #include "core/replication/replica/data_directories.h"
+#include "core/storage/log/files/checkpoints.h"
 
 namespace ottla {
 namespace {

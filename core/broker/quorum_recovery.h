@@ -16,9 +16,9 @@
 #include <string>
 #include <vector>
 
+#include "core/broker/metadata_salvage.h"
 #include "core/foundation/base/result.h"
 #include "core/foundation/base/time.h"
-#include "core/broker/metadata_salvage.h"
 #include "core/foundation/io/disk.h"
 #include "core/metadata/image.h"
 

@@ -32,9 +32,9 @@
 #include "core/broker/registry/schema_registry.h"
 #include "core/broker/share/share_manager.h"
 #include "core/broker/topic_log_config.h"
-#include "core/storage/log/marks.h"
 #include "core/replication/replica/data_directories.h"
 #include "core/replication/replica/replica_manager.h"
+#include "core/storage/log/marks.h"
 
 namespace ottla {
 

@@ -6,16 +6,16 @@
 #include <string>
 #include <vector>
 
-#include "core/foundation/base/entropy.h"
-#include "core/foundation/base/log_sink.h"
-#include "core/foundation/base/time.h"
-#include "core/foundation/base/turn_budget.h"
 #include "core/broker/broker.h"
 #include "core/broker/connection/request_context.h"
 #include "core/broker/job_queue.h"
 #include "core/broker/purgatory.h"
-#include "core/metadata/image.h"
+#include "core/foundation/base/entropy.h"
+#include "core/foundation/base/log_sink.h"
+#include "core/foundation/base/time.h"
+#include "core/foundation/base/turn_budget.h"
 #include "core/foundation/model/settings_values.h"
+#include "core/metadata/image.h"
 
 namespace ottla {
 

@@ -12,8 +12,8 @@
 #include <string_view>
 
 #include "core/foundation/base/time.h"
-#include "core/metadata/delta.h"
 #include "core/foundation/model/time_advances.h"
+#include "core/metadata/delta.h"
 
 namespace ottla {
 

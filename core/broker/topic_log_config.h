@@ -7,9 +7,9 @@
 
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/base/log_sink.h"
+#include "core/foundation/model/settings_values.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/image.h"
-#include "core/foundation/model/settings_values.h"
 #include "core/protocol/record/batch_format.h"
 
 namespace ottla {

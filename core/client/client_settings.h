@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "core/foundation/base/result.h"
 #include "core/client/client.h"
+#include "core/foundation/base/result.h"
 #include "core/foundation/model/settings_values.h"
 
 namespace ottla {

@@ -2,9 +2,9 @@
 
 #include <vector>
 
-#include "core/metadata/opaque_record.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings_handles.h"
+#include "core/metadata/opaque_record.h"
 #include "core/protocol/wire/records/metadata_settings.h"
 
 namespace ottla {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/metadata/client_quotas.h"
 #include "core/foundation/model/limits.h"
+#include "core/metadata/client_quotas.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/protocol/record/record_iterator.h"
 #include "core/protocol/wire/codec.h"

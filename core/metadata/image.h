@@ -20,10 +20,10 @@
 
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/uuid.h"
-#include "core/metadata/partition_image.h"
-#include "core/metadata/shared_map.h"
 #include "core/foundation/model/ids.h"
 #include "core/foundation/model/journal_position.h"
+#include "core/metadata/partition_image.h"
+#include "core/metadata/shared_map.h"
 
 namespace ottla {
 

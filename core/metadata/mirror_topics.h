@@ -7,9 +7,9 @@
 
 #include <string_view>
 
-#include "core/metadata/image.h"
 #include "core/foundation/model/errors.h"
 #include "core/foundation/model/settings_handles.h"
+#include "core/metadata/image.h"
 
 namespace ottla {
 

@@ -1,8 +1,8 @@
 #include "cluster/cli/admin/backup_metrics.h"
 
 #include "cluster/cli/commands/commands.h"
-#include "cluster/transport/http/port.h"
 #include "cluster/server/node/node_program.h"
+#include "cluster/transport/http/port.h"
 #include "core/broker/monitoring/prometheus_page.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/model/settings/rules.h"

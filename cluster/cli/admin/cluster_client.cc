@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "cluster/cli/profiles.h"
-#include "cluster/transport/http/token_client.h"
 #include "cluster/server/node/config/references.h"
 #include "cluster/server/node/security/secrets_directory.h"
+#include "cluster/transport/http/token_client.h"
 #include "core/foundation/base/json_writer.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings/rules.h"

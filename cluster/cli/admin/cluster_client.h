@@ -12,8 +12,8 @@
 #include <type_traits>
 #include <vector>
 
-#include "cluster/clients/admin/topics.h"
 #include "cluster/cli/commands/commands.h"
+#include "cluster/clients/admin/topics.h"
 #include "cluster/transport/net/client_host.h"
 #include "core/client/client_settings.h"
 #include "core/foundation/model/properties.h"

@@ -6,10 +6,10 @@
 
 #include <cstdio>
 
-#include "cluster/clients/admin/offset_spec.h"
 #include "cluster/cli/admin/registry_requests.h"
 #include "cluster/cli/admin/schema_import.h"
 #include "cluster/cli/record_client.h"
+#include "cluster/clients/admin/offset_spec.h"
 #include "core/foundation/base/printable.h"
 #include "core/foundation/os/os_error.h"
 #include "core/foundation/os/posix_clock.h"

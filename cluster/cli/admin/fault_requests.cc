@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "cluster/cli/record_client.h"
-#include "cluster/transport/http/client.h"
 #include "cluster/server/node/node_console.h"
+#include "cluster/transport/http/client.h"
 #include "core/foundation/model/settings_load.h"
 
 namespace ottla::cli {

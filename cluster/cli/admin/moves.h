@@ -1,8 +1,8 @@
 // What the commands that move replicas share: they show the plan, start it, and show its progress until it is done.
 #pragma once
 
-#include "cluster/clients/admin/moves.h"
 #include "cluster/cli/admin/cluster_client.h"
+#include "cluster/clients/admin/moves.h"
 
 namespace ottla::cli {
 

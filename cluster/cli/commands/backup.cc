@@ -9,13 +9,13 @@
 
 #include <cstdio>
 
-#include "cluster/clients/admin/offset_spec.h"
 #include "cluster/cli/admin/backup_metrics.h"
 #include "cluster/cli/admin/copy_host.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
-#include "cluster/server/embedded/embedded_cluster.h"
+#include "cluster/clients/admin/offset_spec.h"
 #include "cluster/clients/mirror/restore.h"
+#include "cluster/server/embedded/embedded_cluster.h"
 #include "core/foundation/base/printable.h"
 
 namespace ottla::cli {

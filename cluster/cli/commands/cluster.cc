@@ -13,10 +13,10 @@
 #include <memory>
 #include <thread>
 
-#include "cluster/clients/admin/diagnosis.h"
 #include "cluster/cli/admin/moves.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
+#include "cluster/clients/admin/diagnosis.h"
 #include "cluster/transport/net/socket.h"
 #include "core/foundation/os/posix_clock.h"
 

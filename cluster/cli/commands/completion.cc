@@ -14,13 +14,13 @@
 #include <memory>
 #include <set>
 
-#include "cluster/clients/admin/groups.h"
 #include "cluster/cli/admin/registry_requests.h"
 #include "cluster/cli/command_line.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/help.h"
 #include "cluster/cli/output.h"
 #include "cluster/cli/profiles.h"
+#include "cluster/clients/admin/groups.h"
 #include "core/foundation/model/settings.h"
 
 namespace ottla::cli {

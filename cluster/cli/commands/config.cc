@@ -9,10 +9,10 @@
 #include <cstdio>
 #include <memory>
 
-#include "cluster/clients/admin/settings.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
+#include "cluster/clients/admin/settings.h"
 #include "cluster/server/node/config/load_settings.h"
 
 namespace ottla::cli {

@@ -69,7 +69,8 @@ void add_console_command(CLI::App& program) {
       ->type_name("PORT");
   command->add_flag("--read-only", options->is_read_only, "Refuse every change.");
   command
-      ->add_option("--files", options->files, "Read the pages from this copy of cluster/server/console/web, to work on them.")
+      ->add_option("--files", options->files,
+                   "Read the pages from this copy of cluster/server/console/web, to work on them.")
       ->type_name("DIR");
   command->callback([options] { serve_console(*options); });
 }

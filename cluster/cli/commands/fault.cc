@@ -12,10 +12,10 @@
 #include <cstdio>
 #include <memory>
 
-#include "cluster/clients/admin/text.h"
 #include "cluster/cli/admin/fault_requests.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
+#include "cluster/clients/admin/text.h"
 #include "cluster/server/faults/operations.h"
 
 namespace ottla::cli {

@@ -11,13 +11,13 @@
 #include <cstdio>
 #include <memory>
 
-#include "cluster/clients/admin/groups.h"
-#include "cluster/clients/admin/share_offsets.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/output.h"
 #include "cluster/cli/positions.h"
 #include "cluster/cli/text_table.h"
+#include "cluster/clients/admin/groups.h"
+#include "cluster/clients/admin/share_offsets.h"
 
 namespace ottla::cli {
 namespace {

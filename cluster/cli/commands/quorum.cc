@@ -13,13 +13,13 @@
 #include <optional>
 #include <set>
 
-#include "cluster/clients/admin/diagnosis.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/output.h"
 #include "cluster/cli/text_table.h"
-#include "cluster/transport/net/tcp_probe.h"
+#include "cluster/clients/admin/diagnosis.h"
 #include "cluster/server/node/security/secrets_directory.h"
+#include "cluster/transport/net/tcp_probe.h"
 #include "core/broker/quorum_recovery.h"
 #include "core/foundation/os/posix_clock.h"
 #include "core/foundation/os/posix_disk.h"

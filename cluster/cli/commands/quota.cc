@@ -7,10 +7,10 @@
 #include <cstdio>
 #include <memory>
 
-#include "cluster/clients/admin/quotas.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
+#include "cluster/clients/admin/quotas.h"
 #include "core/foundation/model/settings.h"
 
 namespace ottla::cli {

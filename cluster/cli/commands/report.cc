@@ -15,15 +15,15 @@
 #include <filesystem>
 #include <memory>
 
+#include "cluster/cli/admin/cluster_client.h"
+#include "cluster/cli/commands/commands.h"
+#include "cluster/cli/tar_archive.h"
 #include "cluster/clients/admin/diagnosis.h"
 #include "cluster/clients/admin/groups.h"
 #include "cluster/clients/admin/redaction.h"
 #include "cluster/clients/admin/text.h"
 #include "cluster/clients/admin/transactions.h"
 #include "cluster/clients/admin/upgrade.h"
-#include "cluster/cli/admin/cluster_client.h"
-#include "cluster/cli/commands/commands.h"
-#include "cluster/cli/tar_archive.h"
 #include "cluster/clients/records/registry_transport.h"
 #include "cluster/transport/http/client.h"
 #include "core/foundation/model/data_directory.h"

@@ -15,12 +15,12 @@
 #include <cstdio>
 #include <memory>
 
-#include "cluster/clients/admin/diagnosis.h"
 #include "cluster/cli/admin/moves.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/output.h"
 #include "cluster/cli/positions.h"
 #include "cluster/cli/text_table.h"
+#include "cluster/clients/admin/diagnosis.h"
 #include "cluster/server/node/config/load_settings.h"
 #include "core/foundation/model/topic_name.h"
 

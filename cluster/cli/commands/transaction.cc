@@ -11,12 +11,12 @@
 #include <cstdio>
 #include <memory>
 
-#include "cluster/clients/admin/diagnosis.h"
-#include "cluster/clients/admin/transactions.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/output.h"
 #include "cluster/cli/text_table.h"
+#include "cluster/clients/admin/diagnosis.h"
+#include "cluster/clients/admin/transactions.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla::cli {

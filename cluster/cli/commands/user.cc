@@ -6,15 +6,15 @@
 #include <CLI/CLI.hpp>
 #include <filesystem>
 
-#include "cluster/clients/admin/access.h"
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/output.h"
 #include "cluster/cli/text_table.h"
-#include "cluster/transport/net/socket.h"
+#include "cluster/clients/admin/access.h"
 #include "cluster/server/node/security/client_config_file.h"
 #include "cluster/server/node/security/members.h"
 #include "cluster/server/node/security/security_setup.h"
+#include "cluster/transport/net/socket.h"
 #include "core/access/scram.h"
 #include "core/foundation/model/data_directory.h"
 #include "core/foundation/model/settings/rules.h"

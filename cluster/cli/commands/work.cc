@@ -19,13 +19,13 @@
 #include <optional>
 #include <vector>
 
-#include "cluster/clients/admin/queues.h"
-#include "cluster/clients/admin/topics.h"
 #include "cluster/cli/child_process.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/output.h"
 #include "cluster/cli/record_client.h"
 #include "cluster/cli/topic_schemas.h"
+#include "cluster/clients/admin/queues.h"
+#include "cluster/clients/admin/topics.h"
 #include "cluster/clients/records/job_reader.h"
 #include "cluster/transport/net/hang_up.h"
 #include "core/foundation/os/posix_clock.h"

@@ -5,11 +5,11 @@
 
 #include "cluster/cli/dump/dump_files.h"
 #include "core/foundation/base/endian.h"
+#include "core/protocol/record/batch_format.h"
 #include "core/storage/log/files/aborted_index.h"
 #include "core/storage/log/files/offset_index.h"
 #include "core/storage/log/files/time_index.h"
 #include "core/storage/log/producer_state.h"
-#include "core/protocol/record/batch_format.h"
 
 namespace ottla::cli {
 namespace {

@@ -19,8 +19,8 @@
 #include "core/foundation/base/json_writer.h"
 #include "core/foundation/base/time.h"
 #include "core/foundation/io/io_error.h"
-#include "core/storage/log/log_error.h"
 #include "core/protocol/record/record_iterator.h"
+#include "core/storage/log/log_error.h"
 
 namespace ottla::cli {
 

@@ -1,7 +1,7 @@
 """The `ottla log dump` command as a person uses it. OTTLA_PROGRAM names the program.
 
-The files are what Kafka's classes wrote (core/protocol/record/tests/testdata, core/storage/log/tests/testdata), what is made by hand
-here, and the journal of a real node.
+The files are what Kafka's classes wrote (the testdata of core/protocol/record and core/storage/log), what is made
+by hand here, and the journal of a real node.
 """
 
 import base64

@@ -4,12 +4,12 @@
 #include <iterator>
 
 #include "cluster/clients/admin/settings.h"
-#include "core/replication/balance/planner.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/protocol/wire/messages/37_create_partitions.h"
 #include "core/protocol/wire/messages/43_elect_leaders.h"
 #include "core/protocol/wire/messages/45_alter_partition_reassignments.h"
 #include "core/protocol/wire/messages/46_list_partition_reassignments.h"
+#include "core/replication/balance/planner.h"
 
 namespace ottla::admin {
 namespace {

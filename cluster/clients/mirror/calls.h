@@ -2,8 +2,8 @@
 #pragma once
 
 #include "cluster/clients/mirror/partition_requests.h"
-#include "core/foundation/base/token_bucket.h"
 #include "core/client/offset_and_epoch.h"
+#include "core/foundation/base/token_bucket.h"
 #include "core/protocol/wire/messages/01_fetch.h"
 #include "core/protocol/wire/messages/02_list_offsets.h"
 #include "core/protocol/wire/messages/1000_mirror_append.h"

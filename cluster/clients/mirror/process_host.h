@@ -5,8 +5,8 @@
 #include <list>
 #include <memory>
 
-#include "cluster/transport/http/token_client.h"
 #include "cluster/clients/mirror/host.h"
+#include "cluster/transport/http/token_client.h"
 #include "cluster/transport/net/client_host.h"
 #include "cluster/transport/net/thread.h"
 #include "core/foundation/os/posix_entropy.h"

@@ -2,9 +2,9 @@
 
 #include <map>
 
+#include "core/coordinators/registry/subject.h"
 #include "core/foundation/json/json.h"
 #include "core/foundation/model/limits.h"
-#include "core/coordinators/registry/subject.h"
 
 namespace ottla::mirror {
 namespace {

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "core/foundation/base/time.h"
 #include "core/client/producer/producer.h"
+#include "core/foundation/base/time.h"
 #include "core/foundation/os/system.h"
 
 namespace ottla {

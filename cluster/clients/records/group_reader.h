@@ -16,9 +16,9 @@
 #include "cluster/clients/records/record_columns.h"
 #include "cluster/clients/records/shared_client.h"
 #include "cluster/clients/records/takeover_ids.h"
-#include "core/foundation/base/log_sink.h"
 #include "core/client/client_settings.h"
 #include "core/client/consumer/group_consumer.h"
+#include "core/foundation/base/log_sink.h"
 
 namespace ottla {
 

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "cluster/clients/records/shared_client.h"
-#include "core/foundation/base/bytes.h"
 #include "core/client/consumer/fetcher.h"
+#include "core/foundation/base/bytes.h"
 #include "core/protocol/record/decompression_scratch.h"
 
 namespace ottla {

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "cluster/clients/records/registry_transport.h"
-#include "core/foundation/model/settings.h"
 #include "core/coordinators/registry/guid.h"
+#include "core/foundation/model/settings.h"
 
 namespace ottla {
 namespace {

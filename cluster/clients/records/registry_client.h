@@ -21,8 +21,8 @@
 
 #include "cluster/clients/records/shared_client.h"
 #include "cluster/schema/codec.h"
-#include "core/foundation/base/uuid.h"
 #include "core/client/client_settings.h"
+#include "core/foundation/base/uuid.h"
 #include "core/foundation/http/message.h"
 #include "core/foundation/json/json.h"
 

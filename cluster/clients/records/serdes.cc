@@ -3,9 +3,9 @@
 #include <utility>
 #include <vector>
 
+#include "core/coordinators/registry/guid.h"
 #include "core/foundation/base/json_writer.h"
 #include "core/foundation/os/posix_clock.h"
-#include "core/coordinators/registry/guid.h"
 
 namespace ottla {
 namespace {

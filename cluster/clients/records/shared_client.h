@@ -19,8 +19,8 @@
 #include "cluster/clients/records/event_queue.h"
 #include "cluster/transport/net/client_host.h"
 #include "cluster/transport/net/thread.h"
-#include "core/foundation/base/result.h"
 #include "core/client/client.h"
+#include "core/foundation/base/result.h"
 #include "core/foundation/model/errors.h"
 #include "core/foundation/os/system.h"
 

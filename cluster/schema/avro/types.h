@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "cluster/schema/data_type.h"
-#include "core/foundation/json/json.h"
 #include "core/coordinators/registry/schema_budget.h"
+#include "core/foundation/json/json.h"
 
 namespace ottla::avro {
 

@@ -7,9 +7,9 @@
 #include <string_view>
 
 #include "cluster/schema/protobuf/versions.h"
+#include "core/coordinators/registry/schema_budget.h"
 #include "core/foundation/base/result.h"
 #include "core/foundation/model/limits.h"
-#include "core/coordinators/registry/schema_budget.h"
 
 namespace ottla::protobuf {
 

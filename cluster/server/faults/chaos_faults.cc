@@ -9,8 +9,8 @@
 #include "cluster/clients/admin/groups.h"
 #include "cluster/server/faults/chaos_schedule.h"
 #include "cluster/server/faults/context.h"
-#include "cluster/transport/net/thread.h"
 #include "cluster/server/node/local/under_replicated.h"
+#include "cluster/transport/net/thread.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/foundation/os/posix_entropy.h"
 

@@ -8,12 +8,12 @@
 #include "cluster/server/faults/requests/interceptor.h"
 #include "cluster/server/faults/requests/layouts.h"
 #include "cluster/server/node/registry_port.h"
-#include "core/foundation/base/ascii.h"
 #include "core/broker/api/served.h"
+#include "core/coordinators/registry/registry.h"
+#include "core/foundation/base/ascii.h"
 #include "core/foundation/model/edit_distance.h"
 #include "core/foundation/model/quoted.h"
 #include "core/foundation/os/posix_clock.h"
-#include "core/coordinators/registry/registry.h"
 
 namespace ottla::faults {
 namespace {

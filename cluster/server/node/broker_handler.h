@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/server/node/delayed_syncs.h"
 #include "cluster/transport/net/protocol_handler.h"
 #include "cluster/transport/net/socket.h"
-#include "cluster/server/node/delayed_syncs.h"
 #include "cluster/transport/rpc/links.h"
 #include "core/broker/membership/cluster_search.h"
 #include "core/foundation/model/settings_handles.h"

@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "cluster/transport/net/socket.h"
 #include "cluster/server/node/config/ports.h"
 #include "cluster/server/node/descriptor_budget.h"
+#include "cluster/transport/net/socket.h"
 #include "core/foundation/model/settings/rules.h"
 #include "core/foundation/model/settings_handles.h"
 

@@ -15,8 +15,8 @@
 #include <string>
 #include <vector>
 
-#include "cluster/transport/http/port.h"
 #include "cluster/server/node/http_limits.h"
+#include "cluster/transport/http/port.h"
 #include "core/broker/broker.h"
 #include "core/broker/start_error.h"
 #include "core/foundation/model/settings_values.h"

@@ -3,8 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/transport/net/host.h"
-#include "cluster/transport/net/socket.h"
+#include "cluster/schema/codec.h"
 #include "cluster/server/node/broker_handler.h"
 #include "cluster/server/node/config/data_directory.h"
 #include "cluster/server/node/config/memory_limit.h"
@@ -15,7 +14,8 @@
 #include "cluster/server/node/process_metrics.h"
 #include "cluster/server/node/registry_port.h"
 #include "cluster/server/node/security/certificate_reloader.h"
-#include "cluster/schema/codec.h"
+#include "cluster/transport/net/host.h"
+#include "cluster/transport/net/socket.h"
 #include "core/broker/feature_check.h"
 #include "core/foundation/io/io_error.h"
 #include "core/foundation/model/settings/rules.h"

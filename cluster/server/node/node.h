@@ -10,14 +10,14 @@
 #include <string>
 #include <vector>
 
+#include "cluster/server/node/config/endpoints.h"
 #include "cluster/transport/net/job_threads.h"
 #include "cluster/transport/net/loop.h"
 #include "cluster/transport/net/tls.h"
-#include "cluster/server/node/config/endpoints.h"
 #include "cluster/transport/rpc/links.h"
+#include "core/broker/broker.h"
 #include "core/foundation/base/entropy.h"
 #include "core/foundation/base/log_sink.h"
-#include "core/broker/broker.h"
 #include "core/foundation/io/disk.h"
 #include "core/foundation/model/settings_values.h"
 

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "cluster/server/console/console.h"
-#include "cluster/transport/net/local_name.h"
 #include "cluster/server/node/node.h"
+#include "cluster/transport/net/local_name.h"
 
 namespace ottla {
 

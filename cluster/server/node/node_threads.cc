@@ -10,8 +10,6 @@
 #include <system_error>
 #include <thread>
 
-#include "cluster/transport/net/service_notifier.h"
-#include "cluster/transport/net/thread.h"
 #include "cluster/server/node/config/divide_settings.h"
 #include "cluster/server/node/config/endpoints.h"
 #include "cluster/server/node/descriptor_budget.h"
@@ -20,6 +18,8 @@
 #include "cluster/server/node/node_sink.h"
 #include "cluster/server/node/run_node.h"
 #include "cluster/server/node/security/invitation.h"
+#include "cluster/transport/net/service_notifier.h"
+#include "cluster/transport/net/thread.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/os/posix_clock.h"
 #include "core/foundation/os/posix_entropy.h"

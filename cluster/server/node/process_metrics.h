@@ -5,9 +5,9 @@
 #include <span>
 
 #include "cluster/server/console/console.h"
+#include "cluster/server/node/security/listener_keys.h"
 #include "cluster/transport/http/server.h"
 #include "cluster/transport/net/host.h"
-#include "cluster/server/node/security/listener_keys.h"
 #include "cluster/transport/rpc/links.h"
 #include "core/broker/monitoring/prometheus_page.h"
 

@@ -5,9 +5,9 @@
 
 #include "cluster/server/node/descriptor_budget.h"
 #include "cluster/server/node/http_limits.h"
+#include "core/coordinators/registry/registry.h"
 #include "core/foundation/model/settings/rules.h"
 #include "core/foundation/model/settings_load.h"
-#include "core/coordinators/registry/registry.h"
 
 namespace ottla {
 namespace {

@@ -11,10 +11,10 @@
 #include <unordered_map>
 #include <vector>
 
-#include "cluster/transport/http/port.h"
 #include "cluster/server/node/broker_handler.h"
 #include "cluster/server/node/config/ports.h"
 #include "cluster/server/node/node.h"
+#include "cluster/transport/http/port.h"
 
 namespace ottla {
 

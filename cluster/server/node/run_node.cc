@@ -7,10 +7,6 @@
 #include <cstdio>
 #include <optional>
 
-#include "cluster/transport/net/job_threads.h"
-#include "cluster/transport/net/loop.h"
-#include "cluster/transport/net/service_notifier.h"
-#include "cluster/transport/net/socket.h"
 #include "cluster/server/node/local/local_nodes.h"
 #include "cluster/server/node/log_line.h"
 #include "cluster/server/node/membership/startup_logger.h"
@@ -20,6 +16,10 @@
 #include "cluster/server/node/security/node_authenticator.h"
 #include "cluster/server/node/security/startup_security.h"
 #include "cluster/server/node/spdlog_sink.h"
+#include "cluster/transport/net/job_threads.h"
+#include "cluster/transport/net/loop.h"
+#include "cluster/transport/net/service_notifier.h"
+#include "cluster/transport/net/socket.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/settings_load.h"
 #include "core/foundation/os/posix_clock.h"

@@ -9,9 +9,9 @@
 
 #include <span>
 
-#include "core/foundation/base/time.h"
 #include "core/broker/broker.h"
 #include "core/broker/effects.h"
+#include "core/foundation/base/time.h"
 
 namespace ottla {
 

@@ -20,10 +20,10 @@
 #include <span>
 
 #include "cluster/transport/net/stream_socket.h"
-#include "core/foundation/base/bytes.h"
-#include "core/foundation/base/time.h"
 #include "core/broker/connection/block_pool.h"
 #include "core/broker/connection/receive_buffer.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/time.h"
 
 #pragma GCC diagnostic ignored "-Wnon-virtual-dtor"  // kj::Own destroys objects behind KJ's interfaces without one
 

@@ -40,14 +40,14 @@
 #include "core/broker/produce/schema_lookup.h"
 #include "core/broker/ready_wait.h"
 #include "core/broker/services.h"
-#include "core/metadata/mirror_topics.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/metadata/mirror_topics.h"
+#include "core/protocol/wire/messages/00_produce.h"
 #include "core/replication/replica/replica.h"
 #include "core/replication/replica/replica_manager.h"
-#include "core/protocol/wire/messages/00_produce.h"
 
 namespace ottla::api::produce {
 namespace {

@@ -24,17 +24,17 @@
 #include <utility>
 #include <vector>
 
-#include "core/foundation/base/hash_map.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/ready_wait.h"
 #include "core/broker/request_steps.h"
 #include "core/broker/services.h"
+#include "core/foundation/base/hash_map.h"
 #include "core/foundation/io/job.h"
-#include "core/storage/log/read/offset_for_time.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/protocol/wire/messages/02_list_offsets.h"
+#include "core/storage/log/read/offset_for_time.h"
 
 namespace ottla::api::list_offsets {
 namespace {

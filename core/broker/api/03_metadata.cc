@@ -22,8 +22,6 @@
 // Topics that the client may not describe are left out of a list of all, and refused by name.
 #include <optional>
 
-#include "core/foundation/base/endian.h"
-#include "core/foundation/base/varint.h"
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/audit/audited_requests.h"
@@ -31,6 +29,8 @@
 #include "core/broker/metadata_cache.h"
 #include "core/broker/metrics.h"
 #include "core/broker/quotas/mutation_charge.h"
+#include "core/foundation/base/endian.h"
+#include "core/foundation/base/varint.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/topic_name.h"

@@ -11,11 +11,11 @@
 #include <string_view>
 #include <vector>
 
-#include "core/foundation/base/hash_map.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/confirmation_wait.h"
 #include "core/coordinators/group/state/wire_values.h"
+#include "core/foundation/base/hash_map.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
 

@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <map>
 
-#include "core/foundation/base/ascii.h"
 #include "core/broker/api/arena_list.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
 #include "core/broker/request_steps.h"
+#include "core/foundation/base/ascii.h"
 
 namespace ottla::api::list_groups {
 namespace {

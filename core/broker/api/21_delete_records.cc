@@ -21,8 +21,8 @@
 #include "core/broker/request_steps.h"
 #include "core/broker/services.h"
 #include "core/broker/topic_log_config.h"
-#include "core/metadata/mirror_topics.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/metadata/mirror_topics.h"
 #include "core/protocol/wire/messages/21_delete_records.h"
 
 namespace ottla::api::delete_records {

@@ -19,8 +19,8 @@
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/topic_name.h"
-#include "core/replication/replica/durability_policy.h"
 #include "core/protocol/wire/messages/32_describe_configs.h"
+#include "core/replication/replica/durability_policy.h"
 
 namespace ottla::api::describe_configs {
 namespace {

@@ -19,10 +19,10 @@
 #include "core/broker/health/isolation_check.h"
 #include "core/broker/health/memory_check.h"
 #include "core/broker/request_steps.h"
-#include "core/replication/controller/replica_placer.h"
 #include "core/foundation/model/topic_name.h"
-#include "core/replication/replica/replica_manager.h"
 #include "core/protocol/wire/messages/35_describe_log_dirs.h"
+#include "core/replication/controller/replica_placer.h"
+#include "core/replication/replica/replica_manager.h"
 
 namespace ottla::api::describe_log_dirs {
 namespace {

@@ -6,8 +6,8 @@
 #include <span>
 #include <string_view>
 
-#include "core/foundation/base/log_sink.h"
 #include "core/broker/connection/request_context.h"
+#include "core/foundation/base/log_sink.h"
 #include "core/protocol/wire/registry.h"
 
 namespace ottla {

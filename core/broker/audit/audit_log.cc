@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-#include "core/foundation/base/ascii.h"
-#include "core/foundation/base/endian.h"
-#include "core/foundation/base/json_writer.h"
 #include "core/broker/api/internal_topics.h"
 #include "core/broker/monitoring/prometheus_page.h"
 #include "core/broker/peers/share_router.h"
+#include "core/foundation/base/ascii.h"
+#include "core/foundation/base/endian.h"
+#include "core/foundation/base/json_writer.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/topic_name.h"

@@ -16,10 +16,10 @@
 #include <utility>
 
 #include "core/access/authorizer.h"
-#include "core/foundation/base/log_rate_limiter.h"
-#include "core/foundation/base/token_bucket.h"
 #include "core/broker/audit/audit_entry.h"
 #include "core/broker/services.h"
+#include "core/foundation/base/log_rate_limiter.h"
+#include "core/foundation/base/token_bucket.h"
 
 namespace ottla {
 

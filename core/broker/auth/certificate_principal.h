@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "core/foundation/base/result.h"
 #include "core/broker/broker.h"
+#include "core/foundation/base/result.h"
 
 namespace ottla {
 

@@ -5,12 +5,12 @@
 #include "core/access/bearer.h"
 #include "core/access/credentials.h"
 #include "core/access/plain.h"
-#include "core/foundation/base/ascii.h"
-#include "core/foundation/base/base64.h"
 #include "core/broker/audit/audit_log.h"
 #include "core/broker/auth/certificate_principal.h"
 #include "core/broker/auth/sasl_authenticator.h"
 #include "core/broker/auth/sasl_servers.h"
+#include "core/foundation/base/ascii.h"
+#include "core/foundation/base/base64.h"
 
 namespace ottla {
 namespace {

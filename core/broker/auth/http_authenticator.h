@@ -7,8 +7,8 @@
 #include <string>
 
 #include "core/access/sasl.h"
-#include "core/foundation/base/log_rate_limiter.h"
 #include "core/broker/services.h"
+#include "core/foundation/base/log_rate_limiter.h"
 #include "core/foundation/http/message.h"
 
 namespace ottla {

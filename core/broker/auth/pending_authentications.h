@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "core/foundation/base/time.h"
 #include "core/broker/effects.h"
+#include "core/foundation/base/time.h"
 
 namespace ottla {
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/foundation/base/assert.h"
-#include "core/foundation/base/endian.h"
 #include "core/broker/connection/connections.h"
 #include "core/broker/metrics.h"
+#include "core/foundation/base/assert.h"
+#include "core/foundation/base/endian.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/frame.h"

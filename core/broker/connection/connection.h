@@ -22,8 +22,6 @@
 #include <string_view>
 #include <vector>
 
-#include "core/foundation/base/bytes.h"
-#include "core/foundation/base/time.h"
 #include "core/broker/api/served.h"
 #include "core/broker/auth/sasl_authenticator.h"
 #include "core/broker/connection/connection_memory.h"
@@ -31,6 +29,8 @@
 #include "core/broker/connection/request_context.h"
 #include "core/broker/effects.h"
 #include "core/broker/quotas/client_throttle.h"
+#include "core/foundation/base/bytes.h"
+#include "core/foundation/base/time.h"
 #include "core/foundation/model/principal.h"
 
 namespace ottla {

@@ -20,10 +20,10 @@
 #include <optional>
 #include <string>
 
+#include "core/broker/effects.h"
 #include "core/foundation/base/fair_queue.h"
 #include "core/foundation/base/memory_account.h"
 #include "core/foundation/base/time.h"
-#include "core/broker/effects.h"
 
 namespace ottla {
 

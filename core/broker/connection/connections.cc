@@ -4,10 +4,10 @@
 #include <tuple>
 #include <utility>
 
-#include "core/foundation/base/assert.h"
 #include "core/broker/metrics.h"
-#include "core/metadata/delta.h"
+#include "core/foundation/base/assert.h"
 #include "core/foundation/model/limit_report.h"
+#include "core/metadata/delta.h"
 
 namespace ottla {
 namespace {

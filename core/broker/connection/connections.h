@@ -11,13 +11,13 @@
 #include <string>
 #include <vector>
 
+#include "core/broker/auth/pending_authentications.h"
+#include "core/broker/connection/block_pool.h"
+#include "core/broker/connection/connection.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/base/log_rate_limiter.h"
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/turn_budget.h"
-#include "core/broker/auth/pending_authentications.h"
-#include "core/broker/connection/block_pool.h"
-#include "core/broker/connection/connection.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/memory_budget.h"
 

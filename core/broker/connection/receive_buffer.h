@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <span>
 
-#include "core/foundation/base/bytes.h"
 #include "core/broker/connection/block_pool.h"
+#include "core/foundation/base/bytes.h"
 
 namespace ottla {
 

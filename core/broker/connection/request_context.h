@@ -12,9 +12,9 @@
 #include <string_view>
 #include <vector>
 
+#include "core/broker/effects.h"
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/time.h"
-#include "core/broker/effects.h"
 #include "core/foundation/model/errors.h"
 #include "core/foundation/model/principal.h"
 #include "core/protocol/wire/arena.h"

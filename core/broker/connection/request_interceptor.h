@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <span>
 
-#include "core/foundation/base/time.h"
 #include "core/broker/api/served.h"
+#include "core/foundation/base/time.h"
 
 namespace ottla {
 

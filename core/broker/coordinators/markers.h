@@ -9,10 +9,10 @@
 #include <functional>
 #include <memory>
 
-#include "core/storage/log/log.h"
+#include "core/coordinators/transaction/marker_channel.h"
 #include "core/protocol/record/control_records.h"
 #include "core/replication/replica/replica.h"
-#include "core/coordinators/transaction/marker_channel.h"
+#include "core/storage/log/log.h"
 
 namespace ottla {
 

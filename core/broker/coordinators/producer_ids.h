@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "core/broker/ready_wait.h"
-#include "core/replication/controller/channel.h"
 #include "core/foundation/model/ids.h"
+#include "core/replication/controller/channel.h"
 
 namespace ottla {
 

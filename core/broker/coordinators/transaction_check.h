@@ -16,11 +16,11 @@
 #include <string>
 #include <vector>
 
-#include "core/storage/log/producer_state.h"
 #include "core/foundation/model/errors.h"
 #include "core/foundation/model/ids.h"
-#include "core/replication/state_machine/coordinator_shard.h"
 #include "core/protocol/wire/versions.h"
+#include "core/replication/state_machine/coordinator_shard.h"
+#include "core/storage/log/producer_state.h"
 
 namespace ottla {
 

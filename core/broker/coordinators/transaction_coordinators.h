@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "core/broker/coordinators/coordinator_shards.h"
-#include "core/foundation/model/settings_values.h"
 #include "core/coordinators/transaction/transaction_coordinator.h"
+#include "core/foundation/model/settings_values.h"
 
 namespace ottla {
 

@@ -9,9 +9,9 @@
 #include "core/broker/fetch/fetch_sessions.h"
 #include "core/broker/services.h"
 #include "core/foundation/io/file.h"
-#include "core/replication/replica/replica.h"
 #include "core/protocol/wire/arena.h"
 #include "core/protocol/wire/messages/01_fetch.h"
+#include "core/replication/replica/replica.h"
 
 namespace ottla {
 

@@ -18,12 +18,12 @@
 #include <string_view>
 #include <vector>
 
+#include "core/broker/parking.h"
 #include "core/foundation/base/entropy.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/memory_account.h"
 #include "core/foundation/base/time.h"
-#include "core/broker/parking.h"
 #include "core/foundation/model/ids.h"
 
 namespace ottla {

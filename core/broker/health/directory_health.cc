@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "core/broker/peers/registration.h"
-#include "core/metadata/features.h"
 #include "core/foundation/model/node_event.h"
 #include "core/foundation/model/settings_handles.h"
+#include "core/metadata/features.h"
 #include "core/replication/raft/quorum.h"
 #include "core/replication/replica/data_directories.h"
 #include "core/replication/replica/replica_manager.h"

@@ -20,10 +20,10 @@
 #include <utility>
 #include <vector>
 
-#include "core/foundation/base/entropy.h"
-#include "core/foundation/base/log_sink.h"
 #include "core/broker/broker.h"
 #include "core/broker/membership/node_description.h"
+#include "core/foundation/base/entropy.h"
+#include "core/foundation/base/log_sink.h"
 #include "core/replication/controller/channel.h"
 
 namespace ottla {

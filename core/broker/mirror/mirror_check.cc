@@ -1,8 +1,8 @@
 #include "core/broker/mirror/mirror_check.h"
 
-#include "core/storage/log/producer_state.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/record/batch_check.h"
+#include "core/storage/log/producer_state.h"
 
 namespace ottla {
 namespace {

@@ -5,11 +5,11 @@
 #include "core/broker/metrics.h"
 #include "core/broker/monitoring/prometheus_page.h"
 #include "core/broker/services.h"
+#include "core/foundation/model/limits.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/mirror_topics.h"
-#include "core/foundation/model/limits.h"
-#include "core/replication/replica/replica_manager.h"
 #include "core/protocol/wire/messages/1000_mirror_append.h"
+#include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "core/broker/metrics.h"
-#include "core/metadata/delta.h"
 #include "core/foundation/model/limits.h"
+#include "core/metadata/delta.h"
 
 namespace ottla {
 

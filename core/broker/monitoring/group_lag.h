@@ -15,10 +15,10 @@
 #include <utility>
 #include <vector>
 
-#include "core/foundation/base/turn_budget.h"
 #include "core/broker/monitoring/end_offsets.h"
 #include "core/broker/services.h"
 #include "core/coordinators/group/state/group_state.h"
+#include "core/foundation/base/turn_budget.h"
 
 namespace ottla {
 

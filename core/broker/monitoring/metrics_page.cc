@@ -16,11 +16,11 @@
 #include "core/broker/produce/schema_lookup.h"
 #include "core/broker/registry/schema_registry.h"
 #include "core/broker/share/share_manager.h"
-#include "core/replication/controller/auto_balancer.h"
-#include "core/metadata/features.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/metadata/features.h"
 #include "core/protocol/wire/registry.h"
+#include "core/replication/controller/auto_balancer.h"
 
 namespace ottla {
 namespace {

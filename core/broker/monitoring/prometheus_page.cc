@@ -1,9 +1,9 @@
 #include "core/broker/monitoring/prometheus_page.h"
 
+#include "core/broker/metrics.h"
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/hex.h"
 #include "core/foundation/base/utf8.h"
-#include "core/broker/metrics.h"
 
 namespace ottla {
 

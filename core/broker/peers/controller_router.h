@@ -23,8 +23,8 @@
 #include <utility>
 #include <vector>
 
-#include "core/foundation/base/log_sink.h"
 #include "core/broker/peers/peer_requests.h"
+#include "core/foundation/base/log_sink.h"
 #include "core/replication/controller/channel.h"
 
 namespace ottla {

@@ -6,9 +6,9 @@
 #include <optional>
 
 #include "core/foundation/base/time.h"
+#include "core/foundation/model/ids.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/image.h"
-#include "core/foundation/model/ids.h"
 
 namespace ottla {
 

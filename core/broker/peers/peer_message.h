@@ -14,16 +14,16 @@
 #include <variant>
 #include <vector>
 
-#include "core/foundation/base/time.h"
 #include "core/broker/coordinators/transaction_check.h"
 #include "core/broker/health/fencing_messages.h"
 #include "core/broker/monitoring/end_offsets.h"
 #include "core/broker/peers/share_messages.h"
 #include "core/broker/registry/registry_messages.h"
+#include "core/coordinators/transaction/marker_channel.h"
+#include "core/foundation/base/time.h"
 #include "core/replication/controller/channel.h"
 #include "core/replication/raft/messages.h"
 #include "core/replication/replica/replication_messages.h"
-#include "core/coordinators/transaction/marker_channel.h"
 
 namespace ottla {
 

@@ -17,8 +17,8 @@
 #include <utility>
 #include <vector>
 
-#include "core/foundation/base/result.h"
 #include "core/broker/peers/peer_message.h"
+#include "core/foundation/base/result.h"
 
 namespace ottla {
 

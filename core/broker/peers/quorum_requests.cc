@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/metadata/features.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/metadata/features.h"
 #include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/messages/64_unregister_broker.h"
 #include "core/protocol/wire/messages/94_unregister_controller.h"

@@ -12,11 +12,11 @@
 
 #include "core/broker/broker.h"
 #include "core/broker/peers/controller_router.h"
-#include "core/replication/controller/controller_runtime.h"
-#include "core/replication/raft/quorum.h"
 #include "core/protocol/wire/messages/55_describe_quorum.h"
 #include "core/protocol/wire/messages/80_add_raft_voter.h"
 #include "core/protocol/wire/messages/81_remove_raft_voter.h"
+#include "core/replication/controller/controller_runtime.h"
+#include "core/replication/raft/quorum.h"
 
 namespace ottla {
 

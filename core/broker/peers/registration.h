@@ -12,11 +12,11 @@
 #include <string>
 #include <vector>
 
+#include "core/broker/health/clock_check.h"
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/time.h"
-#include "core/broker/health/clock_check.h"
-#include "core/replication/controller/channel.h"
 #include "core/metadata/image.h"
+#include "core/replication/controller/channel.h"
 #include "core/replication/replica/replica_manager.h"
 
 namespace ottla {

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "core/coordinators/share/snapshot.h"
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/model/errors.h"
-#include "core/coordinators/share/snapshot.h"
 
 namespace ottla {
 

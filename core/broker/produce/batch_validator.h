@@ -10,16 +10,16 @@
 #include <string_view>
 #include <vector>
 
-#include "core/foundation/base/bytes.h"
 #include "core/broker/produce/schema_check.h"
 #include "core/broker/topic_log_config.h"
+#include "core/foundation/base/bytes.h"
 #include "core/foundation/io/job.h"
-#include "core/storage/log/log.h"
 #include "core/foundation/model/errors.h"
 #include "core/foundation/model/memory_budget.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/record/batch_check.h"
 #include "core/protocol/record/decompression_scratch.h"
+#include "core/storage/log/log.h"
 
 namespace ottla {
 

@@ -22,13 +22,13 @@
 #include <utility>
 
 #include "core/foundation/base/hash_map.h"
-#include "core/storage/log/log.h"
-#include "core/storage/log/log_host.h"
 #include "core/foundation/model/errors.h"
 #include "core/foundation/model/ids.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/record/batch_view.h"
+#include "core/storage/log/log.h"
+#include "core/storage/log/log_host.h"
 
 namespace ottla {
 

@@ -15,12 +15,12 @@
 #include <variant>
 #include <vector>
 
-#include "core/foundation/base/uuid.h"
 #include "core/broker/topic_log_config.h"
-#include "core/protocol/record/batch_check.h"
-#include "core/protocol/record/record_iterator.h"
 #include "core/coordinators/registry/parsed_schemas.h"
 #include "core/coordinators/registry/wire_format.h"
+#include "core/foundation/base/uuid.h"
+#include "core/protocol/record/batch_check.h"
+#include "core/protocol/record/record_iterator.h"
 
 namespace ottla {
 

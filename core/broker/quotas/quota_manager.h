@@ -13,8 +13,8 @@
 #include "core/foundation/base/log_rate_limiter.h"
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/token_bucket.h"
-#include "core/metadata/client_quotas.h"
 #include "core/foundation/model/limits.h"
+#include "core/metadata/client_quotas.h"
 
 namespace ottla {
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "core/broker/registry/registry_access.h"
-#include "core/foundation/model/topic_name.h"
 #include "core/coordinators/registry/state.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla {
 

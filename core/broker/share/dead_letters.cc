@@ -6,9 +6,9 @@
 #include "core/access/dead_letter_owner.h"
 #include "core/broker/produce/batch_validator.h"
 #include "core/broker/topic_log_config.h"
-#include "core/metadata/features.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/settings_handles.h"
+#include "core/metadata/features.h"
 
 namespace ottla {
 namespace {

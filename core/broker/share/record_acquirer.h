@@ -11,8 +11,8 @@
 
 #include "core/broker/share/share_context.h"
 #include "core/broker/share/slice_reader.h"
-#include "core/storage/log/read/batch_header_iterator.h"
 #include "core/protocol/record/unpacked_batch.h"
+#include "core/storage/log/read/batch_header_iterator.h"
 
 namespace ottla {
 

@@ -6,10 +6,10 @@
 #include <optional>
 #include <string>
 
-#include "core/foundation/base/log_rate_limiter.h"
 #include "core/broker/services.h"
-#include "core/protocol/record/decompression_scratch.h"
 #include "core/coordinators/share/share_partition.h"
+#include "core/foundation/base/log_rate_limiter.h"
+#include "core/protocol/record/decompression_scratch.h"
 
 namespace ottla {
 

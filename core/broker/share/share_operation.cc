@@ -2,8 +2,8 @@
 
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/share/share_manager.h"
-#include "core/metadata/features.h"
 #include "core/foundation/model/limits.h"
+#include "core/metadata/features.h"
 
 namespace ottla {
 

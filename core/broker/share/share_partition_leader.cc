@@ -6,9 +6,9 @@
 #include "core/broker/metrics.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/peers/share_router.h"
-#include "core/storage/log/read/offset_for_time.h"
-#include "core/foundation/model/limit_report.h"
 #include "core/coordinators/share/truncation.h"
+#include "core/foundation/model/limit_report.h"
+#include "core/storage/log/read/offset_for_time.h"
 
 namespace ottla {
 namespace {

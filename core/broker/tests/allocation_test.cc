@@ -2,8 +2,8 @@
 // used again. The tests use a real disk, since the simulated one keeps its files on the heap.
 #include <gtest/gtest.h>
 
-#include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/broker/tests/frame_feed_testing.h"
+#include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/foundation/os/posix_disk.h"
 #include "core/foundation/os/tests/temporary_directory_testing.h"
 

@@ -4,9 +4,9 @@
 #include <gtest/gtest.h>
 
 #include "core/access/plain.h"
-#include "core/foundation/base/base64.h"
 #include "core/broker/audit/audit_entry.h"
 #include "core/broker/tests/broker_testing.h"
+#include "core/foundation/base/base64.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/wire/messages/03_metadata.h"
 #include "core/protocol/wire/messages/10_find_coordinator.h"

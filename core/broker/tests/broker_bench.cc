@@ -9,8 +9,8 @@
 #include <ctime>
 #include <memory>
 
-#include "core/foundation/base/crc32c.h"
 #include "core/broker/tests/frame_feed_testing.h"
+#include "core/foundation/base/crc32c.h"
 #include "core/foundation/os/posix_disk.h"
 #include "core/foundation/os/tests/temporary_directory_testing.h"
 

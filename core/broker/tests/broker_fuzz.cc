@@ -8,9 +8,9 @@
 #include <string>
 #include <string_view>
 
-#include "core/foundation/base/endian.h"
 #include "core/broker/api/served.h"
 #include "core/broker/tests/broker_testing.h"
+#include "core/foundation/base/endian.h"
 #include "core/protocol/wire/messages/60_describe_cluster.h"
 
 namespace ottla {

@@ -2,9 +2,9 @@
 
 #include <stdexcept>
 
+#include "core/coordinators/registry/toy_format.h"
 #include "core/foundation/base/endian.h"
 #include "core/protocol/record/record_iterator.h"
-#include "core/coordinators/registry/toy_format.h"
 #include "core/protocol/wire/messages/19_create_topics.h"
 #include "core/protocol/wire/messages/20_delete_topics.h"
 

@@ -18,12 +18,12 @@
 
 #include "core/broker/broker.h"
 #include "core/protocol/record/batch_builder.h"
-#include "core/sim/seeded_entropy.h"
-#include "core/sim/sim_disk.h"
-#include "core/sim/sim_log.h"
 #include "core/protocol/wire/frame.h"
 #include "core/protocol/wire/messages/00_produce.h"
 #include "core/protocol/wire/messages/01_fetch.h"
+#include "core/sim/seeded_entropy.h"
+#include "core/sim/sim_disk.h"
+#include "core/sim/sim_log.h"
 
 namespace ottla {
 

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "core/metadata/tests/image_testing.h"
-#include "core/sim/sim_log.h"
 #include "core/protocol/wire/records/metadata_settings.h"
+#include "core/sim/sim_log.h"
 
 namespace ottla::dynamic_settings_test {
 namespace {

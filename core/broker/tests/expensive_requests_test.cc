@@ -1,9 +1,9 @@
 // No served API has a small request that holds the loop for long, takes much memory, or starts many jobs.
 #include <gtest/gtest.h>
 
-#include "core/foundation/base/tests/sanitizer_testing.h"
 #include "core/broker/api/served.h"
 #include "core/broker/tests/expensive_requests_testing.h"
+#include "core/foundation/base/tests/sanitizer_testing.h"
 
 namespace ottla::expensive {
 namespace {

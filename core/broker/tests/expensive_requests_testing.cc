@@ -5,8 +5,8 @@
 #include <ctime>
 #include <map>
 
-#include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/broker/tests/broker_testing.h"
+#include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/foundation/os/posix_disk.h"
 #include "core/foundation/os/tests/temporary_directory_testing.h"
 #include "core/protocol/wire/messages/10_find_coordinator.h"

@@ -4,9 +4,9 @@
 #include <gtest/gtest.h>
 #include <malloc.h>
 
-#include "core/foundation/base/endian.h"
 #include "core/broker/api/served.h"
 #include "core/broker/tests/broker_testing.h"
+#include "core/foundation/base/endian.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/frame.h"
 #include "core/protocol/wire/messages/03_metadata.h"

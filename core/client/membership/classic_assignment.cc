@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "core/protocol/assignor/assignor.h"
-#include "core/foundation/base/endian.h"
 #include "core/client/partitions_by_topic.h"
+#include "core/foundation/base/endian.h"
+#include "core/protocol/assignor/assignor.h"
 #include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/internal_records.h"
 #include "core/protocol/wire/records/consumer_protocol.h"

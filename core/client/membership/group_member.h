@@ -17,9 +17,9 @@
 #include <string>
 #include <vector>
 
-#include "core/foundation/base/pattern.h"
 #include "core/client/membership/group_offsets.h"
 #include "core/client/membership/membership.h"
+#include "core/foundation/base/pattern.h"
 #include "core/protocol/wire/messages/03_metadata.h"
 
 namespace ottla {

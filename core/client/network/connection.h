@@ -24,10 +24,10 @@
 #include <string>
 
 #include "core/access/sasl.h"
+#include "core/client/network/credentials.h"
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/entropy.h"
 #include "core/foundation/base/time.h"
-#include "core/client/network/credentials.h"
 #include "core/foundation/model/errors.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/codec.h"

@@ -6,9 +6,9 @@
 #include <optional>
 #include <span>
 
+#include "core/client/network/metadata.h"
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/prng.h"
-#include "core/client/network/metadata.h"
 #include "core/foundation/model/ids.h"
 
 namespace ottla {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/foundation/base/endian.h"
 #include "core/client/tests/fake_frames_testing.h"
+#include "core/foundation/base/endian.h"
 #include "core/protocol/record/record_iterator.h"
 #include "core/protocol/wire/messages/00_produce.h"
 #include "core/protocol/wire/messages/01_fetch.h"

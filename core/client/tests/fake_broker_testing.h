@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "core/foundation/base/prng.h"
 #include "core/client/client.h"
 #include "core/client/tests/fake_group_testing.h"
+#include "core/foundation/base/prng.h"
 
 namespace ottla::client_testing {
 

@@ -1,8 +1,8 @@
 #include "core/coordinators/group/group_context.h"
 
-#include "core/metadata/features.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings_handles.h"
+#include "core/metadata/features.h"
 
 namespace ottla {
 

@@ -6,13 +6,13 @@
 #include <string>
 #include <utility>
 
+#include "core/coordinators/group/group_settings.h"
 #include "core/foundation/base/entropy.h"
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/turn_budget.h"
-#include "core/coordinators/group/group_settings.h"
+#include "core/foundation/model/time_advances.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/image.h"
-#include "core/foundation/model/time_advances.h"
 
 namespace ottla {
 

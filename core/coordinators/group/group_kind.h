@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "core/foundation/base/time.h"
 #include "core/coordinators/group/group_reply.h"
+#include "core/foundation/base/time.h"
 
 namespace ottla {
 

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "core/metadata/image.h"
-#include "core/replication/state_machine/coordinator_shard.h"
 #include "core/protocol/wire/codec.h"
+#include "core/replication/state_machine/coordinator_shard.h"
 
 namespace ottla {
 

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <utility>
 
-#include "core/foundation/base/time.h"
 #include "core/coordinators/group/state/member_state.h"
+#include "core/foundation/base/time.h"
 
 namespace ottla {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/coordinators/registry/subject.h"
 #include "core/foundation/base/sha2.h"
 #include "core/foundation/model/quoted.h"
-#include "core/coordinators/registry/subject.h"
 
 namespace ottla::registry {
 namespace {

@@ -1,10 +1,10 @@
 // The routes of configs and modes, whose subject is a scope (subject.h), and of the floor of ids.
 #include <algorithm>
 
-#include "core/foundation/model/quoted.h"
 #include "core/coordinators/registry/operation.h"
 #include "core/coordinators/registry/records.h"
 #include "core/coordinators/registry/subject.h"
+#include "core/foundation/model/quoted.h"
 
 namespace ottla::registry {
 namespace {

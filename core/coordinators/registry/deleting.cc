@@ -1,10 +1,10 @@
 // The routes that delete. A soft delete hides a version, whose id still answers. A hard delete must follow a soft one.
 #include <algorithm>
 
-#include "core/foundation/model/quoted.h"
 #include "core/coordinators/registry/operation.h"
 #include "core/coordinators/registry/records.h"
 #include "core/coordinators/registry/subject.h"
+#include "core/foundation/model/quoted.h"
 
 namespace ottla::registry {
 namespace {

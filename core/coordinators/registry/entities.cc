@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/coordinators/registry/guid.h"
+#include "core/coordinators/registry/subject.h"
 #include "core/foundation/base/ascii.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/model/quoted.h"
-#include "core/coordinators/registry/guid.h"
-#include "core/coordinators/registry/subject.h"
 
 namespace ottla::registry {
 namespace {

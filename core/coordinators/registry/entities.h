@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "core/coordinators/registry/schema.h"
 #include "core/foundation/base/uuid.h"
 #include "core/foundation/json/json.h"
-#include "core/coordinators/registry/schema.h"
 
 namespace ottla::registry {
 

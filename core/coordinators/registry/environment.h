@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/memory_budget.h"
 #include "core/coordinators/registry/parsed_schemas.h"
+#include "core/foundation/model/memory_budget.h"
 
 namespace ottla::registry {
 

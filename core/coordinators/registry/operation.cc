@@ -2,8 +2,8 @@
 
 #include <set>
 
-#include "core/foundation/model/quoted.h"
 #include "core/coordinators/registry/subject.h"
+#include "core/foundation/model/quoted.h"
 
 namespace ottla::registry {
 

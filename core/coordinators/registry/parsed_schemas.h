@@ -5,8 +5,8 @@
 #include <functional>
 #include <list>
 
-#include "core/foundation/base/hash_map.h"
 #include "core/coordinators/registry/entities.h"
+#include "core/foundation/base/hash_map.h"
 
 namespace ottla::registry {
 

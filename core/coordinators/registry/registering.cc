@@ -1,12 +1,12 @@
 // The routes that take a schema: registering it, looking it up, and checking its compatibility.
 #include <algorithm>
 
-#include "core/foundation/base/base64.h"
-#include "core/foundation/model/quoted.h"
 #include "core/coordinators/registry/guid.h"
 #include "core/coordinators/registry/operation.h"
 #include "core/coordinators/registry/records.h"
 #include "core/coordinators/registry/subject.h"
+#include "core/foundation/base/base64.h"
+#include "core/foundation/model/quoted.h"
 
 namespace ottla::registry {
 namespace {

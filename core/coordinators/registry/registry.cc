@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <charconv>
 
-#include "core/foundation/base/ascii.h"
-#include "core/foundation/model/quoted.h"
 #include "core/coordinators/registry/guid.h"
 #include "core/coordinators/registry/operation.h"
 #include "core/coordinators/registry/subject.h"
+#include "core/foundation/base/ascii.h"
+#include "core/foundation/model/quoted.h"
 
 namespace ottla::registry {
 

@@ -12,9 +12,9 @@
 #include <string_view>
 #include <vector>
 
+#include "core/coordinators/registry/schema_budget.h"
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/result.h"
-#include "core/coordinators/registry/schema_budget.h"
 
 namespace ottla {
 

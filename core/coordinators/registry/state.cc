@@ -1,8 +1,8 @@
 #include "core/coordinators/registry/state.h"
 
-#include "core/foundation/base/endian.h"
 #include "core/coordinators/registry/guid.h"
 #include "core/coordinators/registry/subject.h"
+#include "core/foundation/base/endian.h"
 
 namespace ottla::registry {
 namespace {

@@ -9,9 +9,9 @@
 #include <string>
 #include <string_view>
 
+#include "core/coordinators/share/snapshot.h"
 #include "core/foundation/base/result.h"
 #include "core/foundation/model/errors.h"
-#include "core/coordinators/share/snapshot.h"
 
 namespace ottla {
 

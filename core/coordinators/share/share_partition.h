@@ -18,10 +18,10 @@
 #include <utility>
 #include <vector>
 
+#include "core/coordinators/share/snapshot.h"
 #include "core/foundation/base/result.h"
 #include "core/foundation/base/time.h"
 #include "core/foundation/model/errors.h"
-#include "core/coordinators/share/snapshot.h"
 
 namespace ottla {
 

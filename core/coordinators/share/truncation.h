@@ -8,8 +8,8 @@
 
 #include <vector>
 
-#include "core/storage/log/files/leader_epochs.h"
 #include "core/coordinators/share/snapshot.h"
+#include "core/storage/log/files/leader_epochs.h"
 
 namespace ottla {
 

@@ -3,11 +3,11 @@
 
 #include <optional>
 
+#include "core/coordinators/transaction/marker_channel.h"
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/time.h"
-#include "core/metadata/image.h"
 #include "core/foundation/model/time_advances.h"
-#include "core/coordinators/transaction/marker_channel.h"
+#include "core/metadata/image.h"
 
 namespace ottla {
 

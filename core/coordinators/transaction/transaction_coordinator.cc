@@ -4,11 +4,11 @@
 #include <iterator>
 #include <utility>
 
+#include "core/coordinators/transaction/transaction_records.h"
 #include "core/foundation/base/assert.h"
-#include "core/metadata/features.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
-#include "core/coordinators/transaction/transaction_records.h"
+#include "core/metadata/features.h"
 
 namespace ottla {
 namespace {

@@ -23,8 +23,8 @@
 
 #include "core/foundation/base/time.h"
 #include "core/foundation/model/ids.h"
-#include "core/replication/state_machine/coordinator_shard.h"
 #include "core/protocol/wire/arena.h"
+#include "core/replication/state_machine/coordinator_shard.h"
 
 namespace ottla {
 

@@ -2,8 +2,8 @@
 #include <numeric>
 #include <vector>
 
-#include "core/protocol/assignor/group_view.h"
 #include "core/foundation/model/limits.h"
+#include "core/protocol/assignor/group_view.h"
 
 namespace ottla::assignor {
 namespace {

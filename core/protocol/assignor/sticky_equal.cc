@@ -2,9 +2,9 @@
 #include <span>
 #include <vector>
 
+#include "core/foundation/base/assert.h"
 #include "core/protocol/assignor/racks.h"
 #include "core/protocol/assignor/sticky_parts.h"
-#include "core/foundation/base/assert.h"
 
 namespace ottla::assignor {
 namespace {

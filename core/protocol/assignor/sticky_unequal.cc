@@ -4,9 +4,9 @@
 #include <set>
 #include <vector>
 
+#include "core/foundation/model/limits.h"
 #include "core/protocol/assignor/racks.h"
 #include "core/protocol/assignor/sticky_parts.h"
-#include "core/foundation/model/limits.h"
 
 namespace ottla::assignor {
 namespace {

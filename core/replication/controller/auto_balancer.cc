@@ -4,11 +4,11 @@
 #include <functional>
 #include <utility>
 
+#include "core/foundation/model/node_event.h"
+#include "core/foundation/model/settings_handles.h"
 #include "core/replication/balance/planner.h"
 #include "core/replication/controller/partition_change.h"
 #include "core/replication/controller/replica_placer.h"
-#include "core/foundation/model/node_event.h"
-#include "core/foundation/model/settings_handles.h"
 
 namespace ottla {
 namespace {

@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "core/foundation/base/log_sink.h"
-#include "core/replication/controller/operation.h"
 #include "core/foundation/io/job.h"
+#include "core/replication/controller/operation.h"
 
 namespace ottla {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/replication/controller/replica_placer.h"
 #include "core/metadata/features.h"
+#include "core/replication/controller/replica_placer.h"
 
 namespace ottla {
 

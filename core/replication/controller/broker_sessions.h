@@ -14,10 +14,10 @@
 #include <optional>
 
 #include "core/foundation/base/time.h"
+#include "core/metadata/image.h"
 #include "core/replication/controller/channel.h"
 #include "core/replication/controller/unclean_recovery.h"
 #include "core/storage/log/leadership_check.h"
-#include "core/metadata/image.h"
 
 namespace ottla {
 

@@ -15,11 +15,11 @@
 
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/time.h"
-#include "core/metadata/features.h"
-#include "core/metadata/image.h"
 #include "core/foundation/model/errors.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/principal.h"
+#include "core/metadata/features.h"
+#include "core/metadata/image.h"
 #include "core/replication/replica/replica_log_info.h"
 #include "core/replication/replica/replication_rules.h"
 

@@ -4,12 +4,12 @@
 #include <charconv>
 
 #include "core/access/dead_letter_owner.h"
-#include "core/replication/controller/partition_change.h"
-#include "core/metadata/mirror_topics.h"
 #include "core/foundation/model/quoted.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/metadata/mirror_topics.h"
 #include "core/protocol/wire/records/metadata_settings.h"
+#include "core/replication/controller/partition_change.h"
 
 namespace ottla {
 

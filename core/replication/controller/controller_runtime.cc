@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/metadata/snapshot.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings_handles.h"
+#include "core/metadata/snapshot.h"
 #include "core/protocol/record/batch_view.h"
 
 namespace ottla {

@@ -39,18 +39,18 @@
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/time.h"
 #include "core/foundation/base/turn_budget.h"
+#include "core/foundation/model/settings_values.h"
+#include "core/metadata/delta.h"
+#include "core/protocol/record/batch_builder.h"
+#include "core/protocol/record/decompression_scratch.h"
 #include "core/replication/controller/auto_balancer.h"
 #include "core/replication/controller/broker_sessions.h"
 #include "core/replication/controller/channel.h"
 #include "core/replication/controller/image_jobs.h"
 #include "core/replication/controller/operation.h"
+#include "core/replication/state_machine/commit_queue.h"
 #include "core/storage/log/leadership_check.h"
 #include "core/storage/log/replicated_log.h"
-#include "core/metadata/delta.h"
-#include "core/foundation/model/settings_values.h"
-#include "core/protocol/record/batch_builder.h"
-#include "core/protocol/record/decompression_scratch.h"
-#include "core/replication/state_machine/commit_queue.h"
 
 namespace ottla {
 

@@ -7,9 +7,9 @@
 #include <string>
 
 #include "core/foundation/io/job.h"
-#include "core/storage/log/replicated_log.h"
 #include "core/metadata/delta.h"
 #include "core/protocol/record/decompression_scratch.h"
+#include "core/storage/log/replicated_log.h"
 
 namespace ottla {
 

@@ -20,16 +20,16 @@
 #include "core/access/credentials.h"
 #include "core/access/denial_log.h"
 #include "core/foundation/base/entropy.h"
-#include "core/replication/controller/broker_sessions.h"
-#include "core/replication/controller/channel.h"
-#include "core/storage/log/leadership_check.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/settings_values.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/image.h"
 #include "core/metadata/records.h"
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_values.h"
-#include "core/replication/replica/durability_policy.h"
 #include "core/protocol/wire/arena.h"
+#include "core/replication/controller/broker_sessions.h"
+#include "core/replication/controller/channel.h"
+#include "core/replication/replica/durability_policy.h"
+#include "core/storage/log/leadership_check.h"
 
 namespace ottla {
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "core/protocol/wire/records/metadata_topics.h"
 #include "core/replication/controller/partition_walk.h"
 #include "core/replication/controller/replica_placer.h"
-#include "core/protocol/wire/records/metadata_topics.h"
 
 namespace ottla {
 

@@ -3,12 +3,12 @@
 
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/time.h"
-#include "core/storage/log/log_error.h"
 #include "core/foundation/model/ids.h"
-#include "core/replication/raft/voters.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/protocol/record/decompression_scratch.h"
+#include "core/replication/raft/voters.h"
+#include "core/storage/log/log_error.h"
 
 namespace ottla {
 

@@ -5,9 +5,9 @@
 
 #include "core/foundation/base/assert.h"
 #include "core/foundation/model/topic_name.h"
-#include "core/replication/raft/control_batches.h"
 #include "core/protocol/record/batch_check.h"
 #include "core/protocol/record/batch_view.h"
+#include "core/replication/raft/control_batches.h"
 
 namespace ottla::raft {
 

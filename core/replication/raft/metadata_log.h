@@ -11,13 +11,13 @@
 
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/io/job.h"
-#include "core/storage/log/log_directory.h"
-#include "core/storage/log/read/records_reader.h"
+#include "core/protocol/record/decompression_scratch.h"
 #include "core/replication/raft/quorum_options.h"
 #include "core/replication/raft/quorum_snapshots.h"
 #include "core/replication/raft/rules.h"
 #include "core/replication/raft/voter_history.h"
-#include "core/protocol/record/decompression_scratch.h"
+#include "core/storage/log/log_directory.h"
+#include "core/storage/log/read/records_reader.h"
 
 namespace ottla {
 

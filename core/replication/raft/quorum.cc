@@ -5,8 +5,8 @@
 #include <type_traits>
 
 #include "core/foundation/base/assert.h"
-#include "core/replication/raft/quorum_state.h"
 #include "core/protocol/record/batch_view.h"
+#include "core/replication/raft/quorum_state.h"
 
 namespace ottla {
 namespace {

@@ -36,10 +36,6 @@
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/time.h"
 #include "core/foundation/io/job.h"
-#include "core/storage/log/leadership_check.h"
-#include "core/storage/log/log_directory.h"
-#include "core/storage/log/read/records_reader.h"
-#include "core/storage/log/replicated_log.h"
 #include "core/replication/raft/administration.h"
 #include "core/replication/raft/bootstrap.h"
 #include "core/replication/raft/context.h"
@@ -49,6 +45,10 @@
 #include "core/replication/raft/roles/follower.h"
 #include "core/replication/raft/roles/leader.h"
 #include "core/replication/raft/startup.h"
+#include "core/storage/log/leadership_check.h"
+#include "core/storage/log/log_directory.h"
+#include "core/storage/log/read/records_reader.h"
+#include "core/storage/log/replicated_log.h"
 
 namespace ottla {
 

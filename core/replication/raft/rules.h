@@ -7,8 +7,8 @@
 #include <optional>
 #include <span>
 
-#include "core/storage/log/files/leader_epochs.h"
 #include "core/replication/raft/voters.h"
+#include "core/storage/log/files/leader_epochs.h"
 
 namespace ottla {
 

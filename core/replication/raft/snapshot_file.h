@@ -12,10 +12,10 @@
 
 #include "core/foundation/io/disk.h"
 #include "core/foundation/io/job.h"
-#include "core/storage/log/log_error.h"
-#include "core/storage/log/replicated_log.h"
 #include "core/replication/raft/control_batches.h"
 #include "core/replication/raft/quorum_state.h"
+#include "core/storage/log/log_error.h"
+#include "core/storage/log/replicated_log.h"
 
 namespace ottla {
 

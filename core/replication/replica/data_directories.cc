@@ -4,13 +4,13 @@
 #include <utility>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/storage/log/files/checkpoints.h"
 #include "core/foundation/model/data_directory.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/node_event.h"
 #include "core/foundation/model/properties.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/storage/log/files/checkpoints.h"
 
 namespace ottla {
 

@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/storage/log/files/segment_files.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/node_event.h"
 #include "core/foundation/model/settings_handles.h"
+#include "core/storage/log/files/segment_files.h"
 
 namespace ottla {
 namespace {

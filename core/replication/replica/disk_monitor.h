@@ -13,8 +13,8 @@
 #include <optional>
 #include <string>
 
-#include "core/storage/log/log_directory.h"
 #include "core/foundation/model/settings_values.h"
+#include "core/storage/log/log_directory.h"
 
 namespace ottla {
 

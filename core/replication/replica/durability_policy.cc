@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "core/storage/log/log_settings.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/replication/replica/replication_rules.h"
+#include "core/storage/log/log_settings.h"
 
 namespace ottla {
 

@@ -10,8 +10,8 @@
 #include <span>
 #include <string_view>
 
-#include "core/metadata/image.h"
 #include "core/foundation/model/settings_values.h"
+#include "core/metadata/image.h"
 
 namespace ottla {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "core/foundation/base/assert.h"
-#include "core/storage/log/log.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/record/batch_view.h"
+#include "core/storage/log/log.h"
 
 namespace ottla {
 

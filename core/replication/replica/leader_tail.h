@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "core/foundation/base/bytes.h"
-#include "core/storage/log/log_types.h"
 #include "core/foundation/model/limits.h"
+#include "core/storage/log/log_types.h"
 
 namespace ottla {
 

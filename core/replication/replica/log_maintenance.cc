@@ -4,10 +4,10 @@
 #include <span>
 #include <utility>
 
-#include "core/storage/cleanup/compaction_pass.h"
-#include "core/storage/cleanup/retention.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/replication/replica/data_directories.h"
+#include "core/storage/cleanup/compaction_pass.h"
+#include "core/storage/cleanup/retention.h"
 
 namespace ottla {
 namespace {

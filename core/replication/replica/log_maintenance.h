@@ -15,9 +15,9 @@
 
 #include "core/foundation/base/entropy.h"
 #include "core/foundation/base/time.h"
-#include "core/storage/cleanup/compactor.h"
 #include "core/foundation/model/settings_values.h"
 #include "core/replication/replica/replica.h"
+#include "core/storage/cleanup/compactor.h"
 
 namespace ottla {
 

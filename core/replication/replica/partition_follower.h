@@ -9,8 +9,8 @@
 #include <optional>
 
 #include "core/foundation/base/time.h"
-#include "core/storage/log/log.h"
 #include "core/replication/replica/replication_messages.h"
+#include "core/storage/log/log.h"
 
 namespace ottla {
 

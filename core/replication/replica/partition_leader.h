@@ -15,14 +15,14 @@
 #include <vector>
 
 #include "core/foundation/base/time.h"
-#include "core/storage/log/log.h"
-#include "core/storage/log/read/records_reader.h"
 #include "core/metadata/image.h"
 #include "core/replication/replica/follower_lag.h"
 #include "core/replication/replica/isr_change_log.h"
 #include "core/replication/replica/leader_tail.h"
 #include "core/replication/replica/replication_messages.h"
 #include "core/replication/replica/replication_rules.h"
+#include "core/storage/log/log.h"
+#include "core/storage/log/read/records_reader.h"
 
 namespace ottla {
 

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/storage/cleanup/retention.h"
 #include "core/protocol/record/batch_patch.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/replication/replica/data_directories.h"
 #include "core/replication/replica/replica_log.h"
+#include "core/storage/cleanup/retention.h"
 
 namespace ottla {
 

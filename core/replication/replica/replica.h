@@ -25,14 +25,14 @@
 #include <utility>
 #include <vector>
 
-#include "core/storage/log/log.h"
-#include "core/storage/log/replicated_log.h"
-#include "core/metadata/image.h"
 #include "core/foundation/model/errors.h"
+#include "core/metadata/image.h"
 #include "core/replication/replica/leader_tail.h"
 #include "core/replication/replica/partition_follower.h"
 #include "core/replication/replica/partition_leader.h"
 #include "core/replication/replica/topic_settings.h"
+#include "core/storage/log/log.h"
+#include "core/storage/log/replicated_log.h"
 
 namespace ottla {
 

@@ -5,9 +5,9 @@
 #include <optional>
 #include <utility>
 
+#include "core/replication/replica/replica.h"
 #include "core/storage/log/read/records_reader.h"
 #include "core/storage/log/replicated_log.h"
-#include "core/replication/replica/replica.h"
 
 namespace ottla {
 

@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/metadata/features.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/node_event.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/metadata/features.h"
 #include "core/replication/replica/data_directories.h"
 #include "core/replication/replica/replica_log.h"
 

@@ -31,18 +31,18 @@
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/turn_budget.h"
 #include "core/foundation/io/disk.h"
-#include "core/storage/log/log_directory.h"
-#include "core/metadata/delta.h"
-#include "core/metadata/image.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/memory_budget.h"
 #include "core/foundation/model/settings_values.h"
+#include "core/metadata/delta.h"
+#include "core/metadata/image.h"
 #include "core/replication/replica/log_maintenance.h"
 #include "core/replication/replica/replica.h"
 #include "core/replication/replica/replica_log_info.h"
 #include "core/replication/replica/replica_repair.h"
 #include "core/replication/replica/replication_traffic.h"
 #include "core/replication/replica/scrubber.h"
+#include "core/storage/log/log_directory.h"
 
 namespace ottla {
 

@@ -4,8 +4,8 @@
 #include <charconv>
 #include <utility>
 
-#include "core/metadata/features.h"
 #include "core/foundation/model/node_event.h"
+#include "core/metadata/features.h"
 #include "core/replication/replica/data_directories.h"
 #include "core/replication/replica/durability_policy.h"
 

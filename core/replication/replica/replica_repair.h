@@ -23,11 +23,11 @@
 #include <string>
 #include <vector>
 
+#include "core/foundation/model/settings_values.h"
+#include "core/replication/replica/replica.h"
 #include "core/storage/log/log_directory.h"
 #include "core/storage/log/salvage.h"
 #include "core/storage/log/tail_copy.h"
-#include "core/foundation/model/settings_values.h"
-#include "core/replication/replica/replica.h"
 
 namespace ottla {
 

@@ -25,8 +25,8 @@
 #include <cstdint>
 #include <span>
 
-#include "core/storage/log/files/leader_epochs.h"
 #include "core/foundation/model/ids.h"
+#include "core/storage/log/files/leader_epochs.h"
 
 namespace ottla {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/storage/log/read/cold_read.h"
 #include "core/foundation/model/settings_handles.h"
+#include "core/storage/log/read/cold_read.h"
 
 namespace ottla {
 namespace {

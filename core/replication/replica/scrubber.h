@@ -9,8 +9,8 @@
 #include <optional>
 #include <set>
 
-#include "core/storage/log/log_directory.h"
 #include "core/replication/replica/log_maintenance.h"
+#include "core/storage/log/log_directory.h"
 
 namespace ottla {
 

@@ -6,9 +6,9 @@
 #include <memory>
 
 #include "core/foundation/base/log_sink.h"
-#include "core/storage/log/log_settings.h"
-#include "core/metadata/image.h"
 #include "core/foundation/model/settings_values.h"
+#include "core/metadata/image.h"
+#include "core/storage/log/log_settings.h"
 
 namespace ottla {
 

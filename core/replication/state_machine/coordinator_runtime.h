@@ -24,12 +24,12 @@
 
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/time.h"
-#include "core/storage/log/replicated_log.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/record/control_records.h"
 #include "core/protocol/record/decompression_scratch.h"
 #include "core/replication/state_machine/commit_queue.h"
 #include "core/replication/state_machine/coordinator_shard.h"
+#include "core/storage/log/replicated_log.h"
 
 namespace ottla {
 

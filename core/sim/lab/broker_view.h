@@ -9,8 +9,8 @@
 #include "core/broker/broker.h"
 #include "core/client/consumer/group_consumer.h"
 #include "core/coordinators/group/group_coordinator.h"
-#include "core/replication/replica/replica.h"
 #include "core/coordinators/transaction/transaction_coordinator.h"
+#include "core/replication/replica/replica.h"
 
 namespace ottla::sim {
 

@@ -6,12 +6,12 @@
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/protocol/wire/messages/10_find_coordinator.h"
 #include "core/sim/lab/explain.h"
 #include "core/sim/lab/lab_reader.h"
 #include "core/sim/lab/lab_worker.h"
 #include "core/sim/lab/stored_log.h"
 #include "core/sim/world/workloads/workloads.h"
-#include "core/protocol/wire/messages/10_find_coordinator.h"
 
 namespace ottla::sim {
 

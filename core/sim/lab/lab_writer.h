@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "core/protocol/wire/messages/00_produce.h"
 #include "core/sim/lab/lab_world.h"
 #include "core/sim/lab/table.h"
-#include "core/protocol/wire/messages/00_produce.h"
 
 namespace ottla::sim {
 

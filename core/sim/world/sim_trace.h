@@ -14,8 +14,8 @@
 
 #include "core/client/network/connection.h"
 #include "core/foundation/model/ids.h"
-#include "core/sim/sim_clock.h"
 #include "core/protocol/wire/schema.h"
+#include "core/sim/sim_clock.h"
 
 namespace ottla::sim {
 

@@ -21,14 +21,14 @@
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/base/time.h"
-#include "core/storage/cleanup/compaction_transactions.h"
-#include "core/storage/cleanup/offset_map.h"
-#include "core/storage/log/marks.h"
 #include "core/foundation/model/ids.h"
 #include "core/foundation/model/time_advances.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/protocol/record/decompression_scratch.h"
+#include "core/storage/cleanup/compaction_transactions.h"
+#include "core/storage/cleanup/offset_map.h"
+#include "core/storage/log/marks.h"
 
 namespace ottla {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/storage/log/files/segment_files.h"
 #include "core/protocol/record/record_iterator.h"
+#include "core/storage/log/files/segment_files.h"
 
 namespace ottla {
 namespace {

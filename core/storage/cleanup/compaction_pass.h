@@ -25,11 +25,11 @@
 #include <utility>
 #include <vector>
 
+#include "core/foundation/io/disk.h"
+#include "core/foundation/io/job.h"
 #include "core/storage/cleanup/batch_filter.h"
 #include "core/storage/cleanup/compaction_plan.h"
 #include "core/storage/cleanup/offset_map.h"
-#include "core/foundation/io/disk.h"
-#include "core/foundation/io/job.h"
 #include "core/storage/log/files/aborted_index.h"
 #include "core/storage/log/files/checkpoints.h"
 #include "core/storage/log/segment/segment.h"

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "core/foundation/base/time.h"
-#include "core/storage/log/log_settings.h"
 #include "core/foundation/model/ids.h"
+#include "core/storage/log/log_settings.h"
 
 namespace ottla {
 

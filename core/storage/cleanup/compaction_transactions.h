@@ -14,10 +14,10 @@
 #include <vector>
 
 #include "core/foundation/base/hash_map.h"
-#include "core/storage/log/files/aborted_index.h"
 #include "core/foundation/model/ids.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/protocol/record/control_records.h"
+#include "core/storage/log/files/aborted_index.h"
 
 namespace ottla {
 

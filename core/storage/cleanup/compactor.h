@@ -8,9 +8,9 @@
 #include <optional>
 
 #include "core/foundation/base/entropy.h"
+#include "core/foundation/io/job.h"
 #include "core/storage/cleanup/compaction_pass.h"
 #include "core/storage/cleanup/io_throttler.h"
-#include "core/foundation/io/job.h"
 #include "core/storage/log/log_directory.h"
 
 namespace ottla {

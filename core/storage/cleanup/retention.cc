@@ -1,8 +1,8 @@
 #include "core/storage/cleanup/retention.h"
 
-#include "core/storage/log/log.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/storage/log/log.h"
 
 namespace ottla {
 namespace {

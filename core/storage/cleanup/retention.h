@@ -7,11 +7,11 @@
 #include <span>
 
 #include "core/foundation/base/time.h"
+#include "core/foundation/model/ids.h"
 #include "core/storage/cleanup/compaction_plan.h"
 #include "core/storage/log/log_error.h"
 #include "core/storage/log/log_settings.h"
 #include "core/storage/log/marks.h"
-#include "core/foundation/model/ids.h"
 
 namespace ottla {
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/storage/log/load/load_job.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/node_event.h"
+#include "core/storage/log/load/load_job.h"
 
 namespace ottla {
 

@@ -37,6 +37,9 @@
 
 #include "core/foundation/base/time.h"
 #include "core/foundation/io/file.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/protocol/record/batch_format.h"
+#include "core/protocol/record/batch_view.h"
 #include "core/storage/log/files/checkpoints.h"
 #include "core/storage/log/files/leader_epochs.h"
 #include "core/storage/log/load/pending_load.h"
@@ -49,9 +52,6 @@
 #include "core/storage/log/segment/segment_deletion_queue.h"
 #include "core/storage/log/sync/pending_seal.h"
 #include "core/storage/log/sync/sync_progress.h"
-#include "core/foundation/model/topic_name.h"
-#include "core/protocol/record/batch_format.h"
-#include "core/protocol/record/batch_view.h"
 
 namespace ottla {
 

@@ -3,11 +3,11 @@
 #include <utility>
 
 #include "core/foundation/base/endian.h"
-#include "core/storage/log/log.h"
-#include "core/storage/log/producer_replay.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/record/batch_patch.h"
+#include "core/storage/log/log.h"
+#include "core/storage/log/producer_replay.h"
 
 namespace ottla {
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/foundation/io/whole_file.h"
+#include "core/foundation/model/limits.h"
 #include "core/storage/log/directory/directory_recovery.h"
 #include "core/storage/log/directory_jobs.h"
 #include "core/storage/log/journal/journal_recovery.h"
@@ -11,7 +12,6 @@
 #include "core/storage/log/load/load_job.h"
 #include "core/storage/log/salvage.h"
 #include "core/storage/log/sync/seal_job.h"
-#include "core/foundation/model/limits.h"
 
 namespace ottla {
 

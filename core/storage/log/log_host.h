@@ -11,13 +11,13 @@
 #include "core/foundation/base/time.h"
 #include "core/foundation/io/disk.h"
 #include "core/foundation/io/job.h"
+#include "core/foundation/model/ids.h"
+#include "core/foundation/model/time_advances.h"
 #include "core/storage/log/journal/journal.h"
 #include "core/storage/log/log_number.h"
 #include "core/storage/log/marks.h"
 #include "core/storage/log/producer_limit.h"
 #include "core/storage/log/segment/file_pool.h"
-#include "core/foundation/model/ids.h"
-#include "core/foundation/model/time_advances.h"
 
 namespace ottla {
 

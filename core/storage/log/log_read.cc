@@ -2,11 +2,11 @@
 #include <atomic>
 #include <utility>
 
+#include "core/foundation/model/limits.h"
 #include "core/storage/log/log.h"
 #include "core/storage/log/read/cold_read.h"
 #include "core/storage/log/read/offset_for_time.h"
 #include "core/storage/log/read/slice_lookup.h"
-#include "core/foundation/model/limits.h"
 
 namespace ottla {
 

@@ -2,9 +2,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/foundation/model/limits.h"
 #include "core/storage/log/log.h"
 #include "core/storage/log/sync/seal_job.h"
-#include "core/foundation/model/limits.h"
 
 namespace ottla {
 

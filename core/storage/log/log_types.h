@@ -12,11 +12,11 @@
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/time.h"
 #include "core/foundation/io/file.h"
+#include "core/protocol/record/batch_view.h"
 #include "core/storage/log/files/checkpoints.h"
 #include "core/storage/log/log_host.h"
 #include "core/storage/log/producer_state.h"
 #include "core/storage/log/sync/closed_files.h"
-#include "core/protocol/record/batch_view.h"
 
 namespace ottla {
 

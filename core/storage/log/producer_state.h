@@ -26,12 +26,12 @@
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/base/time.h"
-#include "core/storage/log/files/aborted_index.h"
-#include "core/storage/log/log_error.h"
 #include "core/foundation/model/ids.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/protocol/record/control_records.h"
+#include "core/storage/log/files/aborted_index.h"
+#include "core/storage/log/log_error.h"
 
 namespace ottla {
 

@@ -21,10 +21,10 @@
 #include <vector>
 
 #include "core/foundation/io/job.h"
+#include "core/protocol/record/batch_view.h"
 #include "core/storage/log/files/leader_epochs.h"
 #include "core/storage/log/journal/log_manifest.h"
 #include "core/storage/log/load/partition_directory.h"
-#include "core/protocol/record/batch_view.h"
 
 namespace ottla {
 

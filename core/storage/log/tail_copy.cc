@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/storage/log/files/segment_files.h"
 #include "core/foundation/model/limits.h"
+#include "core/storage/log/files/segment_files.h"
 
 namespace ottla {
 

@@ -13,11 +13,11 @@
 #include "cluster/clients/admin/diagnosis.h"
 #include "core/foundation/base/tests/environment_testing.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/protocol/wire/messages/22_init_producer_id.h"
 #include "core/sim/world/invariants/cluster_monitor.h"
 #include "core/sim/world/tests/seeds_testing.h"
 #include "core/sim/world/workloads/group_requests.h"
 #include "core/sim/world/workloads/record_clients.h"
-#include "core/protocol/wire/messages/22_init_producer_id.h"
 
 namespace ottla::sim {
 namespace {

@@ -15,8 +15,8 @@
 #include "cluster/clients/mirror/compare.h"
 #include "cluster/clients/mirror/restore.h"
 #include "cluster/clients/mirror/tests/two_clusters_testing.h"
-#include "core/foundation/base/tests/environment_testing.h"
 #include "core/client/consumer/fetcher.h"
+#include "core/foundation/base/tests/environment_testing.h"
 #include "core/metadata/mirror_topics.h"
 
 namespace ottla::mirror {

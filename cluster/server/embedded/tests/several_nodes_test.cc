@@ -8,8 +8,8 @@
 #include <set>
 
 #include "cluster/server/embedded/embedded_cluster.h"
-#include "cluster/transport/net/client_host.h"
 #include "cluster/server/node/config/divide_settings.h"
+#include "cluster/transport/net/client_host.h"
 #include "core/foundation/model/settings/rules.h"
 #include "core/foundation/model/settings_values.h"
 #include "core/foundation/os/posix_clock.h"

@@ -8,8 +8,8 @@
 #include <memory>
 #include <string>
 
-#include "core/foundation/base/result.h"
 #include "core/broker/start_error.h"
+#include "core/foundation/base/result.h"
 #include "core/foundation/io/disk.h"
 #include "core/foundation/model/ids.h"
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <set>
 
-#include "cluster/transport/net/socket.h"
 #include "cluster/server/node/config/endpoints.h"
 #include "cluster/server/node/config/ports.h"
+#include "cluster/transport/net/socket.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings/rules.h"
 #include "core/foundation/model/settings_handles.h"

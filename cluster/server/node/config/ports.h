@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "cluster/transport/net/socket.h"
 #include "cluster/server/node/config/endpoints.h"
 #include "cluster/server/node/security/listener_keys.h"
-#include "core/foundation/base/log_sink.h"
+#include "cluster/transport/net/socket.h"
 #include "core/broker/start_error.h"
+#include "core/foundation/base/log_sink.h"
 
 namespace ottla {
 

@@ -3,9 +3,9 @@
 #include <memory>
 #include <utility>
 
-#include "cluster/transport/net/host.h"
 #include "cluster/server/node/membership/rejecting_handler.h"
 #include "cluster/server/node/membership/run_search.h"
+#include "cluster/transport/net/host.h"
 #include "core/foundation/model/settings_handles.h"
 
 namespace ottla {

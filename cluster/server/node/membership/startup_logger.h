@@ -2,8 +2,8 @@
 // then.
 #pragma once
 
-#include "cluster/transport/net/loop.h"
 #include "cluster/server/node/node.h"
+#include "cluster/transport/net/loop.h"
 
 namespace ottla {
 

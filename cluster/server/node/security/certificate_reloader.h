@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "cluster/server/node/security/listener_keys.h"
 #include "cluster/transport/net/job_threads.h"
 #include "cluster/transport/net/loop.h"
-#include "cluster/server/node/security/listener_keys.h"
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/model/settings_values.h"
 

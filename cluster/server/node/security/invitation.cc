@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <sstream>
 
-#include "cluster/transport/net/certificates.h"
 #include "cluster/server/node/config/ports.h"
 #include "cluster/server/node/security/client_config_file.h"
 #include "cluster/server/node/security/node_authenticator.h"
 #include "cluster/server/node/security/node_client.h"
+#include "cluster/transport/net/certificates.h"
 #include "core/foundation/model/settings_handles.h"
 
 namespace ottla {

@@ -11,8 +11,8 @@
 
 #include <string>
 
-#include "cluster/transport/net/certificates.h"
 #include "cluster/server/node/security/security_setup.h"
+#include "cluster/transport/net/certificates.h"
 
 namespace ottla {
 

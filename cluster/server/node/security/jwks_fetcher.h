@@ -13,10 +13,10 @@
 #include <string>
 #include <vector>
 
+#include "cluster/server/node/security/jwt_validator.h"
 #include "cluster/transport/http/client.h"
 #include "cluster/transport/net/loop.h"
 #include "cluster/transport/net/thread.h"
-#include "cluster/server/node/security/jwt_validator.h"
 #include "core/foundation/base/log_sink.h"
 
 namespace ottla {

@@ -7,11 +7,11 @@
 #include <optional>
 #include <string>
 
-#include "cluster/transport/net/tls.h"
 #include "cluster/server/node/config/endpoints.h"
 #include "cluster/server/node/security/jwks_fetcher.h"
 #include "cluster/server/node/security/jwt_validator.h"
 #include "cluster/server/node/security/principal_mapper.h"
+#include "cluster/transport/net/tls.h"
 #include "core/foundation/base/time.h"
 
 namespace ottla {

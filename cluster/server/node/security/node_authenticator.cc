@@ -3,17 +3,17 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/transport/net/certificates.h"
-#include "cluster/transport/net/host.h"
 #include "cluster/server/node/security/certificate_reloader.h"
 #include "cluster/server/node/security/client_config_file.h"
+#include "cluster/transport/net/certificates.h"
+#include "cluster/transport/net/host.h"
 #include "core/foundation/base/hex.h"
 #include "core/foundation/base/json_writer.h"
 #include "core/foundation/base/sha2.h"
-#include "core/metadata/features.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings/rules.h"
 #include "core/foundation/os/posix_clock.h"
+#include "core/metadata/features.h"
 
 namespace ottla {
 namespace {

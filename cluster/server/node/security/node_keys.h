@@ -19,8 +19,8 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/transport/net/certificates.h"
 #include "cluster/server/node/security/secrets_directory.h"
+#include "cluster/transport/net/certificates.h"
 #include "cluster/transport/rpc/peer_authenticator.h"
 
 namespace ottla {

@@ -2,14 +2,14 @@
 
 #include <optional>
 
-#include "cluster/transport/net/certificates.h"
-#include "cluster/transport/net/host.h"
 #include "cluster/server/node/config/ports.h"
 #include "cluster/server/node/membership/rejecting_handler.h"
 #include "cluster/server/node/membership/run_search.h"
 #include "cluster/server/node/monitoring_port.h"
 #include "cluster/server/node/security/bootstrap_secret.h"
 #include "cluster/server/node/security/invitation.h"
+#include "cluster/transport/net/certificates.h"
+#include "cluster/transport/net/host.h"
 
 namespace ottla {
 namespace {

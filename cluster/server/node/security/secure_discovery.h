@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "cluster/server/node/security/security_setup.h"
 #include "cluster/transport/net/job_threads.h"
 #include "cluster/transport/net/loop.h"
-#include "cluster/server/node/security/security_setup.h"
 
 namespace ottla {
 

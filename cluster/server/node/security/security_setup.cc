@@ -10,10 +10,10 @@
 #include <sstream>
 #include <utility>
 
-#include "cluster/transport/net/certificates.h"
 #include "cluster/server/node/config/ports.h"
 #include "cluster/server/node/security/bootstrap_secret.h"
 #include "cluster/server/node/security/client_config_file.h"
+#include "cluster/transport/net/certificates.h"
 #include "core/foundation/model/data_directory.h"
 #include "core/foundation/model/settings/rules.h"
 #include "core/foundation/model/settings_handles.h"

@@ -4,8 +4,8 @@
 
 #include <optional>
 
-#include "cluster/transport/net/client_host.h"
 #include "cluster/server/node/tests/node_process_testing.h"
+#include "cluster/transport/net/client_host.h"
 #include "core/foundation/os/tests/temporary_directory_testing.h"
 
 namespace ottla {

@@ -4,9 +4,9 @@
 #include <string>
 #include <string_view>
 
+#include "core/broker/api/served.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/base/prng.h"
-#include "core/broker/api/served.h"
 #include "core/protocol/wire/frame.h"
 #include "core/protocol/wire/header.h"
 #include "core/protocol/wire/registry.h"

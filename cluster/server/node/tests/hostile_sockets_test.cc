@@ -6,9 +6,9 @@
 
 #include <deque>
 
-#include "cluster/transport/net/tests/test_client_testing.h"
 #include "cluster/server/node/tests/hostile_frames_testing.h"
 #include "cluster/server/node/tests/node_process_testing.h"
+#include "cluster/transport/net/tests/test_client_testing.h"
 #include "core/foundation/os/tests/temporary_directory_testing.h"
 
 namespace ottla {

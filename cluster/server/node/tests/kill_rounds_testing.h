@@ -15,8 +15,8 @@
 #include <string>
 #include <vector>
 
-#include "cluster/transport/net/client_host.h"
 #include "cluster/server/node/tests/node_process_testing.h"
+#include "cluster/transport/net/client_host.h"
 #include "core/foundation/base/prng.h"
 
 namespace ottla {

@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include "cluster/transport/net/tests/test_client_testing.h"
 #include "cluster/server/node/config/load_settings.h"
+#include "cluster/transport/net/tests/test_client_testing.h"
 #include "core/broker/tests/broker_testing.h"
 
 namespace ottla::monitoring_port_test {

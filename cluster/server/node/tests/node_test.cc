@@ -8,9 +8,9 @@
 #include <filesystem>
 #include <thread>
 
+#include "cluster/server/node/tests/test_node_testing.h"
 #include "cluster/transport/net/client_host.h"
 #include "cluster/transport/net/tests/test_client_testing.h"
-#include "cluster/server/node/tests/test_node_testing.h"
 #include "core/foundation/os/tests/temporary_directory_testing.h"
 
 namespace ottla {

@@ -1,8 +1,8 @@
 // A node that was not started with --dev has no faults.
 #include <gtest/gtest.h>
 
-#include "cluster/transport/http/client.h"
 #include "cluster/server/node/tests/node_process_testing.h"
+#include "cluster/transport/http/client.h"
 #include "core/foundation/os/tests/temporary_directory_testing.h"
 
 namespace ottla {

@@ -11,8 +11,8 @@
 #include <map>
 #include <sstream>
 
-#include "cluster/transport/net/tests/test_client_testing.h"
 #include "cluster/server/node/tests/node_process_testing.h"
+#include "cluster/transport/net/tests/test_client_testing.h"
 #include "core/foundation/base/tests/source_path.h"
 #include "core/foundation/os/tests/temporary_directory_testing.h"
 #include "core/sim/world/tests/scenario/world_scenario_testing.h"

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "cluster/transport/net/client_host.h"
 #include "cluster/server/node/tests/several_nodes_testing.h"
+#include "cluster/transport/net/client_host.h"
 #include "core/foundation/os/posix_clock.h"
 
 namespace ottla {

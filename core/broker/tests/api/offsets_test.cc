@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/broker/tests/broker_testing.h"
+#include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/wire/messages/02_list_offsets.h"
 #include "core/protocol/wire/messages/21_delete_records.h"

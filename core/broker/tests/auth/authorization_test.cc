@@ -6,7 +6,6 @@
 #include "core/access/credentials.h"
 #include "core/broker/tests/broker_testing.h"
 #include "core/coordinators/group/state/wire_values.h"
-#include "core/sim/seeded_entropy.h"
 #include "core/protocol/wire/messages/03_metadata.h"
 #include "core/protocol/wire/messages/08_offset_commit.h"
 #include "core/protocol/wire/messages/10_find_coordinator.h"
@@ -23,6 +22,7 @@
 #include "core/protocol/wire/messages/77_share_group_describe.h"
 #include "core/protocol/wire/messages/90_describe_share_group_offsets.h"
 #include "core/protocol/wire/messages/91_alter_share_group_offsets.h"
+#include "core/sim/seeded_entropy.h"
 
 namespace ottla::authorization_test {
 namespace {

@@ -2,9 +2,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "core/broker/tests/connection/connection_testing.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/base/prng.h"
-#include "core/broker/tests/connection/connection_testing.h"
 #include "core/foundation/model/limits.h"
 
 namespace ottla::connection_hostile_test {

@@ -1,8 +1,8 @@
 // The connections' share of the memory budget: who waits, and who is closed.
 #include <gtest/gtest.h>
 
-#include "core/foundation/base/prng.h"
 #include "core/broker/tests/connection/connection_testing.h"
+#include "core/foundation/base/prng.h"
 
 namespace ottla::connection_memory_test {
 namespace {

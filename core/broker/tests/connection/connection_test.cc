@@ -6,9 +6,9 @@
 #include <map>
 #include <numeric>
 
+#include "core/broker/tests/connection/connection_testing.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/base/prng.h"
-#include "core/broker/tests/connection/connection_testing.h"
 #include "core/foundation/model/limits.h"
 
 namespace ottla::connection_test {

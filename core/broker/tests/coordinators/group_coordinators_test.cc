@@ -10,9 +10,9 @@
 
 #include "core/broker/tests/broker_testing.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/protocol/wire/messages/57_update_features.h"
 #include "core/replication/replica/tests/replica_testing.h"
 #include "core/sim/seeded_entropy.h"
-#include "core/protocol/wire/messages/57_update_features.h"
 
 namespace ottla::group_coordinators_test {
 namespace {

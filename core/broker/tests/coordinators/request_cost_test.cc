@@ -1,8 +1,8 @@
 // Requests about groups and transactions that are small and could be expensive.
 #include <gtest/gtest.h>
 
-#include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/broker/tests/coordinators/transactions_testing.h"
+#include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/protocol/wire/messages/09_offset_fetch.h"
 #include "core/protocol/wire/messages/11_join_group.h"
 #include "core/protocol/wire/messages/42_delete_groups.h"

@@ -5,8 +5,8 @@
 #include <map>
 #include <set>
 
-#include "core/foundation/base/prng.h"
 #include "core/broker/tests/coordinators/transactions_testing.h"
+#include "core/foundation/base/prng.h"
 
 namespace ottla::transaction_history_test {
 namespace {

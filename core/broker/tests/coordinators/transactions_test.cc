@@ -3,9 +3,9 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/tests/broker_testing.h"
-#include "core/metadata/features.h"
-#include "core/foundation/model/topic_name.h"
 #include "core/coordinators/transaction/transaction_state.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/metadata/features.h"
 #include "core/protocol/wire/messages/10_find_coordinator.h"
 #include "core/protocol/wire/messages/22_init_producer_id.h"
 #include "core/protocol/wire/messages/24_add_partitions_to_txn.h"

@@ -3,9 +3,9 @@
 // not fail or lose what was acknowledged.
 #include <algorithm>
 
+#include "core/broker/tests/mirror/mirror_testing.h"
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/base/endian.h"
-#include "core/broker/tests/mirror/mirror_testing.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/record/control_records.h"
 #include "core/protocol/wire/messages/02_list_offsets.h"

@@ -2,11 +2,11 @@
 // `schemas` tests the replication.
 #include <gtest/gtest.h>
 
-#include "core/foundation/base/base64.h"
 #include "core/broker/produce/batch_validator.h"
 #include "core/broker/tests/broker_testing.h"
-#include "core/foundation/model/topic_name.h"
 #include "core/coordinators/registry/toy_format.h"
+#include "core/foundation/base/base64.h"
+#include "core/foundation/model/topic_name.h"
 
 namespace ottla::schema_registry_test {
 namespace {

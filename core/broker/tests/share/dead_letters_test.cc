@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
 #include "core/access/dead_letter_owner.h"
-#include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/broker/tests/share/share_testing.h"
+#include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/foundation/model/resource_pattern.h"
 #include "core/protocol/wire/messages/30_create_acls.h"
 #include "core/protocol/wire/messages/33_alter_configs.h"

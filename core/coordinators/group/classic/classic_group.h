@@ -16,9 +16,9 @@
 #include <utility>
 #include <vector>
 
-#include "core/foundation/base/keyed_hash.h"
 #include "core/coordinators/group/group_reply.h"
 #include "core/coordinators/group/state/group_state.h"
+#include "core/foundation/base/keyed_hash.h"
 #include "core/protocol/wire/messages/11_join_group.h"
 
 namespace ottla {

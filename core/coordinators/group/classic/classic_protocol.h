@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "core/foundation/base/entropy.h"
 #include "core/coordinators/group/group_reply.h"
 #include "core/coordinators/group/group_settings.h"
+#include "core/foundation/base/entropy.h"
 #include "core/protocol/wire/messages/11_join_group.h"
 #include "core/protocol/wire/messages/12_heartbeat.h"
 #include "core/protocol/wire/messages/13_leave_group.h"

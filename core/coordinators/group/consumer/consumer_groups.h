@@ -17,9 +17,9 @@
 #include <string_view>
 #include <vector>
 
-#include "core/foundation/base/pattern.h"
 #include "core/coordinators/group/classic/classic_protocol.h"
 #include "core/coordinators/group/reconciling_groups.h"
+#include "core/foundation/base/pattern.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/messages/69_consumer_group_describe.h"
 

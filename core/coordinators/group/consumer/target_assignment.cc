@@ -1,8 +1,8 @@
 // The target assignment of a consumer group.
 #include <algorithm>
 
-#include "core/protocol/assignor/assignor.h"
 #include "core/coordinators/group/consumer/consumer_groups.h"
+#include "core/protocol/assignor/assignor.h"
 
 namespace ottla {
 namespace {

@@ -29,9 +29,9 @@
 #include "core/coordinators/group/state/consumer_state.h"
 #include "core/coordinators/group/state/share_state.h"
 #include "core/coordinators/group/state/streams_state.h"
-#include "core/replication/state_machine/coordinator_shard.h"
 #include "core/protocol/wire/arena.h"
 #include "core/protocol/wire/internal_records.h"
+#include "core/replication/state_machine/coordinator_shard.h"
 
 namespace ottla {
 

@@ -3,9 +3,9 @@
 
 #include <optional>
 
-#include "core/replication/state_machine/coordinator_shard.h"
 #include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/internal_records.h"
+#include "core/replication/state_machine/coordinator_shard.h"
 
 namespace ottla {
 

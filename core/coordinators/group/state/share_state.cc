@@ -1,9 +1,9 @@
 #include "core/coordinators/group/state/share_state.h"
 
-#include "core/foundation/base/hex.h"
 #include "core/coordinators/group/state/group_records.h"
 #include "core/coordinators/group/state/record_replay.h"
 #include "core/coordinators/group/state/wire_values.h"
+#include "core/foundation/base/hex.h"
 #include "core/protocol/wire/records/share_group.h"
 
 namespace ottla {

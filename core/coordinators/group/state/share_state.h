@@ -10,9 +10,9 @@
 
 #include "core/coordinators/group/state/consumer_state.h"
 #include "core/coordinators/share/fencing.h"
-#include "core/replication/state_machine/coordinator_shard.h"
 #include "core/protocol/wire/arena.h"
 #include "core/protocol/wire/internal_records.h"
+#include "core/replication/state_machine/coordinator_shard.h"
 
 namespace ottla {
 

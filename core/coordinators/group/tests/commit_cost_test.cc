@@ -2,8 +2,8 @@
 // commit_bench.cc measures the time.
 #include <gtest/gtest.h>
 
-#include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/coordinators/group/tests/group_testing.h"
+#include "core/foundation/base/tests/alloc_count_testing.h"
 
 namespace ottla::group_testing {
 namespace {

@@ -15,11 +15,11 @@
 #include <string>
 #include <vector>
 
-#include "core/foundation/base/prng.h"
 #include "core/coordinators/group/group_coordinator.h"
+#include "core/foundation/base/prng.h"
 #include "core/metadata/tests/image_testing.h"
-#include "core/sim/seeded_entropy.h"
 #include "core/replication/state_machine/tests/coordinator_fixture_testing.h"
+#include "core/sim/seeded_entropy.h"
 
 namespace ottla::group_testing {
 

@@ -1,9 +1,9 @@
 // What groups are charged, what happens at the limit, and what requests expand to.
 #include <gtest/gtest.h>
 
-#include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/coordinators/group/tests/members_testing.h"
 #include "core/coordinators/group/tests/request_testing.h"
+#include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/foundation/model/limits.h"
 
 namespace ottla::group_testing {

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <sstream>
 
-#include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/coordinators/registry/analysis.h"
 #include "core/coordinators/registry/guid.h"
 #include "core/coordinators/registry/tests/registry_testing.h"
+#include "core/foundation/base/tests/alloc_count_testing.h"
 
 namespace ottla::registry {
 namespace {

@@ -8,10 +8,10 @@
 #include <array>
 #include <map>
 
-#include "core/foundation/base/tests/explore_testing.h"
 #include "core/coordinators/share/fencing.h"
 #include "core/coordinators/share/share_partition.h"
 #include "core/coordinators/share/truncation.h"
+#include "core/foundation/base/tests/explore_testing.h"
 
 namespace ottla::share_explore_test {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include "core/coordinators/share/truncation.h"
 #include "core/foundation/base/hex.h"
 #include "core/foundation/model/limits.h"
-#include "core/coordinators/share/truncation.h"
 
 namespace ottla::share_snapshot_test {
 namespace {

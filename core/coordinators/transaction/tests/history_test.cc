@@ -5,8 +5,8 @@
 //   a transaction whose commit was acknowledged is committed in all its partitions
 //   no epoch is given to two producers
 //   in the end no transaction is open
-#include "core/foundation/base/prng.h"
 #include "core/coordinators/transaction/tests/transaction_testing.h"
+#include "core/foundation/base/prng.h"
 
 namespace ottla::transaction_testing {
 namespace {

@@ -1,9 +1,9 @@
 // Tests the records of __transaction_state.
 #include <gmock/gmock.h>
 
-#include "core/foundation/base/hex.h"
 #include "core/coordinators/transaction/tests/transaction_testing.h"
 #include "core/coordinators/transaction/transaction_records.h"
+#include "core/foundation/base/hex.h"
 
 namespace ottla::transaction_testing {
 namespace {

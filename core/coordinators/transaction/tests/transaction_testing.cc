@@ -1,7 +1,7 @@
 #include "core/coordinators/transaction/tests/transaction_testing.h"
 
-#include "core/metadata/features.h"
 #include "core/coordinators/transaction/transaction_records.h"
+#include "core/metadata/features.h"
 #include "core/protocol/wire/records/metadata_settings.h"
 
 namespace ottla::transaction_testing {

@@ -14,9 +14,9 @@
 #include <string>
 #include <vector>
 
+#include "core/coordinators/transaction/transaction_coordinator.h"
 #include "core/metadata/tests/image_testing.h"
 #include "core/replication/state_machine/tests/coordinator_fixture_testing.h"
-#include "core/coordinators/transaction/transaction_coordinator.h"
 
 namespace ottla::transaction_testing {
 

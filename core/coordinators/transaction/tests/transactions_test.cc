@@ -1,8 +1,8 @@
 // Adds partitions to transactions and ends them.
 #include <gmock/gmock.h>
 
-#include "core/foundation/base/tests/alloc_count_testing.h"
 #include "core/coordinators/transaction/tests/transaction_testing.h"
+#include "core/foundation/base/tests/alloc_count_testing.h"
 
 namespace ottla::transaction_testing {
 namespace {

@@ -10,7 +10,8 @@ namespace {
 
 TEST(Pages, errors_page_is_up_to_date) { expect_current_page("docs/reference/errors.md", render_errors_page()); }
 TEST(Pages, settings_page_is_up_to_date) {
-  expect_current_page("docs/reference/settings.md", render_settings_page(source_path("core/foundation/model/settings")));
+  expect_current_page("docs/reference/settings.md",
+                      render_settings_page(source_path("core/foundation/model/settings")));
 }
 
 }  // namespace

@@ -246,7 +246,8 @@ std::string render_errors_page() {
 }
 
 std::string render_settings_page(const std::string& rows_directory) {
-  return generated_from("core/foundation/model/settings/*.inc") + kSettingsIntroduction + supported_settings(rows_directory) +
+  return generated_from("core/foundation/model/settings/*.inc") + kSettingsIntroduction +
+         supported_settings(rows_directory) +
          "\n## Not implemented yet\n\nOttla checks the values of these settings, and logs a warning when one is set. "
          "The parts that they govern are not built.\n" +
          other_settings(SettingSupport::not_yet) +

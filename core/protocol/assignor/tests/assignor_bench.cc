@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "core/protocol/assignor/tests/group_testing.h"
 #include "core/foundation/base/prng.h"
+#include "core/protocol/assignor/tests/group_testing.h"
 
 namespace ottla::assignor {
 namespace {

@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <string>
 
-#include "core/protocol/assignor/tests/group_testing.h"
 #include "core/foundation/base/assert.h"
+#include "core/protocol/assignor/tests/group_testing.h"
 
 namespace ottla::assignor {
 namespace {

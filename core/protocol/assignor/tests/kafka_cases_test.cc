@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "core/protocol/assignor/tests/group_testing.h"
 #include "core/foundation/base/hex.h"
 #include "core/foundation/base/tests/source_path.h"
+#include "core/protocol/assignor/tests/group_testing.h"
 
 namespace ottla::assignor {
 namespace {

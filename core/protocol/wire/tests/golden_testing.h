@@ -59,7 +59,8 @@ inline constexpr std::string_view kGoldenHeaders = "4.4.0-headers.tsv";
 inline const std::vector<GoldenLine>& golden_lines() {
   static const std::vector<GoldenLine> lines = [] {
     std::vector<std::filesystem::path> paths;
-    for (const auto& entry : std::filesystem::directory_iterator(source_path("core/protocol/wire/tests/testdata/golden"))) {
+    for (const auto& entry :
+         std::filesystem::directory_iterator(source_path("core/protocol/wire/tests/testdata/golden"))) {
       if (entry.path().extension() == ".tsv" && entry.path().filename() != kGoldenHeaders)
         paths.push_back(entry.path());
     }

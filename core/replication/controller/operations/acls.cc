@@ -5,9 +5,9 @@
 
 #include "core/access/authorizer.h"
 #include "core/foundation/base/hash_map.h"
-#include "core/replication/controller/operations/operations.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/records/metadata_security.h"
+#include "core/replication/controller/operations/operations.h"
 
 namespace ottla::operations {
 namespace {

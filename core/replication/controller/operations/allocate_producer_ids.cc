@@ -4,9 +4,9 @@
 // with one of these would have its first batch acknowledged as a duplicate, and lose it. The bits come from the
 // broker's incarnation, because two clusters may have been given the same cluster id.
 #include "core/foundation/base/endian.h"
-#include "core/replication/controller/operations/operations.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/records/metadata_settings.h"
+#include "core/replication/controller/operations/operations.h"
 
 namespace ottla::operations {
 

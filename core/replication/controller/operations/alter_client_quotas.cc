@@ -4,8 +4,8 @@
 #include <set>
 
 #include "core/foundation/base/ip_address.h"
-#include "core/replication/controller/operations/operations.h"
 #include "core/metadata/client_quotas.h"
+#include "core/replication/controller/operations/operations.h"
 
 namespace ottla::operations {
 namespace {

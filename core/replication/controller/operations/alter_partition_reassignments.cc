@@ -1,9 +1,9 @@
 // AlterPartitionReassignments: gives a partition other replicas, or another order of them, or cancels a reassignment.
 #include <algorithm>
 
+#include "core/foundation/model/topic_name.h"
 #include "core/replication/controller/operations/operations.h"
 #include "core/replication/controller/reassignment.h"
-#include "core/foundation/model/topic_name.h"
 
 namespace ottla::operations {
 

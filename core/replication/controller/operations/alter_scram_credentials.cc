@@ -4,9 +4,9 @@
 #include <set>
 
 #include "core/access/credentials.h"
-#include "core/replication/controller/operations/operations.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/records/metadata_security.h"
+#include "core/replication/controller/operations/operations.h"
 
 namespace ottla::operations {
 namespace {

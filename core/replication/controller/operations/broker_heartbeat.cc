@@ -6,11 +6,11 @@
 // an operator that the metadata quorum, too, survives the loss of the next node.
 #include <algorithm>
 
+#include "core/metadata/snapshot.h"
+#include "core/protocol/wire/records/metadata_nodes.h"
 #include "core/replication/controller/operations/operations.h"
 #include "core/replication/controller/partition_change.h"
 #include "core/replication/controller/replica_placer.h"
-#include "core/metadata/snapshot.h"
-#include "core/protocol/wire/records/metadata_nodes.h"
 
 namespace ottla::operations {
 

@@ -2,12 +2,12 @@
 // have after its reassignment.
 #include <map>
 
+#include "core/foundation/model/topic_name.h"
+#include "core/metadata/mirror_topics.h"
+#include "core/metadata/snapshot.h"
 #include "core/replication/controller/operations/operations.h"
 #include "core/replication/controller/partition_change.h"
 #include "core/replication/controller/replica_placer.h"
-#include "core/metadata/mirror_topics.h"
-#include "core/metadata/snapshot.h"
-#include "core/foundation/model/topic_name.h"
 
 namespace ottla::operations {
 

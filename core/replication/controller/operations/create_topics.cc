@@ -4,15 +4,15 @@
 #include <set>
 
 #include "core/foundation/base/ascii.h"
+#include "core/foundation/model/limits.h"
+#include "core/foundation/model/settings_handles.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/metadata/snapshot.h"
+#include "core/protocol/wire/records/metadata_topics.h"
 #include "core/replication/controller/config_changes.h"
 #include "core/replication/controller/operations/operations.h"
 #include "core/replication/controller/partition_change.h"
 #include "core/replication/controller/replica_placer.h"
-#include "core/metadata/snapshot.h"
-#include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings_handles.h"
-#include "core/foundation/model/topic_name.h"
-#include "core/protocol/wire/records/metadata_topics.h"
 
 namespace ottla::operations {
 

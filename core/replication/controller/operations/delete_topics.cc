@@ -3,10 +3,10 @@
 #include <map>
 #include <set>
 
-#include "core/replication/controller/operations/operations.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/wire/records/metadata_topics.h"
+#include "core/replication/controller/operations/operations.h"
 
 namespace ottla::operations {
 

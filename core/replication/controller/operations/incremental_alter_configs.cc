@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <map>
 
+#include "core/metadata/mirror_topics.h"
 #include "core/replication/controller/config_changes.h"
 #include "core/replication/controller/operations/operations.h"
-#include "core/metadata/mirror_topics.h"
 
 namespace ottla::operations {
 

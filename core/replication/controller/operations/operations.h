@@ -1,7 +1,6 @@
 // All operations of the controller; each has a file of its own. For this module only: other modules use the channel.
 #pragma once
 
-#include "core/replication/controller/operation.h"
 #include "core/protocol/wire/messages/19_create_topics.h"
 #include "core/protocol/wire/messages/20_delete_topics.h"
 #include "core/protocol/wire/messages/30_create_acls.h"
@@ -17,6 +16,7 @@
 #include "core/protocol/wire/messages/64_unregister_broker.h"
 #include "core/protocol/wire/messages/94_unregister_controller.h"
 #include "core/protocol/wire/records/metadata_security.h"
+#include "core/replication/controller/operation.h"
 
 namespace ottla::operations {
 

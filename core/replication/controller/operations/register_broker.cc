@@ -9,12 +9,12 @@
 // therefore gets no partitions and stays fenced.
 #include <algorithm>
 
+#include "core/metadata/features.h"
+#include "core/metadata/snapshot.h"
 #include "core/replication/controller/config_changes.h"
 #include "core/replication/controller/operations/operations.h"
 #include "core/replication/controller/partition_change.h"
 #include "core/replication/controller/replica_placer.h"
-#include "core/metadata/features.h"
-#include "core/metadata/snapshot.h"
 
 namespace ottla::operations {
 

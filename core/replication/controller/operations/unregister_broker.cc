@@ -4,12 +4,12 @@
 //
 // UnregisterController does the same for a node that is only a controller, which is registered as a broker without
 // data directories.
-#include "core/replication/controller/operations/operations.h"
-#include "core/replication/controller/partition_change.h"
-#include "core/replication/controller/replica_placer.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/protocol/wire/records/metadata_nodes.h"
 #include "core/protocol/wire/records/metadata_settings.h"
+#include "core/replication/controller/operations/operations.h"
+#include "core/replication/controller/partition_change.h"
+#include "core/replication/controller/replica_placer.h"
 
 namespace ottla::operations {
 namespace {

@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <set>
 
-#include "core/replication/controller/operations/operations.h"
-#include "core/metadata/features.h"
 #include "core/foundation/model/settings_handles.h"
+#include "core/metadata/features.h"
 #include "core/protocol/wire/records/metadata_settings.h"
+#include "core/replication/controller/operations/operations.h"
 
 namespace ottla::operations {
 

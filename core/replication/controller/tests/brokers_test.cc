@@ -4,11 +4,11 @@
 #include <map>
 #include <set>
 
+#include "core/protocol/wire/messages/45_alter_partition_reassignments.h"
+#include "core/protocol/wire/messages/94_unregister_controller.h"
 #include "core/replication/controller/operations/operations.h"
 #include "core/replication/controller/replica_placer.h"
 #include "core/replication/controller/tests/cluster_testing.h"
-#include "core/protocol/wire/messages/45_alter_partition_reassignments.h"
-#include "core/protocol/wire/messages/94_unregister_controller.h"
 
 namespace ottla {
 namespace {

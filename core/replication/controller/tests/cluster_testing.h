@@ -6,11 +6,11 @@
 #include <memory>
 #include <vector>
 
+#include "core/protocol/wire/arena.h"
+#include "core/protocol/wire/codec.h"
 #include "core/replication/controller/controller_runtime.h"
 #include "core/replication/controller/tests/memory_log_testing.h"
 #include "core/sim/seeded_entropy.h"
-#include "core/protocol/wire/arena.h"
-#include "core/protocol/wire/codec.h"
 
 namespace ottla::controller_testing {
 

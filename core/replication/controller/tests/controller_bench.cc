@@ -5,10 +5,10 @@
 #include <chrono>
 #include <cstdio>
 
-#include "core/replication/controller/operations/operations.h"
-#include "core/replication/controller/tests/cluster_testing.h"
 #include "core/metadata/snapshot.h"
 #include "core/metadata/tests/image_testing.h"
+#include "core/replication/controller/operations/operations.h"
+#include "core/replication/controller/tests/cluster_testing.h"
 
 namespace ottla {
 namespace {

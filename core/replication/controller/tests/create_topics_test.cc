@@ -2,10 +2,10 @@
 
 #include <set>
 
-#include "core/replication/controller/operations/operations.h"
-#include "core/replication/controller/tests/cluster_testing.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/replication/controller/operations/operations.h"
+#include "core/replication/controller/tests/cluster_testing.h"
 
 namespace ottla {
 namespace {

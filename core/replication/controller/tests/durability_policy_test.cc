@@ -2,10 +2,10 @@
 // each.
 #include <gtest/gtest.h>
 
-#include "core/replication/controller/operations/operations.h"
-#include "core/replication/controller/tests/cluster_testing.h"
 #include "core/metadata/snapshot.h"
 #include "core/protocol/wire/records/metadata_settings.h"
+#include "core/replication/controller/operations/operations.h"
+#include "core/replication/controller/tests/cluster_testing.h"
 
 namespace ottla {
 namespace {

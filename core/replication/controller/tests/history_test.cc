@@ -1,11 +1,11 @@
 // After random requests in random order, the controller's image, the published images and the log agree.
 #include <gtest/gtest.h>
 
-#include "core/replication/controller/operations/operations.h"
-#include "core/replication/controller/tests/cluster_testing.h"
 #include "core/metadata/snapshot.h"
 #include "core/protocol/wire/registry.h"
 #include "core/protocol/wire/tests/random_testing.h"
+#include "core/replication/controller/operations/operations.h"
+#include "core/replication/controller/tests/cluster_testing.h"
 
 namespace ottla {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "core/foundation/base/prng.h"
-#include "core/replication/controller/tests/cluster_testing.h"
 #include "core/protocol/wire/messages/19_create_topics.h"
+#include "core/replication/controller/tests/cluster_testing.h"
 
 namespace ottla {
 namespace {

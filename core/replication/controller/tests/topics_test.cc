@@ -3,10 +3,10 @@
 
 #include <array>
 
+#include "core/foundation/model/limits.h"
+#include "core/metadata/snapshot.h"
 #include "core/replication/controller/operations/operations.h"
 #include "core/replication/controller/tests/cluster_testing.h"
-#include "core/metadata/snapshot.h"
-#include "core/foundation/model/limits.h"
 
 namespace ottla {
 namespace {

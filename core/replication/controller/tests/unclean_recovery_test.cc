@@ -5,9 +5,9 @@
 
 #include <map>
 
-#include "core/replication/controller/tests/cluster_testing.h"
 #include "core/protocol/wire/messages/19_create_topics.h"
 #include "core/protocol/wire/messages/43_elect_leaders.h"
+#include "core/replication/controller/tests/cluster_testing.h"
 
 namespace ottla {
 namespace {

@@ -12,10 +12,10 @@
 #include <span>
 #include <vector>
 
+#include "core/protocol/record/batch_builder.h"
 #include "core/replication/raft/administration.h"
 #include "core/replication/raft/bootstrap.h"
 #include "core/replication/raft/context.h"
-#include "core/protocol/record/batch_builder.h"
 
 namespace ottla::raft {
 

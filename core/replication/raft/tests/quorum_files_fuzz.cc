@@ -1,9 +1,9 @@
 // Decodes any bytes as quorum-state and as a snapshot. If a snapshot is accepted, it must consist of whole batches.
 #include <cstdlib>
 
+#include "core/protocol/record/batch_view.h"
 #include "core/replication/raft/quorum_state.h"
 #include "core/replication/raft/snapshot_file.h"
-#include "core/protocol/record/batch_view.h"
 
 using namespace ottla;
 

@@ -2,10 +2,10 @@
 #include <gtest/gtest.h>
 
 #include "core/foundation/base/hex.h"
+#include "core/protocol/record/batch_view.h"
 #include "core/replication/raft/quorum_state.h"
 #include "core/replication/raft/snapshot_file.h"
 #include "core/replication/raft/tests/quorum_testing.h"
-#include "core/protocol/record/batch_view.h"
 
 namespace ottla {
 namespace {

@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "core/foundation/base/prng.h"
-#include "core/storage/log/tests/log_testing.h"
 #include "core/replication/raft/quorum.h"
+#include "core/storage/log/tests/log_testing.h"
 
 namespace ottla::raft_testing {
 

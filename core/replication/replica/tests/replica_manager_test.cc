@@ -6,8 +6,8 @@
 #include <algorithm>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/storage/log/journal/journal_recovery.h"
 #include "core/replication/replica/tests/replica_testing.h"
+#include "core/storage/log/journal/journal_recovery.h"
 
 namespace ottla {
 namespace {

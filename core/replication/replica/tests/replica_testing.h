@@ -16,10 +16,10 @@
 #include <vector>
 
 #include "core/foundation/base/prng.h"
-#include "core/storage/log/tests/log_testing.h"
 #include "core/metadata/records.h"
 #include "core/replication/replica/data_directories.h"
 #include "core/replication/replica/replica_manager.h"
+#include "core/storage/log/tests/log_testing.h"
 
 namespace ottla::replica_testing {
 

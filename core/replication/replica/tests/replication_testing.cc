@@ -4,12 +4,12 @@
 
 #include <gtest/gtest.h>
 
-#include "core/replication/controller/partition_change.h"
 #include "core/metadata/delta.h"
 #include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/messages/44_incremental_alter_configs.h"
 #include "core/protocol/wire/records/metadata_settings.h"
 #include "core/protocol/wire/records/metadata_topics.h"
+#include "core/replication/controller/partition_change.h"
 
 namespace ottla::replica_testing {
 namespace {

@@ -3,9 +3,9 @@
 
 #include <gtest/gtest.h>
 
-#include "core/storage/log/files/framed_file.h"
 #include "core/foundation/model/limits.h"
 #include "core/replication/replica/tests/replica_testing.h"
+#include "core/storage/log/files/framed_file.h"
 
 namespace ottla::replica_testing {
 namespace {

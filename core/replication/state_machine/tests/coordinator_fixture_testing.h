@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "core/replication/controller/tests/memory_log_testing.h"
 #include "core/protocol/record/batch_view.h"
-#include "core/sim/sim_log.h"
+#include "core/replication/controller/tests/memory_log_testing.h"
 #include "core/replication/state_machine/coordinator_runtime.h"
+#include "core/sim/sim_log.h"
 
 namespace ottla::coordinator_testing {
 

@@ -6,9 +6,9 @@
 #include <string>
 
 #include "core/replication/controller/tests/memory_log_testing.h"
-#include "core/sim/sim_log.h"
 #include "core/replication/state_machine/coordinator_runtime.h"
 #include "core/replication/state_machine/tests/counters_testing.h"
+#include "core/sim/sim_log.h"
 
 namespace ottla::coordinator_testing {
 

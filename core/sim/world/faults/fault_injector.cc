@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "core/broker/quorum_recovery.h"
-#include "core/storage/log/log_error.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/storage/log/log_error.h"
 
 namespace ottla::sim {
 

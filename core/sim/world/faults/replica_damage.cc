@@ -4,9 +4,9 @@
 #include <set>
 
 #include "core/foundation/base/crc32c.h"
-#include "core/storage/log/files/checkpoints.h"
 #include "core/replication/replica/replica.h"
 #include "core/sim/world/invariants/stored_replica.h"
+#include "core/storage/log/files/checkpoints.h"
 
 namespace ottla::sim {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/storage/log/files/checkpoints.h"
 #include "core/replication/replica/follower_lag.h"
+#include "core/storage/log/files/checkpoints.h"
 
 namespace ottla::sim {
 namespace {

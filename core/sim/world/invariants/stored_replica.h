@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
-#include "core/storage/log/journal/log_manifest.h"
 #include "core/foundation/model/ids.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/sim/world/machine/sim_machine.h"
+#include "core/storage/log/journal/log_manifest.h"
 
 namespace ottla::sim {
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "core/protocol/wire/registry.h"
 #include "core/replication/raft/message_text.h"
 #include "core/sim/world/machine/sim_machine.h"
-#include "core/protocol/wire/registry.h"
 
 namespace ottla::sim {
 namespace {

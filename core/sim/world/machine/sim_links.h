@@ -18,8 +18,8 @@
 #include <set>
 #include <utility>
 
-#include "core/foundation/base/prng.h"
 #include "core/broker/peers/peer_message.h"
+#include "core/foundation/base/prng.h"
 #include "core/sim/sim_clock.h"
 #include "core/sim/world/sim_trace.h"
 

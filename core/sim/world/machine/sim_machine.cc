@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/foundation/model/settings_load.h"
 #include "core/coordinators/registry/toy_format.h"
+#include "core/foundation/model/settings_load.h"
 
 namespace ottla::sim {
 

@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "core/access/authorizer.h"
-#include "core/sim/world/world.h"
 #include "core/protocol/wire/messages/30_create_acls.h"
+#include "core/sim/world/world.h"
 
 namespace ottla::sim {
 namespace {

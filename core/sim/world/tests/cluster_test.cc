@@ -3,10 +3,10 @@
 
 #include <algorithm>
 
-#include "core/sim/world/world.h"
 #include "core/protocol/wire/messages/55_describe_quorum.h"
 #include "core/protocol/wire/messages/80_add_raft_voter.h"
 #include "core/protocol/wire/messages/81_remove_raft_voter.h"
+#include "core/sim/world/world.h"
 
 namespace ottla::sim {
 namespace {

@@ -2,9 +2,9 @@
 // or their clock is wrong.
 #include <array>
 
-#include "core/sim/world/tests/repair_testing.h"
 #include "core/protocol/wire/messages/02_list_offsets.h"
 #include "core/protocol/wire/messages/19_create_topics.h"
+#include "core/sim/world/tests/repair_testing.h"
 
 namespace ottla::sim {
 namespace {

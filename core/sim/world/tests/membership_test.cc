@@ -3,8 +3,8 @@
 
 #include <deque>
 
-#include "core/foundation/base/tests/environment_testing.h"
 #include "core/broker/membership/cluster_search.h"
+#include "core/foundation/base/tests/environment_testing.h"
 #include "core/sim/world/machine/sim_machine.h"
 #include "core/sim/world/tests/seeds_testing.h"
 

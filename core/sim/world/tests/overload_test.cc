@@ -6,10 +6,10 @@
 #include <list>
 
 #include "core/foundation/model/limits.h"
+#include "core/protocol/wire/messages/44_incremental_alter_configs.h"
 #include "core/sim/world/invariants/cluster_monitor.h"
 #include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/world.h"
-#include "core/protocol/wire/messages/44_incremental_alter_configs.h"
 
 namespace ottla::sim {
 namespace {

@@ -1,8 +1,8 @@
 // Damaged replicas, full and failed disks, and the controller's automatic moves, while a producer writes.
 #include "core/sim/world/tests/repair_testing.h"
 
-#include "core/sim/world/workloads/partition_clients.h"
 #include "core/protocol/wire/messages/10_find_coordinator.h"
+#include "core/sim/world/workloads/partition_clients.h"
 
 namespace ottla::sim {
 namespace {

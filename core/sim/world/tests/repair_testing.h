@@ -7,14 +7,14 @@
 #include <cstdio>
 
 #include "core/foundation/io/whole_file.h"
-#include "core/storage/log/files/checkpoints.h"
-#include "core/storage/log/journal/journal_recovery.h"
-#include "core/storage/log/salvage.h"
 #include "core/replication/replica/replica.h"
 #include "core/sim/world/invariants/stored_replica.h"
 #include "core/sim/world/tests/seeds_testing.h"
 #include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/world.h"
+#include "core/storage/log/files/checkpoints.h"
+#include "core/storage/log/journal/journal_recovery.h"
+#include "core/storage/log/salvage.h"
 
 namespace ottla::sim {
 

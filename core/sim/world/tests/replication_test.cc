@@ -6,13 +6,13 @@
 
 #include "core/broker/metrics.h"
 #include "core/protocol/record/batch_builder.h"
-#include "core/sim/world/workloads/group_requests.h"
-#include "core/sim/world/workloads/record_clients.h"
-#include "core/sim/world/world.h"
 #include "core/protocol/wire/messages/00_produce.h"
 #include "core/protocol/wire/messages/22_init_producer_id.h"
 #include "core/protocol/wire/messages/24_add_partitions_to_txn.h"
 #include "core/protocol/wire/messages/44_incremental_alter_configs.h"
+#include "core/sim/world/workloads/group_requests.h"
+#include "core/sim/world/workloads/record_clients.h"
+#include "core/sim/world/world.h"
 
 namespace ottla::sim {
 namespace {

@@ -12,14 +12,14 @@
 #include "core/broker/broker.h"
 #include "core/foundation/io/whole_file.h"
 #include "core/foundation/model/settings_load.h"
+#include "core/protocol/wire/codec.h"
+#include "core/protocol/wire/messages/19_create_topics.h"
 #include "core/replication/raft/metadata_log.h"
 #include "core/replication/replica/data_directories.h"
 #include "core/sim/seeded_entropy.h"
 #include "core/sim/sim_clock.h"
 #include "core/sim/sim_disk.h"
 #include "core/sim/sim_log.h"
-#include "core/protocol/wire/codec.h"
-#include "core/protocol/wire/messages/19_create_topics.h"
 
 namespace ottla::sim {
 namespace scale {

@@ -5,10 +5,10 @@
 // In a group that was upgraded to the consumer protocol, the coordinator assigns the partitions: there is no leader.
 #pragma once
 
-#include "core/sim/world/workloads/assignor.h"
-#include "core/sim/world/workloads/group_member.h"
 #include "core/protocol/wire/messages/11_join_group.h"
 #include "core/protocol/wire/messages/14_sync_group.h"
+#include "core/sim/world/workloads/assignor.h"
+#include "core/sim/world/workloads/group_member.h"
 
 namespace ottla::sim {
 

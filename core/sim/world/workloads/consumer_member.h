@@ -2,8 +2,8 @@
 // owns; the responses carry its assignment.
 #pragma once
 
-#include "core/sim/world/workloads/group_member.h"
 #include "core/protocol/wire/messages/68_consumer_group_heartbeat.h"
+#include "core/sim/world/workloads/group_member.h"
 
 namespace ottla::sim {
 

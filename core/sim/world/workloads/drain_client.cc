@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-#include "core/replication/balance/planner.h"
-#include "core/replication/controller/partition_change.h"
-#include "core/replication/controller/replica_placer.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/protocol/wire/messages/44_incremental_alter_configs.h"
 #include "core/protocol/wire/messages/45_alter_partition_reassignments.h"
+#include "core/replication/balance/planner.h"
+#include "core/replication/controller/partition_change.h"
+#include "core/replication/controller/replica_placer.h"
 
 namespace ottla::sim {
 namespace {

@@ -1,8 +1,8 @@
 #include "core/sim/world/workloads/group_member.h"
 
 #include "core/broker/coordinators/coordinator_shards.h"
-#include "core/sim/world/workloads/group_requests.h"
 #include "core/protocol/wire/messages/01_fetch.h"
+#include "core/sim/world/workloads/group_requests.h"
 
 namespace ottla::sim {
 

@@ -5,10 +5,10 @@
 #include <string>
 #include <utility>
 
-#include "core/sim/world/invariants/group_invariants.h"
 #include "core/protocol/wire/arena.h"
 #include "core/protocol/wire/messages/08_offset_commit.h"
 #include "core/protocol/wire/messages/09_offset_fetch.h"
+#include "core/sim/world/invariants/group_invariants.h"
 
 namespace ottla::sim {
 

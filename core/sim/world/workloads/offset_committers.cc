@@ -1,9 +1,9 @@
 #include "core/sim/world/workloads/offset_committers.h"
 
-#include "core/sim/world/workloads/group_requests.h"
 #include "core/protocol/wire/messages/22_init_producer_id.h"
 #include "core/protocol/wire/messages/26_end_txn.h"
 #include "core/protocol/wire/messages/28_txn_offset_commit.h"
+#include "core/sim/world/workloads/group_requests.h"
 
 namespace ottla::sim {
 

@@ -18,11 +18,11 @@
 #include <string>
 #include <vector>
 
+#include "core/protocol/wire/messages/22_init_producer_id.h"
+#include "core/replication/state_machine/coordinator_shard.h"
 #include "core/sim/world/invariants/transaction_invariants.h"
 #include "core/sim/world/workloads/record_clients.h"
 #include "core/sim/world/workloads/transaction_requests.h"
-#include "core/replication/state_machine/coordinator_shard.h"
-#include "core/protocol/wire/messages/22_init_producer_id.h"
 
 namespace ottla::sim {
 

@@ -12,10 +12,10 @@
 #include <string>
 #include <vector>
 
-#include "core/sim/world/invariants/share_invariants.h"
-#include "core/sim/world/workloads/record_clients.h"
 #include "core/protocol/wire/messages/78_share_fetch.h"
 #include "core/protocol/wire/messages/79_share_acknowledge.h"
+#include "core/sim/world/invariants/share_invariants.h"
+#include "core/sim/world/workloads/record_clients.h"
 
 namespace ottla::sim {
 

@@ -4,15 +4,15 @@
 #include <charconv>
 #include <list>
 
-#include "core/foundation/base/endian.h"
 #include "core/broker/metrics.h"
+#include "core/foundation/base/endian.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/protocol/wire/messages/44_incremental_alter_configs.h"
 #include "core/replication/replica/replica.h"
 #include "core/sim/world/workloads/share_admin_client.h"
 #include "core/sim/world/workloads/share_consumer.h"
 #include "core/sim/world/workloads/simulation_run.h"
 #include "core/sim/world/workloads/transaction_client.h"
-#include "core/protocol/wire/messages/44_incremental_alter_configs.h"
 
 namespace ottla::sim {
 namespace {

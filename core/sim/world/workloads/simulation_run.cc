@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "core/foundation/model/topic_name.h"
+#include "core/protocol/wire/messages/10_find_coordinator.h"
 #include "core/replication/replica/replica.h"
 #include "core/sim/world/faults/cluster_shape.h"
-#include "core/protocol/wire/messages/10_find_coordinator.h"
 
 namespace ottla::sim {
 

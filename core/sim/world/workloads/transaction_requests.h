@@ -6,13 +6,13 @@
 
 #include "core/client/admin.h"
 #include "core/foundation/model/errors.h"
-#include "core/replication/state_machine/coordinator_shard.h"
 #include "core/protocol/wire/arena.h"
 #include "core/protocol/wire/messages/00_produce.h"
 #include "core/protocol/wire/messages/24_add_partitions_to_txn.h"
 #include "core/protocol/wire/messages/25_add_offsets_to_txn.h"
 #include "core/protocol/wire/messages/26_end_txn.h"
 #include "core/protocol/wire/messages/28_txn_offset_commit.h"
+#include "core/replication/state_machine/coordinator_shard.h"
 
 namespace ottla::sim {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "core/broker/coordinators/coordinator_shards.h"
-#include "core/metadata/features.h"
-#include "core/foundation/model/topic_name.h"
 #include "core/coordinators/transaction/transaction_records.h"
+#include "core/foundation/model/topic_name.h"
+#include "core/metadata/features.h"
 #include "core/protocol/wire/messages/22_init_producer_id.h"
 #include "core/protocol/wire/messages/57_update_features.h"
 

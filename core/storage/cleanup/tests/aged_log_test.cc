@@ -1,9 +1,9 @@
 // Retention of a log whose records a test has aged. All records here have the same timestamp.
 #include <gtest/gtest.h>
 
+#include "core/foundation/model/time_advances.h"
 #include "core/storage/cleanup/retention.h"
 #include "core/storage/log/tests/log_testing.h"
-#include "core/foundation/model/time_advances.h"
 
 namespace ottla {
 namespace {

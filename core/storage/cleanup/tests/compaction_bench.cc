@@ -5,8 +5,8 @@
 #include <string>
 
 #include "core/foundation/base/prng.h"
-#include "core/storage/cleanup/tests/compaction_pass_testing.h"
 #include "core/sim/sim_disk.h"
+#include "core/storage/cleanup/tests/compaction_pass_testing.h"
 
 namespace {
 

@@ -10,12 +10,12 @@
 #include <vector>
 
 #include "core/foundation/base/bytes.h"
-#include "core/storage/cleanup/compaction_pass.h"
 #include "core/foundation/io/disk.h"
+#include "core/protocol/record/batch_builder.h"
+#include "core/storage/cleanup/compaction_pass.h"
 #include "core/storage/log/files/aborted_index.h"
 #include "core/storage/log/marks.h"
 #include "core/storage/log/producer_state.h"
-#include "core/protocol/record/batch_builder.h"
 
 namespace ottla::log_testing {
 

@@ -1,8 +1,8 @@
 // How a pass of compaction treats transactions and the last batches of producers.
 #include <gtest/gtest.h>
 
-#include "core/storage/cleanup/tests/compaction_pass_testing.h"
 #include "core/sim/sim_disk.h"
+#include "core/storage/cleanup/tests/compaction_pass_testing.h"
 
 namespace ottla {
 namespace {

@@ -5,11 +5,11 @@
 #include <set>
 #include <string>
 
+#include "core/foundation/io/whole_file.h"
+#include "core/protocol/record/record_iterator.h"
 #include "core/storage/cleanup/compactor.h"
 #include "core/storage/cleanup/retention.h"
-#include "core/foundation/io/whole_file.h"
 #include "core/storage/log/tests/log_testing.h"
-#include "core/protocol/record/record_iterator.h"
 
 namespace ottla::log_testing {
 namespace {

@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "core/foundation/base/ascii.h"
-#include "core/storage/log/journal/journal_recovery.h"
-#include "core/storage/log/load/partition_directory.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/node_event.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/storage/log/journal/journal_recovery.h"
+#include "core/storage/log/load/partition_directory.h"
 
 namespace ottla {
 namespace {

@@ -2,10 +2,10 @@
 #include <charconv>
 
 #include "core/foundation/base/endian.h"
-#include "core/storage/log/files/checkpoint_text.h"
-#include "core/storage/log/files/checkpoints.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/storage/log/files/checkpoint_text.h"
+#include "core/storage/log/files/checkpoints.h"
 
 namespace ottla {
 namespace {

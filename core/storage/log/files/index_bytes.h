@@ -3,8 +3,8 @@
 #pragma once
 
 #include "core/foundation/base/bytes.h"
-#include "core/storage/log/log_error.h"
 #include "core/foundation/model/limits.h"
+#include "core/storage/log/log_error.h"
 
 namespace ottla {
 

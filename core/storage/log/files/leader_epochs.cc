@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/storage/log/files/checkpoint_text.h"
 #include "core/foundation/model/limits.h"
+#include "core/storage/log/files/checkpoint_text.h"
 
 namespace ottla {
 

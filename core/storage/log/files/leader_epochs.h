@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "core/foundation/base/bytes.h"
-#include "core/storage/log/log_error.h"
 #include "core/foundation/model/ids.h"
+#include "core/storage/log/log_error.h"
 
 namespace ottla {
 

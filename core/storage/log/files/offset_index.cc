@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "core/foundation/base/endian.h"
-#include "core/storage/log/files/index_bytes.h"
 #include "core/foundation/model/limits.h"
+#include "core/storage/log/files/index_bytes.h"
 
 namespace ottla {
 

@@ -5,8 +5,8 @@
 
 #include "core/foundation/base/crc32c.h"
 #include "core/foundation/io/whole_file.h"
-#include "core/storage/log/files/checkpoints.h"
 #include "core/foundation/model/limits.h"
+#include "core/storage/log/files/checkpoints.h"
 
 namespace ottla {
 

@@ -1,6 +1,6 @@
+#include "core/foundation/model/limits.h"
 #include "core/storage/log/files/checksums.h"
 #include "core/storage/log/files/framed_file.h"
-#include "core/foundation/model/limits.h"
 
 namespace ottla {
 namespace {

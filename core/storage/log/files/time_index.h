@@ -9,8 +9,8 @@
 
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/time.h"
-#include "core/storage/log/log_error.h"
 #include "core/foundation/model/ids.h"
+#include "core/storage/log/log_error.h"
 
 namespace ottla {
 

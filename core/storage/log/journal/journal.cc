@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/storage/log/journal/frame_job.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/storage/log/journal/frame_job.h"
 
 namespace ottla {
 namespace {

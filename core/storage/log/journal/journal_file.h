@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "core/foundation/io/file.h"
-#include "core/storage/log/journal/log_manifest.h"
 #include "core/foundation/model/journal_position.h"
+#include "core/storage/log/journal/log_manifest.h"
 
 namespace ottla {
 

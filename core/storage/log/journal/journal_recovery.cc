@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "core/foundation/base/crc32c.h"
-#include "core/storage/log/load/partition_directory.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/record/batch_view.h"
+#include "core/storage/log/load/partition_directory.h"
 
 namespace ottla {
 namespace {

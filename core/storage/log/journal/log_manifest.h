@@ -11,9 +11,9 @@
 
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/time.h"
+#include "core/foundation/model/ids.h"
 #include "core/storage/log/files/framed_file.h"
 #include "core/storage/log/files/leader_epochs.h"
-#include "core/foundation/model/ids.h"
 
 namespace ottla {
 

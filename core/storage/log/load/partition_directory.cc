@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "core/foundation/io/whole_file.h"
+#include "core/foundation/model/limits.h"
 #include "core/storage/log/files/framed_file.h"
 #include "core/storage/log/segment/segment_scan.h"
-#include "core/foundation/model/limits.h"
 
 namespace ottla {
 namespace {

@@ -5,8 +5,8 @@
 #include <optional>
 
 #include "core/foundation/io/job.h"
-#include "core/storage/log/sync/pending_seal.h"
 #include "core/foundation/model/ids.h"
+#include "core/storage/log/sync/pending_seal.h"
 
 namespace ottla {
 

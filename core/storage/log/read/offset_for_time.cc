@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "core/foundation/base/crc32c.h"
+#include "core/protocol/record/record_iterator.h"
 #include "core/storage/log/files/checkpoints.h"
 #include "core/storage/log/files/segment_files.h"
-#include "core/protocol/record/record_iterator.h"
 
 namespace ottla {
 

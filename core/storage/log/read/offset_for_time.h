@@ -9,9 +9,9 @@
 #include "core/foundation/base/time.h"
 #include "core/foundation/io/disk.h"
 #include "core/foundation/io/job.h"
+#include "core/protocol/record/decompression_scratch.h"
 #include "core/storage/log/marks.h"
 #include "core/storage/log/segment/segment_content.h"
-#include "core/protocol/record/decompression_scratch.h"
 
 namespace ottla {
 

@@ -23,13 +23,13 @@
 #include <string>
 #include <utility>
 
+#include "core/foundation/model/ids.h"
+#include "core/foundation/model/limits.h"
 #include "core/storage/log/files/checkpoints.h"
 #include "core/storage/log/segment/byte_ranges.h"
 #include "core/storage/log/segment/file_pool.h"
 #include "core/storage/log/segment/latest_batches.h"
 #include "core/storage/log/segment/segment_content.h"
-#include "core/foundation/model/ids.h"
-#include "core/foundation/model/limits.h"
 
 namespace ottla {
 

@@ -7,13 +7,13 @@
 #include <utility>
 
 #include "core/foundation/base/time.h"
+#include "core/foundation/model/ids.h"
+#include "core/protocol/record/batch_format.h"
 #include "core/storage/log/files/aborted_index.h"
 #include "core/storage/log/files/checksums.h"
 #include "core/storage/log/files/offset_index.h"
 #include "core/storage/log/files/time_index.h"
 #include "core/storage/log/journal/log_manifest.h"
-#include "core/foundation/model/ids.h"
-#include "core/protocol/record/batch_format.h"
 
 namespace ottla {
 

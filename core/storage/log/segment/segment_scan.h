@@ -11,9 +11,9 @@
 
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/io/file.h"
-#include "core/storage/log/segment/segment_content.h"
 #include "core/foundation/model/ids.h"
 #include "core/protocol/record/batch_view.h"
+#include "core/storage/log/segment/segment_content.h"
 
 namespace ottla {
 

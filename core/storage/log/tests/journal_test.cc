@@ -6,8 +6,8 @@
 #include <map>
 #include <string>
 
-#include "core/storage/cleanup/compactor.h"
 #include "core/foundation/io/whole_file.h"
+#include "core/storage/cleanup/compactor.h"
 #include "core/storage/log/journal/journal_recovery.h"
 #include "core/storage/log/tests/faults/matrix_testing.h"
 #include "core/storage/log/tests/log_testing.h"

@@ -5,11 +5,11 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "core/storage/cleanup/compactor.h"
 #include "core/foundation/io/whole_file.h"
-#include "core/storage/log/tests/log_testing.h"
 #include "core/foundation/os/posix_disk.h"
 #include "core/foundation/os/tests/temporary_directory_testing.h"
+#include "core/storage/cleanup/compactor.h"
+#include "core/storage/log/tests/log_testing.h"
 
 namespace ottla::log_testing {
 namespace {

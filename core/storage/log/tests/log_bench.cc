@@ -8,9 +8,9 @@
 #include <string>
 
 #include "core/foundation/base/crc32c.h"
-#include "core/storage/log/tests/log_testing.h"
 #include "core/foundation/os/posix_disk.h"
 #include "core/foundation/os/tests/temporary_directory_testing.h"
+#include "core/storage/log/tests/log_testing.h"
 
 namespace {
 

@@ -19,11 +19,11 @@
 #include <vector>
 
 #include "core/foundation/base/prng.h"
-#include "core/storage/log/log_directory.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/sim/seeded_entropy.h"
 #include "core/sim/sim_disk.h"
 #include "core/sim/sim_log.h"
+#include "core/storage/log/log_directory.h"
 
 namespace ottla::log_testing {
 

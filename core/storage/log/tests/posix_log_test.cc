@@ -4,9 +4,9 @@
 #include <sys/stat.h>
 
 #include "core/foundation/base/tests/alloc_count_testing.h"
-#include "core/storage/log/tests/log_testing.h"
 #include "core/foundation/os/posix_disk.h"
 #include "core/foundation/os/tests/temporary_directory_testing.h"
+#include "core/storage/log/tests/log_testing.h"
 
 namespace ottla::log_testing {
 namespace {

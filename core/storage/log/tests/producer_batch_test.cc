@@ -1,9 +1,9 @@
 // How producer state reads a batch.
 #include <gtest/gtest.h>
 
+#include "core/protocol/record/tests/record_testing.h"
 #include "core/storage/log/tests/files/log_files_testing.h"
 #include "core/storage/log/tests/producer_testing.h"
-#include "core/protocol/record/tests/record_testing.h"
 
 namespace ottla {
 namespace {

@@ -17,10 +17,10 @@
 #include <string>
 #include <vector>
 
-#include "core/storage/log/tests/log_testing.h"
 #include "core/foundation/os/file_descriptor.h"
 #include "core/foundation/os/posix_disk.h"
 #include "core/foundation/os/tests/temporary_directory_testing.h"
+#include "core/storage/log/tests/log_testing.h"
 
 namespace ottla::log_testing {
 namespace {

@@ -5,8 +5,8 @@
 #include "core/foundation/base/json_writer.h"
 #include "core/foundation/model/errors.h"
 #include "core/protocol/record/record_iterator.h"
-#include "core/sim/world/tests/scenario/scenario_text_testing.h"
 #include "core/protocol/wire/codec.h"
+#include "core/sim/world/tests/scenario/scenario_text_testing.h"
 
 namespace ottla::sim {
 

@@ -6,10 +6,10 @@
 #include <deque>
 
 #include "core/foundation/model/limits.h"
-#include "core/sim/world/tests/scenario/scenario_text_testing.h"
 #include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/frame.h"
 #include "core/protocol/wire/registry.h"
+#include "core/sim/world/tests/scenario/scenario_text_testing.h"
 
 namespace ottla::sim {
 

@@ -15,8 +15,8 @@
 #include <string_view>
 #include <vector>
 
-#include "core/storage/log/tests/log_testing.h"
 #include "core/sim/disk_image.h"
+#include "core/storage/log/tests/log_testing.h"
 
 namespace ottla::log_testing {
 

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <memory>
 
-#include "core/storage/log/tests/files/log_files_testing.h"
 #include "core/foundation/model/limits.h"
+#include "core/storage/log/tests/files/log_files_testing.h"
 
 namespace ottla {
 namespace {

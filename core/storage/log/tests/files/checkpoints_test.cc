@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "core/foundation/base/crc32c.h"
-#include "core/storage/log/tests/files/log_files_testing.h"
 #include "core/foundation/model/limits.h"
+#include "core/storage/log/tests/files/log_files_testing.h"
 
 namespace ottla {
 namespace {

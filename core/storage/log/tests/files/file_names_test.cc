@@ -3,9 +3,9 @@
 #include <string>
 #include <vector>
 
+#include "core/foundation/model/limits.h"
 #include "core/storage/log/files/checkpoints.h"
 #include "core/storage/log/tests/files/log_files_testing.h"
-#include "core/foundation/model/limits.h"
 
 namespace ottla {
 namespace {

@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
+#include "core/foundation/model/limits.h"
 #include "core/storage/log/files/offset_index.h"
 #include "core/storage/log/files/time_index.h"
 #include "core/storage/log/tests/files/log_files_testing.h"
-#include "core/foundation/model/limits.h"
 
 namespace ottla {
 namespace {

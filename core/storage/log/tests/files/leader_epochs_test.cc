@@ -4,8 +4,8 @@
 
 #include <sstream>
 
-#include "core/storage/log/tests/files/log_files_testing.h"
 #include "core/foundation/model/limits.h"
+#include "core/storage/log/tests/files/log_files_testing.h"
 
 namespace ottla {
 namespace {

@@ -1,7 +1,7 @@
 // All kinds of appends by a log's owner: one function for each, with the result that the log must return.
 #include "core/foundation/base/endian.h"
-#include "core/storage/log/tests/histories/run_testing.h"
 #include "core/protocol/record/control_records.h"
+#include "core/storage/log/tests/histories/run_testing.h"
 
 namespace ottla::log_testing {
 

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "core/foundation/base/time.h"
+#include "core/protocol/record/batch_view.h"
 #include "core/storage/log/log_settings.h"
 #include "core/storage/log/tests/histories/model_testing.h"
-#include "core/protocol/record/batch_view.h"
 
 namespace ottla::log_testing {
 

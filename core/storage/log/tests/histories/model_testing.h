@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "core/foundation/base/time.h"
-#include "core/storage/log/log.h"
 #include "core/foundation/model/ids.h"
+#include "core/storage/log/log.h"
 
 namespace ottla::log_testing {
 

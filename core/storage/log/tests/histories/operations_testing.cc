@@ -1,8 +1,8 @@
 // All that a log's owner does to it except appends: one function for each operation, with its expected result.
 #include <algorithm>
 
-#include "core/storage/cleanup/retention.h"
 #include "core/foundation/io/whole_file.h"
+#include "core/storage/cleanup/retention.h"
 #include "core/storage/log/tests/histories/run_testing.h"
 
 namespace ottla::log_testing {

@@ -13,17 +13,17 @@
 #include <vector>
 
 #include "core/foundation/base/prng.h"
-#include "core/storage/cleanup/compactor.h"
-#include "core/storage/log/log_directory.h"
-#include "core/storage/log/tests/histories/compaction_testing.h"
-#include "core/storage/log/tests/histories/history_testing.h"
-#include "core/storage/log/tests/histories/model_testing.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/sim/seeded_entropy.h"
 #include "core/sim/sim_clock.h"
 #include "core/sim/sim_disk.h"
 #include "core/sim/sim_jobs.h"
 #include "core/sim/sim_log.h"
+#include "core/storage/cleanup/compactor.h"
+#include "core/storage/log/log_directory.h"
+#include "core/storage/log/tests/histories/compaction_testing.h"
+#include "core/storage/log/tests/histories/history_testing.h"
+#include "core/storage/log/tests/histories/model_testing.h"
 
 namespace ottla::log_testing {
 
