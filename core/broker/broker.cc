@@ -904,7 +904,10 @@ std::shared_ptr<void> Broker::authorize_scrape(const HttpRequest& request, Liste
                                                std::function<void(std::optional<HttpResponse>)> done) {
   using Outcome = HttpAuthenticator::Outcome;
   Parts& p = *parts_;
-  if (!p.has_served) return done(plain_error(503, "the node does not know the cluster's users yet")), nullptr;
+  if (!p.has_served) {
+    done(plain_error(503, "the node does not know the cluster's users yet"));
+    return nullptr;
+  }
   const auto authorize = [&p, listener, host = address.text, done = std::move(done)](const Outcome& outcome) {
     if (outcome.what == Outcome::What::overloaded)
       return done(plain_error(503, "the credentials cannot be checked now"));

@@ -122,7 +122,10 @@ class MetadataLogReplay {
       at += batch.size();
       offset = view.next_offset();
       if (offset <= end_) continue;
-      if (view.base_offset() > end_) return void(content_.has_torn_tail = true), SalvageResult();
+      if (view.base_offset() > end_) {
+        content_.has_torn_tail = true;
+        return SalvageResult();
+      }
       OTTLA_TRY_DONE(apply(view));
     }
     if (is_whole && offset < listed.end) lose_up_to(listed.end);
@@ -179,7 +182,10 @@ class MetadataLogReplay {
     const auto applied =
         has_lost ? delta.apply_snapshot(batch.bytes(), scratch_) : delta.apply_batches(batch.bytes(), scratch_);
     const auto image = applied.ok() ? delta.finish() : MetadataResult<ImagePtr>(Failure(applied.error()));
-    if (image.ok()) return void(content_.image = *image), SalvageResult();
+    if (image.ok()) {
+      content_.image = *image;
+      return SalvageResult();
+    }
     if (!has_lost) return Failure(image.error().text);
     apply_each_record(batch);
     return {};

@@ -137,7 +137,10 @@ class PartitionList {
     Iterator(const PartitionList* list, size_t index) : list_(list), index_(index) {}
     reference operator*() const { return (*list_)[index_]; }
     pointer operator->() const { return &**this; }
-    Iterator& operator++() { return ++index_, *this; }
+    Iterator& operator++() {
+      ++index_;
+      return *this;
+    }
     Iterator operator++(int) { return {list_, index_++}; }
     friend bool operator==(const Iterator&, const Iterator&) = default;
 

@@ -87,7 +87,11 @@ class SharedMap<Entry, KeyOf>::Editor {
   // Inserts the entry, or replaces the one with the same key.
   void put(Entry entry) {
     const Key key = KeyOf::key(entry);
-    if (slots_.empty()) return insert_slot(0, std::make_shared<Chunk>(1, std::move(entry))), void(++size_);
+    if (slots_.empty()) {
+      insert_slot(0, std::make_shared<Chunk>(1, std::move(entry)));
+      ++size_;
+      return;
+    }
     const size_t index = slot_of(slots_, key);
     Chunk& chunk = own(index);
     const auto at = chunk.begin() + (lower_bound(chunk, key) - chunk.cbegin());

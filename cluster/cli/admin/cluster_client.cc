@@ -223,7 +223,11 @@ std::shared_ptr<void> ClusterClient::await(const std::function<admin::FutureStat
   const admin::FutureState::Ptr result = admin::Future(admin::Done()).state()->chain([&](admin::FutureState&) {
     return start({.scheduler = &scheduler_, .node = node_});
   });
-  while (!host_.run_until([&] { return scheduler_.tick(), result->is_ready(); }, kSchedulerTickMax)) {
+  const auto tick_until_ready = [&] {
+    scheduler_.tick();
+    return result->is_ready();
+  };
+  while (!host_.run_until(tick_until_ready, kSchedulerTickMax)) {
   }
   if (!result->error) return result->value;
   const admin::Error& error = *result->error;

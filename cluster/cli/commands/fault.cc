@@ -141,7 +141,10 @@ bool print_fault_result(const faults::Operation& operation, const JsonValue& res
     for (const JsonValue& fault : rows) print_changed_fault(fault, name == "heal" || name == "remove");
     return true;
   }
-  if (are_faults || result.is_array()) return print_fault_table(rows), true;
+  if (are_faults || result.is_array()) {
+    print_fault_table(rows);
+    return true;
+  }
   bool has_printed = false;
   for (const JsonValue::Member& member : result.members()) {
     const std::string cell = fault_cell(member.name, &member.value);

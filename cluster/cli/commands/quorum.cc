@@ -103,7 +103,10 @@ T recovery_result(Result<T, std::string> result) {  // NOLINT(performance-unnece
 // Returns false for a dry run. Throws unless the user agrees.
 bool confirm_recovery(const RecoverOptions& options) {
   std::puts("");
-  if (options.dry_run) return print_wrapped("This was a dry run. Nothing was changed."), false;
+  if (options.dry_run) {
+    print_wrapped("This was a dry run. Nothing was changed.");
+    return false;
+  }
   if (!options.yes) ask_for_confirmation();
   return true;
 }

@@ -287,7 +287,10 @@ Bytes make_report(const ReportOptions& options) {
     });
   }
   if (!options.data.empty()) {
-    report.add("data.txt", [&] { return refuse_secrets_directory(options.data), list_data_directory(options.data); });
+    report.add("data.txt", [&] {
+      refuse_secrets_directory(options.data);
+      return list_data_directory(options.data);
+    });
   }
   report.attempt("the cluster", [&] { ClusterReport(options, report).add_all(); });
   for (size_t i = 0; i < options.metrics.size(); ++i) {

@@ -36,7 +36,11 @@ std::string age_text(int64_t since_ms) {
 
 void print_transactions(const TransactionOptions& options, const std::vector<TransactionDescription>& transactions,
                         const std::vector<OpenProducer>& hanging) {
-  if (options.json) return print_json(transactions), print_json(hanging);
+  if (options.json) {
+    print_json(transactions);
+    print_json(hanging);
+    return;
+  }
   if (transactions.empty() && hanging.empty()) return void(std::puts("There are no transactions."));
   if (!transactions.empty()) {
     TextTable table({"TRANSACTIONAL-ID", "STATE", "DURATION", "PRODUCER-ID", "PARTITIONS"});

@@ -330,9 +330,10 @@ class BackupPass {
 
   // Null: it is not copied.
   std::shared_ptr<Topic> plan_topic(const SourceTopic& source) {
-    if (source.settings.empty())
-      return add_problem("topic " + source.name + " is not copied, because the source does not show its settings"),
-             nullptr;
+    if (source.settings.empty()) {
+      add_problem("topic " + source.name + " is not copied, because the source does not show its settings");
+      return nullptr;
+    }
     auto topic = std::make_shared<Topic>(Topic{{source.name}, &source});
     const ArchivedTopic empty{source.id, generation_, generation_, generation_};
     const auto [found, is_new] = state_.topics.try_emplace(source.name, empty);
@@ -409,11 +410,14 @@ class BackupPass {
     const SourceCursor::Step step = task.cursor.take(read, *topic.source, host_.wall());
     if (step.needs_new_cursor) {
       task.cursor = {archived.end, archived.last, {archived.complete_at}};
-      return read_next(task, Instant()), true;
+      read_next(task, Instant());
+      return true;
     }
     if (step.is_final) archived.stop_reason = step.problem + ". It is not continued; --anew copies its topic again";
-    if (!step.problem.empty())
-      return fail(topic, task.index, step.is_final ? archived.stop_reason : step.problem), false;
+    if (!step.problem.empty()) {
+      fail(topic, task.index, step.is_final ? archived.stop_reason : step.problem);
+      return false;
+    }
     topic.archived->may_lack_tombstones |= step.may_lack_tombstones;
     // Kafka Streams and persistent queries delete these records as soon as they have no more use for them.
     const bool is_purged = topic.name.ends_with("-repartition") || topic.name.starts_with(kSqlCatalogTopic);
@@ -431,18 +435,22 @@ class BackupPass {
       if (archived.end >= *task.goal) return false;
     }
     if (!read.is_response_empty) task.advanced_at = host_.now();
-    if (host_.now() - task.advanced_at > Duration::from_s(60))
-      return fail(topic, task.index,
-                  "the source returns no records from offset " + std::to_string(read.offset.value())),
-             false;
-    return read_next(task, read.is_response_empty ? host_.now() + Duration::from_ms(10) : Instant()), true;
+    if (host_.now() - task.advanced_at > Duration::from_s(60)) {
+      fail(topic, task.index, "the source returns no records from offset " + std::to_string(read.offset.value()));
+      return false;
+    }
+    read_next(task, read.is_response_empty ? host_.now() + Duration::from_ms(10) : Instant());
+    return true;
   }
 
   void store(const Task& task, const SourceCursor::Step& step, ArchivedPartition& archived) {
     const Topic& topic = *task.topic;
     const Offset end = task.cursor.end();
     std::optional<BatchView> last;
-    for_each_batch(step.batches, [&](const BatchView& batch) { return last = batch, true; });
+    for_each_batch(step.batches, [&](const BatchView& batch) {
+      last = batch;
+      return true;
+    });
     const auto digest = last && last->next_offset() == end ? std::optional(BatchDigest::of(*last)) : std::nullopt;
     writer_.add(topic.name, topic.archived->generation, {task.index, step.first, end}, step.batches);
     topic.archived->size += std::ssize(step.batches);

@@ -77,7 +77,8 @@ Future<GroupOffsets> fetch_offsets_of(const Cluster& cluster, const admin::Group
             })
             .recover([found](const Error& error) mutable {
               if (error.code != ErrorCode::group_authorization_failed) throw Error(error);
-              return found.are_settings_denied = true, found;
+              found.are_settings_denied = true;
+              return found;
             });
       });
 }
@@ -245,11 +246,15 @@ Future<AccessRules> fetch_access_rules(const Cluster& cluster, bool requires_acl
     if (error.code != ErrorCode::security_disabled) rules->unreadable.emplace_back(kind);
   };
   return admin::fetch_acls(cluster.admin())
-      .recover([=](const Error& error) { return excuse("ACLs", requires_acls, error), Acls(); })
+      .recover([=](const Error& error) {
+        excuse("ACLs", requires_acls, error);
+        return Acls();
+      })
       .then([=](const Acls& acls) {
         rules->acls.assign(acls.begin(), acls.end());
         return admin::fetch_quotas(cluster.admin(), {}).recover([=](const Error& error) {
-          return excuse("quotas", requires_quotas, error), Quotas();
+          excuse("quotas", requires_quotas, error);
+          return Quotas();
         });
       })
       .then([=](Quotas quotas) {

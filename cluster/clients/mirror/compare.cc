@@ -189,9 +189,16 @@ Comparison compare(Host& host, const Cluster& source, const Cluster& target, con
     if (read.batches.empty() && range.empty_count < 10)
       return read_next(range, reader, host.now() + Duration::from_ms(20) * range.empty_count);
     Offset end = range.end;
-    for_each_batch(read.batches, [&](const BatchView& batch) { return end = batch.next_offset(), true; });
-    if (&reader == readers)
-      return range.source_batches = read.batches, range.source_end = end, read_next(range, readers[1]);
+    for_each_batch(read.batches, [&](const BatchView& batch) {
+      end = batch.next_offset();
+      return true;
+    });
+    if (&reader == readers) {
+      range.source_batches = read.batches;
+      range.source_end = end;
+      read_next(range, readers[1]);
+      return;
+    }
     end = std::min({end, range.source_end, range.end});
     const std::string difference = compare_batches(range.source_batches, read.batches, end, range.is_compacted, result);
     if (!difference.empty()) result.differences.push_back("partition " + read.name() + ": " + difference);

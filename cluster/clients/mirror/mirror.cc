@@ -305,7 +305,9 @@ void Copier::add_deletions(const Groups& groups, Groups& changed) {
           return Done();
         })
         .recover([gone, name](const Error& error) {
-          return error.code == ErrorCode::group_authorization_failed ? gone->erase(name), Done() : throw Error(error);
+          if (error.code != ErrorCode::group_authorization_failed) throw Error(error);
+          gone->erase(name);
+          return Done();
         });
   }));
   const admin::Metadata source = await(admin::fetch_metadata(source_.admin(), {}));

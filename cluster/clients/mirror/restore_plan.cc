@@ -18,11 +18,13 @@ void choose_backups(Host& host, Archive& archive, std::optional<Timestamp> until
       Manifest manifest = host.await(archive.read_manifest(name));
       if (!is_wanted(manifest)) return false;
       ArchivedState state = host.await(archive.read<ArchivedState>(manifest.state));
-      return plan.backups.push_back({std::move(manifest), std::move(state), is_cut}), true;
+      plan.backups.push_back({std::move(manifest), std::move(state), is_cut});
+      return true;
     } catch (const Error& error) {
       if (!is_damage(error)) throw;
       damaged.insert(name);
-      return plan.defects.push_back(std::string(error.what()) + ". What only that backup has is lost"), false;
+      plan.defects.push_back(std::string(error.what()) + ". What only that backup has is lost");
+      return false;
     }
   };
   const auto later =
@@ -236,7 +238,10 @@ class PlanReader {
     size_t skipped_size = 0;
     size_t size = 0;
     for_each_batch(batches, [&](const BatchView& batch) {
-      if (batch.next_offset() <= partition.position && size == 0) return skipped_size += batch.size(), true;
+      if (batch.next_offset() <= partition.position && size == 0) {
+        skipped_size += batch.size();
+        return true;
+      }
       if (backup_->is_cut && batch.base_offset() < partition.position) stop_early(name, partition);
       partition.is_cut |= backup_->is_cut && batch.max_timestamp() > plan_.time;
       if (partition.is_cut) return false;

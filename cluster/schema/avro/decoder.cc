@@ -43,11 +43,23 @@ class PlanDecoder final : public Decoder {
     double real = 0;
     std::string_view text;
     switch (step->action) {
-      case Step::Action::null: return sink.null(), true;
-      case Step::Action::int32: return in.read_int(integer) && (sink.integer(integer), true);
-      case Step::Action::int64: return in.read_long(integer) && (sink.integer(integer), true);
-      case Step::Action::float64: return in.read_real(real) && (sink.real(real), true);
-      case Step::Action::text: return in.read_text(*step->writer, text) && (sink.text(text), true);
+      case Step::Action::null: sink.null(); return true;
+      case Step::Action::int32:
+        if (!in.read_int(integer)) return false;
+        sink.integer(integer);
+        return true;
+      case Step::Action::int64:
+        if (!in.read_long(integer)) return false;
+        sink.integer(integer);
+        return true;
+      case Step::Action::float64:
+        if (!in.read_real(real)) return false;
+        sink.real(real);
+        return true;
+      case Step::Action::text:
+        if (!in.read_text(*step->writer, text)) return false;
+        sink.text(text);
+        return true;
       case Step::Action::record: return read_record(*step, in, sink);
       case Step::Action::collection: return read_collection(*step, in, sink);
       default: return read_other(*step, in, sink);
@@ -115,11 +127,23 @@ class PlanDecoder final : public Decoder {
     size_t index = 0;
     BytesView bytes;
     switch (step.action) {
-      case Step::Action::boolean: return in.read_boolean(boolean) && (sink.boolean(boolean), true);
-      case Step::Action::float32: return in.read_real(single) && (sink.real(single), true);
-      case Step::Action::bytes: return in.read_bytes(writer, bytes) && (sink.bytes(bytes), true);
+      case Step::Action::boolean:
+        if (!in.read_boolean(boolean)) return false;
+        sink.boolean(boolean);
+        return true;
+      case Step::Action::float32:
+        if (!in.read_real(single)) return false;
+        sink.real(single);
+        return true;
+      case Step::Action::bytes:
+        if (!in.read_bytes(writer, bytes)) return false;
+        sink.bytes(bytes);
+        return true;
       case Step::Action::decimal: return in.read_bytes(writer, bytes) && pass_decimal(step, bytes, sink);
-      case Step::Action::fixed_uuid: return in.read_bytes(writer, bytes) && (pass_uuid(bytes, sink), true);
+      case Step::Action::fixed_uuid:
+        if (!in.read_bytes(writer, bytes)) return false;
+        pass_uuid(bytes, sink);
+        return true;
       case Step::Action::enumeration:
         if (!in.read_index(writer, index)) return false;
         if (step.parts[index].step == nullptr) return refuse_symbol(step, index);

@@ -21,7 +21,10 @@ class CallbackSink final : public LogSink {
 
   void write(LogLevel level, std::string_view message, std::span<const LogField> fields) override;
   [[nodiscard]] bool is_enabled(LogLevel level) const override { return callback_ && level >= least_; }
-  bool set_level(LogLevel level) override { return least_ = level, callback_ != nullptr; }
+  bool set_level(LogLevel level) override {
+    least_ = level;
+    return callback_ != nullptr;
+  }
 
   // Whether the calling thread is inside the callback. It must not wait there for other threads that log, because they
   // wait for the callback to return.

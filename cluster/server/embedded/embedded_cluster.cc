@@ -197,7 +197,10 @@ Result<void, ClusterError> EmbeddedCluster::Components::stop_nodes() {
     if (faults) faults->close();
     console_names.clear();
     console.reset();
-    if (nodes == nullptr) return faults.reset(), true;
+    if (nodes == nullptr) {
+      faults.reset();
+      return true;
+    }
     if (const auto failed = nodes->failed()) failure.emplace(ClusterError{failed->code, failed->text});
     // Nodes in a temporary directory need not stop cleanly, and one that has failed cannot.
     if (!directory && !failure) {
@@ -307,7 +310,10 @@ Result<const char*, ClusterError> EmbeddedCluster::console_url(const console::Si
 Result<const char*, ClusterError> EmbeddedCluster::schema_registry_url() {
   if (!schema_registry_url_.empty()) return schema_registry_url_.c_str();
   Result<std::string, StartError> url = std::string();
-  components_->thread->run_until([&](Loop&) { return url = components_->nodes->open_registry(), true; });
+  components_->thread->run_until([&](Loop&) {
+    url = components_->nodes->open_registry();
+    return true;
+  });
   if (!url.ok()) return Failure(ClusterError{url.error().code, url.error().text});
   if (url->empty()) {
     return Failure(ClusterError{ErrorCode::invalid_state,
@@ -327,7 +333,10 @@ std::string EmbeddedCluster::under_replicated_partition() {
 }
 
 Result<void, ClusterError> EmbeddedCluster::close() {
-  components_->thread->run_until([this](Loop&) { return components_->faults->close(), true; });
+  components_->thread->run_until([this](Loop&) {
+    components_->faults->close();
+    return true;
+  });
   std::unique_lock lock(mutex_);
   const std::unique_ptr<Components> components = std::move(components_);
   lock.unlock();

@@ -19,7 +19,10 @@ StandaloneConsole::StandaloneConsole() : components_(std::make_unique<Components
 
 StandaloneConsole::~StandaloneConsole() {
   if (components_->thread != nullptr)
-    components_->thread->run_until([this](Loop&) { return components_->console.reset(), true; });
+    components_->thread->run_until([this](Loop&) {
+      components_->console.reset();
+      return true;
+    });
 }
 
 Result<std::unique_ptr<StandaloneConsole>, ClusterError> StandaloneConsole::open(console::Options options) {
@@ -46,7 +49,10 @@ Result<std::unique_ptr<StandaloneConsole>, ClusterError> StandaloneConsole::open
 
 std::string StandaloneConsole::url(const std::string& page) const {
   std::string url;
-  components_->thread->run_until([&](Loop&) { return url = components_->console->url(page), true; });
+  components_->thread->run_until([&](Loop&) {
+    url = components_->console->url(page);
+    return true;
+  });
   return url;
 }
 

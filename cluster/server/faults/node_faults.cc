@@ -54,7 +54,10 @@ void await_stop(const Context& context, size_t number, FaultId fault) {
   const auto has_ended = [&](LocalNodes& nodes) {
     if (context.registry().find_key(node_name(number)) != fault)
       throw Error(ErrorCode::invalid_state, node_name(number) + " was killed or healed while it was stopping");
-    if (nodes.node(number)->stopped()) return nodes.kill(number), true;
+    if (nodes.node(number)->stopped()) {
+      nodes.kill(number);
+      return true;
+    }
     if (monotonic_now() < kill_at) return false;
     kill_node(context, nodes, number, node_name(number) + " is killed");
     throw Error(ErrorCode::timed_out, node_name(number) + " did not stop within " + std::to_string(kStopTimeMax.ms()) +

@@ -24,7 +24,10 @@ class SpdlogSink final : public LogSink {
 
   void write(LogLevel level, std::string_view message, std::span<const LogField> fields) override;
   [[nodiscard]] bool is_enabled(LogLevel level) const override { return level >= least_; }
-  bool set_level(LogLevel level) override { return least_ = level, true; }
+  bool set_level(LogLevel level) override {
+    least_ = level;
+    return true;
+  }
 
  private:
   LogFormat format_;

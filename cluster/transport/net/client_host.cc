@@ -189,7 +189,10 @@ int64_t ClientHost::receive(Socket& socket) {
     if (transfer.outcome == TlsSession::Outcome::done) continue;
     const bool waits =
         transfer.outcome == TlsSession::Outcome::wants_read || transfer.outcome == TlsSession::Outcome::wants_write;
-    if (size == 0 && waits) return errno = EAGAIN, -1;
+    if (size == 0 && waits) {
+      errno = EAGAIN;
+      return -1;
+    }
     break;
   }
   return static_cast<int64_t>(size);

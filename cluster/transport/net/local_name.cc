@@ -26,7 +26,10 @@ bool call_with_path(int (*call)(int, const sockaddr*, socklen_t), const FileDesc
                     const std::string& path) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
-  if (path.size() >= sizeof(address.sun_path)) return errno = ENAMETOOLONG, false;
+  if (path.size() >= sizeof(address.sun_path)) {
+    errno = ENAMETOOLONG;
+    return false;
+  }
   path.copy(address.sun_path, path.size());
   return call(socket.number(), reinterpret_cast<const sockaddr*>(&address),
               static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size())) == 0;

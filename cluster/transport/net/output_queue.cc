@@ -90,11 +90,17 @@ OutputQueue::Sent OutputQueue::send(TlsSession& tls, size_t size_max) {
   while (!empty()) {
     if (total >= size_max) return {State::more, total};
     const BytesView bytes = next_bytes(copy_buffer());
-    if (bytes.empty()) return errno = EIO, Sent{State::broken, total};
+    if (bytes.empty()) {
+      errno = EIO;
+      return Sent{State::broken, total};
+    }
     const TlsSession::Transfer transfer = tls.write(bytes, bytes.size() < size_);
     if (transfer.outcome == TlsSession::Outcome::wants_read || transfer.outcome == TlsSession::Outcome::wants_write)
       return {State::blocked, total};
-    if (transfer.outcome != TlsSession::Outcome::done) return errno = EPIPE, Sent{State::broken, total};
+    if (transfer.outcome != TlsSession::Outcome::done) {
+      errno = EPIPE;
+      return Sent{State::broken, total};
+    }
     total += transfer.size;
     consume(transfer.size);
   }

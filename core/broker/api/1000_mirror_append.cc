@@ -275,7 +275,10 @@ class DelayedMirrorCheck final : public Parked {
  private:
   bool go_on(std::vector<MirrorCheckJob::Run> runs, bool is_stopping = false) {
     MirrorOperation operation(services_, std::move(context_), request_, std::move(runs));
-    if (!is_stopping) return DelayedSteps<MirrorOperation>::run(services_, std::move(operation)), true;
+    if (!is_stopping) {
+      DelayedSteps<MirrorOperation>::run(services_, std::move(operation));
+      return true;
+    }
     return DelayedSteps(services_, std::move(operation)).wake(Wake::stopping, LogNumber(0));
   }
 

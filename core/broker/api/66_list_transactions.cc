@@ -54,7 +54,10 @@ struct Listing {
     int64_t work = 1;
     if (error == ErrorCode::none) {
       access->coordinator->list_from(first, [&](const std::string& id, const Transaction& transaction) {
-        if (work >= kStepWork) return from = id, false;
+        if (work >= kStepWork) {
+          from = id;
+          return false;
+        }
         work += 1 + std::ssize(id) / 1024 + add(id, transaction) / Pattern::kStepsPerWork;
         return true;
       });

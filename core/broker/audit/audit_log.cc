@@ -26,7 +26,10 @@ constexpr Duration kAuditBurst = Duration::from_s(limits::kAuditBurstSize / limi
 class DelayedAuditTopic final : public Parked {
  public:
   explicit DelayedAuditTopic(std::function<void()> done) : done_(std::move(done)) {}
-  bool wake(Wake, LogNumber) override { return done_(), true; }
+  bool wake(Wake, LogNumber) override {
+    done_();
+    return true;
+  }
 
  private:
   const std::function<void()> done_;

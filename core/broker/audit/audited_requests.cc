@@ -82,7 +82,10 @@ class RedactedMessage {
     if (name == "configs" && schema.find("errorCode") != nullptr) return true;  // all settings of a new topic
     if (field.null_in(structure)) return false;
     const void* member = field.in(structure);
-    if (field.array) return write_array(field, wire::view_at(member)), true;
+    if (field.array) {
+      write_array(field, wire::view_at(member));
+      return true;
+    }
     std::string_view shown;
     if (name == "errorCode") shown = error_name(error_from_wire(wire::value_at<int16_t>(member)));
     if (field.kind == wire::Kind::int8) shown = name_of_number(schema, name, wire::value_at<int8_t>(member));
@@ -224,8 +227,10 @@ class DelayedAdmission final : public Parked {
   bool wake(Wake why, LogNumber) override {
     // The connection of a request that changes passwords outlives its user's password (Connection::revoke_session()).
     if (why == Wake::stopping || abandoned() ||
-        !has_same_password(*image_, *services_.image, context_->principal().name))
-      return context_->close_connection("its request can wait for the audit log no longer"), true;
+        !has_same_password(*image_, *services_.image, context_->principal().name)) {
+      context_->close_connection("its request can wait for the audit log no longer");
+      return true;
+    }
     const SupportedApi* api = find_supported_api(context_->header().api_key);
     api->handle(services_, std::move(context_));
     return true;
@@ -251,10 +256,14 @@ class AuditedCreation final : public Parked {
   }
 
   [[nodiscard]] bool is_read_only() const override { return parked_->is_read_only(); }
-  bool wake(Wake why, LogNumber log) override { return add({}), parked_->wake(why, log); }
+  bool wake(Wake why, LogNumber log) override {
+    add({});
+    return parked_->wake(why, log);
+  }
   bool on_response(const ControllerResponse& reply) override {
     if (reply.error != ErrorCode::none) entry_.outcome = outcome_of_error(reply.error);
-    return add(reply.body), parked_->on_response(reply);
+    add(reply.body);
+    return parked_->on_response(reply);
   }
 
  private:

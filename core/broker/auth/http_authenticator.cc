@@ -63,16 +63,29 @@ HttpAuthenticator::Pending HttpAuthenticator::authenticate(const HttpRequest& re
   const BrokerListener& listener = (*services_.listeners)[listener_id.value()];
   if (listener.mechanisms.empty()) {
     const std::string& name = address.certificate_subject;
-    if (name.empty()) return done({Outcome::What::authenticated, Principal::anonymous()}), nullptr;
+    if (name.empty()) {
+      done({Outcome::What::authenticated, Principal::anonymous()});
+      return nullptr;
+    }
     const auto certified = principal_of_certificate(*services_.image, listener, name);
-    if (!certified.ok()) return done(refuse(name, address.text, certified.error())), nullptr;
-    return done({Outcome::What::authenticated, *certified}), nullptr;
+    if (!certified.ok()) {
+      done(refuse(name, address.text, certified.error()));
+      return nullptr;
+    }
+    done({Outcome::What::authenticated, *certified});
+    return nullptr;
   }
   const std::optional<std::string_view> header = request.header("authorization");
   // Many clients send their credentials only after a refusal, so this one is not logged.
-  if (!header.has_value()) return done({}), nullptr;
+  if (!header.has_value()) {
+    done({});
+    return nullptr;
+  }
   const auto credentials = read_credentials(listener, *header);
-  if (!credentials.ok()) return done(refuse({}, address.text, credentials.error())), nullptr;
+  if (!credentials.ok()) {
+    done(refuse({}, address.text, credentials.error()));
+    return nullptr;
+  }
 
   ++*pending_count_;
   const std::shared_ptr<SaslAuthenticator> sasl(new SaslAuthenticator(address.text),
@@ -88,7 +101,8 @@ HttpAuthenticator::Pending HttpAuthenticator::authenticate(const HttpRequest& re
   if (!sasl->waits()) return nullptr;
   // Clients that know no password must not take the places of those whose passwords are cached.
   if (*pending_count_ <= limits::kHttpPasswordChecksMax) return sasl;
-  return done({Outcome::What::overloaded}), nullptr;
+  done({Outcome::What::overloaded});
+  return nullptr;
 }
 
 HttpAuthenticator::Outcome HttpAuthenticator::conclude(const SaslStep& step, std::string user,

@@ -250,7 +250,10 @@ bool Connection::check_session(int16_t key, wire::Version version) {
   if (key == kSaslHandshakeKey && version > 0) {
     // No quota counts the work of an authentication.
     blocked_ = all_.now_ < next_reauthentication_;
-    if (blocked_) return throttle_until(next_reauthentication_), false;
+    if (blocked_) {
+      throttle_until(next_reauthentication_);
+      return false;
+    }
     next_reauthentication_ = all_.now_ + kReauthenticationInterval;
     authenticator_ = std::make_shared<SaslAuthenticator>(host_, principal_.name);
     return true;

@@ -101,7 +101,10 @@ void GroupLagMonitor::read_batch(Round& round) {
 void GroupLagMonitor::read_offsets(Round& round, const GroupState& state, size_t& left) const {
   state.offsets.for_each_committed_from(*std::exchange(round.from, std::nullopt),
                                         [&](const OffsetKey& key, const CommittedOffset& committed) {
-                                          if (left == 0) return round.from = key, false;
+                                          if (left == 0) {
+                                            round.from = key;
+                                            return false;
+                                          }
                                           --left;
                                           const TopicImage* topic = services_.image->find_topic(key.topic);
                                           if (topic != nullptr && committed.offset >= Offset(0))
@@ -115,7 +118,10 @@ void GroupLagMonitor::read_shares(Round& round, const ShareState& state, size_t&
   state.partitions.for_each_committed_from(
       *std::exchange(round.shares_from, std::nullopt),
       [&](const SharePartitionKey& key, const StoredShareState& stored) {
-        if (left == 0) return round.shares_from = key, false;
+        if (left == 0) {
+          round.shares_from = key;
+          return false;
+        }
         left -= std::min(left, 1 + stored.snapshot.size() / kSizePerCommit);
         const TopicImage* topic = services_.image->find_topic(key.topic);
         std::optional<ShareSnapshot> snapshot = decode_share_snapshot(stored.snapshot);

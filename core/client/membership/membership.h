@@ -119,7 +119,10 @@ class CoordinatorClient {
     MemberPartitions read;
     for (const auto& topic : assignment.topic_partitions) {
       const std::string* name = metadata.name_of(topic.topic_id);
-      if (name == nullptr) return metadata.refresh(), false;
+      if (name == nullptr) {
+        metadata.refresh();
+        return false;
+      }
       for (const int32_t index : topic.partitions) read.insert({*name, PartitionIndex(index)});
     }
     assigned = std::move(read);

@@ -78,7 +78,10 @@ class TransactionCoordinator final : public CoordinatorShard {
   }
   template <class Visit>
   void list(Visit&& visit) const {
-    list_from({}, [&](const std::string& id, const Transaction& transaction) { return visit(id, transaction), true; });
+    list_from({}, [&](const std::string& id, const Transaction& transaction) {
+      visit(id, transaction);
+      return true;
+    });
   }
 
   // Calls visit(const Transaction&) for those that are ongoing or ending, without looking at the others.

@@ -15,8 +15,12 @@ class LogRateLimiter {
       second_ends_ = now + Duration::from_s(1);
       logged_ = 0;
     }
-    if (logged_ == kLinesPerSecond) return ++suppressed_, false;
-    return ++logged_, true;
+    if (logged_ == kLinesPerSecond) {
+      ++suppressed_;
+      return false;
+    }
+    ++logged_;
+    return true;
   }
   // Counts the lines that were left out since the last call.
   uint64_t take_suppressed_count() { return std::exchange(suppressed_, 0); }

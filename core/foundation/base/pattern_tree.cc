@@ -353,7 +353,10 @@ class Parser {
   }
   uint32_t escaped_character() {
     ++at_;
-    if (!more()) return fail("a \\ has nothing to escape"), 0;
+    if (!more()) {
+      fail("a \\ has nothing to escape");
+      return 0;
+    }
     const char c = peek();
     switch (c) {
       case 'a': ++at_; return '\a';
@@ -363,14 +366,15 @@ class Parser {
       case 't': ++at_; return '\t';
       case 'v': ++at_; return '\v';
       case 'x': ++at_; return hexadecimal();
-      case 'C': return fail("single bytes (\\C) are not supported"), 0;
+      case 'C': fail("single bytes (\\C) are not supported"); return 0;
       default: break;
     }
     if (c >= '0' && c <= '7') return octal();
     const auto byte = static_cast<uint8_t>(c);
     if (byte < 128 && !kWord.has(byte)) return character();
     if (c == '_') return character();
-    return fail("there is no such escape"), 0;
+    fail("there is no such escape");
+    return 0;
   }
   // \1 to \7 are characters only if two more digits follow. Alone they would be back references.
   uint32_t octal() {

@@ -783,7 +783,10 @@ void ReplicaManager::on_alter_isr_result(const AlterIsrRequest& request, AlterIs
 
 void ReplicaManager::set_cut_off_from(std::vector<BrokerId> brokers) {
   context_.cut_off_from = std::move(brokers);
-  image_->for_each_topic([this](const TopicImage& topic) { return apply_again(topic), true; });
+  image_->for_each_topic([this](const TopicImage& topic) {
+    apply_again(topic);
+    return true;
+  });
 }
 
 // --- Disks and damage

@@ -421,7 +421,10 @@ bool ReplicaRepair::completed(JobId id, Job& result) {
     outbox_.push_back({.to = done.asker, .message = std::move(done.response)});
     return true;
   }
-  if (copying_.has_value() && copying_->job == id) return on_tail_copied(finished<TailCopy>(result)), true;
+  if (copying_.has_value() && copying_->job == id) {
+    on_tail_copied(finished<TailCopy>(result));
+    return true;
+  }
   if (!salvage_.has_value() || salvage_->job != id) return false;
   Salvage& salvage = *salvage_;
   const size_t directory = directory_of(salvage.log);

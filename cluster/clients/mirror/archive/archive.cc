@@ -32,7 +32,8 @@ Future<Done> Archive::put(Part& part, std::string bytes) {
   part.size = std::ssize(bytes);
   part.crc = crc32c(BytesView::of(bytes));
   const auto call = [bucket = bucket_, key = part.key, shared = std::make_shared<const std::string>(std::move(bytes))] {
-    return bucket->put(key, *shared), Done();
+    bucket->put(key, *shared);
+    return Done();
   };
   return with_retries<Done>(host_, call, host_.now());
 }
@@ -65,7 +66,10 @@ std::optional<Manifest> Archive::find_last_good(std::span<const std::string> nam
   for (auto name = names.rbegin(); name != names.rend(); ++name) {
     try {
       Manifest manifest = host_.await(read_manifest(*name));
-      if (manifest.is_good()) return host_.await(get(manifest.state)), manifest;
+      if (manifest.is_good()) {
+        host_.await(get(manifest.state));
+        return manifest;
+      }
     } catch (const Error& error) {
       if (!is_damage(error)) throw;
     }
@@ -108,7 +112,11 @@ std::vector<std::string> Archive::list_manifests(std::string after) {
 }
 
 Future<Done> Archive::remove(const std::string& key) {
-  return with_retries<Done>(host_, [bucket = bucket_, key] { return bucket->remove(key), Done(); }, host_.now());
+  const auto call = [bucket = bucket_, key] {
+    bucket->remove(key);
+    return Done();
+  };
+  return with_retries<Done>(host_, call, host_.now());
 }
 
 }  // namespace ottla::mirror

@@ -161,7 +161,11 @@ class CopyRules : public testing::Test {
     options.member.topics = {"t"};
     GroupConsumer& member = client.client().add_consumer(options);
     GroupConsumer::PollResult polled;
-    ASSERT_TRUE(clusters.run_until([&] { return client.wakeup(), member.poll(polled); }, Duration::from_s(20)));
+    const auto poll = [&] {
+      client.wakeup();
+      return member.poll(polled);
+    };
+    ASSERT_TRUE(clusters.run_until(poll, Duration::from_s(20)));
     if (member_commits) {
       ASSERT_TRUE(member.deliver(std::vector<int64_t>{0, 1}));
       member.store_offset(t, Offset(1));

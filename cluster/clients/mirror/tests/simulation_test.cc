@@ -127,7 +127,10 @@ class SourceLoad {
 
   // Returns whether the transaction is committed.
   bool write_results(SimProcess& process, Offset position) {
-    process.run_until([&] { return client_.wakeup(), application_->is_ready() ? Instant() : Instant::never(); });
+    process.run_until([&] {
+      client_.wakeup();
+      return application_->is_ready() ? Instant() : Instant::never();
+    });
     if (!application_->is_in_transaction()) (void)application_->begin_transaction();
     for (const TopicPartition& partition : {kResults, kPositions})
       send_number(*application_, partition, position.value());

@@ -43,7 +43,10 @@ class OwnFetcher {
     call_.check_open();
     SharedClient::Locked client = call_.cluster()->lock();
     while (monotonic_now() < deadline) {
-      if (fetcher_->take(fetched)) return client.wake(), true;  // its buffer has space again
+      if (fetcher_->take(fetched)) {
+        client.wake();  // its buffer has space again
+        return true;
+      }
       call_.wait(client);
     }
     return false;

@@ -314,7 +314,10 @@ Result<void, std::string> NodeAuthenticator::use_invitation(const std::string& s
 Result<RegisterBroker, std::string> NodeAuthenticator::redeem(const CertificateRequest& request) {
   if (request.what != CertificateRequest::What::bootstrap) {
     const auto used = use_invitation(request.secret);
-    if (!used.ok()) return audit_join(request, AuditOutcome::denied), Failure(used.error());
+    if (!used.ok()) {
+      audit_join(request, AuditOutcome::denied);
+      return Failure(used.error());
+    }
   }
   const auto address = read_endpoint(request.address);
   if (!address) return Failure(std::string("the new node has no address"));

@@ -25,7 +25,10 @@ TEST(MonitoringPort, drops_the_scrapes_of_clients_that_have_gone) {
   const auto number = static_cast<uint16_t>(std::stoi(url.substr(url.rfind(':') + 1)));
   for (int at = 0; at < kScrapeCount; ++at) TestClient(number).send("GET /metrics HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n");
   int round_count = 0;
-  loop.run_until([&] { return loop.wake(), ++round_count == 200; });
+  loop.run_until([&] {
+    loop.wake();
+    return ++round_count == 200;
+  });
   EXPECT_LT(page_count, kScrapeCount) << "the work went on";
 }
 

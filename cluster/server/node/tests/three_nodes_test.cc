@@ -85,7 +85,11 @@ class Stream {
   }
   // Waits for the rest, and reads everything back.
   void expect_all(Duration timeout) {
-    EXPECT_TRUE(host_.run_until([&] { return take_deliveries(), acknowledged_ == sent_; }, timeout));
+    const auto all_acknowledged = [&] {
+      take_deliveries();
+      return acknowledged_ == sent_;
+    };
+    EXPECT_TRUE(host_.run_until(all_acknowledged, timeout));
     Fetcher& fetcher = client_.add_fetcher({});
     fetcher.assign(partition_, Offset(0));
     uint64_t next = 0;

@@ -91,7 +91,7 @@ TEST(Host, sends_slices_of_files_between_bytes) {
   const FilePtr file = disk->create("f").value();
   ASSERT_TRUE(file->write(0, BytesView::of(content)).ok());
   EchoHost host;
-  host.on_loop([&](Host&, EchoHandler& handler) { return handler.slice = {file, 1000, 3'000'000}, 0; });
+  host.on_loop([&](Host&, EchoHandler& handler) { handler.slice = {file, 1000, 3'000'000}; });
   TestClient client(host.port());
   client.send("<F>FF?");
   const std::string slice = content.substr(1000, 3'000'000);
@@ -104,7 +104,7 @@ TEST(Host, closes_the_connection_when_a_file_is_shorter_than_its_slice) {
   const FilePtr file = disk->create("f").value();
   ASSERT_TRUE(file->write(0, BytesView::of("short")).ok());
   EchoHost host;
-  host.on_loop([&](Host&, EchoHandler& handler) { return handler.slice = {file, 0, 1000}, 0; });
+  host.on_loop([&](Host&, EchoHandler& handler) { handler.slice = {file, 0, 1000}; });
   TestClient client(host.port());
   client.send("F");
   EXPECT_EQ(client.receive_all(), "short");
@@ -117,7 +117,7 @@ TEST(Host, survives_a_client_that_leaves_in_the_middle_of_a_slice) {
   const FilePtr file = disk->create("f").value();
   ASSERT_TRUE(file->write(0, BytesView::of(pattern(8'000'000))).ok());
   EchoHost host;
-  host.on_loop([&](Host&, EchoHandler& handler) { return handler.slice = {file, 0, 8'000'000}, 0; });
+  host.on_loop([&](Host&, EchoHandler& handler) { handler.slice = {file, 0, 8'000'000}; });
   for (int i = 0; i < 10; ++i) {
     TestClient client(host.port());
     client.send("FFFF");
@@ -217,7 +217,7 @@ TEST(Host, serves_its_clients_after_it_stops_listening) {
   TestClient before(host.port());
   before.send("x");
   EXPECT_EQ(before.receive(1), "x");
-  host.on_loop([](Host& it, EchoHandler&) { return it.stop_listening(), 0; });
+  host.on_loop([](Host& it, EchoHandler&) { it.stop_listening(); });
   EXPECT_FALSE(TestClient(host.port()).connected());
   before.send("y");
   EXPECT_EQ(before.receive(1), "y");

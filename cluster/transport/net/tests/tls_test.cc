@@ -98,7 +98,7 @@ TEST(Tls, sends_slices_of_files_to_slow_clients) {
   const FilePtr file = disk->create("f").value();
   ASSERT_TRUE(file->write(0, BytesView::of(content)).ok());
   EchoHost host(nullptr, 1, security());
-  host.on_loop([&](Host&, EchoHandler& handler) { return handler.slice = {file, 1000, 3'000'000}, 0; });
+  host.on_loop([&](Host&, EchoHandler& handler) { handler.slice = {file, 1000, 3'000'000}; });
   TlsTestClient client(host.port(), {.trusted = localhost_pem()});
   ASSERT_TRUE(client.is_connected()) << client.error();
   client.send("<F>FF?");
@@ -124,10 +124,10 @@ TEST(Tls, reads_only_some_tiny_records_in_a_turn) {
   client.send("x");
   ASSERT_EQ(client.receive(1), "x");
   const auto turn_count = [&] { return host.on_loop([](Host& it, EchoHandler&) { return it.counts().turns; }); };
-  host.on_loop([](Host& it, EchoHandler&) { return it.pause(), 0; });
+  host.on_loop([](Host& it, EchoHandler&) { it.pause(); });
   const uint64_t before = turn_count();
   for (size_t i = 0; i < kCount; ++i) client.send("x");
-  host.on_loop([](Host& it, EchoHandler&) { return it.resume(), 0; });
+  host.on_loop([](Host& it, EchoHandler&) { it.resume(); });
   EXPECT_EQ(client.receive(kCount).size(), kCount);
   EXPECT_GE(turn_count() - before, kCount / 300);
 }

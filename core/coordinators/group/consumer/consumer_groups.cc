@@ -188,7 +188,10 @@ bool ConsumerGroups::update_matches(std::string_view text, Matches& matches, int
   if (!since.has_value() || *since < context_.created_after || candidates.size() > context_.image->topic_count()) {
     topics.clear();
     candidates.clear();
-    context_.image->for_each_topic([&](const TopicImage& topic) { return candidates.push_back(topic.name), true; });
+    context_.image->for_each_topic([&](const TopicImage& topic) {
+      candidates.push_back(topic.name);
+      return true;
+    });
     steps_left -= kStepsPerItem * std::ssize(candidates);
   } else {
     const auto& created = context_.created_topics;

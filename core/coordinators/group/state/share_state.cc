@@ -54,17 +54,27 @@ std::string ShareState::dump() const {
     records.clear();
     return true;
   };
-  groups.for_each([&](const auto& id, const auto& group) { return add_share_group(records, id, group), print(); });
-  members.for_each(
-      [&](const auto& key, const auto& member) { return add_share_member(records, key, member), print(); });
-  partitions.for_each(
-      [&](const auto& key, const auto& state) { return add_share_partition(records, key, state), print(); });
+  groups.for_each([&](const auto& id, const auto& group) {
+    add_share_group(records, id, group);
+    return print();
+  });
+  members.for_each([&](const auto& key, const auto& member) {
+    add_share_member(records, key, member);
+    return print();
+  });
+  partitions.for_each([&](const auto& key, const auto& state) {
+    add_share_partition(records, key, state);
+    return print();
+  });
   return text;
 }
 
 const SharePartitionKey* ShareState::first_partition_from(const SharePartitionKeyView& from) const {
   const SharePartitionKey* first = nullptr;
-  partitions.for_each_from(from, [&](const SharePartitionKey& key, const auto&) { return first = &key, false; });
+  partitions.for_each_from(from, [&](const SharePartitionKey& key, const auto&) {
+    first = &key;
+    return false;
+  });
   return first;
 }
 

@@ -237,8 +237,10 @@ class Model {
     if (before.first_available() == kFirst)
       step("acquires", [&](State& next, SharePartition& partition) { return acquire(next, id, partition); });
     if (before.next_deadline() != Instant::never())
-      step("ends the lock",
-           [](State&, SharePartition& partition) { return partition.expire(partition.next_deadline()), true; });
+      step("ends the lock", [](State&, SharePartition& partition) {
+        partition.expire(partition.next_deadline());
+        return true;
+      });
     if (const auto due = before.due_dead_letters(); !due.empty()) {
       step("commits the dead letter", [&](State& next, SharePartition& partition) {
         partition.dead_letters_committed(due);

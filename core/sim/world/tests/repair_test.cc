@@ -361,8 +361,15 @@ TEST_F(Repair, moves_the_leadership_off_a_full_disk_and_back) {
     ASSERT_NO_FATAL_FAILURE(begin(seed, {}));
     const size_t full = leader();
     // Another program takes what the node frees, too.
-    ASSERT_TRUE(until([&] { return fill_disk(full), leader() != full; }, 3)) << "the full node still leads";
-    EXPECT_TRUE(until([&] { return fill_disk(full), !is_in_sync(); }, 3));
+    const auto stay_full_until = [&](const auto& condition) {
+      const auto step = [&] {
+        fill_disk(full);
+        return condition();
+      };
+      return until(step, 3);
+    };
+    ASSERT_TRUE(stay_full_until([&] { return leader() != full; })) << "the full node still leads";
+    EXPECT_TRUE(stay_full_until([&] { return !is_in_sync(); }));
     EXPECT_TRUE(keeps_writing(3));
     machine(full).disk().set_capacity(SimDiskOptions().capacity);
     EXPECT_TRUE(until([&] { return leader() == full && is_in_sync(); }));

@@ -40,8 +40,11 @@ void RawTransactionalProducer::on_late_response(const wire::InitProducerIdRespon
 void RawTransactionalProducer::on_fatal_error(const char* what, ErrorCode error) {
   const bool is_fenced = error == ErrorCode::invalid_producer_epoch || error == ErrorCode::producer_fenced;
   if (is_fenced && of_crashed_process_.producer == identity_.producer.producer &&
-      of_crashed_process_.epoch > identity_.producer.epoch && invariants_.exempt(Exemption::fenced_by_predecessor))
-    return crash(), start();
+      of_crashed_process_.epoch > identity_.producer.epoch && invariants_.exempt(Exemption::fenced_by_predecessor)) {
+    crash();
+    start();
+    return;
+  }
   if (!options_.may_time_out || !transaction_ || !transaction_started_) {
     return invariants_.report_violation(id_ + " made no mistake, and its " + what + " got the fatal error " +
                                         std::string(error_name(error)));

@@ -178,7 +178,10 @@ class DirectoryRecovery {
     if (has(kOldCheckpointFile) && !has(kHighWatermarkFile)) {
       OTTLA_TRY(const auto bytes, read_if_readable(disk_, kOldCheckpointFile, limits::kCheckpointFileSizeMax));
       auto body = open_framed_file("otck", 3, limits::kCheckpointFileSizeMax, bytes.value_or(Bytes()));
-      if (body.ok()) return read_old_checkpoint(*body, logs), IoResult<>();
+      if (body.ok()) {
+        read_old_checkpoint(*body, logs);
+        return IoResult<>();
+      }
       report_damaged(kOldCheckpointFile, body.error());
     }
     for (const std::string_view file : {kRecoveryPointFile, kLogStartFile}) {

@@ -79,7 +79,10 @@ class JournalReplay {
     end.last_served = frame.header.position;
     end.position += frame_size(frame.body.size());
     for (ByteReader body(frame.body); body.left() > 0;) {
-      if (!decode_record(body, record_)) return lose_records(LogFilter::all()), true;
+      if (!decode_record(body, record_)) {
+        lose_records(LogFilter::all());
+        return true;
+      }
       const size_t position = static_cast<size_t>(frame.position) + kFrameHeaderSize + frame.body.size() - body.left();
       take_record({.file = file, .position = static_cast<uint32_t>(position)});
     }

@@ -459,7 +459,10 @@ TEST(Journal, an_older_or_missing_journal_deletes_nothing_and_brings_nothing_bac
   LogWorld origin(11, settings_of(true), small_journal());
   Log& log = fill(origin);
   std::vector<DiskImage> earlier(1);
-  origin.external_job_handler = [&](JobId, Job&) { return earlier.push_back(DiskImage::of(origin.disk)), false; };
+  origin.external_job_handler = [&](JobId, Job&) {
+    earlier.push_back(DiskImage::of(origin.disk));
+    return false;
+  };
   origin.truncate(log, Offset(4));
   for (int index = 0; index < 9; ++index) {
     origin.append(log, {"k" + std::to_string(index % 3) + "=other"});

@@ -95,10 +95,14 @@ bool HistoryRun::check_read(const LogRead& read, const ReadRequest& request, boo
     }
     return !over();
   }
-  if (batch == nullptr) return violate("read a batch" + at + ", where nothing is"), false;
+  if (batch == nullptr) {
+    violate("read a batch" + at + ", where nothing is");
+    return false;
+  }
   skip_gone(read.first_base);
   if (batch == batches_end || read.first_base != batch->base) {
-    return violate("read the wrong batch" + at), false;
+    violate("read the wrong batch" + at);
+    return false;
   }
   const std::string bytes = bytes_of(read.records);
   int count = 0;
@@ -106,7 +110,8 @@ bool HistoryRun::check_read(const LogRead& read, const ReadRequest& request, boo
     const auto stored = BatchView::first_of(rest);
     if (stored.ok()) skip_gone(stored->base_offset());
     if (batch == batches_end || batch->last >= request.end) {
-      return violate("read more than was asked for" + at), false;
+      violate("read more than was asked for" + at);
+      return false;
     }
     size_t size = batch->bytes.size();
     if (rest.text().substr(0, size) != batch->bytes) {
@@ -117,12 +122,18 @@ bool HistoryRun::check_read(const LogRead& read, const ReadRequest& request, boo
       const std::string wrong = !is_removable.has_value() || !stored.ok()
                                     ? "wrong bytes are read at " + number(batch->base)
                                     : is_removable->compare(*batch, *stored, left);
-      if (!wrong.empty()) return violate(wrong), false;
+      if (!wrong.empty()) {
+        violate(wrong);
+        return false;
+      }
       size = stored->size();
     }
     rest = rest.from(size);
   }
-  if (count > 1 && static_cast<int64_t>(bytes.size()) > request.size_max) return violate("read too much" + at), false;
+  if (count > 1 && static_cast<int64_t>(bytes.size()) > request.size_max) {
+    violate("read too much" + at);
+    return false;
+  }
   if (hold) {
     held_.push_back({read.records, bytes});
     if (held_.size() > 4) held_.pop_front();

@@ -51,11 +51,16 @@ bool HistoryRun::adopt(Log& log) {
 }
 
 bool HistoryRun::check_recovered_offsets(Offset start, Offset end, Offset needed) {
-  if (start > end) return violate("the log start is above the log end"), false;
+  if (start > end) {
+    violate("the log start is above the log end");
+    return false;
+  }
   // A full truncation has happened or not. Nothing lies in between.
   if (model_.restarting == start && start == end) return true;
-  if (start < model_.durable_log_start)
-    return violate("the log start has fallen from " + number(model_.durable_log_start) + " to " + number(start)), false;
+  if (start < model_.durable_log_start) {
+    violate("the log start has fallen from " + number(model_.durable_log_start) + " to " + number(start));
+    return false;
+  }
   if (end < needed) {
     violate((kept_end_.has_value() ? "written below " : "acknowledged below ") + number(needed) +
             ", there is only what is below " + number(end));
@@ -74,17 +79,24 @@ std::optional<std::vector<std::string>> HistoryRun::read_all(Log& log) {
   for (Offset at = log.log_start(); at < end;) {
     const auto read = read_warm(log, {.offset = at, .end = end, .size_max = 1 << 20});
     if (over() || !disk_.has_power()) return std::nullopt;
-    if (!read.has_value()) return violate("the log cannot be read at " + number(at)), std::nullopt;
+    if (!read.has_value()) {
+      violate("the log cannot be read at " + number(at));
+      return std::nullopt;
+    }
     if (read->records.size == 0) break;
     std::string bytes(static_cast<size_t>(read->records.size), '\0');
     if (!read_exactly(*read->records.file, read->records.position,
                       {reinterpret_cast<uint8_t*>(bytes.data()), bytes.size()})
              .ok()) {
-      return violate("a batch that was read is not in the file"), std::nullopt;
+      violate("a batch that was read is not in the file");
+      return std::nullopt;
     }
     for (BytesView rest = BytesView::of(bytes); !rest.empty();) {
       const auto batch = BatchView::first_of(rest);
-      if (!batch.ok()) return violate("read no row of batches at " + number(at)), std::nullopt;
+      if (!batch.ok()) {
+        violate("read no row of batches at " + number(at));
+        return std::nullopt;
+      }
       all.emplace_back(batch->bytes().text());
       at = batch->next_offset();
       rest = rest.from(batch->size());
@@ -123,7 +135,10 @@ std::optional<std::vector<ModelBatch>> HistoryRun::match(const std::vector<std::
       const auto failed =
           std::find_if(model_.indeterminate.begin(), model_.indeterminate.end(),
                        [&](const ModelBatch& candidate) { return candidate.base == base && candidate.bytes == bytes; });
-      if (failed == model_.indeterminate.end()) return violate(wrong), std::nullopt;
+      if (failed == model_.indeterminate.end()) {
+        violate(wrong);
+        return std::nullopt;
+      }
       written = &*failed;
     } else if (verbatim) {
       left.clear();
@@ -137,8 +152,14 @@ std::optional<std::vector<ModelBatch>> HistoryRun::match(const std::vector<std::
   }
   if (!skip(end, false)) return std::nullopt;
   const Offset reached = there.empty() ? start : there.back().last + 1;
-  if (reached < end) return violate("there is nothing to read at " + number(reached)), std::nullopt;
-  if (std::string wrong = is_removable.resurrected(); !wrong.empty()) return violate(wrong), std::nullopt;
+  if (reached < end) {
+    violate("there is nothing to read at " + number(reached));
+    return std::nullopt;
+  }
+  if (std::string wrong = is_removable.resurrected(); !wrong.empty()) {
+    violate(wrong);
+    return std::nullopt;
+  }
   return there;
 }
 
