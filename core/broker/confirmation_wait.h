@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/broker/parking.h"
+#include "core/broker/runtime/parking.h"
 #include "core/broker/services.h"
 #include "core/replication/replica/replica_manager.h"
 

@@ -7,8 +7,8 @@
 #include <memory>
 #include <vector>
 
-#include "core/broker/output.h"
 #include "core/broker/peers/peer_message.h"
+#include "core/broker/runtime/output.h"
 #include "core/foundation/base/strong_id.h"
 #include "core/foundation/http/message.h"
 #include "core/foundation/io/job.h"

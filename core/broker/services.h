@@ -8,8 +8,8 @@
 
 #include "core/broker/broker.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/job_queue.h"
-#include "core/broker/purgatory.h"
+#include "core/broker/runtime/job_queue.h"
+#include "core/broker/runtime/purgatory.h"
 #include "core/foundation/base/entropy.h"
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/time.h"

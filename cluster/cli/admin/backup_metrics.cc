@@ -3,7 +3,7 @@
 #include "cluster/cli/commands/commands.h"
 #include "cluster/server/node/node_program.h"
 #include "cluster/transport/http/port.h"
-#include "core/broker/monitoring/prometheus_page.h"
+#include "core/broker/runtime/prometheus_page.h"
 #include "core/foundation/model/settings.h"
 #include "core/foundation/model/settings/rules.h"
 #include "core/foundation/os/posix_clock.h"

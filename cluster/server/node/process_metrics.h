@@ -9,7 +9,7 @@
 #include "cluster/transport/http/server.h"
 #include "cluster/transport/net/host.h"
 #include "cluster/transport/rpc/links.h"
-#include "core/broker/monitoring/prometheus_page.h"
+#include "core/broker/runtime/prometheus_page.h"
 
 namespace ottla {
 

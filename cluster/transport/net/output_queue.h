@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cluster/transport/net/tls.h"
-#include "core/broker/output.h"
+#include "core/broker/runtime/output.h"
 
 namespace ottla {
 

@@ -1,4 +1,4 @@
-// The requests to the leader of the schema registry (core/broker/registry/registry_messages.h).
+// The requests to the leader of the schema registry (core/broker/peers/registry_messages.h).
 #include "cluster/transport/rpc/convert_parts.h"
 
 namespace ottla {

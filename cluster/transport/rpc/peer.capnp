@@ -623,7 +623,7 @@ struct ReplicationMessage @0xcaa209ed801bf966 {
   }
 }
 
-# --- Transactions. core/broker/peers/transaction_router.h says when a request ends.
+# --- Transactions. core/broker/coordinators/transaction_router.h says when a request ends.
 
 struct TopicPartition {
   topic @0 :Text;
@@ -663,7 +663,7 @@ struct PartitionResult @0x81e41e5a9d7bc4c6 {
   error @0 :Int16;  # Kafka's number
 }
 
-# --- The schema registry. core/broker/registry/registry_messages.h explains the members and the errors.
+# --- The schema registry. core/broker/peers/registry_messages.h explains the members and the errors.
 
 struct RegistryRequest {
   # For the leader of the topic __schemas.

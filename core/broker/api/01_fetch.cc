@@ -26,13 +26,13 @@
 #include <vector>
 
 #include "core/broker/api/handlers.h"
+#include "core/broker/connection/client_throttle.h"
 #include "core/broker/connection/request_context.h"
 #include "core/broker/fetch/fetch_read.h"
 #include "core/broker/fetch/fetch_sessions.h"
-#include "core/broker/metrics.h"
-#include "core/broker/parking.h"
 #include "core/broker/partition_access.h"
-#include "core/broker/quotas/client_throttle.h"
+#include "core/broker/runtime/metrics.h"
+#include "core/broker/runtime/parking.h"
 #include "core/broker/services.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/messages/01_fetch.h"

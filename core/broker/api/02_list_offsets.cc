@@ -25,10 +25,10 @@
 #include <vector>
 
 #include "core/broker/api/handlers.h"
+#include "core/broker/api/ready_wait.h"
+#include "core/broker/api/request_steps.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/partition_access.h"
-#include "core/broker/ready_wait.h"
-#include "core/broker/request_steps.h"
 #include "core/broker/services.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/io/job.h"

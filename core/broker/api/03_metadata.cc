@@ -22,13 +22,13 @@
 // Topics that the client may not describe are left out of a list of all, and refused by name.
 #include <optional>
 
+#include "core/broker/api/audited_requests.h"
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/audit/audited_requests.h"
+#include "core/broker/api/mutation_charge.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/metadata_cache.h"
-#include "core/broker/metrics.h"
-#include "core/broker/quotas/mutation_charge.h"
+#include "core/broker/runtime/metrics.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/base/varint.h"
 #include "core/foundation/model/limits.h"

@@ -15,14 +15,14 @@
 #include <vector>
 
 #include "core/broker/api/handlers.h"
+#include "core/broker/api/request_steps.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/confirmation_wait.h"
-#include "core/broker/metrics.h"
 #include "core/broker/mirror/mirror_check.h"
 #include "core/broker/mirror/mirror_reports.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/produce/batch_validator.h"
-#include "core/broker/request_steps.h"
+#include "core/broker/runtime/metrics.h"
 #include "core/metadata/mirror_topics.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/record/control_records.h"

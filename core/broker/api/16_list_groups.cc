@@ -8,7 +8,7 @@
 #include "core/broker/api/arena_list.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/request_steps.h"
+#include "core/broker/api/request_steps.h"
 #include "core/foundation/base/ascii.h"
 
 namespace ottla::api::list_groups {

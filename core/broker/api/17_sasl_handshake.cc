@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/sasl_authenticator.h"
 #include "core/broker/auth/sasl_servers.h"
+#include "core/broker/connection/sasl_authenticator.h"
 #include "core/broker/services.h"
 
 namespace ottla::api::sasl_handshake {

@@ -14,7 +14,7 @@
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/api/served.h"
-#include "core/broker/auth/sasl_authenticator.h"
+#include "core/broker/connection/sasl_authenticator.h"
 #include "core/broker/services.h"
 #include "core/metadata/features.h"
 #include "core/protocol/wire/messages/18_api_versions.h"

@@ -14,13 +14,13 @@
 #include <vector>
 
 #include "core/broker/api/handlers.h"
+#include "core/broker/api/ready_wait.h"
+#include "core/broker/api/request_steps.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/confirmation_wait.h"
 #include "core/broker/partition_access.h"
-#include "core/broker/ready_wait.h"
-#include "core/broker/request_steps.h"
+#include "core/broker/runtime/topic_log_config.h"
 #include "core/broker/services.h"
-#include "core/broker/topic_log_config.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/metadata/mirror_topics.h"
 #include "core/protocol/wire/messages/21_delete_records.h"

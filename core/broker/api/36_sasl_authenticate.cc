@@ -6,8 +6,8 @@
 
 #include "core/access/bearer.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/auth/sasl_authenticator.h"
 #include "core/broker/connection/request_context.h"
+#include "core/broker/connection/sasl_authenticator.h"
 
 namespace ottla::api::sasl_authenticate {
 namespace {

@@ -4,7 +4,7 @@
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/group_requests.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/request_steps.h"
+#include "core/broker/api/request_steps.h"
 
 namespace ottla::api::delete_groups {
 namespace {

@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "core/broker/api/handlers.h"
+#include "core/broker/api/ready_wait.h"
+#include "core/broker/api/request_steps.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/partition_access.h"
-#include "core/broker/ready_wait.h"
-#include "core/broker/request_steps.h"
 #include "core/broker/services.h"
 #include "core/protocol/wire/messages/61_describe_producers.h"
 

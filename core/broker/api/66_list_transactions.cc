@@ -8,8 +8,8 @@
 #include "core/broker/api/arena_list.h"
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
+#include "core/broker/api/request_steps.h"
 #include "core/broker/api/transaction_requests.h"
-#include "core/broker/request_steps.h"
 #include "core/foundation/base/pattern.h"
 #include "core/foundation/model/limits.h"
 

@@ -9,8 +9,8 @@
 
 #include "core/broker/api/handlers.h"
 #include "core/broker/auth/request_authorizer.h"
-#include "core/broker/metrics.h"
-#include "core/broker/quotas/client_throttle.h"
+#include "core/broker/connection/client_throttle.h"
+#include "core/broker/runtime/metrics.h"
 #include "core/broker/share/share_manager.h"
 #include "core/broker/share/share_operation.h"
 #include "core/foundation/model/limit_report.h"

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "core/broker/api/mutation_charge.h"
 #include "core/broker/health/isolation_check.h"
-#include "core/broker/metrics.h"
-#include "core/broker/quotas/mutation_charge.h"
+#include "core/broker/runtime/metrics.h"
 #include "core/protocol/wire/messages/55_describe_quorum.h"
 
 namespace ottla {

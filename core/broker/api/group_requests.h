@@ -7,10 +7,10 @@
 #include <span>
 #include <utility>
 
+#include "core/broker/api/ready_wait.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/connection/request_context.h"
 #include "core/broker/coordinators/group_coordinators.h"
-#include "core/broker/ready_wait.h"
 #include "core/broker/services.h"
 
 namespace ottla {

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "core/broker/ready_wait.h"
+#include "core/broker/api/ready_wait.h"
 #include "core/replication/controller/channel.h"
 
 namespace ottla {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "core/broker/api/audited_requests.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/audit/audited_requests.h"
 #include "core/broker/services.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"

@@ -6,11 +6,11 @@
 #include <string_view>
 #include <utility>
 
+#include "core/broker/api/ready_wait.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/connection/request_context.h"
 #include "core/broker/coordinators/fatal_errors.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
-#include "core/broker/ready_wait.h"
 #include "core/broker/services.h"
 
 namespace ottla {

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "core/broker/api/internal_topics.h"
-#include "core/broker/monitoring/prometheus_page.h"
-#include "core/broker/peers/share_router.h"
+#include "core/broker/runtime/prometheus_page.h"
+#include "core/broker/share/share_router.h"
 #include "core/foundation/base/ascii.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/base/json_writer.h"

@@ -7,8 +7,8 @@
 #include "core/access/plain.h"
 #include "core/broker/audit/audit_log.h"
 #include "core/broker/auth/certificate_principal.h"
-#include "core/broker/auth/sasl_authenticator.h"
 #include "core/broker/auth/sasl_servers.h"
+#include "core/broker/connection/sasl_authenticator.h"
 #include "core/foundation/base/ascii.h"
 #include "core/foundation/base/base64.h"
 

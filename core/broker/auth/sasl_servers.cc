@@ -2,7 +2,7 @@
 
 #include "core/access/bearer.h"
 #include "core/access/credentials.h"
-#include "core/broker/auth/password_verifier.h"
+#include "core/broker/connection/password_verifier.h"
 
 namespace ottla {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/broker/connection/connections.h"
-#include "core/broker/metrics.h"
+#include "core/broker/runtime/metrics.h"
 #include "core/foundation/base/assert.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/model/limit_report.h"

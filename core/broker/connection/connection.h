@@ -23,12 +23,12 @@
 #include <vector>
 
 #include "core/broker/api/served.h"
-#include "core/broker/auth/sasl_authenticator.h"
+#include "core/broker/connection/client_throttle.h"
 #include "core/broker/connection/connection_memory.h"
 #include "core/broker/connection/receive_buffer.h"
 #include "core/broker/connection/request_context.h"
+#include "core/broker/connection/sasl_authenticator.h"
 #include "core/broker/effects.h"
-#include "core/broker/quotas/client_throttle.h"
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/time.h"
 #include "core/foundation/model/principal.h"

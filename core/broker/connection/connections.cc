@@ -4,7 +4,7 @@
 #include <tuple>
 #include <utility>
 
-#include "core/broker/metrics.h"
+#include "core/broker/runtime/metrics.h"
 #include "core/foundation/base/assert.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/metadata/delta.h"

@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
-#include "core/broker/auth/pending_authentications.h"
 #include "core/broker/connection/block_pool.h"
 #include "core/broker/connection/connection.h"
+#include "core/broker/connection/pending_authentications.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/base/log_rate_limiter.h"
 #include "core/foundation/base/log_sink.h"

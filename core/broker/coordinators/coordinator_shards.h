@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/broker/parking.h"
+#include "core/broker/runtime/parking.h"
 #include "core/metadata/delta.h"
 #include "core/replication/replica/replica_manager.h"
 #include "core/replication/state_machine/coordinator_runtime.h"

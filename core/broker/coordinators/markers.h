@@ -24,7 +24,7 @@ class Markers final : public MarkerChannel {
     TransactionEnd end;  // the time, the offset and the leader epoch are set when it is written
     int16_t transaction_version = 0;
     // A marker from another node is refused unless this node leads the partition in the epoch that it names, and is
-    // dropped when the link by which it came is gone (peers/transaction_router.h).
+    // dropped when the link by which it came is gone (coordinators/transaction_router.h).
     LeaderEpoch leader_epoch = kNoLeaderEpoch;
     std::shared_ptr<const bool> link = {};  // whether it is open; null: the marker is not for another node
 

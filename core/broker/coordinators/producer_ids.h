@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/broker/ready_wait.h"
+#include "core/broker/api/ready_wait.h"
 #include "core/foundation/model/ids.h"
 #include "core/replication/controller/channel.h"
 

@@ -3,10 +3,10 @@
 #include <string>
 #include <utility>
 
-#include "core/broker/audit/audited_requests.h"
+#include "core/broker/api/audited_requests.h"
+#include "core/broker/api/mutation_charge.h"
+#include "core/broker/connection/client_throttle.h"
 #include "core/broker/coordinators/group_coordinators.h"
-#include "core/broker/quotas/client_throttle.h"
-#include "core/broker/quotas/mutation_charge.h"
 #include "core/coordinators/group/state/wire_values.h"
 #include "core/protocol/wire/messages/19_create_topics.h"
 

@@ -6,7 +6,7 @@
 
 #include "core/broker/coordinators/fatal_errors.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
-#include "core/broker/peers/transaction_router.h"
+#include "core/broker/coordinators/transaction_router.h"
 #include "core/broker/services.h"
 #include "core/foundation/model/settings_handles.h"
 

@@ -8,7 +8,7 @@
 // The coordinator may still be ending the producer's previous transaction: the producer was answered when that end was
 // decided, and goes on at once. In that case the check is retried for a moment.
 //
-// The coordinator may be on another node (peers/transaction_router.h). Its response may come late, and it may have been
+// The coordinator may be on another node (coordinators/transaction_router.h). Its response may come late, and it may have been
 // replaced without knowing it yet. So the receiver calls effective_error().
 #pragma once
 

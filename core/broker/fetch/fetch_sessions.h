@@ -18,7 +18,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/broker/parking.h"
+#include "core/broker/runtime/parking.h"
 #include "core/foundation/base/entropy.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/base/log_sink.h"

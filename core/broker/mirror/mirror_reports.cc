@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/broker/metrics.h"
-#include "core/broker/monitoring/prometheus_page.h"
+#include "core/broker/runtime/metrics.h"
+#include "core/broker/runtime/prometheus_page.h"
 #include "core/broker/services.h"
 #include "core/foundation/model/limits.h"
 #include "core/metadata/delta.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "core/broker/metrics.h"
+#include "core/broker/runtime/metrics.h"
 #include "core/foundation/model/limits.h"
 #include "core/metadata/delta.h"
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "core/broker/coordinators/group_coordinators.h"
-#include "core/broker/metrics.h"
-#include "core/broker/monitoring/prometheus_page.h"
 #include "core/broker/peers/log_bounds_router.h"
+#include "core/broker/runtime/metrics.h"
+#include "core/broker/runtime/prometheus_page.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings_handles.h"
 

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/broker/monitoring/end_offsets.h"
+#include "core/broker/peers/end_offsets_messages.h"
 #include "core/broker/services.h"
 #include "core/coordinators/group/state/group_state.h"
 #include "core/foundation/base/turn_budget.h"

@@ -5,10 +5,10 @@
 
 #include <string>
 
-#include "core/broker/job_queue.h"
-#include "core/broker/limit_monitor.h"
-#include "core/broker/metrics.h"
 #include "core/broker/monitoring/group_lag.h"
+#include "core/broker/runtime/job_queue.h"
+#include "core/broker/runtime/limit_monitor.h"
+#include "core/broker/runtime/metrics.h"
 #include "core/metadata/image.h"
 #include "core/replication/raft/quorum.h"
 #include "core/replication/replica/replica_manager.h"

@@ -15,10 +15,10 @@
 #include <vector>
 
 #include "core/broker/coordinators/transaction_check.h"
-#include "core/broker/health/fencing_messages.h"
-#include "core/broker/monitoring/end_offsets.h"
+#include "core/broker/peers/end_offsets_messages.h"
+#include "core/broker/peers/fencing_messages.h"
+#include "core/broker/peers/registry_messages.h"
 #include "core/broker/peers/share_messages.h"
-#include "core/broker/registry/registry_messages.h"
 #include "core/coordinators/transaction/marker_channel.h"
 #include "core/foundation/base/time.h"
 #include "core/replication/controller/channel.h"

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "core/broker/produce/schema_check.h"
-#include "core/broker/topic_log_config.h"
+#include "core/broker/runtime/topic_log_config.h"
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/io/job.h"
 #include "core/foundation/model/errors.h"

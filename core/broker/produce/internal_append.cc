@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "core/broker/partition_access.h"
+#include "core/broker/runtime/topic_log_config.h"
 #include "core/broker/services.h"
-#include "core/broker/topic_log_config.h"
 
 namespace ottla {
 namespace {

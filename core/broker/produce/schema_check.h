@@ -15,7 +15,7 @@
 #include <variant>
 #include <vector>
 
-#include "core/broker/topic_log_config.h"
+#include "core/broker/runtime/topic_log_config.h"
 #include "core/coordinators/registry/parsed_schemas.h"
 #include "core/coordinators/registry/wire_format.h"
 #include "core/foundation/base/uuid.h"

@@ -7,9 +7,9 @@
 #include <set>
 #include <string>
 
-#include "core/broker/job_queue.h"
 #include "core/broker/produce/schema_check.h"
 #include "core/broker/registry/user_shares.h"
+#include "core/broker/runtime/job_queue.h"
 
 namespace ottla {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "core/broker/api/audited_requests.h"
 #include "core/broker/audit/audit_log.h"
-#include "core/broker/audit/audited_requests.h"
 #include "core/broker/registry/registry_access.h"
 #include "core/broker/registry/registry_times.h"
 

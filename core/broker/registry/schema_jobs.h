@@ -4,7 +4,7 @@
 #include <functional>
 #include <string>
 
-#include "core/broker/job_queue.h"
+#include "core/broker/runtime/job_queue.h"
 #include "core/coordinators/registry/parsed_schemas.h"
 
 namespace ottla {

@@ -5,7 +5,7 @@
 #include "core/access/authorizer.h"
 #include "core/access/dead_letter_owner.h"
 #include "core/broker/produce/batch_validator.h"
-#include "core/broker/topic_log_config.h"
+#include "core/broker/runtime/topic_log_config.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/metadata/features.h"

@@ -1,7 +1,7 @@
 #include "core/broker/share/share_manager.h"
 
-#include "core/broker/metrics.h"
-#include "core/broker/monitoring/prometheus_page.h"
+#include "core/broker/runtime/metrics.h"
+#include "core/broker/runtime/prometheus_page.h"
 #include "core/metadata/delta.h"
 
 namespace ottla {

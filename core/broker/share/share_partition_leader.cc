@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <functional>
 
-#include "core/broker/metrics.h"
 #include "core/broker/partition_access.h"
-#include "core/broker/peers/share_router.h"
+#include "core/broker/runtime/metrics.h"
+#include "core/broker/share/share_router.h"
 #include "core/coordinators/share/truncation.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/storage/log/read/offset_for_time.h"

@@ -1,4 +1,4 @@
-#include "core/broker/job_queue.h"
+#include "core/broker/runtime/job_queue.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "core/broker/metrics.h"
+#include "core/broker/runtime/metrics.h"
 
 #include <gtest/gtest.h>
 
@@ -6,7 +6,7 @@
 #include <sstream>
 
 #include "core/broker/monitoring/metrics_page.h"
-#include "core/broker/monitoring/prometheus_page.h"
+#include "core/broker/runtime/prometheus_page.h"
 #include "core/broker/tests/broker_testing.h"
 
 namespace ottla::metrics_test {

@@ -3,7 +3,7 @@
 
 #include <cmath>
 
-#include "core/broker/quotas/quota_manager.h"
+#include "core/broker/connection/quota_manager.h"
 #include "core/broker/tests/broker_testing.h"
 #include "core/broker/tests/share/share_testing.h"
 #include "core/metadata/delta.h"

@@ -3,7 +3,7 @@
 //   report_limit(sink, Limit::producers, partition.text());
 //
 // A report is a log line, so every module that has a sink can make one. The broker's sink counts the reports for the
-// metrics, and passes only a few of them on (core/broker/limit_monitor.h). Jobs must not report: the counts belong to
+// metrics, and passes only a few of them on (core/broker/runtime/limit_monitor.h). Jobs must not report: the counts belong to
 // the loop. docs/operating/limits.md explains each name.
 #pragma once
 

@@ -145,7 +145,7 @@ inline constexpr size_t kPooledRequestsMax = 256;           // free in the pool 
 inline constexpr size_t kPooledRequestsSizeMax = 4 * kMiB;  // of their arenas
 inline constexpr size_t kClosingOutputSizeMax = 16 * kKiB;  // memory of the output for which a close waits
 
-// --- Jobs that a user's request starts (core/broker/job_queue.h)
+// --- Jobs that a user's request starts (core/broker/runtime/job_queue.h)
 
 inline constexpr size_t kUserJobsMax = 3;       // that run at a time
 inline constexpr size_t kJobsOfOneUserMax = 2;  // so another user always finds a thread

@@ -1,5 +1,5 @@
 // Clients that authenticate, and what is refused before that.
-#include "core/broker/auth/sasl_authenticator.h"
+#include "core/broker/connection/sasl_authenticator.h"
 
 #include <gtest/gtest.h>
 

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "core/broker/fetch/fetch_sessions.h"
-#include "core/broker/purgatory.h"
+#include "core/broker/runtime/purgatory.h"
 #include "core/broker/tests/fetch/fetch_testing.h"
 
 namespace ottla::fetch_sessions_test {

@@ -1,7 +1,7 @@
 // While a fetch waits, an append costs one look at the partition that moved, however many partitions the fetch names.
 #include <gtest/gtest.h>
 
-#include "core/broker/metrics.h"
+#include "core/broker/runtime/metrics.h"
 #include "core/broker/tests/broker_testing.h"
 
 namespace ottla::waiting_cost_test {

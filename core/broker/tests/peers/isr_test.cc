@@ -1,7 +1,7 @@
 // What clients get from a leader while its follower lags or is unresponsive, and afterwards.
 #include <gtest/gtest.h>
 
-#include "core/broker/metrics.h"
+#include "core/broker/runtime/metrics.h"
 #include "core/broker/tests/peers/other_node_testing.h"
 #include "core/protocol/wire/messages/21_delete_records.h"
 

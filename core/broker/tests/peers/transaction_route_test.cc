@@ -1,5 +1,5 @@
 // Transactions whose coordinator and whose partitions are on different nodes. The test plays the other node.
-#include "core/broker/peers/transaction_router.h"
+#include "core/broker/coordinators/transaction_router.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

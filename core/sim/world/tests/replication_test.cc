@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <set>
 
-#include "core/broker/metrics.h"
+#include "core/broker/runtime/metrics.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/wire/messages/00_produce.h"
 #include "core/protocol/wire/messages/22_init_producer_id.h"

@@ -4,7 +4,7 @@
 #include <charconv>
 #include <list>
 
-#include "core/broker/metrics.h"
+#include "core/broker/runtime/metrics.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/model/topic_name.h"
 #include "core/protocol/wire/messages/44_incremental_alter_configs.h"

@@ -1,4 +1,4 @@
-#include "core/broker/quotas/quota_manager.h"
+#include "core/broker/connection/quota_manager.h"
 
 #include "core/foundation/base/ip_address.h"
 #include "core/foundation/base/sha2.h"

@@ -13,8 +13,8 @@
 #include <optional>
 #include <string>
 
+#include "core/broker/connection/quota_manager.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/quotas/quota_manager.h"
 
 namespace ottla {
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/broker/parking.h"
+#include "core/broker/runtime/parking.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/base/turn_budget.h"
 

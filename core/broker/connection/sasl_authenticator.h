@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "core/access/sasl.h"
-#include "core/broker/auth/password_verifier.h"
+#include "core/broker/connection/password_verifier.h"
 #include "core/foundation/model/limits.h"
 
 namespace ottla {

@@ -1,4 +1,4 @@
-#include "core/broker/auth/pending_authentications.h"
+#include "core/broker/connection/pending_authentications.h"
 
 #include <algorithm>
 

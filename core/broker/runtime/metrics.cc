@@ -1,4 +1,4 @@
-#include "core/broker/metrics.h"
+#include "core/broker/runtime/metrics.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "core/broker/purgatory.h"
+#include "core/broker/runtime/purgatory.h"
 
 #include <algorithm>
 #include <functional>

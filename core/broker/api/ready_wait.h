@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "core/broker/connection/request_context.h"
-#include "core/broker/parking.h"
+#include "core/broker/runtime/parking.h"
 #include "core/broker/services.h"
 #include "core/replication/replica/replica_manager.h"
 

@@ -1,6 +1,6 @@
-#include "core/broker/monitoring/prometheus_page.h"
+#include "core/broker/runtime/prometheus_page.h"
 
-#include "core/broker/metrics.h"
+#include "core/broker/runtime/metrics.h"
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/hex.h"
 #include "core/foundation/base/utf8.h"

@@ -1,4 +1,4 @@
-#include "core/broker/audit/audited_requests.h"
+#include "core/broker/api/audited_requests.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "core/broker/topic_log_config.h"
+#include "core/broker/runtime/topic_log_config.h"
 
 #include <algorithm>
 

@@ -1,10 +1,10 @@
-#include "core/broker/peers/share_router.h"
+#include "core/broker/share/share_router.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "core/broker/coordinators/coordinator_shards.h"
-#include "core/broker/peers/share_requests.h"
+#include "core/broker/share/share_requests.h"
 #include "core/foundation/model/limits.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/topic_name.h"

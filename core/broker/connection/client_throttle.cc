@@ -1,4 +1,4 @@
-#include "core/broker/quotas/client_throttle.h"
+#include "core/broker/connection/client_throttle.h"
 
 #include <algorithm>
 #include <utility>

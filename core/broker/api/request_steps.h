@@ -10,7 +10,7 @@
 
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/parking.h"
+#include "core/broker/runtime/parking.h"
 #include "core/broker/services.h"
 
 namespace ottla {

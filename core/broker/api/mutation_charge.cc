@@ -1,8 +1,8 @@
-#include "core/broker/quotas/mutation_charge.h"
+#include "core/broker/api/mutation_charge.h"
 
 #include <optional>
 
-#include "core/broker/quotas/client_throttle.h"
+#include "core/broker/connection/client_throttle.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/protocol/wire/messages/19_create_topics.h"
 #include "core/protocol/wire/messages/20_delete_topics.h"

@@ -1,12 +1,12 @@
-#include "core/broker/peers/share_requests.h"
+#include "core/broker/share/share_requests.h"
 
 #include <memory>
 #include <utility>
 
 #include "core/broker/coordinators/group_coordinators.h"
-#include "core/broker/metrics.h"
 #include "core/broker/produce/batch_validator.h"
 #include "core/broker/produce/internal_append.h"
+#include "core/broker/runtime/metrics.h"
 #include "core/broker/services.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/topic_name.h"

@@ -1,8 +1,8 @@
-#include "core/broker/auth/password_verifier.h"
+#include "core/broker/connection/password_verifier.h"
 
 #include <utility>
 
-#include "core/broker/auth/sasl_authenticator.h"
+#include "core/broker/connection/sasl_authenticator.h"
 
 namespace ottla {
 namespace {

@@ -1,4 +1,4 @@
-#include "core/broker/auth/sasl_authenticator.h"
+#include "core/broker/connection/sasl_authenticator.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "core/broker/peers/transaction_router.h"
+#include "core/broker/coordinators/transaction_router.h"
 
 #include <algorithm>
 #include <map>
