@@ -9,7 +9,7 @@ import time
 
 import ottla
 import pytest
-from ottla._settings import read_properties
+from ottla._client.settings import read_properties
 
 
 def add_user(cluster, file, *acl_options):

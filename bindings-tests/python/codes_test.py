@@ -1,4 +1,4 @@
-"""Tests that ottla/_error_codes.py matches the library's table of codes. It is a file so that editors and type checkers
+"""Tests that error_codes.py matches the library's table of codes. It is a file so that editors and type checkers
 can read it.
 
 To regenerate it:  make docs-update
@@ -13,7 +13,7 @@ import suite
 from ottla import _native
 from ottla.errors import error_of
 
-PAGE = pathlib.Path(__file__).parents[2] / "python" / "ottla" / "_error_codes.py"
+PAGE = pathlib.Path(__file__).parents[2] / "python" / "ottla" / "_common" / "error_codes.py"
 
 
 HEAD = '''\

@@ -19,7 +19,7 @@ import urllib.request
 import http_proxy
 import ottla
 import pytest
-from ottla._cli import PATH
+from ottla._commands.program import PATH
 
 sys.path.append(str(pathlib.Path(__file__).parents[2] / "cluster/cli/tests"))
 from raw_client import crc32c  # noqa: E402

@@ -7,7 +7,7 @@ import time
 
 import ottla
 import pytest
-from ottla._display import Grid, bar, heights
+from ottla._display.render import Grid, bar, heights
 
 
 @pytest.fixture(scope="module")

@@ -30,11 +30,9 @@ MAIN_METHODS = {
 
 
 def docstrings_with_examples():
+    modules = pkgutil.walk_packages(ottla.__path__, "ottla.")
     # Importing __main__ would run the program.
-    names = [
-        module.name for module in pkgutil.iter_modules(ottla.__path__, "ottla.") if module.name != "ottla.__main__"
-    ]
-    names += [module.name for module in pkgutil.iter_modules(ottla.faults.__path__, "ottla.faults.")]
+    names = [module.name for module in modules if not module.name.startswith(("ottla.__main__", "ottla.sql."))]
     for name in ["ottla", *names, "ottla.sql.rows", "ottla.sql.query", "ottla.sql.aio"]:
         for test in doctest.DocTestFinder().find(importlib.import_module(name), globs={}):
             if test.examples:

@@ -12,8 +12,11 @@ PACKAGE = pathlib.Path(ottla.__file__).parent
 
 def import_graph(package):
     """The modules that each module imports: also inside functions, for type checkers only, and in stubs."""
-    files = {file.stem: file for file in package.iterdir() if file.suffix in (".py", ".pyi")}
-    files |= {f"faults.{file.stem}": file for file in package.glob("faults/_*.py")}
+    files = {
+        ".".join(("ottla", *file.relative_to(package).with_suffix("").parts)).removesuffix(".__init__"): file
+        for file in package.rglob("*.py*")
+        if file.suffix in (".py", ".pyi") and "sql" not in file.relative_to(package).parts
+    }
     graph = {}
     for module, file in files.items():
         names = []
@@ -21,20 +24,19 @@ def import_graph(package):
             if isinstance(node, ast.Import):
                 names += [alias.name for alias in node.names]
             elif isinstance(node, ast.ImportFrom):
-                parent = ".".join(filter(None, ["ottla" if node.level else None, node.module]))
-                names += [f"{parent}.{alias.name}" for alias in node.names]
-        paths = [[*name.split("."), ""] for name in names]
+                folder = ["ottla", *file.relative_to(package).parts][: -node.level]  # empty for an absolute import
+                names += [".".join(filter(None, [*folder, node.module, alias.name])) for alias in node.names]
         graph[module] = {
-            next((candidate for candidate in (".".join(path[1:3]), path[1]) if candidate in files), "__init__")
-            for path in paths
-            if path[0] == "ottla"
+            max((known for known in files if f"{name}.".startswith(f"{known}.")), key=len)
+            for name in names
+            if name.partition(".")[0] == "ottla"
         }
     return graph
 
 
 def test_there_is_no_import_cycle():
     graph = import_graph(PACKAGE)
-    assert "connection" in graph["cluster"]
+    assert "ottla.connection" in graph["ottla.cluster"]
     graphlib.TopologicalSorter(graph).prepare()  # its CycleError lists the cycle
 
 
@@ -58,11 +60,12 @@ def test_a_cycle_is_found_however_it_is_written(tmp_path, text):
 
 
 def test_only_these_modules_are_public():
-    public = {module for module in import_graph(PACKAGE) if not module.startswith(("_", "faults._"))}
+    public = {file.stem for file in PACKAGE.glob("[a-z]*.py")}
     assert public == {"aio", "cluster", "connection", "errors", "plot", "pytest_plugin", "simulation", "testcontainers"}
+    assert {file.parent.name for file in PACKAGE.glob("[a-z]*/__init__.py")} == {"faults", "sql"}
 
 
 def test_importing_the_package_loads_no_slow_module(script):
     slow = {"asyncio", "concurrent.futures", "matplotlib", "multiprocessing", "pytest"}
-    slow |= {"google.protobuf", "ottla._typed", "pydantic"}
+    slow |= {"google.protobuf", "ottla._serialization.typed", "pydantic"}
     assert script(f"import sys, ottla.plot; print(sorted({slow} & set(sys.modules)))").line() == "[]"

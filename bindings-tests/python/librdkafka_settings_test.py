@@ -7,8 +7,8 @@ import hashlib
 import ottla
 import pytest
 from helpers import SECONDS
-from ottla._librdkafka import translate
-from ottla._settings import read_properties
+from ottla._client.librdkafka import translate
+from ottla._client.settings import read_properties
 
 
 def test_the_names_of_librdkafka_have_their_effect(servers, name, caplog):

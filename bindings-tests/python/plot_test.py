@@ -4,7 +4,7 @@ import datetime
 
 import ottla
 import pytest
-from ottla._plots import COLOURS, GREY, RED
+from ottla._display.plots import COLOURS, GREY, RED
 
 pytestmark = pytest.mark.usefixtures("pyplot")
 

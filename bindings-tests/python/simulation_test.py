@@ -9,7 +9,7 @@ import sys
 import ottla
 import pytest
 from helpers import ROOT
-from ottla import _sim_command
+from ottla._commands import sim as sim_command
 
 
 def begin(**writing):
@@ -243,7 +243,7 @@ def shell(command, lines=None, code=0):
 @pytest.mark.slow
 def test_the_examples_of_the_commands_docstring_print_a_line_for_each_event():
     dies, explained, run = (
-        shell(line.split("   ")[0]) for line in re.findall(r"^    (ottla sim .*)", _sim_command.__doc__, re.M)
+        shell(line.split("   ")[0]) for line in re.findall(r"^    (ottla sim .*)", sim_command.__doc__, re.M)
     )
     assert re.search(r"^> kill leader=orders\n +60\.000 .* is killed$", dies, re.M) and "> lost\n0 rows" in dies
     assert "The high watermark is at" in explained

@@ -119,7 +119,9 @@ def test_the_rows_of_a_table_are_encoded_by_the_schema(kafka, name):
 
 def native_rows(monkeypatch):
     """From now on, a row that passes through Python is an error."""
-    monkeypatch.setattr("ottla._typed.TypedSerde.encode", lambda *_: pytest.fail("a row passes through Python"))
+    monkeypatch.setattr(
+        "ottla._serialization.typed.TypedSerde.encode", lambda *_: pytest.fail("a row passes through Python")
+    )
 
 
 WIDE = """from (values

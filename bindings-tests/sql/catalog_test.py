@@ -5,8 +5,8 @@ import contextlib
 import dataclasses
 
 import ottla
-from ottla.sql.catalog import TOPIC, Catalog, Definition
 from ottla.sql.model import Column, Options, Relation, Select
+from ottla.sql.runtime.catalog import TOPIC, Catalog, Definition
 
 ORDERS = Relation("Orders", "stream", "orders", (Column("id", "BIGINT"),), key=("id",))
 COPY = Definition(

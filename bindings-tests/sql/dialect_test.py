@@ -8,9 +8,10 @@ import re
 import duckdb
 import pytest
 from ottla import SqlError
-from ottla.sql import database, dialect, functions, ksql, options
+from ottla.sql import database, functions
+from ottla.sql.dialects import ksql, options, parser
 from ottla.sql.model import SECOND, Column, Options, Relation
-from ottla.sql.plan import plan_query
+from ottla.sql.planning.plan import plan_query
 
 PUBLIC = functions.MACROS.keys() - functions.INTERNAL
 RELATIONS = {
@@ -38,7 +39,7 @@ def db():
 
 
 def one(text):
-    (statement,) = dialect.parse(text)
+    (statement,) = parser.parse(text)
     return statement
 
 
@@ -54,23 +55,23 @@ def rows(db, text):
 @pytest.mark.parametrize(
     ("text", "kind", "fields"),
     [
-        ("drop stream s", dialect.Drop, ("s", "stream", False, False)),
-        ('DROP TABLE IF EXISTS "a""b" DELETE TOPIC', dialect.Drop, ('a"b', "table", True, True)),
-        ("list all topics extended", dialect.Show, ("topics", True)),
-        ("SHOW QUERIES", dialect.Show, ("queries", False)),
-        ("DESCRIBE `my-topic` EXTENDED", dialect.Describe, ("my-topic", True)),
-        ("DESCRIBE EXTENDED s", dialect.Describe, ("s", True)),
-        ("DESCRIBE extended", dialect.Describe, ("extended", False)),
-        ("EXPLAIN Spent", dialect.Explain, ("Spent",)),
-        ("PAUSE q", dialect.Control, ("pause", "q")),
-        ("RESUME ALL", dialect.Control, ("resume", None)),
-        ('TERMINATE "all"', dialect.Control, ("terminate", "all")),
-        ("SET 'auto.offset.reset'='LATEST'", dialect.Set, ("auto.offset.reset", "latest")),
-        ("UNSET 'auto.offset.reset'", dialect.Set, ("auto.offset.reset", None)),
-        ("set Dialect = 'ksqlDB'", dialect.Set, ("dialect", "ksqldb")),
-        ("SET 'cache.max.bytes.buffering' = '0'", dialect.Set, ("cache.max.bytes.buffering", "0")),
-        ("PRINT my-topic FROM BEGINNING INTERVAL 2 LIMIT 3", dialect.Print, ("my-topic", True, 2, 3)),
-        ("PRINT 'Orders'", dialect.Print, ("Orders", False, 1, None)),
+        ("drop stream s", parser.Drop, ("s", "stream", False, False)),
+        ('DROP TABLE IF EXISTS "a""b" DELETE TOPIC', parser.Drop, ('a"b', "table", True, True)),
+        ("list all topics extended", parser.Show, ("topics", True)),
+        ("SHOW QUERIES", parser.Show, ("queries", False)),
+        ("DESCRIBE `my-topic` EXTENDED", parser.Describe, ("my-topic", True)),
+        ("DESCRIBE EXTENDED s", parser.Describe, ("s", True)),
+        ("DESCRIBE extended", parser.Describe, ("extended", False)),
+        ("EXPLAIN Spent", parser.Explain, ("Spent",)),
+        ("PAUSE q", parser.Control, ("pause", "q")),
+        ("RESUME ALL", parser.Control, ("resume", None)),
+        ('TERMINATE "all"', parser.Control, ("terminate", "all")),
+        ("SET 'auto.offset.reset'='LATEST'", parser.Set, ("auto.offset.reset", "latest")),
+        ("UNSET 'auto.offset.reset'", parser.Set, ("auto.offset.reset", None)),
+        ("set Dialect = 'ksqlDB'", parser.Set, ("dialect", "ksqldb")),
+        ("SET 'cache.max.bytes.buffering' = '0'", parser.Set, ("cache.max.bytes.buffering", "0")),
+        ("PRINT my-topic FROM BEGINNING INTERVAL 2 LIMIT 3", parser.Print, ("my-topic", True, 2, 3)),
+        ("PRINT 'Orders'", parser.Print, ("Orders", False, 1, None)),
     ],
 )
 def test_simple_statements(text, kind, fields):
@@ -80,16 +81,16 @@ def test_simple_statements(text, kind, fields):
 def test_a_script_is_split_only_outside_quotes_and_comments():
     parts = ["SELECT 'é;', \"ü;\", `ö;` /* ; /* ; */ ; */ -- ;\n, $a$;$a$, e'\\';'", "SHOW\u00a0TOPICS"]
     script = f";{parts[0]};; -- the end;\n{parts[1]}"
-    assert dialect.split(script) == [statement.text for statement in dialect.parse(script)] == parts
+    assert parser.split(script) == [statement.text for statement in parser.parse(script)] == parts
     assert [
-        end for end in range(len(script) + 1) if script[:end].endswith(";") and dialect.is_complete(script[:end])
+        end for end in range(len(script) + 1) if script[:end].endswith(";") and parser.is_complete(script[:end])
     ] == [
         1,
         len(parts[0]) + 2,
         len(parts[0]) + 3,
         script.index("\nSHOW"),
     ]
-    assert dialect.parse(" -- nothing") == []
+    assert parser.parse(" -- nothing") == []
 
 
 def test_a_declaration_becomes_a_relation():
@@ -406,9 +407,9 @@ REFUSED_LATER = {
 
 
 def resolve(statement):
-    if isinstance(statement, dialect.Create) and not statement.query:
+    if isinstance(statement, parser.Create) and not statement.query:
         statement.relation()
-    query = statement if isinstance(statement, dialect.Query) else getattr(statement, "query", None)
+    query = statement if isinstance(statement, parser.Query) else getattr(statement, "query", None)
     return query and query.select(RELATIONS.get)
 
 
@@ -416,7 +417,7 @@ def resolve(statement):
 def test_a_refusal_names_the_place_and_what_would_be_right(marked):
     script = f"SELECT 'ü€'; -- ß\n{marked}" if marked in REFUSED else marked
     with pytest.raises(SqlError, match={**REFUSED, **REFUSED_LATER}[marked]) as raised:
-        resolve(dialect.parse(script.replace("^", ""))[-1])
+        resolve(parser.parse(script.replace("^", ""))[-1])
     assert raised.value.position == script.index("^")
 
 
@@ -430,7 +431,7 @@ def test_a_damaged_statement_raises_nothing_but_sql_error():
         at = chance.randrange(len(text))
         text[at : at + chance.randrange(4)] = chance.sample(words, chance.randrange(2))
         try:
-            for statement in dialect.parse(" ".join(text)):
+            for statement in parser.parse(" ".join(text)):
                 resolve(statement)
         except SqlError as error:
             assert error.position is None or 0 <= error.position <= len(error.args[1])

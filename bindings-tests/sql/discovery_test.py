@@ -7,8 +7,8 @@ import json
 import ottla
 import pytest
 from ottla.sql import database
-from ottla.sql.decoding import Decoder
-from ottla.sql.discovery import discover
+from ottla.sql.serialization.decoding import Decoder
+from ottla.sql.serialization.discovery import discover
 
 
 def columns_of(kafka, *values: str | bytes, name="t") -> dict[str, str]:

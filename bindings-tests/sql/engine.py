@@ -7,8 +7,8 @@ import json
 import duckdb
 from ottla.sql.database import quote
 from ottla.sql.model import SECOND, Column, Options, Relation, Select
-from ottla.sql.pipeline import Pipeline
-from ottla.sql.plan import plan_query
+from ottla.sql.planning.plan import plan_query
+from ottla.sql.runtime.pipeline import Pipeline
 
 START = 1_700_000_040_000  # milliseconds, a whole minute
 END_OF_TIME = 4_000_000_000 * SECOND

@@ -20,7 +20,7 @@ import ottla
 import pytest
 from flink_cases import DECLARATIONS, QUERIES, statement
 from ottla.sql import flink
-from ottla.sql.catalog import Catalog
+from ottla.sql.runtime.catalog import Catalog
 
 ROOT = pathlib.Path(__file__).parents[2]
 sys.path.append(str(ROOT / "bindings-tests" / "kafka"))

@@ -11,8 +11,9 @@ import ottla
 import pytest
 import suite
 from flink_cases import DECLARATIONS, QUERIES, statement
-from ottla.sql import flink, flink_expressions
-from ottla.sql.catalog import Catalog
+from ottla.sql import flink
+from ottla.sql.flink import expressions
+from ottla.sql.runtime.catalog import Catalog
 
 pytestmark = pytest.mark.thorough
 
@@ -51,14 +52,14 @@ def test_a_script_is_the_one_that_ran_on_flink(declared, name, monkeypatch):
             return super().__getitem__(signature)
 
     if table := {"functions": "FUNCTIONS", "aggregates": "AGGREGATES"}.get(name):
-        monkeypatch.setattr(flink_expressions, table, Watched(getattr(flink_expressions, table)))
+        monkeypatch.setattr(expressions, table, Watched(getattr(expressions, table)))
     text, path = script(define(declared, statement(name))) + "\n", GOLDEN / f"{name}.sql"
     if name not in ("spent", "placed"):  # the other declarations say nothing new
         text = text[text.index("INSERT INTO") :]
     if suite.options.update:
         path.write_text(text, encoding="utf-8")
     assert text == path.read_text(encoding="utf-8")
-    assert not table or used == set(getattr(flink_expressions, table)), "each listed function needs a case"
+    assert not table or used == set(getattr(expressions, table)), "each listed function needs a case"
 
 
 REFUSED = {

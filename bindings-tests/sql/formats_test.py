@@ -12,9 +12,10 @@ import duckdb
 import pytest
 import suite
 from ottla.errors import SqlError
-from ottla.sql import database, formats
-from ottla.sql.decoding import Decoder
+from ottla.sql import database
 from ottla.sql.model import KEY_BYTES, PSEUDOCOLUMNS, Column, Relation
+from ottla.sql.serialization import formats
+from ottla.sql.serialization.decoding import Decoder
 
 ROUNDS = suite.count(6, 100)
 STAMPS = ["2026-01-31 12:00:00", "1969-12-31 23:59:59", "infinity", "-infinity"]

@@ -6,8 +6,10 @@ import warnings
 
 import ottla
 import pytest
-from ottla.sql import database, dialect, worker
+from ottla.sql import database
+from ottla.sql.dialects import parser
 from ottla.sql.model import Column, Relation
+from ottla.sql.runtime import worker
 
 pytestmark = pytest.mark.thorough
 
@@ -338,7 +340,7 @@ REFUSED = {
 def translated(text):
     types = {"I": "INTEGER", "B": "BIGINT", "X": "DOUBLE", "D": "DECIMAL(4,2)", "S": "VARCHAR", "N": "INTEGER"}
     relation = Relation("S", "stream", "s", tuple(Column(*item) for item in types.items()), dialect="ksqldb")
-    (statement,) = dialect.parse(text, "ksqldb")
+    (statement,) = parser.parse(text, "ksqldb")
     return getattr(statement, "query", statement).select(lambda name: relation).sql
 
 

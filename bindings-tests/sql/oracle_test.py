@@ -14,7 +14,7 @@ import pytest
 import suite
 from engine import GRACE, START, Batch, Record
 from ottla.sql import database
-from ottla.sql.watermarks import NEVER
+from ottla.sql.runtime.watermarks import NEVER
 from random_queries import Queries
 
 pytestmark = [pytest.mark.thorough, pytest.mark.not_sanitized("it is slow there, and formats_test.py runs the decoder")]

@@ -7,8 +7,8 @@ import engine
 import pytest
 from engine import START
 from ottla.sql.model import SECOND, Column
-from ottla.sql.pipeline import Paused
-from ottla.sql.watermarks import NEVER, Watermarks, thinned
+from ottla.sql.runtime.pipeline import Paused
+from ottla.sql.runtime.watermarks import NEVER, Watermarks, thinned
 
 pytestmark = pytest.mark.not_sanitized("it is slow there, and formats_test.py runs the decoder")
 

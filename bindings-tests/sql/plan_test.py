@@ -5,7 +5,7 @@ import ottla
 import pytest
 from ottla.sql import database
 from ottla.sql.model import Select
-from ottla.sql.plan import batch_query
+from ottla.sql.planning.plan import batch_query
 
 pytestmark = pytest.mark.not_sanitized("it runs DuckDB and none of our C++")
 

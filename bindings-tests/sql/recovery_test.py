@@ -8,9 +8,9 @@ import time
 import ottla
 import pytest
 import suite
-from ottla.sql import feed, snapshot, task
-from ottla.sql.pipeline import Pipeline
-from ottla.sql.worker import LocalWorker
+from ottla.sql.runtime import feed, snapshot, task
+from ottla.sql.runtime.pipeline import Pipeline
+from ottla.sql.runtime.worker import LocalWorker
 from shop import SECONDS, Shop, definition_of, state_keys, stream, table, until
 
 pytestmark = pytest.mark.thorough

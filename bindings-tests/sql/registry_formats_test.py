@@ -10,10 +10,12 @@ import json
 import duckdb
 import ottla
 import pytest
-from ottla.sql import database, formats, worker
-from ottla.sql.decoding import Decoder
-from ottla.sql.discovery import discover
+from ottla.sql import database
 from ottla.sql.model import Column, Relation
+from ottla.sql.runtime import worker
+from ottla.sql.serialization import formats
+from ottla.sql.serialization.decoding import Decoder
+from ottla.sql.serialization.discovery import discover
 
 VALUES = {
     "BOOLEAN": "true",

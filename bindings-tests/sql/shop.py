@@ -7,8 +7,9 @@ import threading
 import time
 
 import ottla
-from ottla.sql import database, snapshot
-from ottla.sql.catalog import Catalog
+from ottla.sql import database
+from ottla.sql.runtime import snapshot
+from ottla.sql.runtime.catalog import Catalog
 
 SECONDS = 60
 PARTITIONS = 3

@@ -264,7 +264,7 @@ def test_a_wrong_command_line_is_explained(arguments, code, text):
 
 
 def test_without_duckdb_it_says_how_to_get_it():
-    program = "import sys, ottla._cli; sys.modules['duckdb'] = None; ottla._cli.main()"
+    program = "import sys, ottla._commands.program; sys.modules['duckdb'] = None; ottla._commands.program.main()"
     done = subprocess.run([sys.executable, "-c", program, "sql"], capture_output=True, text=True, timeout=SECONDS)
     assert (done.returncode, done.stderr) == (1, "ottla: SQL needs DuckDB: pip install 'ottla[sql]'\n")
 
@@ -316,8 +316,8 @@ def test_the_prompt_warns_of_all_dead_letters_and_a_script_of_those_that_it_miss
 def test_ctrl_c_inside_a_finalizer_is_not_lost():
     program = """
 import signal, sys, time, weakref
-from ottla import _sql_command
-sys.unraisablehook = _sql_command._repeat_interrupt
+from ottla._commands import sql
+sys.unraisablehook = sql._repeat_interrupt
 try:
     weakref.finalize(set(), signal.raise_signal, signal.SIGINT)
     time.sleep(30)

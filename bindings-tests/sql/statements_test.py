@@ -11,8 +11,8 @@ import warnings
 
 import ottla
 import pytest
-from ottla.sql import worker
-from ottla.sql.catalog import Catalog
+from ottla.sql.runtime import worker
+from ottla.sql.runtime.catalog import Catalog
 from shop import until
 
 ORDERS = """

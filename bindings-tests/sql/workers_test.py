@@ -16,9 +16,9 @@ import time
 import ottla
 import pytest
 import suite
-from ottla.sql import snapshot
-from ottla.sql.catalog import Catalog
-from ottla.sql.worker import Worker
+from ottla.sql.runtime import snapshot
+from ottla.sql.runtime.catalog import Catalog
+from ottla.sql.runtime.worker import Worker
 from shop import SECONDS, Shop, state_keys, stream, until
 
 sys.path.append(str(pathlib.Path(__file__).parents[1] / "kafka"))
@@ -33,12 +33,12 @@ TAKE_OVER_SECONDS = suite.stress(30, 10)
 
 WORKER = """
 import logging, sys, ottla
-from ottla.sql.worker import Worker
+from ottla.sql.runtime.worker import Worker
 logging.basicConfig(level=logging.INFO, format="%(asctime)s %(process)d %(levelname)s %(message)s")
 with ottla.connect(sys.argv[1], timeout=0, settings=dict(one.split("=") for one in sys.argv[2:])) as kafka:
     Worker(kafka).run()
 """
-EAGER_WORKER = f"import ottla.sql.task; ottla.sql.task._SNAPSHOT_AGE_SECONDS_MAX = 0.3{WORKER}"
+EAGER_WORKER = f"import ottla.sql.runtime.task; ottla.sql.runtime.task._SNAPSHOT_AGE_SECONDS_MAX = 0.3{WORKER}"
 SHORT_SESSION = "session.timeout.ms=1500", "heartbeat.interval.ms=200"
 
 

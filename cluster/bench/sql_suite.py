@@ -17,9 +17,10 @@ import measure
 import ottla
 import peers
 import sql_report
-from ottla.sql import database, flink, snapshot
-from ottla.sql.catalog import Catalog
-from ottla.sql.worker import WORKERS
+from ottla.sql import database, flink
+from ottla.sql.runtime import snapshot
+from ottla.sql.runtime.catalog import Catalog
+from ottla.sql.runtime.worker import WORKERS
 from peers import PATIENCE_SECONDS, BenchError, wait_for
 from targets import attempt
 

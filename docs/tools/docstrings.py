@@ -51,7 +51,7 @@ def copied(member, docstring):
 
 
 def as_at_run_time(member):
-    """Undoes what `_sync.py` does: a `blocking` method is no coroutine, and `ottla.aio` wraps methods of others."""
+    """Undoes what `_common/sync.py` does: a `blocking` method is no coroutine, and `ottla.aio` wraps other methods."""
     wrapper = member.is_attribute and isinstance(member.value, griffe.ExprCall) and str(member.value.function)
     if wrapper in ("awaited", "delegated"):
         method = final(member.modules_collection[member.value.arguments[0].canonical_path])

@@ -14,26 +14,26 @@ examples of its classes, `kafka` is a connection to an empty cluster.
 from typing import TYPE_CHECKING as _TYPE_CHECKING
 from typing import Any as _Any
 
-from ottla._admin import Admin
-from ottla._arrow import RecordBatch, Records
-from ottla._console import Console
-from ottla._consumer import Consumer, Consumption
-from ottla._copies import Archive, Copier, Mirror
-from ottla._error_codes import ErrorCode
-from ottla._group import Group, GroupMember, GroupProgress
+from ottla._client.admin import Admin
+from ottla._client.arrow import RecordBatch, Records
+from ottla._client.consumer import Consumer, Consumption
+from ottla._client.group import Group, GroupMember, GroupProgress
+from ottla._client.producer import Delivery, RecordMetadata
+from ottla._client.queue import Job, Queue
+from ottla._client.range import Range
+from ottla._client.record import Record
+from ottla._client.settings import SettingValue
+from ottla._client.subject import Subject
+from ottla._client.topic import PartitionState, Topic
+from ottla._client.transactions import Transaction, TransactionalProducer
+from ottla._cluster.console import Console
+from ottla._cluster.copies import Archive, Copier, Mirror
+from ottla._common.error_codes import ErrorCode
+from ottla._display.table import Table
 from ottla._native import version as _version
-from ottla._producer import Delivery, RecordMetadata
-from ottla._pydantic import Json
-from ottla._queue import Job, Queue
-from ottla._range import Range
-from ottla._record import Record
-from ottla._schema import Avro, Schema, SchemaReference
-from ottla._settings import SettingValue
+from ottla._serialization.pydantic_values import Json
+from ottla._serialization.schema import Avro, Schema, SchemaReference
 from ottla._sql import register_magic as _register_magic
-from ottla._subject import Subject
-from ottla._table import Table
-from ottla._topic import PartitionState, Topic
-from ottla._transactions import Transaction, TransactionalProducer
 from ottla.cluster import Cluster, LogCallback, Node
 from ottla.connection import Connection, connect
 from ottla.errors import (

@@ -1,3 +1,3 @@
-from ottla._cli import main
+from ottla._commands.program import main
 
 main()

@@ -24,22 +24,31 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Itera
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, overload
 
-from ottla import _admin, _consumer, _group, _producer, _queue, _range, _sql, _subject, _topic, _transactions
-from ottla._base_connection import Flushable
-from ottla._display import Displayable, Page
-from ottla._error_codes import ErrorCode
-from ottla._event_loop import LoopConnection, LoopTransactionalProducer
-from ottla._hints import AttributeHints, keyword_hints
-from ottla._own_sends import OwnSends
-from ottla._producer import SLOW_CLOSE_SECONDS, RecordMetadata, Report, Unsent, timed_out, warn_of_slow_close
-from ottla._queue import BaseJob, Outcome, QueueOptions
-from ottla._range import Position
-from ottla._record import Record
-from ottla._serdes import SerdePair, SerdeSpec
-from ottla._settings import SettingValue, client_settings
-from ottla._sync import awaited, delegated
-from ottla._topic import Headers
-from ottla._validation import NamedTopic, TopicOrName, check_int, check_name
+from ottla import _sql
+from ottla._client import admin as _admin
+from ottla._client import consumer as _consumer
+from ottla._client import group as _group
+from ottla._client import producer as _producer
+from ottla._client import queue as _queue
+from ottla._client import range as _range
+from ottla._client import subject as _subject
+from ottla._client import topic as _topic
+from ottla._client import transactions as _transactions
+from ottla._client.base_connection import Flushable
+from ottla._client.event_loop import LoopConnection, LoopTransactionalProducer
+from ottla._client.own_sends import OwnSends
+from ottla._client.producer import SLOW_CLOSE_SECONDS, RecordMetadata, Report, Unsent, timed_out, warn_of_slow_close
+from ottla._client.queue import BaseJob, Outcome, QueueOptions
+from ottla._client.range import Position
+from ottla._client.record import Record
+from ottla._client.settings import SettingValue, client_settings
+from ottla._client.topic import Headers
+from ottla._common.error_codes import ErrorCode
+from ottla._common.hints import AttributeHints, keyword_hints
+from ottla._common.sync import awaited, delegated
+from ottla._common.validation import NamedTopic, TopicOrName, check_int, check_name
+from ottla._display.render import Displayable, Page
+from ottla._serialization.serdes import SerdePair, SerdeSpec
 from ottla.connection import ClientApi
 from ottla.errors import Error
 

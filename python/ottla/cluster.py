@@ -16,16 +16,16 @@ from types import TracebackType
 from typing import Any
 
 from ottla import _native
-from ottla._base_connection import close_connections
-from ottla._console import Console
-from ottla._copies import Archive
-from ottla._display import Displayable, Page, count
-from ottla._error_codes import ErrorCode
-from ottla._reset import delete_subjects, delete_topics_and_groups
-from ottla._settings import SettingValue, is_only_for_clients, pairs_of
-from ottla._summaries import cluster_page
-from ottla._sync import run_blocking
-from ottla._validation import NamedTopic, TopicOrName, check_int, milliseconds, topic_name
+from ottla._client.base_connection import close_connections
+from ottla._client.settings import SettingValue, is_only_for_clients, pairs_of
+from ottla._client.summaries import cluster_page
+from ottla._cluster.console import Console
+from ottla._cluster.copies import Archive
+from ottla._cluster.reset import delete_subjects, delete_topics_and_groups
+from ottla._common.error_codes import ErrorCode
+from ottla._common.sync import run_blocking
+from ottla._common.validation import NamedTopic, TopicOrName, check_int, milliseconds, topic_name
+from ottla._display.render import Displayable, Page, count
 from ottla.connection import ClientApi, Connection, connect
 from ottla.errors import Error, InUseError
 from ottla.faults._base import Fault, Node, Seconds

@@ -10,20 +10,20 @@ from types import TracebackType
 from typing import Any, Literal, TypeVar, overload
 
 from ottla import _sql
-from ottla._admin import Admin
-from ottla._base_connection import BaseConnection
-from ottla._consumer import Consumer
-from ottla._display import Displayable, Page
-from ottla._group import Group
-from ottla._hints import AttributeHints, keyword_hints
-from ottla._serdes import SerdePair, SerdeSpec
-from ottla._settings import SettingValue, changes_of, client_settings
-from ottla._subject import Subject
-from ottla._summaries import cluster_page
-from ottla._sync import blocking, run_blocking
-from ottla._topic import Topic
-from ottla._transactions import TransactionalProducer
-from ottla._validation import NamedTopic, TopicOrName, check_int, milliseconds, topic_name
+from ottla._client.admin import Admin
+from ottla._client.base_connection import BaseConnection
+from ottla._client.consumer import Consumer
+from ottla._client.group import Group
+from ottla._client.settings import SettingValue, changes_of, client_settings
+from ottla._client.subject import Subject
+from ottla._client.summaries import cluster_page
+from ottla._client.topic import Topic
+from ottla._client.transactions import TransactionalProducer
+from ottla._common.hints import AttributeHints, keyword_hints
+from ottla._common.sync import blocking, run_blocking
+from ottla._common.validation import NamedTopic, TopicOrName, check_int, milliseconds, topic_name
+from ottla._display.render import Displayable, Page
+from ottla._serialization.serdes import SerdePair, SerdeSpec
 from ottla.errors import Error
 
 __all__ = ["Connection", "connect"]

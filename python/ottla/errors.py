@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from ottla import _native
-from ottla._error_codes import ErrorCode
+from ottla._common.error_codes import ErrorCode
 
 __all__ = [
     "ClosedError",

@@ -17,10 +17,10 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple, TypeVar
 
-from ottla._plots import BOXES_MAX, COLOURS, DARK_GREY, GREY, RED, label_rows, legend_below, matplotlib, panels
-from ottla._record import Record
-from ottla._table import Table
-from ottla._topic import Topic
+from ottla._client.record import Record
+from ottla._client.topic import Topic
+from ottla._display.plots import BOXES_MAX, COLOURS, DARK_GREY, GREY, RED, label_rows, legend_below, matplotlib, panels
+from ottla._display.table import Table
 
 __all__ = ["group", "jobs", "late_records", "offsets", "replicas", "runs", "schema_ids", "segment"]
 

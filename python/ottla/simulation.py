@@ -7,9 +7,9 @@ from types import TracebackType
 from typing import Any, Literal
 
 from ottla import _native
-from ottla._console import Console
-from ottla._settings import SettingValue, pairs_of
-from ottla._table import Table
+from ottla._client.settings import SettingValue, pairs_of
+from ottla._cluster.console import Console
+from ottla._display.table import Table
 
 __all__ = ["Reader", "SimulatedFault", "SimulatedNode", "Simulation", "Worker", "Writer"]
 

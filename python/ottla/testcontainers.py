@@ -11,7 +11,7 @@ import weakref
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ottla._validation import TopicOrName
+from ottla._common.validation import TopicOrName
 from ottla.cluster import Cluster
 from ottla.errors import Error
 

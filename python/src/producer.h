@@ -1,4 +1,4 @@
-// Sends records for ottla/_producer.py, and dispatches their results.
+// Sends records for ottla/_client/producer.py, and dispatches their results.
 #pragma once
 
 #include <pybind11/pybind11.h>

@@ -1,5 +1,5 @@
 // The streams, tables and continuous queries of a cluster. Workers keep them in a compacted topic, as JSON
-// (python/ottla/sql/catalog.py).
+// (python/ottla/sql/runtime/catalog.py).
 #include <map>
 
 #include "cluster/server/console/api.h"

@@ -12,9 +12,9 @@ from types import TracebackType
 from typing import Any, TypeVar, Union
 
 from ottla import _native
-from ottla._error_codes import ErrorCode
-from ottla._group import Group
-from ottla._validation import NamedTopic
+from ottla._client.group import Group
+from ottla._common.error_codes import ErrorCode
+from ottla._common.validation import NamedTopic
 from ottla.errors import Error, TimedOutError
 
 Seconds = Union[float, datetime.timedelta]

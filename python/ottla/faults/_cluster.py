@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any
 from ottla.faults._base import Fault, FaultApi, Node, Seconds, duration_ms
 
 if TYPE_CHECKING:
-    from ottla._group import Group
-    from ottla._validation import TopicOrName
+    from ottla._client.group import Group
+    from ottla._common.validation import TopicOrName
 
 
 class ClusterFaults(FaultApi):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import datetime
 from typing import Any
 
-from ottla._display import Grid, printable
+from ottla._display.render import Grid, printable
 
 _ROWS_MAX = 60
 

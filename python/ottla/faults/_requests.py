@@ -11,13 +11,13 @@ from collections.abc import Iterable
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Literal
 
-from ottla._display import Displayable, Grid, Page, count, printable
-from ottla._range import _library
+from ottla._client.range import _library
+from ottla._display.render import Displayable, Grid, Page, count, printable
 from ottla.faults._base import Fault, FaultApi, Node, Seconds, duration_ms
 
 if TYPE_CHECKING:
-    from ottla._group import Group
-    from ottla._validation import TopicOrName
+    from ottla._client.group import Group
+    from ottla._common.validation import TopicOrName
 
 
 @functools.cache

@@ -10,11 +10,11 @@ import threading
 from collections.abc import AsyncIterator, Callable, Mapping
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ottla._base_connection import BaseConnection
+from ottla._client.base_connection import BaseConnection
 from ottla._sql import Parameters
 from ottla.sql import pull, query
-from ottla.sql.feed import POLL_SECONDS
 from ottla.sql.query import Row, Rows, Status
+from ottla.sql.runtime.feed import POLL_SECONDS
 from ottla.sql.session import Session
 
 if TYPE_CHECKING:

@@ -7,10 +7,12 @@ from collections.abc import Sequence
 from typing import Any
 
 from ottla.errors import SqlError
-from ottla.sql import database, formats, ksql_select, tokens
+from ottla.sql import database
 from ottla.sql.database import literal, quote
+from ottla.sql.dialects import ksql_select, tokens
+from ottla.sql.dialects.options import suggest
 from ottla.sql.model import KEY_BYTES, Column, Relation, Select
-from ottla.sql.options import suggest
+from ottla.sql.serialization import formats
 
 _PSEUDOCOLUMNS = {"rowtime": "TIMESTAMP_MS", "rowkey": "VARCHAR"}  # those that can be given
 _NESTED = ("list", "array", "struct", "tuple", "map", "union")

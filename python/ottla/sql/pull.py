@@ -14,17 +14,18 @@ from typing import Any
 
 import duckdb
 
-from ottla._display import count, printable
-from ottla._error_codes import ErrorCode
-from ottla._sync import run_blocking
+from ottla._common.error_codes import ErrorCode
+from ottla._common.sync import run_blocking
+from ottla._display.render import count, printable
 from ottla.errors import ClosedError, TimedOutError
-from ottla.sql import database, formats
+from ottla.sql import database
 from ottla.sql.database import quote
-from ottla.sql.decoding import Decoder
-from ottla.sql.feed import Link, topic_settings
 from ottla.sql.model import KEY_BYTES, Relation
 from ottla.sql.rows import Rows, Store
 from ottla.sql.rules.source import ARRIVAL
+from ottla.sql.runtime.feed import Link, topic_settings
+from ottla.sql.serialization import formats
+from ottla.sql.serialization.decoding import Decoder
 
 COPIES_MAX = 16
 COPIED_ROWS_MAX = 5_000_000  # in all copies, between two queries

@@ -18,19 +18,20 @@ import weakref
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
-from ottla._clock import monotonic
-from ottla._display import ROWS_MAX, Displayable, Grid, Page, count
-from ottla._error_codes import ErrorCode
+from ottla._common.clock import monotonic
+from ottla._common.error_codes import ErrorCode
+from ottla._display.render import ROWS_MAX, Displayable, Grid, Page, count
 from ottla.errors import ClosedError, Error, SqlError
-from ottla.sql import database, worker
-from ottla.sql.catalog import Definition
+from ottla.sql import database
 from ottla.sql.database import quote
-from ottla.sql.feed import POLL_SECONDS, Feed, Link, Offsets
-from ottla.sql.pipeline import Paused
-from ottla.sql.plan import Plan
+from ottla.sql.planning.plan import Plan
 from ottla.sql.pull import warn_of_records
 from ottla.sql.rows import Arrow, Message, Row, Rows, Store
-from ottla.sql.task import dead_letter_topic
+from ottla.sql.runtime import worker
+from ottla.sql.runtime.catalog import Definition
+from ottla.sql.runtime.feed import POLL_SECONDS, Feed, Link, Offsets
+from ottla.sql.runtime.pipeline import Paused
+from ottla.sql.runtime.task import dead_letter_topic
 
 if TYPE_CHECKING:
     from ottla.sql.flink import Job

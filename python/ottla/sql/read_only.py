@@ -12,14 +12,15 @@ import re
 import duckdb
 
 from ottla.errors import SqlError
-from ottla.sql import database, dialect, syntax, tokens
-from ottla.sql.batch import WINDOWS, Lookup, source_name
+from ottla.sql import database, syntax
+from ottla.sql.dialects import parser, tokens
 from ottla.sql.model import Select
-from ottla.sql.planner import TABLE_FUNCTIONS
+from ottla.sql.planning.batch import WINDOWS, Lookup, source_name
+from ottla.sql.planning.planner import TABLE_FUNCTIONS
 from ottla.sql.syntax import Node
 
 _REFUSAL = "this connection may only read topics"
-_VERBS = (*dialect.QUERY_STARTS, "SHOW", "LIST", "DESCRIBE", "PRINT")
+_VERBS = (*parser.QUERY_STARTS, "SHOW", "LIST", "DESCRIBE", "PRINT")
 _QUERY_NODES = ("SELECT_NODE", "SET_OPERATION_NODE", "RECURSIVE_CTE_NODE")  # WITH also takes DELETE, COPY and others
 _LIMITS = ("memory_limit", "state_max")
 _SYSTEM_FUNCTIONS = re.compile(
@@ -40,7 +41,7 @@ def check_verbs(text: str) -> None:
             raise SqlError(f"{_REFUSAL}, with SELECT, SHOW, DESCRIBE, EXPLAIN and PRINT", text, verb.at)
 
 
-def check_query(query: dialect.Query, lookup: Lookup) -> None:
+def check_query(query: parser.Query, lookup: Lookup) -> None:
     for name in _LIMITS:
         if name in query.given:
             raise SqlError(f"{_REFUSAL}, and cannot set {name}")

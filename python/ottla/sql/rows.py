@@ -15,8 +15,8 @@ from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
 from typing import Any, ClassVar
 
 from ottla import _native
-from ottla._display import CELL_MAX, ROWS_MAX, Displayable, Grid, Page, count, printable
-from ottla._range import _library, pandas_frame
+from ottla._client.range import _library, pandas_frame
+from ottla._display.render import CELL_MAX, ROWS_MAX, Displayable, Grid, Page, count, printable
 from ottla.sql import database
 from ottla.sql.database import literal, quote
 from ottla.sql.syntax import column_advice

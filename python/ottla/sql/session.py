@@ -17,36 +17,28 @@ from typing import Any, Union
 
 import duckdb
 
-from ottla._base_connection import BaseConnection
-from ottla._error_codes import ErrorCode
+from ottla._client.base_connection import BaseConnection
+from ottla._common.error_codes import ErrorCode
+from ottla._common.sync import run_blocking
 from ottla._sql import Parameters
-from ottla._sync import run_blocking
 from ottla.errors import ClosedError, SqlError
-from ottla.sql import (
-    database,
-    dialect,
-    formats,
-    insert,
-    json_values,
-    options,
-    read_only,
-    replacing,
-    syntax,
-    tokens,
-    worker,
-)
-from ottla.sql.batch import batch_query
-from ottla.sql.builder import backlog_note
-from ottla.sql.catalog import TASKS_MAX, TOPIC, Catalog, Definition
-from ottla.sql.discovery import discover, latest_schema
-from ottla.sql.feed import ANY_TIMESTAMP, Link, first_offsets, topic_settings
+from ottla.sql import database, insert, read_only, syntax
+from ottla.sql.dialects import options, parser, tokens
+from ottla.sql.dialects.parameters import bind
 from ottla.sql.model import REGISTRY_FORMATS, Column, Dialect, Options, Relation, Select
-from ottla.sql.parameters import bind
-from ottla.sql.plan import Plan, plan_query
+from ottla.sql.planning import replacing
+from ottla.sql.planning.batch import batch_query
+from ottla.sql.planning.builder import backlog_note
+from ottla.sql.planning.plan import Plan, plan_query
 from ottla.sql.pull import Puller, warn
 from ottla.sql.query import Changes, Message, Pump, Query, Rows, Watch, dead_letters_text, status_of
 from ottla.sql.rows import Arrow, Store
-from ottla.sql.task import dead_letter_topic
+from ottla.sql.runtime import worker
+from ottla.sql.runtime.catalog import TASKS_MAX, TOPIC, Catalog, Definition
+from ottla.sql.runtime.feed import ANY_TIMESTAMP, Link, first_offsets, topic_settings
+from ottla.sql.runtime.task import dead_letter_topic
+from ottla.sql.serialization import formats, json_values
+from ottla.sql.serialization.discovery import discover, latest_schema
 
 Result = Union[Rows, Query, Changes, Message]
 
@@ -130,11 +122,11 @@ class Session:
                 raise error.__context__ from None
             raise syntax.sql_error(error, select or Select(""), sources) from None
 
-    def parse(self, text: str) -> list[dialect.Statement]:
+    def parse(self, text: str) -> list[parser.Statement]:
         """The statements of a text whose parameters are bound."""
         if self.is_read_only:
             read_only.check_verbs(text)
-        return dialect.parse(text, self.chosen_dialect)
+        return parser.parse(text, self.chosen_dialect)
 
     def execute(
         self,
@@ -153,13 +145,13 @@ class Session:
         text = bind(text, parameters)
         statements = self.parse(text)
         for statement in statements[:-1]:
-            if isinstance(statement, dialect.Print) or (isinstance(statement, dialect.Query) and statement.emit):
+            if isinstance(statement, parser.Print) or (isinstance(statement, parser.Query) and statement.emit):
                 raise SqlError("a push query must be the last statement", text, text.find(statement.text))
         result: Result = Message("There is no statement")
         for statement in statements:
             self.flush()
             self.catalog.refresh()
-            if not self._settings.get("dialect") and (meaning := dialect.looks_like_ksqldb(statement)):
+            if not self._settings.get("dialect") and (meaning := parser.looks_like_ksqldb(statement)):
                 warn(
                     f"this statement has ksqlDB's syntax, but DuckDB's meaning: {meaning}. "
                     "SET dialect = 'ksqldb' gives ksqlDB's meaning, and SET dialect = 'duckdb' ends this warning"
@@ -167,29 +159,29 @@ class Session:
             result = self._execute(statement, run, _Names(self, {} if self.is_read_only else variables or {}))
         return result
 
-    def _execute(self, statement: dialect.Statement, run: bool, names: _Names) -> Result:
-        query = statement.target if isinstance(statement, dialect.Explain) else statement
-        if self.is_read_only and isinstance(query, dialect.Query):
+    def _execute(self, statement: parser.Statement, run: bool, names: _Names) -> Result:
+        query = statement.target if isinstance(statement, parser.Explain) else statement
+        if self.is_read_only and isinstance(query, parser.Query):
             read_only.check_query(query, names)
-        if isinstance(statement, dialect.Query):
+        if isinstance(statement, parser.Query):
             return self._push(statement, names) if statement.emit else self._pull(statement.select(names), names)
-        if isinstance(statement, dialect.Create):
+        if isinstance(statement, parser.Create):
             return self._create(statement, run)
-        if isinstance(statement, (dialect.InsertValues, dialect.InsertSelect)):
+        if isinstance(statement, (parser.InsertValues, parser.InsertSelect)):
             return self._insert(statement, run, names)
-        if isinstance(statement, dialect.Drop):
+        if isinstance(statement, parser.Drop):
             return self._drop(statement, names)
-        if isinstance(statement, dialect.Show):
+        if isinstance(statement, parser.Show):
             return self._show(statement)
-        if isinstance(statement, dialect.Describe):
+        if isinstance(statement, parser.Describe):
             return self._describe(statement, names)
-        if isinstance(statement, dialect.Explain):
+        if isinstance(statement, parser.Explain):
             return self._explain(statement, names)
-        if isinstance(statement, dialect.Control):
+        if isinstance(statement, parser.Control):
             return self._control(statement)
-        if isinstance(statement, dialect.Print):
+        if isinstance(statement, parser.Print):
             return self._print(statement, names)
-        assert isinstance(statement, dialect.Set)
+        assert isinstance(statement, parser.Set)
         self._settings[statement.name] = statement.value
         if (statement.name, statement.value) == (_CACHE, "0"):
             return Message("Later tables get a change for each record. They then take only about 100 records a second")
@@ -252,7 +244,7 @@ class Session:
             reason = f"there is no stream, table, topic or data frame {unknown[1]}"
             raise SqlError(reason + (f"; did you mean {close[0]}?" if close else ""), *error.args[1:]) from None
 
-    def _print(self, statement: dialect.Print, names: _Names) -> Changes:
+    def _print(self, statement: parser.Print, names: _Names) -> Changes:
         """A value that has a schema is shown as JSON, and any other as its text or its bytes."""
         if (topic := names.topic(statement.topic)) is None:
             raise _error(
@@ -275,7 +267,7 @@ class Session:
         start = Options("earliest" if statement.from_beginning else "latest")
         return self._changes(plan_query(select, lambda name: relation, start), statement.limit)
 
-    def _push(self, query: dialect.Query, names: _Names) -> Changes:
+    def _push(self, query: parser.Query, names: _Names) -> Changes:
         return self._changes(plan_query(query.select(names), names, query.options(self._defaults), None), query.limit)
 
     def _changes(self, plan: Plan, limit: int | None) -> Changes:
@@ -310,7 +302,7 @@ class Session:
 
     # --- CREATE
 
-    def _create(self, statement: dialect.Create, run: bool) -> Result:
+    def _create(self, statement: parser.Create, run: bool) -> Result:
         def define(old: Definition | None, names: _Names) -> Definition:
             if old is not None and not statement.replace:
                 if statement.if_not_exists:
@@ -364,7 +356,7 @@ class Session:
             options,
         )
 
-    def _definition(self, statement: dialect.Create, names: _Names) -> Definition:
+    def _definition(self, statement: parser.Create, names: _Names) -> Definition:
         if statement.query is None:
             if "kafka_topic" not in statement.text.lower():
                 statement = dataclasses.replace(statement, topic=names.topic(statement.name) or statement.topic)
@@ -571,11 +563,11 @@ class Session:
 
     # --- INSERT
 
-    def _insert(self, statement: dialect.InsertValues | dialect.InsertSelect, run: bool, names: _Names) -> Result:
+    def _insert(self, statement: parser.InsertValues | parser.InsertSelect, run: bool, names: _Names) -> Result:
         relation = self._target(statement, names)
-        select = statement.values if isinstance(statement, dialect.InsertValues) else statement.query.select(names)
+        select = statement.values if isinstance(statement, parser.InsertValues) else statement.query.select(names)
         with self.errors(select), self.store.cursor() as db:
-            if isinstance(statement, dialect.InsertValues):
+            if isinstance(statement, parser.InsertValues):
                 selects = insert.values(db, select)
             else:
                 sql, reads = names.batch_query(db, select)
@@ -590,7 +582,7 @@ class Session:
             sent = codec.send(None, insert.records(db, relation, columns, selects, statement.text))
         return Message(f"Inserted {sent} {'row' if sent == 1 else 'rows'} into {relation.name}")
 
-    def _target(self, statement: dialect.InsertValues | dialect.InsertSelect, names: _Names) -> Relation:
+    def _target(self, statement: parser.InsertValues | parser.InsertSelect, names: _Names) -> Relation:
         relation = names.get(statement)
         for definition in self.catalog.definitions():
             if (
@@ -605,7 +597,7 @@ class Session:
             raise _error(f"topic {relation.topic} is internal", statement, statement.name)
         return relation
 
-    def _inserting(self, name: str, statement: dialect.InsertSelect, names: _Names) -> Definition:
+    def _inserting(self, name: str, statement: parser.InsertSelect, names: _Names) -> Definition:
         relation, given = self._target(statement, names), statement.query.options(self._defaults)
         if relation.kind == "table":
             raise _error(
@@ -624,7 +616,7 @@ class Session:
 
     # --- DROP, PAUSE, RESUME and TERMINATE
 
-    def _drop(self, statement: dialect.Drop, names: _Names) -> Message:
+    def _drop(self, statement: parser.Drop, names: _Names) -> Message:
         name, old = statement.name, self.catalog.get(statement.name)
         if old is not None:
             relation = old.relation
@@ -676,14 +668,14 @@ class Session:
                 self.catalog.set_paused(old, old.paused)
             raise
 
-    def _named_query(self, statement: dialect.Statement, name: str) -> Definition:
+    def _named_query(self, statement: parser.Statement, name: str) -> Definition:
         found = self.catalog.get(name)
         if found is None or not found.is_query:
             known = [definition.name for definition in self.catalog.definitions() if definition.is_query]
             raise _error(f"there is no query {name}{options.suggest(name, known) if known else ''}", statement, name)
         return found
 
-    def _control(self, statement: dialect.Control) -> Result:
+    def _control(self, statement: parser.Control) -> Result:
         queries = [definition for definition in self.catalog.definitions() if definition.is_query]
         if statement.name is not None:
             queries = [self._named_query(statement, statement.name)]
@@ -706,7 +698,7 @@ class Session:
 
     # --- SHOW, DESCRIBE and EXPLAIN
 
-    def _show(self, statement: dialect.Show) -> Rows:
+    def _show(self, statement: parser.Show) -> Rows:
         definitions = self.catalog.definitions()
         rows: Sequence[Sequence[Any]]
         if statement.what == "topics":
@@ -746,7 +738,7 @@ class Session:
             ]
         return self.store.report(f"{statement.what.capitalize()}: {len(rows)}", columns, rows)
 
-    def _describe(self, statement: dialect.Describe, names: _Names) -> Rows:
+    def _describe(self, statement: parser.Describe, names: _Names) -> Rows:
         relation, found = names.get(statement), self.catalog.get(statement.name)
         rows = []
         for column in (*relation.columns, *(relation.pseudocolumns if statement.extended else ())):
@@ -762,10 +754,10 @@ class Session:
         title += f", key_format {relation.key_format}, value_format {relation.value_format}"
         return self.store.report(title, "name, type, role", rows)
 
-    def _explain(self, statement: dialect.Explain, names: _Names) -> Rows:
+    def _explain(self, statement: parser.Explain, names: _Names) -> Rows:
         target = statement.target
         rows: list[Sequence[Any]]
-        if isinstance(target, dialect.Query) and not target.emit:
+        if isinstance(target, parser.Query) and not target.emit:
             title, select = "Pull query", target.select(names)
             with self.errors(select), self.store.cursor() as db:
                 rows = [
@@ -775,13 +767,13 @@ class Session:
                     for relation, columns in names.batch_query(db, select)[1]
                 ]
         else:
-            if isinstance(target, dialect.Query):
+            if isinstance(target, parser.Query):
                 title, select = "Push query", target.select(names)
                 plan = plan_query(select, names, target.options(self._defaults), None)
             else:
                 if isinstance(target, str):
                     definition = self._named_query(statement, target)
-                elif isinstance(target, dialect.Create):
+                elif isinstance(target, parser.Create):
                     definition = self._definition(target, names)
                 else:
                     definition = self._inserting("", target, names)
@@ -826,7 +818,7 @@ class _Names:
             raise SqlError(f"SQL cannot tell topic {topic} from {relation.topic}; declare one with another name")
         return relation
 
-    def get(self, statement: dialect.Describe | dialect.InsertValues | dialect.InsertSelect) -> Relation:
+    def get(self, statement: parser.Describe | parser.InsertValues | parser.InsertSelect) -> Relation:
         relation = self(statement.name)
         if relation is None:
             raise _error(f"there is no stream, table or topic {statement.name}", statement, statement.name)
@@ -852,7 +844,7 @@ class _Names:
         return select.sql, [(relation, [name for name, _ in relation.columns]) for relation in relations]
 
 
-def _error(reason: str, statement: dialect.Statement, name: str) -> SqlError:
+def _error(reason: str, statement: parser.Statement, name: str) -> SqlError:
     """An error that points to a name."""
     return SqlError(
         reason, statement.text, next((token.at for token in tokens.scan(statement.text) if token.name == name), None)

@@ -14,15 +14,17 @@ import unicodedata
 from collections.abc import Iterable, Iterator, Mapping
 
 from ottla import _sql
-from ottla._display import count, printable
-from ottla._sql_command import complain
+from ottla._commands.sql import complain
+from ottla._display.render import count, printable
 from ottla.connection import Connection
 from ottla.errors import Error, SqlError
-from ottla.sql import dialect, json_values, options, tokens, worker
 from ottla.sql.database import concrete, quote
+from ottla.sql.dialects import options, parser, tokens
+from ottla.sql.dialects.parameters import bind
 from ottla.sql.model import PSEUDOCOLUMNS
-from ottla.sql.parameters import bind
 from ottla.sql.query import Changes, Query, Rows
+from ottla.sql.runtime import worker
+from ottla.sql.serialization import json_values
 from ottla.sql.session import Session, _Names
 
 HISTORY_MAX = 1000  # statements
@@ -81,7 +83,7 @@ class Shell:
         first = 1
         for line in lines:
             pending.append(line)
-            if ";" in line and dialect.is_complete("".join(pending)):
+            if ";" in line and parser.is_complete("".join(pending)):
                 self.execute("".join(pending), first)
                 pending, first = [], first + len(pending)
         self.execute("".join(pending), first)
@@ -89,7 +91,7 @@ class Shell:
     def flink(self, name: str, gateway: str | None) -> None:
         flink = _sql.module("flink")
         self._session.catalog.refresh()
-        definition = self._session._named_query(dialect.Statement(""), name)
+        definition = self._session._named_query(parser.Statement(""), name)
         if gateway is None:
             script = flink.script(self._connection, definition)
             (self._say if self._as_json or sys.stdout.isatty() else print)(script)  # escapes would change its texts
@@ -189,7 +191,7 @@ class Shell:
                     return
                 if command == "help":
                     self._say(_HELP)
-                elif dialect.is_complete(text):
+                elif parser.is_complete(text):
                     readline.add_history(text)
                     history.add(text)
                     self.execute(text)

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from ottla.sql.rules.map import Map
 from ottla.sql.rules.source import Scan
 from ottla.sql.rules.stage import Expression, Horizon, Stage, Step, listed, same_key, time_text
-from ottla.sql.store import Store
+from ottla.sql.rules.store import Store
 
 
 class Block(NamedTuple):

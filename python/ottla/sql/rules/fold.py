@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from ottla.sql.rules.close import first_to_close
 from ottla.sql.rules.stage import Expression, Horizon, Retention, Stage, Step, listed, same_key
-from ottla.sql.store import Store
+from ottla.sql.rules.store import Store
 
 
 class Aggregate(NamedTuple):

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from ottla.sql.rules.recompute import Recompute
 from ottla.sql.rules.stage import Expression, Guard, Horizon, Retention, Stage, Step, duration_text, listed, time_text
-from ottla.sql.store import Store
+from ottla.sql.rules.store import Store
 
 _PRUNE_MIN = 8  # an as-of join looks for superseded versions when it has twice as many as last time, and this many
 

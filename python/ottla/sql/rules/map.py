@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from ottla.sql.rules.stage import Expression, Stage, listed
-from ottla.sql.store import Store
+from ottla.sql.rules.store import Store
 
 
 class Map(Stage):

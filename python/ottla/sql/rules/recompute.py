@@ -9,7 +9,7 @@ from collections.abc import Collection
 
 from ottla.sql.rules.close import Block, Session, sessions
 from ottla.sql.rules.stage import Horizon, Retention, Stage, Step, listed, same_key
-from ottla.sql.store import Store
+from ottla.sql.rules.store import Store
 
 
 def _old_keys(table: str, key: list[str], retention: Retention, limit: str) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Collection
 
 from ottla.sql.model import KEY_BYTES, Relation
 from ottla.sql.rules.stage import Guard, Stage, Step, Time, listed, same_key
-from ottla.sql.store import Store
+from ottla.sql.rules.store import Store
 
 RECORD_COLUMNS = {"_partition": "INTEGER", "_offset": "BIGINT", "_timestamp": "TIMESTAMP", "_deleted": "BOOLEAN"}
 RECORD_COLUMNS["_arrival"] = "TIMESTAMP"

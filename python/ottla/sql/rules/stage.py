@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterable, Sequence
 from typing import TYPE_CHECKING, Literal, NamedTuple, Union
 
 from ottla.sql.model import SECOND
-from ottla.sql.store import Store
+from ottla.sql.rules.store import Store
 
 if TYPE_CHECKING:
     from ottla.sql.rules.source import Source

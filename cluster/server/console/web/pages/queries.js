@@ -5,7 +5,7 @@ import * as format from "../format.js";
 import { link } from "../page.js";
 import { badge, card, commandLine, empty, figures, heading, loaded, notice, scrolling, table } from "../ui.js";
 
-const STALE_MS = 7000; // a status of this age has no worker (python/ottla/sql/worker.py)
+const STALE_MS = 7000; // a status of this age has no worker (python/ottla/sql/runtime/worker.py)
 /** @type {Record<string, "good" | "warn" | "bad" | "idle" | "info">} From the worst to the best. */
 const TONES = { paused: "warn", stopped: "bad", recovering: "warn", starting: "info", running: "good" };
 

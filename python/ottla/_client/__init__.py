@@ -1,0 +1,1 @@
+"""The Kafka client behind `Connection` and `ottla.aio`: topics, producers, consumers, groups and administration."""

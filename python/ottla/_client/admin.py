@@ -1,0 +1,362 @@
+"""The calls of an operator. Each has the name of its operation in docs/reference/admin.md."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Literal
+
+from ottla._client.base_connection import BaseConnection
+from ottla._client.settings import SettingValue, changes_of
+from ottla._common.hints import AttributeHints
+from ottla._common.sync import blocking
+from ottla._common.validation import TopicOrName, topic_name
+
+_Kind = Literal["topic", "group", "node", "logger"]
+_Entity = Mapping[str, "str | None"]
+
+
+class Admin(AttributeHints):
+    """The calls of an operator: nodes, replicas, settings, users, ACLs, quotas and transactions.
+
+    It is the attribute `admin` of a `Connection` and of a `Cluster`. A method has the name of its operation in
+    docs/reference/admin.md, and returns the JSON that the program `ottla` prints.
+
+    >>> kafka.admin.describe_cluster()["health"]
+    'healthy'
+    """
+
+    _own_hints = {
+        **{name: f"the connection has {name}()" for name in ("create_topic", "alter_topic", "delete_topic")},
+        **dict.fromkeys(("create_user", "add_user"), "set_password() adds a user"),
+        "set_quota": "it is called change_quotas()",
+        "list_topics": "the connection has topics()",
+        "list_groups": "the connection has groups()",
+        "request": "it is called send_request()",
+    }
+
+    def __init__(self, connection: BaseConnection) -> None:
+        self._connection = connection
+
+    # --- The cluster
+
+    @blocking
+    async def describe_cluster(self) -> dict[str, Any]:
+        """The nodes, partitions and problems of the cluster, as `ottla cluster --json` prints them.
+
+        Its "health" is "healthy", "degraded", "unavailable" without a quorum, or "unknown" if this user may not
+        describe the quorum. Each of its "problems" has a "problem" and a "remedy". Those with "advice" do not count
+        for its health.
+
+        >>> cluster = kafka.admin.describe_cluster()
+        >>> cluster["health"], cluster["problems"], [node["state"] for node in cluster["nodes"]]
+        ('healthy', [], ['up'])
+        """
+        return dict(await self._connection._admin("describe_cluster"))
+
+    @blocking
+    async def describe_quorum(self) -> Any:
+        """The leader, voters and observers of the metadata quorum. Raises an Error if it has no leader."""
+        return await self._connection._admin("describe_quorum")
+
+    @blocking
+    async def describe_activity(self) -> dict[str, Any]:
+        """The throughput of the "nodes", its "history" of an hour, and the last "events", such as elections."""
+        return dict(await self._connection._admin("describe_activity"))
+
+    @blocking
+    async def can_stop(self, *nodes: int) -> bool:
+        """Whether the nodes with these ids can stop together now, as `ottla cluster can-stop` tells.
+
+        They can if no partition would go offline or fall below min.insync.replicas, and the quorum would keep its
+        majority. Raises an Error if that is not known. `run("can_stop", ...)` also returns the reasons.
+
+        >>> kafka.admin.can_stop(1)  # it is the only one
+        False
+        """
+        return bool((await self._connection._admin("can_stop", nodes=nodes))["canStop"])
+
+    @blocking
+    async def describe_upgrade(self) -> dict[str, Any]:
+        """The finalized "level" of the feature ottla.version, and the levels that the "nodes" support."""
+        return dict(await self._connection._admin("describe_upgrade"))
+
+    @blocking
+    async def finalize_upgrade(self, level: int | None = None, *, dry_run: bool = False) -> int:
+        """Finalizes a level of the feature ottla.version, and returns it. No rollback is possible afterwards.
+
+        level     by default the highest that all nodes support
+        dry_run   True: it only checks that this is possible
+
+        Raises an Error that names the node if one is down or too old. It does nothing if the level is finalized.
+        """
+        return int((await self._connection._admin("finalize_upgrade", level=level, dryRun=bool(dry_run)))["level"])
+
+    # --- Topics and replicas
+
+    @blocking
+    async def describe_topics(self, *topics: TopicOrName) -> list[dict[str, Any]]:
+        """The partitions of these topics, or of all, with the lag of each replica."""
+        return list(await self._connection._admin("describe_topics", topics=topics))
+
+    @blocking
+    async def delete_records(self, topic: TopicOrName, offsets: Mapping[int, int]) -> None:
+        """Deletes the records below these offsets, which are given by partition.
+
+        >>> orders = kafka.topic("orders")
+        >>> _ = orders.send(b"tea"), orders.send(b"milk")
+        >>> kafka.admin.delete_records(orders, {0: 1})
+        >>> [record.value for record in orders.read()]
+        [b'milk']
+        """
+        await self._connection._flush_topic(topic_name(topic))
+        await self._connection._admin("delete_records", topic=topic_name(topic), offsets=dict(offsets))
+
+    @blocking
+    async def reassign(
+        self, topic: TopicOrName, replicas: Mapping[int, Sequence[int]], *, timeout: float = 600
+    ) -> None:
+        """Moves partitions to other nodes, and waits until that is complete. After the timeout the moves go on.
+
+        replicas   the ids of the nodes, by partition. The first is the preferred leader
+        """
+        await self._connection._admin("reassign", timeout, topic=topic_name(topic), replicas=dict(replicas))
+
+    @blocking
+    async def balance(self, *, dry_run: bool = False, timeout: float = 600) -> dict[str, Any]:
+        """Evens out the replicas and leaders of the nodes as `ottla balance` does, and returns the plan.
+
+        >>> kafka.admin.balance(dry_run=True)["moves"]
+        []
+        """
+        return dict(await self._connection._admin("balance", timeout, dryRun=bool(dry_run)))
+
+    @blocking
+    async def drain(self, *nodes: int, dry_run: bool = False, timeout: float = 600) -> dict[str, Any]:
+        """Moves all replicas off the nodes with these ids as `ottla cluster drain` does, and returns the plan.
+
+        Raises an Error before anything moves if that cannot succeed.
+        """
+        return dict(await self._connection._admin("drain", timeout, nodes=nodes, dryRun=bool(dry_run)))
+
+    @blocking
+    async def cancel_drain(self, *nodes: int) -> list[dict[str, Any]]:
+        """Cancels the drain of the nodes with these ids, and returns the moves that it has cancelled."""
+        return list(await self._connection._admin("cancel_drain", nodes=nodes))
+
+    @blocking
+    async def list_moves(self) -> list[dict[str, Any]]:
+        """The moves that are running. Each has a "topic", a "partition", and the replicas "from" and "to"."""
+        return list(await self._connection._admin("list_moves"))
+
+    @blocking
+    async def cancel_moves(self, topic: TopicOrName | None = None) -> list[dict[str, Any]]:
+        """Cancels the moves of a topic, or all, and returns them."""
+        return list(await self._connection._admin("cancel_moves", topic=topic))
+
+    @blocking
+    async def elect_leaders(self, topic: TopicOrName, partition: int | None = None) -> list[dict[str, Any]]:
+        """Elects the preferred leader of a partition, or of all of the topic, and returns the partitions."""
+        return list(await self._connection._admin("elect_leaders", topic=topic_name(topic), partition=partition))
+
+    @blocking
+    async def scrub(self, *topics: TopicOrName, timeout: float = 600) -> dict[str, Any]:
+        """Checks the stored records of these topics, or of all, as `ottla scrub` does, and returns its report.
+
+        >>> kafka.admin.scrub()["damage"]
+        []
+        """
+        return dict(await self._connection._admin("scrub", timeout, topics=topics))
+
+    # --- Settings and quotas
+
+    @blocking
+    async def describe_settings(self, kind: _Kind, name: TopicOrName | int) -> list[dict[str, Any]]:
+        """All settings of a topic, a group, a node or its logger. Each has a "name", a "value" and a "source".
+
+        name   for a node or a logger, the node's id. The node "all" has the defaults of all nodes
+        """
+        return list(await self._connection._admin("describe_settings", kind=kind, name=_owner(name)))
+
+    @blocking
+    async def change_settings(self, kind: _Kind, name: TopicOrName | int, settings: Mapping[str, SettingValue]) -> None:
+        """Changes all of these settings, or none. None restores a default.
+
+        >>> orders = kafka.create_topic("orders")
+        >>> kafka.admin.change_settings("topic", orders, {"retention.ms": 60_000})
+        >>> [one["value"] for one in kafka.admin.describe_settings("topic", orders) if one["name"] == "retention.ms"]
+        ['60000']
+        """
+        await self._connection._admin("change_settings", kind=kind, name=_owner(name), settings=changes_of(settings))
+
+    @blocking
+    async def list_quotas(self, entity: _Entity | None = None) -> list[dict[str, Any]]:
+        """Each "entity" with its "quotas"; with `entity` only those that have these parts."""
+        return list(await self._connection._admin("list_quotas", entity=entity))
+
+    @blocking
+    async def change_quotas(self, entity: _Entity, quotas: Mapping[str, float | None]) -> None:
+        """Sets quotas. None removes one.
+
+        entity   names for "user", "client-id" or "ip". None is the default for all without a quota of their own
+
+        >>> kafka.admin.change_quotas({"client-id": "billing"}, {"producer_byte_rate": 1000})
+        >>> kafka.admin.list_quotas()
+        [{'entity': {'client-id': 'billing'}, 'quotas': {'producer_byte_rate': 1000}}]
+        """
+        await self._connection._admin("change_quotas", entity=entity, quotas=quotas)
+
+    # --- Users and ACLs
+
+    @blocking
+    async def list_users(self) -> list[dict[str, Any]]:
+        """Each "user" that has a password, with its "mechanisms"."""
+        return list(await self._connection._admin("list_users"))
+
+    @blocking
+    async def set_password(self, user: str, password: str) -> None:
+        """Adds a user for SCRAM, or changes the password.
+
+        >>> with ottla.Cluster(secure=True) as cluster:
+        ...     cluster.admin.set_password("billing", "a secret")
+        ...     [one["user"] for one in cluster.admin.list_users()]
+        ['admin', 'billing']
+        """
+        await self._connection._admin("set_password", user=user, password=password)
+
+    @blocking
+    async def delete_user(self, user: str) -> None:
+        """Deletes the password of a user. Its ACLs stay, and apply to any token or certificate with that name."""
+        await self._connection._admin("delete_user", user=user)
+
+    @blocking
+    async def list_acls(self) -> list[dict[str, Any]]:
+        """All ACLs, as `ottla acl list` prints them."""
+        return list(await self._connection._admin("list_acls"))
+
+    @blocking
+    async def create_acl(
+        self,
+        user: str,
+        operation: str,
+        type: str,
+        name: TopicOrName | None = None,
+        *,
+        host: str = "*",
+        deny: bool = False,
+    ) -> None:
+        """Allows a user an operation on a resource, or denies it.
+
+        operation   such as "read", "write" or "all"
+        type        of the resource, such as "topic", "group" or "cluster"
+        name        of the resource. With a final * it is a prefix. The cluster has none
+
+        >>> with ottla.Cluster(secure=True) as cluster:
+        ...     cluster.admin.create_acl("billing", "read", "topic", "orders*")
+        ...     cluster.admin.explain_acl("billing", "read", "topic", "orders-eu")["allowed"]
+        True
+        """
+        await self._connection._admin(
+            "create_acl", user=user, operation=operation, type=type, name=name, host=host, deny=deny
+        )
+
+    @blocking
+    async def delete_acl(
+        self,
+        user: str,
+        operation: str,
+        type: str,
+        name: TopicOrName | None = None,
+        *,
+        host: str = "*",
+        deny: bool = False,
+    ) -> None:
+        """Deletes the ACL that `create_acl` makes of the same arguments."""
+        await self._connection._admin(
+            "delete_acl", user=user, operation=operation, type=type, name=name, host=host, deny=deny
+        )
+
+    @blocking
+    async def explain_acl(
+        self, user: str, operation: str, type: str, name: TopicOrName | None = None, *, host: str = "*"
+    ) -> dict[str, Any]:
+        """Whether the operation is "allowed", with the "acl" that decides it and an "explanation"."""
+        return dict(
+            await self._connection._admin(
+                "explain_acl", user=user, operation=operation, type=type, name=name, host=host
+            )
+        )
+
+    @blocking
+    async def describe_permissions(
+        self, *, topic: TopicOrName | None = None, group: str | None = None
+    ) -> dict[str, Any]:
+        """The operations that this client may do on the "cluster", the "topic" and the "group"."""
+        return dict(await self._connection._admin("describe_permissions", topic=topic, group=group))
+
+    # --- Transactions
+
+    @blocking
+    async def list_transactions(self) -> dict[str, Any]:
+        """The "transactions" that the coordinators know, whether the list is "complete", and the "missing" nodes."""
+        return dict(await self._connection._admin("list_transactions"))
+
+    @blocking
+    async def list_hanging_transactions(self) -> list[dict[str, Any]]:
+        """The transactions that are open in a partition, and unknown to their coordinators."""
+        return list(await self._connection._admin("list_hanging_transactions"))
+
+    @blocking
+    async def abort_transaction(self, id: str | None = None, *, partition: str | None = None) -> None:
+        """Aborts the open transaction of a transactional id, and fences its producer.
+
+        partition   in place of an id: aborts the hanging transactions of a partition, such as "orders-0"
+        """
+        await self._connection._admin("abort_transaction", id=id, partition=partition)
+
+    # --- Mirrors
+
+    @blocking
+    async def list_mirrors(self) -> list[dict[str, Any]]:
+        """The mirror topics with their "state", "lag" and "problem". `ottla.Mirror` creates and promotes them.
+
+        >>> kafka.admin.list_mirrors()
+        []
+        """
+        return list(await self._connection._admin("list_mirrors"))
+
+    # --- Anything else
+
+    @blocking
+    async def run(self, operation: str, arguments: Mapping[str, Any] | None = None, *, timeout: float = 30) -> Any:
+        """Runs any operation of docs/reference/admin.md with any of its arguments, and returns its result.
+
+        It finds the responsible nodes, retries until the timeout, and raises the brokers' errors.
+
+        >>> kafka.admin.run("create_topic", {"topic": "orders", "partitions": 3})
+        {'topic': 'orders'}
+        """
+        return await self._connection._admin(operation, timeout, **(arguments or {}))
+
+    @blocking
+    async def send_request(
+        self, api: str, body: Mapping[str, Any] | None = None, *, to: str = "", timeout: float = 30
+    ) -> Any:
+        """Sends any request of Kafka's protocol and returns the response. Both are dictionaries with Kafka's names.
+
+        to    the destination: any broker, "broker 2", "partition 0 of orders" (its leader), "group ID" or
+              "transaction ID" (its coordinator)
+
+        Raises an Error if no response arrives. The broker's error codes are in the response.
+
+        >>> response = kafka.admin.send_request("DescribeGroups", {"groups": ["billing"]}, to="group billing")
+        >>> response["groups"][0]["groupId"]
+        'billing'
+        """
+        return await self._connection._request(api, body, to, timeout)
+
+    def __repr__(self) -> str:
+        return f"<ottla.Admin of {dict(self._connection._settings)['bootstrap.servers']}>"
+
+
+def _owner(name: TopicOrName | int) -> TopicOrName:
+    return str(name) if isinstance(name, int) else name

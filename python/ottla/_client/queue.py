@@ -1,0 +1,417 @@
+"""A topic as a work queue: the worker of a share group, and its jobs."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import enum
+import functools
+import logging
+import math
+import os
+import weakref
+from collections.abc import Iterator
+from types import TracebackType
+from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeVar
+
+from ottla import _native
+from ottla._client.base_connection import BaseConnection, Flushable
+from ottla._client.consumer import BaseConsumer
+from ottla._client.record import Record, TopicSerdes
+from ottla._common.clock import monotonic
+from ottla._common.error_codes import ErrorCode
+from ottla._common.hints import AttributeHints
+from ottla._common.sync import blocking, run_blocking
+from ottla._common.validation import TopicOrName, check_int, check_name, milliseconds, topic_name
+from ottla.errors import ClosedError, DeliveryError, Error
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+_log = logging.getLogger("ottla")
+
+K = TypeVar("K")
+V = TypeVar("V")
+
+_FLUSH_INTERVAL_S = 0.1  # so long, the jobs of one fetch share a flush of what they have sent
+
+
+class Outcome(enum.IntEnum):
+    """OTTLA_JOB_... in ottla.h."""
+
+    DONE = 1
+    RETRIED = 2
+    REJECTED = 3
+    UNSTARTED = 5
+
+
+class QueueOptions(NamedTuple):
+    """The arguments of `Topic.queue`."""
+
+    group: str
+    follow: bool
+    auto_ack: bool
+    prefetch: int
+    attempts: int | None
+    backoff: float | None
+    dead_letters: TopicOrName | None
+
+    def check(self, topic: str) -> None:
+        check_name("group", self.group)
+        if self.prefetch is None:
+            raise TypeError("prefetch: expects a whole number from 1 on, not None")
+        check_int("prefetch", self.prefetch, 1)
+        check_int("attempts", self.attempts, 2)
+        if self.backoff is not None and not (isinstance(self.backoff, (int, float)) and 0 <= self.backoff < math.inf):
+            raise ValueError(f"backoff: expects a number of seconds from 0 on, not {self.backoff!r}")
+        if (
+            self.dead_letters is not None
+            and self.dead_letters != ""
+            and topic_name(self.dead_letters, "dead_letters") == topic
+        ):
+            raise ValueError(f"dead_letters: expects another topic than {topic}, or a failed job would return for ever")
+
+    async def apply(self, connection: BaseConnection, topic: str) -> None:
+        await connection._admin("find_or_create_topic", topic=topic)
+        await connection._admin(
+            "configure_queue",
+            group=self.group,
+            attempts=self.attempts,
+            backoffMs=None if self.backoff is None else milliseconds(self.backoff),
+            deadLetters=self.dead_letters,
+        )
+        if not self.follow:
+            await connection._flush_topic(topic)  # so the loop includes what this connection has sent
+
+
+class BaseJob(Record[K, V], AttributeHints):
+    """What the jobs of the blocking client and of `ottla.aio` share."""
+
+    __slots__ = ("__weakref__", "_earlier_failures", "_outcome", "_queue", "attempt")
+    _own_hints = {
+        **dict.fromkeys(("ack", "nack", "accept", "release"), "done(), retry() or reject() finishes a job"),
+        "get": "the job's `value` has its content",
+    }
+    attempt: int
+    _earlier_failures: tuple[Error | None, ...]  # of the connection and of the loop, when the job was delivered
+    _outcome: Outcome | None
+    _queue: weakref.ref[Queue[Any, Any]] | None  # weak, so that a queue that nobody uses releases its jobs
+
+    async def _reject(self, reason: str | BaseException) -> None:
+        if not isinstance(reason, (str, BaseException)):
+            raise TypeError(f"reason: expects a str or an exception, not {type(reason).__name__}")
+        text = reason if isinstance(reason, str) else f"{type(reason).__name__}: {reason}"
+        # The library takes UTF-8, and would take a null character for the end.
+        await self._finish(Outcome.REJECTED, text.replace("\0", "\\x00").encode(errors="backslashreplace").decode())
+
+    async def _finish(self, outcome: Outcome, reason: str = "") -> None:
+        if self._queue is None:
+            raise Error(
+                ErrorCode.INVALID_STATE, f"{self._position()} is a copy; finish the job that the queue gave you"
+            )
+        if self._outcome is outcome:
+            return
+        if self._outcome is not None:
+            raise Error(ErrorCode.INVALID_STATE, f"{self._position()} is {self._outcome.name.lower()} already")
+        queue = self._queue()
+        if queue is None or queue._closed:
+            raise ClosedError(ErrorCode.CLOSED, f"{self._position()} comes again: its queue was closed", fatal=True)
+        await queue._finish([self], outcome, self._sends_of(queue), reason)
+
+    def _sends_of(self, queue: Queue[Any, Any]) -> Flushable:
+        """They include all that the caller has sent for this job."""
+        return queue._sends
+
+    async def _end_block(self, error: BaseException | None) -> None:
+        if self._outcome is None and error is None:
+            await self._finish(Outcome.DONE)
+        elif self._outcome is None:
+            with contextlib.suppress(ClosedError):  # it must not hide the error that ends the block
+                await self._finish(Outcome.RETRIED)
+        elif self._outcome is Outcome.DONE and error is not None:  # a pool of threads would hide an exception
+            hint = "without auto_ack=False, the loop accepts a job when it asks for the next"
+            _log.warning("%s has failed with %r, but is done already; %s", self._position(), error, hint)
+
+    def _position(self) -> str:
+        return f"the job {self.topic}/{self.partition}@{self.offset}"
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return *super().__reduce__(), (None, {"attempt": self.attempt, "_outcome": None, "_queue": None})
+
+    def __repr__(self) -> str:
+        return f"{super().__repr__().replace('Record', 'Job', 1)[:-1]} attempt={self.attempt}>"
+
+
+class Job(BaseJob[K, V]):
+    """A `Record` that a worker of a `Queue` holds. Any thread may finish it.
+
+    attempt   how often the group has delivered it, from 1 on
+
+    `with job:` calls `done()` at the end of the block, or `retry()` after an exception.
+
+    >>> jobs = kafka.topic("jobs", value="str")
+    >>> _ = jobs.send("cat.png")
+    >>> with jobs.queue("workers", follow=False, backoff=0) as queue:
+    ...     for job in queue:
+    ...         print(job.value, job.attempt)
+    ...         if job.attempt == 1:
+    ...             job.retry()
+    cat.png 1
+    cat.png 2
+    """
+
+    __slots__ = ()
+
+    @blocking
+    async def done(self) -> None:
+        """Accepts the job, once everything that the connection has sent is stored."""
+        await self._finish(Outcome.DONE)
+
+    @blocking
+    async def retry(self) -> None:
+        """Releases the job. It comes again after the back-off, to any worker, unless this was its last attempt."""
+        await self._finish(Outcome.RETRIED)
+
+    @blocking
+    async def reject(self, reason: str | BaseException = "") -> None:
+        """Gives the job up. It goes to the dead-letter topic, or else a warning is logged. It waits as `done()` does.
+
+        reason   for the header `__dlq.errors.message` of the dead letter. It is cut to 1000 bytes
+        """
+        await self._reject(reason)
+
+    def __enter__(self: Self) -> Self:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        run_blocking(self._end_block(error))
+
+
+class Queue(BaseConsumer, Generic[K, V]):
+    """The jobs of one worker of a share group, as an iterable; `Topic.queue` creates it.
+
+    A job is done when the loop asks for the next one and everything that this connection has sent until then is stored.
+    If the loop ends early, also by an exception, the current job comes again. With `auto_ack=False` only the methods of
+    `Job` finish it, and the loop waits while the worker holds `prefetch` jobs.
+
+    The locks of the jobs are renewed for up to max.poll.interval.ms. If a lock or an outcome is lost, for instance in
+    a failover, a warning is logged and the job comes again.
+
+    It belongs to the thread that iterates, and serves one loop at a time.
+    Other threads and signal handlers may call `stop()`.
+
+    >>> jobs = kafka.topic("jobs", value="str")
+    >>> jobs.send_many(["cat.png", "notes.txt"])
+    2
+    >>> with jobs.queue("workers", follow=False, dead_letters="dlq.jobs") as queue:
+    ...     for job in queue:
+    ...         if not job.value.endswith(".png"):
+    ...             job.reject()
+    >>> [letter.value for letter in kafka.topic("dlq.jobs", value="str").read()]
+    ['notes.txt']
+    """
+
+    _factory = "queue()"
+    _native: _native.Worker
+
+    def __init__(
+        self,
+        connection: BaseConnection,
+        topic: TopicSerdes,
+        options: QueueOptions,
+        job_type: type[BaseJob[Any, Any]] = Job,
+    ) -> None:
+        super().__init__(connection, options.group)
+        self._topic = topic
+        self._options = options
+        self._job_type = job_type
+        self._pid = os.getpid()
+        self._buffered: collections.deque[Any] = collections.deque()  # acquired, and not yet delivered
+        self._delivered: list[Any] = []  # the loop's current job or batch, with auto_ack
+        self._processed: list[Any] = []  # they are done after the next flush
+        self._flush_by = 0.0
+        # Without auto_ack, a job may come again while an attempt that has lost its lock is still running.
+        self._newest: weakref.WeakValueDictionary[tuple[int, int], Any] = weakref.WeakValueDictionary()
+        self._loop_count = 0
+        self._is_waiting = False
+        self._lacks_schemas = False  # the buffered jobs may name schemas that are not fetched yet
+        self._open(_native.Worker(connection._client, options.group, topic.name, bool(options.follow)))
+
+    def stop(self) -> None:
+        """Ends the loop before its next job."""
+        self._stopped = True
+
+    @blocking
+    async def commit(self, timeout: float = 30) -> None:
+        """Waits until the cluster has confirmed all outcomes, so that no job that is done can come again.
+
+        It raises if a job was lost since the last commit. The current job has no outcome until you call its `done()`.
+        """
+        seconds = milliseconds(timeout) / 1000
+        self._check_usable()
+        await self._accept_processed()
+        await self._connection._result(self._native.commit, timeout=seconds)
+
+    @blocking
+    async def close(self) -> None:
+        """Sends the outcomes, releases the jobs that are not finished, and leaves the group."""
+        await self._close()
+
+    def __iter__(self) -> Iterator[Job[K, V]]:
+        loop = self._restart_loop()
+        while jobs := run_blocking(self._next_batch(loop, 1, 0)):
+            yield jobs[0]
+
+    def batches(self, size: int, timeout: float = 1) -> Iterator[list[Job[K, V]]]:
+        """Yields up to `size` jobs at once, and waits up to `timeout` seconds to fill a batch.
+
+        The worker holds up to `size` jobs, even if `prefetch` is lower. The jobs of a batch are on the same attempt,
+        and a batch of retried jobs is not filled up. So a job on its last attempt cannot fail because of another.
+
+        >>> numbers = kafka.topic("numbers", value="int")
+        >>> numbers.send_many(range(4))
+        4
+        >>> with numbers.queue("workers", follow=False) as queue:
+        ...     [[job.value for job in batch] for batch in queue.batches(2, timeout=30)]
+        [[0, 1], [2, 3]]
+        """
+        check_int("size", size, 1)
+        loop = self._restart_loop()
+        while jobs := run_blocking(self._next_batch(loop, size, timeout)):
+            yield jobs
+
+    def _restart_loop(self) -> int:
+        """Returns the number of the new loop. The jobs at which the last one ended have failed."""
+        self._check_loop(self._loop_count)
+        self._report(self._delivered, Outcome.RETRIED)
+        self._delivered = []
+        self._loop_count += 1
+        return self._loop_count
+
+    def _check_loop(self, loop: int) -> None:
+        """One loop would accept the job on which another is still working."""
+        self._check_usable()
+        if self._is_waiting or loop != self._loop_count:
+            text = "another loop takes these jobs; each needs a queue() of its own"
+            raise Error(ErrorCode.INVALID_STATE, f"{self._name}: {text}")
+
+    async def _next_batch(self, loop: int, size: int, timeout: float) -> list[Any]:
+        """Delivers the next jobs; none at the end, and after stop(). The loop has processed its current ones."""
+        self._check_loop(loop)
+        self._processed += self._delivered
+        self._delivered = []
+        jobs: list[Any] = []
+        try:
+            self._is_waiting = True
+            if self._stopped or monotonic() >= self._flush_by or not self._sends._is_sending():
+                await self._accept_processed()
+            while not jobs and await self._fill_buffer(size, timeout):
+                jobs = self._deliver(size)
+        finally:
+            self._is_waiting = False
+        return jobs
+
+    def _deliver(self, size: int) -> list[Any]:
+        if size > 1 and self._buffered[-1].attempt > self._buffered[0].attempt:  # a last attempt goes first
+            self._buffered = collections.deque(sorted(self._buffered, key=lambda job: -job.attempt))
+        jobs: list[Any] = []
+        attempt = self._buffered[0].attempt
+        while self._buffered and len(jobs) < size and self._buffered[0].attempt == attempt:
+            job = self._buffered.popleft()
+            # Otherwise another worker may have it by now.
+            if self._native.holds(self._topic.name, job.partition, job.offset):
+                job._outcome, job._queue = None, weakref.ref(self)
+                job._earlier_failures = self._connection._flush_failure(), self._sends._flush_failure()
+                jobs.append(job)
+        if self._options.auto_ack:
+            self._delivered = jobs[:]
+        else:
+            self._newest.update({(job.partition, job.offset): job for job in jobs})
+        return jobs
+
+    async def _fill_buffer(self, size: int, timeout: float) -> bool:
+        """Returns whether there are jobs to deliver."""
+        if len(self._buffered) < size:
+            await self._accept_processed()
+            self._lacks_schemas = bool(self._topic._typed)
+            await self._acquire(size, timeout)
+        if self._lacks_schemas:
+            await self._connection._load_schemas(self._buffered)  # if this raises, the next call tries again
+            self._lacks_schemas = False
+        return bool(self._buffered) and not self._stopped
+
+    async def _acquire(self, size: int, timeout: float) -> None:
+        """Waits for `size` jobs, but only `timeout` seconds after the first."""
+        take = functools.partial(self._native.take, self._job_type, self._topic)
+        take_more = functools.partial(take, max(size, self._options.prefetch), self._buffered)
+        deadline, count = math.inf, None
+        try:
+            while len(self._buffered) < size:
+                if self._buffered:
+                    deadline = min(deadline, monotonic() + timeout)
+                    if monotonic() >= deadline or any(job.attempt > 1 for job in self._buffered):
+                        break
+                count = len(self._buffered)
+                if not await self._poll(take_more, deadline):
+                    break
+        finally:
+            if count == len(self._buffered) and not self._closed:  # the library is still asking for jobs
+                take(0, self._buffered, 0)
+
+    async def _accept_processed(self) -> None:
+        if self._processed:
+            await self._finish(self._processed[:], Outcome.DONE, self._sends)
+            self._processed = [job for job in self._processed if job._outcome is None]
+            self._flush_by = monotonic() + _FLUSH_INTERVAL_S
+
+    async def _finish(self, jobs: list[Any], outcome: Outcome, sends: Flushable, reason: str = "") -> None:
+        try:
+            if outcome is not Outcome.RETRIED:
+                await sends._flush()
+                self._check_stored(jobs, sends._flush_failure())
+        except Error:
+            self._report(jobs, Outcome.RETRIED)
+            raise
+        self._report(jobs, outcome, reason)
+
+    def _check_stored(self, jobs: list[Any], failure: Error | None) -> None:
+        """A record that is not stored may belong to any job that was running then."""
+        for job in jobs:
+            if job._outcome is None and self._connection._closed:
+                text = f"{job._position()} comes again: its connection was closed"
+                raise ClosedError(ErrorCode.CLOSED, text, fatal=True)
+            if job._outcome is None and failure is not None and failure not in job._earlier_failures:
+                raise DeliveryError(failure.code, f"{job._position()} comes again: {failure}")
+
+    def _report(self, jobs: list[Any], outcome: Outcome, reason: str = "") -> None:
+        for job in jobs:
+            if job._outcome is None:
+                if self._options.auto_ack or self._newest.get((job.partition, job.offset)) is job:
+                    if reason:
+                        self._native.reject(self._topic.name, job.partition, job.offset, reason)
+                    else:
+                        self._native.finish(self._topic.name, job.partition, job.offset, outcome)
+                job._outcome = outcome
+
+    def _release_unstarted(self) -> None:
+        while self._buffered:
+            job = self._buffered.popleft()
+            self._native.finish(self._topic.name, job.partition, job.offset, Outcome.UNSTARTED)
+
+    def __del__(self) -> None:
+        # An object without _buffered never joined. In a forked child, the jobs are the parent's.
+        if hasattr(self, "_buffered") and not self._closed and self._pid == os.getpid():
+            self._release_unstarted()
+
+    def _abandon(self) -> None:
+        self._release_unstarted()
+        super()._abandon()
+
+    async def _prepare_close(self) -> None:
+        self._release_unstarted()
+        await self._accept_processed()
+
+    def __repr__(self) -> str:
+        return f"<ottla.Queue of {self._topic.name} for group {self._group}{', closed' if self._closed else ''}>"

@@ -1,0 +1,275 @@
+"""The transactional producer."""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from types import TracebackType
+from typing import Any
+
+from ottla._client.base_connection import BaseConnection
+from ottla._client.consumer import Consumption, TopicPartition, checked_offsets
+from ottla._client.producer import Delivery, Producer, Report, with_reason
+from ottla._client.topic import Topic
+from ottla._common.error_codes import ErrorCode
+from ottla._common.sync import run_blocking
+from ottla._common.validation import check_name
+from ottla._serialization.registry import Registry
+from ottla.errors import ClosedError, FencedError, TimedOutError, error_with
+
+_log = logging.getLogger("ottla")
+
+_GRACE_MS = 30  # how long to wait for the end of a transaction after Ctrl-C
+
+
+class QuietProducer(Producer):
+    def report_failure(self, delivery: Report) -> None:
+        """The commit of the transaction reports it."""
+
+
+class _SendOnlyConnection:
+    """The part of a connection that a topic needs in order to send."""
+
+    def __init__(self, producer: Producer, connection: BaseConnection) -> None:
+        self._cached_producer = self._producer = producer
+        self.whole = connection
+        self._send_all, self._call = connection._send_all, connection._call
+
+    @property
+    def _registry(self) -> Registry:
+        return self.whole._registry
+
+
+class Transaction:
+    """An open transaction. `read_committed` consumers see its records once it is committed, and none if it is aborted.
+
+    >>> invoices = kafka.topic("invoices", value="str")
+    >>> with kafka.transactional("billing-1") as producer, producer.transaction() as out:
+    ...     out.send_many(invoices, ["invoice 1", "invoice 2"])
+    ...     list(invoices.read())  # not committed yet
+    2
+    []
+    """
+
+    def __init__(self, producer: Producer, connection: BaseConnection) -> None:
+        self._connection = _SendOnlyConnection(producer, connection)
+        self._topics: dict[Any, Topic[Any, Any]] = {}
+
+    def _topic(self, topic: str | Topic[Any, Any]) -> Topic[Any, Any]:
+        found = self._topics.get(topic)
+        if found is None and not isinstance(topic, str) and topic.connection is self._connection.whole:
+            found = self._topics[topic] = topic._sending_with(self._connection)
+        elif found is None:  # another connection may have another registry
+            name, specs = (topic, ("str", "bytes")) if isinstance(topic, str) else (topic.name, topic._specs)
+            found = self._topics[topic] = Topic(self._connection, name, *specs)
+        return found
+
+    def send(self, topic: str | Topic[Any, Any], value: Any, **options: Any) -> Delivery:
+        """Sends a record as `Topic.send` does. `topic` is a topic, or the name of one whose values are bytes."""
+        return self._topic(topic).send(value, **options)
+
+    def send_many(
+        self,
+        topic: str | Topic[Any, Any],
+        values: Iterable[Any],
+        *,
+        key: str | Callable[[Any], Any] | None = None,
+        timestamp: str | None = None,
+    ) -> int:
+        """Sends all values as `Topic.send_many` does."""
+        return self._topic(topic).send_many(values, key=key, timestamp=timestamp)
+
+    def send_arrow(self, topic: str | Topic[Any, Any], table: Any) -> int:
+        """Sends a table as `Topic.send_arrow` does, but does not wait until its records are stored. The commit does.
+
+        A record that is not stored raises its error in a later `send_arrow` or in the commit.
+
+        In a transaction no batch grows beyond batch.size. For large tables raise it, up to the topics'
+        max.message.bytes: `ottla.connect(..., batch_size=512 * 1024)`.
+        """
+        return run_blocking(self._topic(topic)._send_arrow(table, False))
+
+    def send_offsets(self, group: str, offsets: Mapping[TopicPartition, int]) -> None:
+        """Has the transaction commit these next offsets, of any topics, for a group that has no members.
+
+        A transaction has the offsets of one group. Only its transactional id fences an older writer of them.
+
+        >>> kafka.topic("orders").send_many([b"tea", b"milk"])
+        2
+        >>> with kafka.consumer() as consumer, kafka.transactional("copy-1") as producer:
+        ...     consumer.assign([("orders", 0)])
+        ...     batch = consumer.poll_arrow(timeout=30)
+        ...     with producer.transaction() as out:
+        ...         out.send_offsets("copy", batch.offsets)
+        ...         out.send_arrow("archive", batch.topics["orders"])
+        2
+        >>> kafka.group("copy").offsets()
+        {('orders', 0): 2}
+        """
+        check_name("group", group)
+        for topic, partition, offset in checked_offsets("offsets", offsets):
+            self._connection._producer._native.send_group_offset_to_transaction(group, topic, partition, offset)
+
+
+class TransactionalProducer:
+    """A transactional producer; `Connection.transactional` creates it. One thread at a time may use it.
+
+    >>> with kafka.transactional("billing-1") as producer, producer.transaction() as out:
+    ...     _ = out.send("invoices", b"invoice 1").result()
+    ...     raise KeyError("this aborts")
+    Traceback (most recent call last):
+    KeyError: 'this aborts'
+    >>> list(kafka.topic("invoices").read())
+    []
+    """
+
+    def __init__(self, connection: BaseConnection, transactional_id: str) -> None:
+        self._id = transactional_id
+        self._connection = connection
+        self._producer: Producer | None = self._create_producer(connection)
+        connection._transactional_producers.add(self)
+
+    @contextlib.contextmanager
+    def transaction(self, records: Consumption[Any, Any] | None = None) -> Iterator[Transaction]:
+        """Begins a transaction. The end of the `with` block commits it, and an exception aborts it.
+
+        records    what `Topic.consume` returns. The transaction commits the offsets of its current records, and after
+                   an abort they are redelivered. With `auto_ack=False` it is refused
+
+        >>> orders = kafka.topic("orders")
+        >>> orders.send_many([b"tea", b"milk"])
+        2
+        >>> with kafka.transactional("billing-1") as producer, orders.consume("billing", follow=False) as records:
+        ...     for batch in records.batches(1_000):
+        ...         with producer.transaction(records) as out:
+        ...             _ = out.send_many("invoices", [b"invoice for " + record.value for record in batch])
+        >>> kafka.group("billing").offsets()
+        {('orders', 0): 2}
+        """
+        out = run_blocking(self._begin(records))
+        try:
+            yield out
+        except BaseException as error:
+            run_blocking(self._abort(records, error))
+            raise
+        run_blocking(self._commit(records))
+
+    def close(self) -> None:
+        """Closes the producer. An open transaction is aborted."""
+        if self._producer is not None:
+            self._producer.close()
+            self._producer = None
+
+    # --- `ottla.aio` overrides these two (see _common/sync.py).
+
+    def _create_producer(self, connection: BaseConnection) -> Producer:
+        return QuietProducer(connection._client, connection._block_ms, self._id)
+
+    async def _wait_for_result(self, producer: Producer, wait_ms: int) -> int | None:
+        """The error code of the initialization, commit or abort in progress; None after `wait_ms`."""
+        return producer._native.wait_for_result(wait_ms)
+
+    # --- Internals
+
+    async def _init_transactions(self, wait_ms: int) -> None:
+        """Waits until older producers with this id are fenced."""
+        code = await self._wait_for_result(self._open_producer(), wait_ms)
+        if code is None:
+            text = f"the coordinator of {self._id} did not respond within max.block.ms"
+            raise TimedOutError(ErrorCode.TIMED_OUT, text, retriable=True)
+        if code:
+            raise error_with(code, f"transactional id {self._id}")
+
+    async def _end(self, commit: bool, has_offsets: bool = False) -> tuple[int, BaseException | None]:
+        """Ends the transaction. Returns the error code, and the exception of a signal handler if one has raised.
+
+        Such an exception does not end the wait, since the transaction ends anyway. Ctrl-C does, and closes the
+        producer. A commit with offsets needs a second Ctrl-C: a member that left now could overwrite the transaction's
+        offsets with older ones.
+        """
+        producer = self._open_producer()
+        producer._native.end_transaction(commit)
+        interruption: BaseException | None = None
+        wait_ms = -1
+        while True:
+            try:
+                code = await self._wait_for_result(producer, wait_ms)
+            except ClosedError:
+                raise
+            except BaseException as error:
+                if isinstance(error, KeyboardInterrupt):
+                    if has_offsets and not isinstance(interruption, KeyboardInterrupt):
+                        _log.warning("the transaction of %s is being committed; another Ctrl-C ends the wait", self._id)
+                    else:
+                        wait_ms = _GRACE_MS
+                interruption = error
+            else:
+                if code is not None:
+                    return code, interruption
+                if wait_ms >= 0:
+                    self.close()
+                    return ErrorCode.CLOSED, interruption
+
+    async def _begin(self, records: Consumption[Any, Any] | None) -> Transaction:
+        producer = self._open_producer()
+        if records is not None:
+            if not isinstance(records, Consumption):
+                raise TypeError(f"records: expects what Topic.consume returns, not {type(records).__name__}")
+            await records._begin_transaction()
+        try:
+            producer._native.begin_transaction()
+        except BaseException:
+            if records is not None:
+                records._end_transaction(is_committed=False)
+            raise
+        return Transaction(producer, self._connection)
+
+    async def _commit(self, records: Consumption[Any, Any] | None) -> None:
+        try:
+            if records is not None:
+                await records._send_offsets_to_transaction(self._open_producer())
+            code, interruption = await self._end(True, has_offsets=records is not None)
+            if code:
+                reason = None if self._producer is None else self._producer._native.result_reason()
+                outcome = "may or may not be committed" if code == ErrorCode.TIMED_OUT else "is not committed"
+                text = with_reason(f"the transaction of {self._id} {outcome}", reason)
+                raise interruption or error_with(code, text)
+        except BaseException as error:
+            await self._abort(records, error)
+            raise
+        if records is not None:
+            records._end_transaction(is_committed=True)
+        if interruption is not None:
+            raise interruption
+
+    async def _abort(self, records: Consumption[Any, Any] | None, cause: BaseException) -> None:
+        try:
+            code, interruption = await self._end(False)
+        except ClosedError:
+            code, interruption = int(ErrorCode.CLOSED), None
+        if code and not isinstance(cause, (FencedError, ClosedError)):
+            _log.error("the transaction of %s could not be aborted: %s", self._id, ErrorCode(code).name)
+        if records is not None and code:
+            # Only the committed offsets show how the transaction has ended. The next member starts from them.
+            await records._close()
+        elif records is not None:
+            records._end_transaction(is_committed=False)
+        if interruption is not None:
+            raise interruption
+
+    def _open_producer(self) -> Producer:
+        if self._producer is None:
+            raise ClosedError(ErrorCode.CLOSED, f"the producer {self._id} was closed", fatal=True)
+        return self._producer
+
+    def __enter__(self) -> TransactionalProducer:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self.close()
+
+    def __repr__(self) -> str:
+        return f"<ottla.{type(self).__name__} {self._id}{', closed' if self._producer is None else ''}>"

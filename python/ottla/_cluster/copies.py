@@ -1,0 +1,371 @@
+"""Mirrors and backups. The calls run the program of the package, so a copy takes neither the GIL nor this heap."""
+
+from __future__ import annotations
+
+import contextlib
+import datetime
+import json
+import logging
+import math
+import os
+import subprocess
+import tempfile
+import threading
+from collections.abc import Iterable, Mapping
+from types import TracebackType
+from typing import Any, Union
+
+from ottla._client.range import timestamp_of
+from ottla._commands import program
+from ottla._common.error_codes import ErrorCode
+from ottla._common.validation import NamedTopic, check_int
+from ottla.connection import ClientApi
+from ottla.errors import Error, TimedOutError, error_with
+
+_log = logging.getLogger("ottla")
+
+_Cluster = Union[ClientApi, str]
+_Topics = Union[str, NamedTopic, Iterable[Union[str, NamedTopic]]]
+_Span = Union[float, str, datetime.timedelta]
+_Moment = Union[str, datetime.datetime, datetime.timedelta]
+
+_USAGE_ERROR = 2
+_VERIFY_FAILED = 3
+_WARNINGS_MAX = 1000
+
+
+def _properties(cluster: _Cluster, what: str) -> bytes:
+    if not isinstance(cluster, (str, ClientApi)):
+        raise TypeError(f'{what}: expects a Cluster, a Connection or "host:port", not {type(cluster).__name__}')
+    settings = {"bootstrap.servers": cluster} if isinstance(cluster, str) else dict(cluster._connect()._settings)
+    if not isinstance(cluster, str):
+        cluster._connect().flush()  # a copy has the records that were sent before it
+
+    def escaped(value: str) -> str:
+        value = value.replace("${env:", "$${env:").replace("${file:", "$${file:")
+        return "".join(f"\\u{ord(each):04x}" if each <= " " or each == "\\" else each for each in value)
+
+    return "".join(f"{name}={escaped(value)}\n" for name, value in settings.items()).encode()
+
+
+def _patterns(option: str, topics: _Topics) -> list[str]:
+    if not isinstance(topics, (str, NamedTopic, Iterable)):
+        raise TypeError(f"{option}: expects regular expressions or topics, not {type(topics).__name__}")
+    words = []
+    for each in [topics] if isinstance(topics, (str, NamedTopic)) else topics:
+        if not isinstance(each, (str, NamedTopic)):
+            raise TypeError(f"{option}: expects regular expressions or topics, not {each!r}")
+        words.append(f"--{option}=" + (each if isinstance(each, str) else each.name.replace(".", r"\.")))
+    return words
+
+
+def _span(option: str, span: _Span | None) -> list[str]:
+    if span is None or isinstance(span, str):
+        return [] if span is None else [f"--{option}={span}"]
+    if not isinstance(span, (int, float, datetime.timedelta)):
+        raise TypeError(f'{option}: expects seconds, a timedelta or a text such as "30d", not {type(span).__name__}')
+    seconds = span.total_seconds() if isinstance(span, datetime.timedelta) else span
+    return [f"--{option}={math.ceil(seconds * 1000)}ms"]
+
+
+def _until(moment: _Moment | None) -> list[str]:
+    if moment is None or isinstance(moment, str):
+        return [] if moment is None else [f"--until={moment}"]
+    if not isinstance(moment, (datetime.datetime, datetime.timedelta)):
+        raise TypeError(f"until: expects a datetime, a timedelta or a text, not {type(moment).__name__}")
+    time = datetime.datetime(1970, 1, 1) + datetime.timedelta(milliseconds=timestamp_of(moment, "until"))
+    return [f"--until={time.isoformat(timespec='milliseconds')}Z"]
+
+
+def _selection(
+    topics: _Topics | None, exclude: _Topics, schemas: bool, acls: bool, quotas: bool, throttle: int | None
+) -> list[str]:
+    check_int("throttle", throttle, 1)
+    words = [] if topics is None else _patterns("topics", topics)
+    if topics is not None and not words:
+        raise ValueError("topics: expects at least one; None means all")
+    flags = {"--no-schemas": not schemas, "--acls": acls, "--quotas": quotas, f"--throttle={throttle}": throttle}
+    return words + _patterns("exclude", exclude) + [flag for flag, is_set in flags.items() if is_set]
+
+
+def _factor(replication_factor: int | None) -> list[str]:
+    check_int("replication_factor", replication_factor, 1)
+    return [] if replication_factor is None else [f"--replication-factor={replication_factor}"]
+
+
+class Copier:
+    """A process that runs a mirror or continuous backups: `Mirror.start` and `Archive.follow` return it.
+
+    It ends with `close()`, with its `with` block, or with this process. Its warnings go to the logger "ottla".
+
+    >>> import tempfile
+    >>> with tempfile.TemporaryDirectory() as folder, ottla.Archive(folder).follow(kafka) as copier:
+    ...     copier.running
+    True
+    """
+
+    def __init__(self, words: list[str], clusters: Mapping[str, bytes], *, keeps_results: bool = False) -> None:
+        self._results: list[Any] = []
+        self._warnings: list[str] = []
+        self._code = int(ErrorCode.INVALID_STATE)
+        self._has_started = False
+        self._has_started_or_ended = threading.Event()
+        # The settings may have passwords, which the process list must not show. The files have no names.
+        with contextlib.ExitStack() as files:
+            descriptors = []
+            for option, properties in clusters.items():
+                file = files.enter_context(tempfile.TemporaryFile())
+                file.write(properties)
+                file.seek(0)
+                descriptors.append(file.fileno())
+                words = [*words, f"--{option}=/dev/fd/{file.fileno()}"]
+            self._process = subprocess.Popen(
+                [program.PATH, *words, "--json", "--as-child"],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+                pass_fds=descriptors,
+                start_new_session=True,  # Ctrl-C in a notebook is for the cell that runs
+            )
+        self._reader = threading.Thread(target=self._read, args=(keeps_results,), name="ottla-copier", daemon=True)
+        self._reader.start()
+
+    def _read(self, keeps_results: bool) -> None:
+        assert self._process.stdin and self._process.stdout
+        has_failed = False
+        with self._process.stdin, self._process.stdout:
+            for line in (raw.decode(errors="replace").rstrip("\n") for raw in self._process.stdout):
+                result = json.loads(line) if line.startswith("{") else None
+                if result is None:
+                    is_warning = line.startswith("ottla: ")
+                    self._warnings = [*self._warnings[-_WARNINGS_MAX:], line.removeprefix("ottla: ")]
+                    if not has_failed:
+                        _log.log(logging.WARNING if is_warning else logging.INFO, "%s", self._warnings[-1])
+                elif "errorCode" in result:
+                    self._code, has_failed = result["errorCode"], True
+                elif "started" in result:
+                    self._has_started = True
+                    self._has_started_or_ended.set()
+                elif keeps_results:
+                    self._results.append(result)
+            self._process.wait()
+        self._has_started_or_ended.set()
+
+    def _await_start(self) -> Copier:
+        try:
+            self._has_started_or_ended.wait()
+            if not self._has_started:
+                self.wait()
+        except BaseException:
+            self._stop()
+            raise
+        return self
+
+    @property
+    def running(self) -> bool:
+        """Whether the process still runs. A mirror ends by itself when its topics are promoted."""
+        return self._reader.is_alive()
+
+    def wait(self, timeout: float | None = None) -> None:
+        """Waits until the process ends. Raises an Error if it has failed, and a TimedOutError if it still runs."""
+        self._reader.join(timeout)
+        if self.running:
+            raise TimedOutError(ErrorCode.TIMED_OUT, f"the copier still runs after {timeout:.3g} s")
+        status = self._process.returncode
+        if status == _USAGE_ERROR:
+            raise error_with(ErrorCode.INVALID_ARGUMENT, self._warnings[0])
+        if status < 0:
+            raise Error(ErrorCode.INVALID_STATE, f"the copier was ended by the signal {-status}")
+        if status not in (0, _VERIFY_FAILED):
+            raise error_with(self._code, self._warnings[-1])
+
+    def close(self) -> None:
+        """Stops the process, which loses nothing. Raises an Error if it had failed."""
+        self._stop()
+        self.wait()
+
+    def _stop(self) -> None:
+        assert self._process.stdin
+        with contextlib.suppress(OSError, ValueError):  # it has ended
+            os.write(self._process.stdin.fileno(), b"\n")  # a forked child may keep the pipe open
+        self._reader.join()
+
+    def __enter__(self) -> Copier:
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        self.close()
+
+    def __repr__(self) -> str:
+        return f"<ottla.Copier {'running' if self.running else 'ended'}, process {self._process.pid}>"
+
+
+def _run(words: list[str], clusters: Mapping[str, bytes]) -> list[dict[str, Any]]:
+    copier = Copier(words, clusters, keeps_results=True)
+    try:
+        copier.wait()
+    finally:
+        copier._stop()
+    return copier._results
+
+
+class Mirror:
+    """Copies topics, groups and schemas from Apache Kafka or Ottla into Ottla, with the same offsets.
+
+    The methods do what the subcommands of `ottla mirror` do, and return their JSON. All state is in the target, so the
+    object may be made again at any time.
+
+    source, target       each a `Cluster`, a `Connection` with its TLS, SASL and registry settings, or "host:port"
+    topics, exclude      regular expressions for whole names, or topics. By default all are copied
+    schemas              False: the schema registry is left out
+    acls, quotas         True: these are copied too. A backup has them whenever it may read them
+    throttle             the most bytes in a second
+    replication_factor   by default the target's
+
+    >>> orders = kafka.topic("orders")
+    >>> _ = orders.send(b"tea"), orders.send(b"milk")
+    >>> with ottla.Cluster() as target:
+    ...     mirror = ottla.Mirror(kafka, target, topics="orders")
+    ...     with mirror.start():
+    ...         mirror.promote()["topics"]
+    ...     [(record.offset, record.value) for record in target.topic("orders").read()]
+    ['orders']
+    [(0, b'tea'), (1, b'milk')]
+    """
+
+    def __init__(
+        self,
+        source: _Cluster,
+        target: _Cluster,
+        *,
+        topics: _Topics | None = None,
+        exclude: _Topics = (),
+        schemas: bool = True,
+        acls: bool = False,
+        quotas: bool = False,
+        throttle: int | None = None,
+        replication_factor: int | None = None,
+    ) -> None:
+        self._source, self._target = source, target
+        self._options = _selection(topics, exclude, schemas, acls, quotas, throttle) + _factor(replication_factor)
+
+    def _clusters(self, *, with_source: bool) -> dict[str, bytes]:
+        target = {"command-config": _properties(self._target, "target")}
+        return {**target, "from-config": _properties(self._source, "source")} if with_source else target
+
+    def start(self) -> Copier:
+        """Starts to copy in the background, and returns when the target has the topics.
+
+        Raises a TopicExistsError if the target has one of them already, and has no mirror of this source.
+        """
+        return Copier(["mirror", *self._options], self._clusters(with_source=True))._await_start()
+
+    def status(self) -> list[dict[str, Any]]:
+        """The mirror topics with their "state", "lag" and "problem". It does not need the source."""
+        return _run(["mirror", "status", *self._options], self._clusters(with_source=False))
+
+    def verify(self) -> dict[str, Any]:
+        """Compares all records and schemas, also after a promotion. The list "differences" is empty if they match.
+
+        "uncompared" counts the records of compacted topics that only one side still has.
+        """
+        return _run(["mirror", "verify", *self._options], self._clusters(with_source=True))[0]
+
+    def promote(self, *, quiet: _Span | None = None, timeout: _Span | None = None) -> dict[str, Any]:
+        """Copies the rest when the source stands still, and lets producers write to the target. Nothing is lost.
+
+        quiet     for how long the source must have got no record; by default half a second
+        timeout   after which it raises a TimedOutError, and the topics stay mirrors; by default five minutes
+        """
+        words = ["mirror", "promote", *_span("quiet", quiet), *_span("timeout", timeout), *self._options]
+        return _run(words, self._clusters(with_source=True))[0]
+
+    def failover(self) -> dict[str, Any]:
+        """Lets producers write to the target at once, without the source. What was not copied is lost.
+
+        The result has the "abortedTransactions" by topic, and the "mirrors" with their last known lag.
+        """
+        return _run(["mirror", "failover", *self._options], self._clusters(with_source=False))[0]
+
+
+class Archive:
+    """The backups of one cluster, which may be Apache Kafka, in a directory or in "s3://BUCKET/PREFIX".
+
+    The methods do what `ottla backup` and `ottla restore` do, and return their JSON. For S3 the variables AWS_* have
+    the endpoint and the credentials. A `cluster` and the other arguments are as for a `Mirror`.
+
+    >>> import tempfile
+    >>> _ = kafka.topic("orders").send(b"tea")
+    >>> with tempfile.TemporaryDirectory() as folder:
+    ...     ottla.Archive(folder).backup(kafka)["offsets"]
+    ...     with ottla.Cluster(restore=folder) as restored:
+    ...         [record.value for record in restored.topic("orders").read()]
+    1
+    [b'tea']
+    """
+
+    def __init__(
+        self,
+        location: str | os.PathLike[str],
+        *,
+        topics: _Topics | None = None,
+        exclude: _Topics = (),
+        schemas: bool = True,
+        acls: bool = False,
+        quotas: bool = False,
+        throttle: int | None = None,
+    ) -> None:
+        if not isinstance(location, (str, os.PathLike)):
+            raise TypeError(f'an archive is a path or "s3://BUCKET/PREFIX", not {type(location).__name__}')
+        location = os.fspath(location)
+        # An absolute path is taken neither for an option nor for a subcommand.
+        self._location = location if "://" in location or location[:5] in ("file:", "") else os.path.abspath(location)
+        self._options = _selection(topics, exclude, schemas, acls, quotas, throttle)
+
+    def backup(self, cluster: _Cluster, *, keep: _Span | None = None, anew: _Topics = ()) -> dict[str, Any]:
+        """Adds what the cluster has got since the last backup. Raises an Error if something could not be copied.
+
+        keep   removes the backups that a restore of the last so long does not need, such as "30d"
+        anew   topics to copy from their beginning, because they were truncated, or are damaged in the archive
+        """
+        words = ["backup", self._location, *_span("keep", keep), *_patterns("anew", anew), *self._options]
+        return _run(words, {"command-config": _properties(cluster, "cluster")})[0]
+
+    def follow(self, cluster: _Cluster, *, interval: _Span | None = None, keep: _Span | None = None) -> Copier:
+        """Makes backups in the background, so that the newest is at most `interval` old: by default a minute."""
+        words = ["backup", self._location, "--follow", *_span("interval", interval), *_span("keep", keep)]
+        return Copier(words + self._options, {"command-config": _properties(cluster, "cluster")})._await_start()
+
+    def backups(self) -> list[dict[str, Any]]:
+        """The backups with their "time" in milliseconds and their "problems", the oldest first."""
+        return _run(["backup", "list", self._location], {})
+
+    def verify(self, *, until: _Moment | None = None) -> dict[str, Any]:
+        """Checks that the backup can be restored. In the result, "errors" says why not, and "lost" lists offsets."""
+        return _run(["backup", "verify", self._location, *_until(until), *self._options], {})[0]
+
+    def restore(
+        self,
+        cluster: _Cluster,
+        *,
+        until: _Moment | None = None,
+        replication_factor: int | None = None,
+        salvage: bool = False,
+    ) -> dict[str, Any]:
+        """Creates the topics in a cluster of Ottla, with their offsets, groups and schemas.
+
+        until     the moment to restore, if not that of the newest backup. A timedelta counts back from now
+        salvage   True: it restores what is intact of a backup that is damaged or has problems. The result's "lost" has
+                  the offsets that are missing
+
+        The topics get retention.ms=-1, and the result has what they had in "retentionMs". Its "warnings" name what
+        else was left out or changed. If one of the topics exists, it raises TopicExistsError and changes nothing.
+        """
+        words = ["restore", self._location, *_until(until), *_factor(replication_factor), *self._options]
+        words += ["--salvage"] * salvage
+        return _run(words, {"command-config": _properties(cluster, "cluster")})[0]
+
+    def __repr__(self) -> str:
+        return f"<ottla.Archive {self._location}>"

@@ -1,0 +1,25 @@
+"""Runs the program `ottla` that comes with the package, for `python -m ottla` and the command `ottla`."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import sys
+
+PATH = pathlib.Path(__file__).parents[1] / "bin" / "ottla"
+
+
+def main() -> None:
+    """Replaces this process with the program, which keeps its arguments, signals and streams.
+
+    Only `ottla sim` and `ottla sql` run in Python, because they need the library.
+    """
+    if sys.argv[1:2] == ["sim"]:
+        from ottla._commands import sim
+
+        sys.exit(sim.main(sys.argv[2:]))
+    if sys.argv[1:2] == ["sql"]:
+        from ottla._commands import sql
+
+        sys.exit(sql.main(sys.argv[2:]))
+    os.execv(PATH, ["ottla", *sys.argv[1:]])

@@ -1,0 +1,1 @@
+"""Renders tables and plots for terminals and notebooks."""

@@ -1,0 +1,1 @@
+"""Parses statements, and translates ksqlDB's syntax and semantics to DuckDB's."""

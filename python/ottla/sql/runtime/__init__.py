@@ -1,0 +1,1 @@
+"""Runs plans against a cluster: the catalog, reading sources, transactions, snapshots and workers."""

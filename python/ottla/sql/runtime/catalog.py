@@ -1,0 +1,301 @@
+"""The streams, tables and queries of a cluster, and the status of their tasks: the records of one compacted topic."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import functools
+import json
+import logging
+import random
+import secrets
+import threading
+import time
+import typing
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any
+
+import duckdb
+
+from ottla._client.range import Range
+from ottla._common.clock import monotonic
+from ottla._common.error_codes import ErrorCode
+from ottla._common.sync import run_blocking
+from ottla.errors import Error, FencedError, TimedOutError, UnknownTopicError
+from ottla.sql import database
+from ottla.sql.model import SECOND, Column, Options, Relation, Select
+from ottla.sql.planning.plan import Plan, plan_query
+from ottla.sql.runtime.watermarks import NEVER
+
+if TYPE_CHECKING:
+    from ottla.connection import Connection
+
+TOPIC = "_ottla_sql"
+"""Its keys are `definition/NAME` and `status/ID/TASK`, and its values are JSON. It is also the transactional id."""
+
+TASKS_MAX = 1024  # of one query
+
+_SETTINGS: dict[str, str | int] = {"cleanup.policy": "compact", "segment.bytes": 1 << 20, "segment.ms": 3_600_000}
+_VERSION = 1
+_CHANGE_SECONDS = 60  # how long a change is repeated while others fence it
+_STALE_SECONDS = 3600  # after this time all is read again, long before compaction may remove an unread tombstone
+
+_log = logging.getLogger("ottla")
+
+
+@dataclasses.dataclass(frozen=True)
+class Definition:
+    """A declared stream or table, or a persistent query with the stream or table that it writes."""
+
+    name: str  # that of `relation`, unless the query is an INSERT INTO
+    text: str  # the statement
+    relation: Relation
+    select: Select | None = None  # None for a declaration
+    sources: tuple[Relation, ...] = ()  # as they were found at CREATE
+    options: Options = Options()
+    starts: Mapping[str, Mapping[int, int]] = dataclasses.field(default_factory=dict)
+    """The first offsets, by the name of a source and its partition. Any other partition is read from its start."""
+    has_watermark: bool = False  # its tasks publish one for the event time of `relation`
+    delays: bool = False  # some of its output waits for its watermark
+    paused: bool = False
+    read_only: bool = False  # CREATE SOURCE
+    revision: int = 0  # how often CREATE OR REPLACE has changed the query. It keeps its id
+    id: str = dataclasses.field(default_factory=lambda: secrets.token_hex(4))  # new for each CREATE
+
+    @property
+    def is_query(self) -> bool:
+        return self.select is not None
+
+    @property
+    def is_insert(self) -> bool:
+        """Whether it writes into a stream or table of another definition."""
+        return self.name != self.relation.name
+
+    def is_exactly(self, other: Definition | None) -> bool:
+        """Whether they differ at most in `paused`."""
+        return other is not None and dataclasses.replace(other, paused=self.paused) == self
+
+    def plan(self) -> Plan:
+        assert self.select is not None
+        sources = {source.name.lower(): source for source in self.sources}
+        return plan_query(self.select, lambda name: sources.get(name.lower()), self.options, self.relation.kind)
+
+    def to_json(self) -> bytes:
+        fields = dataclasses.asdict(self)
+        if self.select is not None:
+            fields["select"].update(statement="", origins=())  # places matter at CREATE
+        return json.dumps({"version": _VERSION, **fields}).encode()
+
+    @staticmethod
+    def from_json(data: bytes) -> Definition:
+        fields = json.loads(data)
+        if (version := fields.pop("version")) != _VERSION:
+            raise ValueError(f"it has version {version}, and this Ottla reads version {_VERSION}")
+        definition: Definition = typed(Definition, fields)
+        if not 1 <= definition.options.tasks <= TASKS_MAX:
+            raise ValueError(f"it has {definition.options.tasks} tasks")
+        return definition
+
+
+MALFORMED = (ValueError, TypeError, KeyError, AttributeError, RecursionError, duckdb.Error)
+"""What reading a record of the topic may raise."""
+
+_hints = functools.cache(typing.get_type_hints)
+
+
+def typed(hint: Any, value: Any) -> Any:
+    """A value of JSON as this type. Numbers and the types of columns become parts of SQL, so none is trusted."""
+    origin, arguments = typing.get_origin(hint), typing.get_args(hint)
+    if isinstance(hint, type) and dataclasses.is_dataclass(hint):
+        return hint(**{name: typed(_hints(hint)[name], member) for name, member in value.items()})
+    if hint is Column:
+        name, text = typed(list[str], value)
+        with database.for_types().cursor() as db:
+            return Column(name, str(db.sqltype(text)))
+    if type(None) in arguments:
+        return None if value is None else typed(arguments[0], value)
+    if origin in (tuple, list) and isinstance(value, list):
+        return origin(typed(arguments[0], element) for element in value)
+    if origin in (dict, Mapping):
+        return {arguments[0](key): typed(arguments[1], member) for key, member in value.items()}
+    if hint is str:
+        return value.encode().decode()
+    if hint in (Any, type(value)) or (hint, type(value)) == (float, int) or value in arguments:
+        return value
+    raise ValueError(f"{value!r:.80} is no {hint}")
+
+
+class Catalog:
+    """A local copy of the topic. Only `refresh` and the methods that write send requests. It is thread-safe."""
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+        self._topic = connection.topic(TOPIC)
+        self._lock = threading.Lock()
+        self._change_lock = threading.Lock()  # threads of one process take turns instead of fencing each other
+        self._topic_id: str | None = None
+        self._offset = 0
+        self._refreshed = 0.0
+        self._definitions: dict[str, Definition] = {}
+        self._statuses: dict[str, Any] = {}
+
+    def definitions(self) -> list[Definition]:
+        """All definitions, sorted by name."""
+        return [definition for _, definition in sorted(self._definitions.items())]
+
+    def get(self, name: str) -> Definition | None:
+        return self._definitions.get(name.lower())
+
+    def current(self, definition: Definition) -> Definition | None:
+        """The same definition as it is now, perhaps paused, resumed or revised. None if it was dropped."""
+        found = self.get(definition.name)
+        return found if found is not None and found.id == definition.id else None
+
+    def statuses(self, definition: Definition) -> dict[int, Any]:
+        """What `put_status` has stored last, by task."""
+        found = {index: self._statuses.get(_status_key(definition, index)) for index in range(definition.options.tasks)}
+        return {index: value for index, value in found.items() if value is not None}
+
+    def writers(self, relation: Relation) -> list[Definition]:
+        """The queries that write its topic."""
+        return [it for it in self.definitions() if it.is_query and it.relation.topic == relation.topic]
+
+    def watermark(self, source: Relation, read: Mapping[int, int]) -> int | None:
+        """That of the queries that write a stream, for a reader at these offsets. None if they give it none."""
+        writers, marks = self.writers(source), []
+        if source.kind == "table" or not all(
+            writer.has_watermark and writer.relation.timestamp == source.timestamp for writer in writers
+        ):
+            return None
+        for writer in writers:
+            statuses, idle = self.statuses(writer), writer.options.idle
+            found = [_promise(statuses.get(index, {}), read, idle) for index in range(writer.options.tasks)]
+            marks += [max(found)[0] if is_idle else mark for mark, is_idle in found]  # as for a silent partition
+        return min(marks, default=None)
+
+    def refresh(self, *, age_max: float = 0) -> None:
+        """Reads what is new, unless it did so many seconds ago. It creates no topic, and does not flush."""
+        if 0 <= time.time() - self._refreshed < age_max:
+            return
+        with self._lock:
+            is_stale = time.time() - self._refreshed > _STALE_SECONDS
+            try:
+                topic_id, start, end = run_blocking(self._bounds(is_stale))
+            except UnknownTopicError:
+                topic_id, start, end = None, 0, 0
+            if topic_id != self._topic_id or end < self._offset or is_stale:
+                definitions, statuses = {}, {}
+            else:
+                definitions, statuses, start = dict(self._definitions), dict(self._statuses), max(start, self._offset)
+            if start < end:
+                records = Range[Any, Any](self._connection, self._topic, {0: start}, {0: end}, None, False, False)
+                for key, value in {record.key_bytes: record.value_bytes for record in records}.items():
+                    _apply((key or b"").decode(errors="replace"), value, definitions, statuses)
+            self._definitions, self._statuses = definitions, statuses
+            self._topic_id, self._offset, self._refreshed = topic_id, end, time.time()
+
+    async def _bounds(self, is_stale: bool) -> tuple[str | None, int, int]:
+        """If nothing is new, this takes two requests instead of five. An idle worker does little else."""
+        if not is_stale:
+            found = await self._connection._list_offsets(TOPIC, "latest", partition=0)
+            if (found["topicId"], found["partitions"][0]["offsets"]) == (self._topic_id, [self._offset]):
+                return self._topic_id, self._offset, self._offset
+        found = await self._connection._list_offsets(TOPIC, "earliest", "latest", partition=0)
+        start, end = found["partitions"][0]["offsets"]
+        return found["topicId"], start, end
+
+    def change(self, name: str, decide: Callable[[], Definition | None]) -> Definition | None:
+        """Stores and returns what `decide` returns for a name. None removes its definition.
+
+        No other process changes the catalog between the start of `decide` and the end of this change: all use one
+        transactional id, and read the catalog after they have fenced the others. So `decide` may run several times.
+        """
+        deadline = monotonic() + _CHANGE_SECONDS
+        with self._change_lock:
+            if self._topic_id is None:
+                self._connection.create_topic(TOPIC, 1, settings=_SETTINGS, exist_ok=True)
+            attempt = 0
+            while monotonic() < deadline:
+                try:
+                    return self._try_change(name, decide)
+                except Error as error:
+                    if not isinstance(error, FencedError) and error.code != ErrorCode.INVALID_TXN_STATE:
+                        raise
+                attempt += 1
+                time.sleep(random.uniform(0, min(2, 0.02 * 2**attempt)))
+        raise TimedOutError(ErrorCode.TIMED_OUT, f"{name} is not changed: other processes keep changing {TOPIC}")
+
+    def _try_change(self, name: str, decide: Callable[[], Definition | None]) -> Definition | None:
+        with self._connection.transactional(TOPIC) as producer:
+            self.refresh()
+            if self._topic_id is None:  # somebody has deleted it, and a record would create it without compaction
+                self._connection.create_topic(TOPIC, 1, settings=_SETTINGS, exist_ok=True)
+            old, new = self.get(name), decide()
+            if new == old:
+                return old
+            with producer.transaction() as out:
+                if old is not None and old.is_query and (new is None or new.id != old.id):
+                    for index in range(old.options.tasks):
+                        out.send(TOPIC, None, key=_status_key(old, index), partition=0)
+                sent = out.send(TOPIC, new and new.to_json(), key=f"definition/{name.lower()}", partition=0)
+            offset = sent.result().offset
+        deadline = monotonic() + _CHANGE_SECONDS
+        self.refresh()
+        while self._offset <= offset:  # a commit returns before its marker is written
+            if monotonic() > deadline:
+                raise TimedOutError(ErrorCode.TIMED_OUT, f"{name} is changed, but an open transaction blocks {TOPIC}")
+            time.sleep(0.002)
+            self.refresh()
+        return new
+
+    def put(self, definition: Definition) -> None:
+        """Stores a definition without any check."""
+        self.change(definition.name, lambda: definition)
+
+    def set_paused(self, definition: Definition, paused: bool) -> None:
+        """Does nothing if the query was dropped or replaced."""
+
+        def decide() -> Definition | None:
+            found = self.current(definition)
+            if found is None or found.revision != definition.revision:
+                return self.get(definition.name)
+            return dataclasses.replace(found, paused=paused)
+
+        self.change(definition.name, decide)
+
+    def put_status(self, definition: Definition, index: int, status: Mapping[str, Any] | None) -> None:
+        """Stores the status of a task as JSON, outside any transaction, and waits until it is stored."""
+        value = None if status is None else json.dumps(status).encode()
+        self._topic.send(value, key=_status_key(definition, index), partition=0).result()
+
+
+def _promise(status: Any, read: Mapping[int, int], idle: int | None) -> tuple[int, bool]:
+    """A task's watermark for a reader at these offsets, and whether the task is silent and the reader has all of it."""
+    mark, is_read = NEVER, True
+    with contextlib.suppress(*MALFORMED):  # a task without a status promises nothing
+        for promised, *ends in status["written"]:
+            if is_read := all(read.get(at, end) >= end for at, end in enumerate(ends)):
+                mark = typed(int, promised)
+        is_silent = idle is not None and status["updated"] - status["reported"] >= idle / SECOND
+        return mark, is_read and is_silent and status["settled"] and status["state"] == "running"
+    return mark, False
+
+
+def _status_key(definition: Definition, index: int) -> str:
+    return f"status/{definition.id}/{index}"
+
+
+def _apply(key: str, value: bytes | None, definitions: dict[str, Definition], statuses: dict[str, Any]) -> None:
+    kind, _, name = key.partition("/")
+    statuses.pop(key, None)
+    if kind == "definition":
+        definitions.pop(name, None)
+    try:
+        if kind == "status" and value is not None:
+            statuses[key] = {**json.loads(value)}
+        elif kind == "definition" and value is not None:
+            if (found := Definition.from_json(value)).name.lower() != name:
+                raise ValueError("it has another name than its key")
+            definitions[name] = found
+    except MALFORMED as error:
+        _log.error("the %s of %s in topic %s cannot be read, and is left out: %r", kind, name, TOPIC, error)

@@ -1,0 +1,404 @@
+"""Reads the sources of a continuous query, and runs its pipeline on what has come."""
+
+from __future__ import annotations
+
+import contextlib
+import pathlib
+import tempfile
+import threading
+import time
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any, NamedTuple
+
+from ottla import _native
+from ottla._client import base_connection
+from ottla._client.base_connection import BaseConnection
+from ottla._common.clock import monotonic
+from ottla._common.error_codes import ErrorCode
+from ottla._common.sync import run_blocking
+from ottla.connection import Connection
+from ottla.errors import ClosedError, Error, UnknownTopicError
+from ottla.sql.model import Relation
+from ottla.sql.planning.plan import Plan
+from ottla.sql.runtime.catalog import Catalog
+from ottla.sql.runtime.pipeline import Paused, Pipeline, Step
+from ottla.sql.runtime.watermarks import NEVER
+from ottla.sql.serialization import formats
+
+Offsets = dict[tuple[str, int], int]
+"""A number for each source's name and partition."""
+
+_PREFETCH_SECONDS = 2
+RECORD_SIZE_MAX = 16 << 20
+ANY_TIMESTAMP = {"message.timestamp.after.max.ms": str(2**63 - 1)}  # for topics that get the times of others' records
+POLL_SECONDS = 0.2  # the longest wait for records, because idleness depends on the time
+_START_OVER = "To start from what is left, drop the query and create it again"
+_STEP_RECORDS_MAX = 50_000
+_CHECK_SECONDS = 2  # between searches for new partitions, and for topics that were deleted
+_MISSING_SECONDS = 2  # how long a broker's metadata may lack a topic that exists
+_STOP_CHECK_MS = 500  # how long an admin operation may go on when the query is being stopped
+_ENDS_SECONDS = 0.25  # how old the proof may be that an idle partition is read to its end
+_CATALOG_SECONDS = 0.1, 0.25  # how old the catalog may be for a step with records, and for one without
+
+_DEFAULTS = {
+    "session.timeout.ms": 6000,  # the least that Kafka allows by default
+    "heartbeat.interval.ms": 500,
+    "transaction.timeout.ms": 30_000,
+    "max.request.size": RECORD_SIZE_MAX,
+}
+_FIXED = {
+    "isolation.level": "read_committed",
+    "auto.offset.reset": "none",
+    "enable.auto.commit": "false",
+    "group.protocol": "classic",  # in the newer protocol the broker sets the session timeout: 45 s by default
+    "partition.assignment.strategy": "cooperative-sticky",
+    "metadata.max.age.ms": 1000 * _CHECK_SECONDS,  # a consumer fetches no partition that its metadata lack
+    "fetch.max.wait.ms": 200,  # a partition that is sought or added waits for the fetch of the others
+    "request.timeout.ms": 10_000,
+    "delivery.timeout.ms": 20_000,
+    "max.block.ms": 20_000,
+}
+_LEFT_OUT = ("acks", "enable.idempotence", "retries", "linger.ms", "batch.size", "buffer.memory", "fetch.min.bytes")
+
+
+class TopicInfo(NamedTuple):
+    id: str
+    partition_count: int
+
+
+class Link(Connection):
+    """Another connection to the same cluster, with the settings that queries need. Its retries end with `stopping`."""
+
+    def __init__(
+        self, connection: BaseConnection, stopping: threading.Event | None = None, **settings: str | int
+    ) -> None:
+        given = {
+            name: value
+            for name, value in connection._settings
+            if name not in _LEFT_OUT and not name.startswith(("partitioner.", "group."))
+        }
+        own = {name.replace("_", "."): value for name, value in settings.items()}
+        super().__init__([(name, str(value)) for name, value in {**_DEFAULTS, **given, **_FIXED, **own}.items()])
+        base_connection._open.discard(self)  # its thread may still use it when the interpreter exits
+        self._stopping = stopping or threading.Event()
+
+    def __enter__(self) -> Link:
+        return self
+
+    def close(self, timeout: float | None = None) -> None:
+        """Does not flush: all that counts was waited for."""
+        self._release()
+
+    def check(self) -> None:
+        if self._stopping.is_set():
+            raise ClosedError(ErrorCode.CLOSED, "the query is being stopped")
+
+    async def _sleep(self, seconds: float) -> None:
+        self._stopping.wait(seconds)
+        self.check()
+
+    async def _run_admin(self, operation: str, arguments: str, timeout_ms: int) -> tuple[int, str]:
+        queue = _native.Queue(1)
+        self._client.admin(operation, arguments, timeout_ms, queue, 0)
+        while not (done := queue.poll(_STOP_CHECK_MS)):
+            self.check()
+        return done[0][1:]
+
+    async def _admin(self, operation: str, timeout: float = 30, /, **arguments: Any) -> Any:
+        """A broker may not know yet of a topic that another one has just created."""
+        return await super()._admin(operation, timeout, confirmUnknownTopics=True, **arguments)
+
+    def describe(self, topic: str) -> TopicInfo:
+        """Raises Paused if the topic does not exist."""
+        deadline = monotonic() + _MISSING_SECONDS
+        while True:
+            try:
+                found = run_blocking(self._describe_topic(topic))
+                return TopicInfo(found["topicId"], len(found["partitions"]))
+            except UnknownTopicError:
+                if monotonic() >= deadline:
+                    raise Paused(f"topic {topic} was deleted; drop the query and create it again") from None
+            run_blocking(self._sleep(0.1))
+
+    def ends(self, topic: str) -> dict[int, int]:
+        """The last stable offsets."""
+        return run_blocking(self._offsets_at(topic, "latest", requestTimeoutMs=1000 * _CHECK_SECONDS))
+
+
+def topic_settings(link: Connection, topic: str) -> dict[str, str]:
+    """Nothing if the user may not see them, or the broker does not know the topic."""
+    try:
+        return {
+            setting["name"]: setting["value"]
+            for setting in link.admin.run("describe_settings", {"kind": "topic", "name": topic})
+        }
+    except Error as error:
+        if error.code not in (ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION):
+            raise
+        return {}
+
+
+def identity_of(connection: Connection, topic: str, topic_id: str) -> str:
+    """What a topic has in common with its mirrors and its restored copies, whose offsets mean the same."""
+    return topic_settings(connection, topic).get("ottla.origin.id") or topic_id
+
+
+def first_offsets(
+    connection: BaseConnection, sources: Iterable[Relation], starts: Mapping[str, Mapping[int, int]]
+) -> Offsets:
+    """Where a new query starts: at `starts`, and in other partitions at the first record."""
+    return {
+        (source.name, partition): starts.get(source.name, {}).get(partition, start)
+        for source in sources
+        for partition, start in run_blocking(connection._offset_bounds(source.topic)).starts.items()
+    }
+
+
+class Feed:
+    """Turns the records of a plan's sources into steps. It belongs to one thread, and must be closed.
+
+        with Feed(connection, catalog, plan, first_offsets(connection, relations, starts)) as feed:
+            while True:
+                for step in feed.steps():
+                    ...
+
+    offsets     the next offsets after the last step
+    batches     the records of the last step by source, and those of the other steps of a batch that was halved
+    topic_ids   the topics that must not be deleted or created again, each with its id or that of its origin
+    owns        whether it reads a partition that is added to a source
+    """
+
+    def __init__(
+        self,
+        connection: BaseConnection,
+        catalog: Catalog,
+        plan: Plan,
+        offsets: Offsets,
+        encode: Callable[[str], str] | None = None,
+        *,
+        directory: pathlib.Path | None = None,
+        topic_ids: Mapping[str, str] | None = None,
+        owns: Callable[[str, int], bool] = lambda source, partition: True,
+    ) -> None:
+        self.offsets = dict(offsets)
+        self.batches: dict[str, Any] = {}
+        self.is_new = True  # a new query has a step without records, because count(*) of nothing is a row
+        self._owns = owns
+        self._catalog = catalog
+        self._identities = dict(topic_ids or {})
+        self._topic_ids: dict[str, str] = {}  # in this cluster
+        self.topics = {source.relation.name: source.relation.topic for source in plan.sources}
+        self._lookups = {source.relation.name for source in plan.sources if source.lookup}
+        self._ends: Offsets = {}
+        self._lookup_ends: Offsets | None = None  # the other sources wait until these are read
+        self._checked = self._ends_checked = float("-inf")
+        with contextlib.ExitStack() as stack:
+            self._link = connection if isinstance(connection, Link) else stack.enter_context(Link(connection))
+            directory = directory or pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="ottla-sql-")))
+            partitions = {name: sorted(at for source, at in offsets if source == name) for name in self.topics}
+            self.pipeline = Pipeline(plan, partitions, str(directory), encode)
+            stack.callback(self.pipeline.close)
+            self._codecs = {source.relation.name: formats.Codec(self._link, source.relation) for source in plan.sources}
+            # Each consumer has its sources by topic. Two sources of one topic need two positions, so two consumers.
+            self._consumers: list[tuple[Any, dict[str, str]]] = []
+            for name, topic in self.topics.items():
+                if all(topic in names for _, names in self._consumers):
+                    self._consumers.append((stack.enter_context(self._link.consumer(auto_ack=False)), {}))
+                next(names for _, names in self._consumers if topic not in names)[topic] = name
+            self.positions: Offsets = {}  # of the consumers
+            self._stack = stack.pop_all()
+
+    def close(self) -> None:
+        self._stack.close()
+
+    def __enter__(self) -> Feed:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    @property
+    def lag(self) -> int:
+        return sum(max(0, end - self.offsets[partition]) for partition, end in self._ends.items())
+
+    @property
+    def at_end(self) -> set[tuple[str, int]]:
+        """The partitions that are read to their end."""
+        return {partition for partition, end in self._ends.items() if self.offsets[partition] >= end}
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether all is read, and no step is to come without a new record."""
+        pipeline, watermarks = self.pipeline, self.pipeline.watermarks
+        is_read = not self.is_new and len(self.at_end) == len(self.offsets)
+        return (
+            is_read
+            and watermarks.settled(time.time(), pipeline.clocks)
+            and pipeline.next_watermark() == watermarks.current
+        )
+
+    def steps(self, timeout: float = POLL_SECONDS) -> Iterator[Step]:
+        """Waits for records, and yields their steps: none if there is nothing to do. Raises Paused.
+
+        The loop must take all steps, or close the feed.
+        """
+        moved: Offsets = {}
+        watermark = NEVER
+        self.batches = {}
+        if not self.is_new and not self._add_partitions():
+            self.seek(self.offsets)
+            plan = self.pipeline.plan
+            count_max = min(plan.options.batch_max, _STEP_RECORDS_MAX) if plan.result.is_table else _STEP_RECORDS_MAX
+            self.batches, moved = self.poll(timeout, dict.fromkeys(self._held_back(), 0), count_max)
+            self._follow_writers(has_records=bool(moved))
+            watermark = self._lift(moved)
+            if not moved and max(watermark, self.pipeline.next_watermark()) <= self.pipeline.watermarks.current:
+                return
+        for step in self.pipeline.run(self.batches, watermark):
+            self.offsets.update(moved if step.is_last else step.offsets)
+            self.is_new = False
+            if monotonic() - self._checked > _CHECK_SECONDS + 1:
+                self.check_topics()  # DROP may have given up waiting, and a record would create a deleted topic
+            yield step
+
+    def poll(self, timeout: float, ends: Offsets, count_max: int = _STEP_RECORDS_MAX) -> tuple[dict[str, Any], Offsets]:
+        """The next records before `ends` by source, and the offsets that have moved."""
+        batches: dict[str, Any] = {}
+        moved: Offsets = {}
+        for consumer, names in self._consumers:
+            own = {(self.topics[name], at): end for (name, at), end in ends.items() if name in names.values()}
+            wait = 0 if moved else timeout if len(self._consumers) == 1 else min(timeout, 0.02)
+            try:
+                batch = consumer.poll_arrow(wait, count_max, ends=own)
+            except Error as error:
+                if error.code == ErrorCode.OFFSET_OUT_OF_RANGE:
+                    self._check_positions()
+                    if "log was truncated" in error.message:  # a retry would skip what has replaced the lost records
+                        raise Paused(f"{error.message}. {_START_OVER}") from error
+                raise
+            for topic, records in batch.topics.items():
+                batches[names[topic]] = self._codecs[names[topic]].prepare(records)
+            moved.update({(names[topic], at): offset for (topic, at), offset in batch.offsets.items()})
+            for (topic, at), end in batch.end_offsets.items():
+                self._ends[names[topic], at] = max(end, self._ends.get((names[topic], at), 0))
+        self.positions.update(moved)
+        return batches, moved
+
+    def seek(self, offsets: Offsets) -> None:
+        """Has `poll` read these partitions from these offsets, and no others."""
+        if offsets == self.positions:
+            return
+        for consumer, names in self._consumers:
+            own = {(name, at): (self.topics[name], at) for name, at in offsets if name in names.values()}
+            consumer.assign(own.values())
+            for key, partition in own.items():
+                if self.positions.get(key) != offsets[key]:
+                    consumer.seek(partition, offsets[key])
+        self.positions = dict(offsets)
+
+    def add_partition(self, source: str, partition: int) -> None:
+        self.pipeline.add_partition(source, partition)
+        self.offsets[source, partition] = 0
+
+    def _held_back(self) -> set[tuple[str, int]]:
+        if self._lookup_ends is None:
+            self._fetch_ends()
+            self._lookup_ends = {}
+            if self.pipeline.plan.mixes_times:
+                self._prefetch()
+        if not self._lookup_ends:
+            self._lookup_ends = {
+                key: end for key, end in self._ends.items() if key[0] in self._lookups and end > self.offsets[key]
+            }
+        if any(self.offsets[key] < end for key, end in self._lookup_ends.items()):
+            return {key for key in self.offsets if key[0] not in self._lookups}
+        self._lookup_ends = {}  # the streams get a step, however busy the table is
+        return self.pipeline.watermarks.ahead(self.at_end) if self.pipeline.plan.is_timed else set()
+
+    def _prefetch(self) -> None:
+        """Waits until each partition with records has answered, so that the first step merges them by time."""
+        deadline = monotonic() + _PREFETCH_SECONDS
+        for consumer, names in self._consumers:
+            own = {(self.topics[name], at): (name, at) for name, at in self.offsets if name in names.values()}
+            missing = {partition for partition, key in own.items() if key not in self.at_end}
+            while missing and monotonic() < deadline:
+                missing -= consumer.poll_arrow(0.005, ends=dict.fromkeys(own, 0)).end_offsets.keys()
+
+    def _follow_writers(self, *, has_records: bool) -> None:
+        """Takes the watermarks of the queries that write its sources, as far as their records were in earlier steps.
+
+        A new writer takes longer to begin than the catalog may be old. So its records move no watermark.
+        """
+        watermarks, sources = self.pipeline.watermarks, [it for it in self.pipeline.plan.sources if it.counts]
+        if sources and (has_records or watermarks.promised):
+            self._catalog.refresh(age_max=_CATALOG_SECONDS[not has_records])
+        promised = {}
+        for source in sources:
+            name = source.relation.name
+            read = {at: offset for (own, at), offset in self.offsets.items() if own == name}
+            if (mark := self._catalog.watermark(source.relation, read)) is not None:
+                promised[name] = max(NEVER, mark - source.grace * source.has_grace)
+        watermarks.promised = promised
+
+    def _lift(self, moved: Offsets) -> int:
+        """Lifts the silent partitions, and returns the watermark by `max_delay`.
+
+        A lift makes records late. So a partition that only seems silent, because its fetches fail, must get none.
+        """
+        pipeline = self.pipeline
+
+        def lifts() -> tuple[Offsets, int]:
+            now, is_read = time.time(), all(self.positions[key] >= end for key, end in self._ends.items())
+            silent = pipeline.watermarks.idle_lifts(now, self.at_end - moved.keys(), pipeline.clocks)
+            return silent, pipeline.by_clock(now) if is_read else NEVER
+
+        marks, watermark = lifts()
+        if (marks or watermark > NEVER) and monotonic() - self._ends_checked > _ENDS_SECONDS:
+            self._fetch_ends()
+            marks, watermark = lifts()
+        pipeline.watermarks.marks.update(marks)
+        return watermark
+
+    def _fetch_ends(self) -> None:
+        for name, topic in self.topics.items():
+            self._ends.update(
+                {(name, at): end for at, end in self._link.ends(topic).items() if (name, at) in self.offsets}
+            )
+        self._ends_checked = monotonic()
+
+    def check_topics(self) -> dict[str, int]:
+        """Raises Paused if a topic is not the same any more. Returns the numbers of partitions."""
+        counts = {}
+        for topic in sorted({*self.topics.values(), *self._identities}):
+            found, counts[topic] = self._link.describe(topic)
+            if topic not in self._topic_ids:
+                expected = self._identities.get(topic, found)
+                is_same = expected == found or expected == identity_of(self._link, topic, found)
+                self._topic_ids[topic] = found if is_same else expected
+            if self._topic_ids[topic] != found:
+                raise Paused(f"topic {topic} was deleted and created again; drop the query and create it again")
+        return counts
+
+    def _add_partitions(self) -> bool:
+        if monotonic() - self._checked < _CHECK_SECONDS:
+            return False
+        counts = self.check_topics()
+        self._checked = monotonic()
+        known = len(self.offsets)
+        for name, topic in self.topics.items():
+            for partition in range(counts[topic]):
+                if (name, partition) not in self.offsets and self._owns(name, partition):
+                    self.add_partition(name, partition)
+        return len(self.offsets) > known
+
+    def _check_positions(self) -> None:
+        self.check_topics()
+        for name, topic in self.topics.items():
+            _, starts, ends = run_blocking(self._link._offset_bounds(topic))
+            for (source, at), position in self.positions.items():
+                if source == name and not starts[at] <= position <= ends[at]:
+                    raise Paused(
+                        f"the query needs offset {position} of partition {at} of topic {topic}, which has only the "
+                        f"offsets from {starts[at]} to {ends[at]}: records were deleted, by retention or otherwise. "
+                        f"{_START_OVER}"
+                    )

@@ -1,0 +1,605 @@
+"""A task runs a persistent query, or its share of the partitions, exactly once: each step is one transaction."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import dataclasses
+import functools
+import logging
+import pathlib
+import shutil
+import tempfile
+import threading
+import time
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any
+
+from ottla._common.clock import monotonic
+from ottla._common.error_codes import ErrorCode
+from ottla._common.sync import run_blocking
+from ottla.errors import Error, FencedError, RegistryError, SqlError
+from ottla.sql import database
+from ottla.sql.database import literal, quote
+from ottla.sql.planning import replacing
+from ottla.sql.runtime import snapshot
+from ottla.sql.runtime.catalog import MALFORMED, Catalog, Definition, typed
+from ottla.sql.runtime.feed import ANY_TIMESTAMP, POLL_SECONDS, RECORD_SIZE_MAX, Feed, Link, Offsets, topic_settings
+from ottla.sql.runtime.pipeline import Paused, Step
+from ottla.sql.runtime.snapshot import Entry, StateLog, Stored
+from ottla.sql.runtime.watermarks import NEVER, thinned
+from ottla.sql.serialization import formats
+
+_SNAPSHOT_COST_FACTOR = 10  # a snapshot is due when the steps since the last one have cost this many times as much
+_REPLAY_SECONDS_MIN = 1  # and at least this much
+_SNAPSHOT_AGE_SECONDS_MAX = 60
+_LAST_SNAPSHOT_SECONDS_MAX = 1  # a task that stops writes a snapshot if it costs no more
+_REPLAY_RECORDS_MAX = 200_000  # in steps that are merged
+_BATCH_SIZE_MAX = 512 << 10
+_REPORT_SECONDS = 1  # between the reports of a busy task
+_QUIET_SECONDS = 0.02  # a task without records for this long reports at once
+_BACKOFF_SECONDS = 0.1, 5  # the first and the longest
+_REASON_SIZE_MAX = 2000  # characters
+_WRITTEN_MAX = 32  # earlier watermarks in a status, with which a later reader works off the result
+_WRITTEN_OFFSETS_MAX = 2000  # in all of them
+
+STATES = ("paused", "stopped", "recovering", "starting", "running")  # the worst first
+
+_TOO_LARGE = ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE
+_REFUSED = (
+    *_TOO_LARGE,
+    ErrorCode.INVALID_RECORD,
+    ErrorCode.INVALID_TIMESTAMP,
+    ErrorCode.INVALID_ARGUMENT,
+    ErrorCode.INVALID_TRANSACTION_TIMEOUT,
+    ErrorCode.POLICY_VIOLATION,
+    ErrorCode.UNSUPPORTED_VERSION,
+    ErrorCode.MALFORMED,
+)
+
+_log = logging.getLogger("ottla.sql")
+
+
+@dataclasses.dataclass(frozen=True)
+class Status:
+    """What a task says about itself, or the sum for a query. All of it is committed."""
+
+    state: str = "starting"  # also "running", "recovering", "paused" and "stopped": no worker runs it
+    worker: str = ""
+    reason: str | None = None  # why it is paused, recovering, stopped or still starting
+    lag: int = 0  # in offsets
+    watermark: int | None = None  # microseconds since 1970
+    records_in: int = 0
+    records_out: int = 0
+    late: int = 0
+    bad: int = 0
+    state_size: int = 0  # in bytes
+    waits_for: str | None = None
+    steps: int = 0
+    revision: int = 0  # of the definition whose rows the result has
+    offsets: list[Any] = dataclasses.field(default_factory=list)  # source, partition and next offset
+    topics: dict[str, str] = dataclasses.field(default_factory=dict)  # the ids of the topics that the offsets are for
+    settled: bool = False  # no step is to come without a new record
+    written: list[list[int]] = dataclasses.field(default_factory=list)
+    """Watermarks of the result, the newest last. After each come the offsets from which on it holds."""
+    followed: dict[str, int] = dataclasses.field(default_factory=dict)  # by source: the watermark of its writers
+    reported: float = 0  # when the task has found all this, in seconds since 1970
+    updated: float = 0  # the worker's last heartbeat
+    since: float = 0  # when a program has chosen to run the query itself; 0 for a worker of the group
+
+    @staticmethod
+    def from_json(fields: Mapping[str, Any]) -> Status:
+        """One that cannot be read counts as none."""
+        with contextlib.suppress(*MALFORMED):
+            status: Status = typed(Status, {name: fields[name] for name in fields.keys() & vars(Status())})
+            has_positions = all(list(map(type, position)) == [str, int, int] for position in status.offsets)
+            if status.state in STATES and has_positions and all(status.written):
+                return status
+        return Status()
+
+
+def is_denied(error: Exception | None) -> bool:
+    return isinstance(error, Error) and error.name.endswith(("AUTHORIZATION_FAILED", "AUTHENTICATION_FAILED"))
+
+
+def is_permanent(error: Exception) -> bool:
+    """Whether another attempt would fail in the same way."""
+    if not isinstance(error, Error) or isinstance(error, SqlError):
+        return True
+    if isinstance(error, RegistryError):
+        return not error.retriable
+    return error.code in _REFUSED or is_denied(error)
+
+
+def dead_letter_topic(definition: Definition) -> str:
+    return f"{snapshot.safe_name(definition)}_dead_letters"
+
+
+class Spool:
+    """A database for records that are copied or replayed. It is opened at its first use."""
+
+    def __init__(self, directory: pathlib.Path) -> None:
+        self._directory = directory
+        self._db: database.Connection | None = None
+        self._tables: set[str] = set()
+
+    @property
+    def db(self) -> database.Connection:
+        if self._db is None:
+            self._db = database.connect(directory=str(self._directory), sql="")
+        return self._db
+
+    def run(self, sql: str, records: Any) -> list[Any]:
+        """Runs a statement that reads `records` by the name _records."""
+        self.db.register("_records", records)
+        try:
+            return self.db.execute(sql).fetchall()
+        finally:
+            self.db.unregister("_records")
+
+    def append(self, table: str, records: Any, columns: str = "*") -> None:
+        verb = f"INSERT INTO {quote(table)}" if table in self._tables else f"CREATE TABLE {quote(table)} AS"
+        self.run(f"{verb} SELECT {columns} FROM _records", records)
+        self._tables.add(table)
+
+    def clear(self) -> None:
+        while self._tables:
+            self.db.execute(f"DROP TABLE {quote(self._tables.pop())}")
+
+    def close(self) -> None:
+        if self._db is not None:
+            self._db.close()
+
+
+class Spooled:
+    """What a SELECT on a spool gives, as a table that can be read any number of times."""
+
+    def __init__(self, spool: Spool, select: str) -> None:
+        self._db, self._select = spool.db, select
+        self._count: int = self._db.execute(f"SELECT count(*) FROM ({select})").fetchall()[0][0]
+        self._cursors: list[database.Connection] = []  # a cursor has one open result
+
+    def __len__(self) -> int:
+        return self._count
+
+    def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
+        self._cursors.append(self._db.cursor())
+        return self._cursors[-1].sql(self._select).__arrow_c_stream__()
+
+
+class Task:
+    """One task of a query. Its worker calls `run` again after a failure, if it still owns the task.
+
+    status     the last report. The worker publishes it
+    retry_at   the time for the next `run`, by monotonic()
+    """
+
+    def __init__(
+        self,
+        connection: Link,
+        catalog: Catalog,
+        definition: Definition,
+        index: int,
+        status: Status,
+        on_report: Callable[[], None],
+        wait_for_lookups: Callable[[Link, Catalog, Definition, Callable[[str], None]], None],
+        trusts: Callable[[Definition], bool],
+    ) -> None:
+        """`trusts` says whether it may replay steps with an earlier revision, which anybody may have written."""
+        self.definition = definition
+        self.index = index
+        self.status = status
+        self.stopping = threading.Event()
+        self.is_fenced = False
+        self.retry_at = 0.0
+        self._connection = connection
+        self._catalog = catalog
+        self._on_report = on_report
+        self._wait_for_lookups = wait_for_lookups
+        self._trusts = trusts
+        self._backoff = _BACKOFF_SECONDS[0]
+        self._name = f"query {definition.name}" + (f", task {index}" if definition.options.tasks > 1 else "")
+
+    def run(self) -> None:
+        """Recovers, and runs until `stopping` is set or something fails. The status says how it has ended."""
+        self.is_fenced = False
+        try:
+            self._run()
+            self._set(state="stopped", reason=None)
+        except Exception as error:
+            self.is_fenced = isinstance(error, FencedError)
+            if self.stopping.is_set():
+                self._set(state="stopped", reason=None)
+            elif is_permanent(error):
+                is_known = isinstance(error, (Paused, Error))
+                reason = (str(error) if is_known else f"{type(error).__name__}: {error}")[:_REASON_SIZE_MAX]
+                if isinstance(error, Error) and error.code in _TOO_LARGE:
+                    reason += f"; raise max.message.bytes of topic {self.definition.relation.topic}, and RESUME"
+                _log.error("%s is paused: %s", self._name, reason, exc_info=not is_known)
+                self._set(state="paused", reason=reason)
+            else:
+                self.retry_at = monotonic() + self._backoff
+                self._backoff = min(2 * self._backoff, _BACKOFF_SECONDS[1])
+                _log.log(logging.INFO if self.is_fenced else logging.WARNING, "%s must recover: %s", self._name, error)
+                self._set(state="recovering", reason=str(error))
+
+    def _set(self, **fields: Any) -> None:
+        self.status = dataclasses.replace(self.status, **fields)
+        self._on_report()
+
+    def _run(self) -> None:
+        definition = self.definition
+        limit = int(topic_settings(self._connection, definition.relation.topic).get("max.message.bytes", 1 << 20))
+        with contextlib.ExitStack() as stack:
+            link = stack.enter_context(Link(self._connection, self.stopping, batch_size=min(limit, _BATCH_SIZE_MAX)))
+            log = StateLog(link, definition, self.index)
+            # DROP and PAUSE change the catalog, and then fence. So they fence this producer, or this sees the change.
+            self._catalog.refresh()
+            current = self._catalog.current(definition)
+            if current is None or current.paused or not definition.is_exactly(current):
+                self.stopping.set()
+                return
+            try:
+                started = monotonic()
+                opened = stack.enter_context(contextlib.ExitStack())
+                recover = functools.partial(
+                    _Attempt, opened, link, self._catalog, log, definition, self.index, self._trusts
+                )
+                while (attempt := recover()).hand_over():
+                    opened.close()
+                seconds = monotonic() - started
+                _log.info("%s runs from step %d, after %.2f s of recovery", self._name, attempt.number, seconds)
+                if attempt.number == 0:
+                    self._wait_for_lookups(link, self._catalog, definition, self._waiting(link))
+                self._follow(attempt)
+            except Paused:
+                log.claim()  # a zombie may miss records that the owner has read in time, and must not pause the query
+                raise
+
+    def _waiting(self, link: Link) -> Callable[[str], None]:
+        """A function that reports why the task cannot begin, and sleeps. It raises if the task is being stopped."""
+        started = monotonic()
+
+        def wait(reason: str) -> None:
+            if reason != self.status.reason:
+                self._set(state="starting", reason=reason)
+            run_blocking(link._sleep(min(_REPORT_SECONDS, (monotonic() - started) / 10)))
+
+        return wait
+
+    def _follow(self, attempt: _Attempt) -> None:
+        self._set(**attempt.report(self.status))
+        reported = earliest = monotonic()
+        while not self.stopping.is_set():
+            is_busy = attempt.advance(POLL_SECONDS if attempt.number == self.status.steps else _QUIET_SECONDS)
+            if is_busy:
+                self._backoff = _BACKOFF_SECONDS[0]
+            now = monotonic()
+            if attempt.differs_from(self.status) and now >= (reported + _REPORT_SECONDS if is_busy else earliest):
+                self._set(**attempt.report(self.status))
+                reported = monotonic()
+                earliest = reported + min(_REPORT_SECONDS, _SNAPSHOT_COST_FACTOR * (reported - now))
+        self._set(**attempt.report(self.status))
+        attempt.finish()
+
+
+class _Attempt:
+    """The state of a task, from its recovery until something fails. Costs are seconds of this thread's CPU time.
+
+    It recovers with the revision that has run the committed steps, because another one would not repeat them.
+    """
+
+    def __init__(
+        self,
+        stack: contextlib.ExitStack,
+        link: Link,
+        catalog: Catalog,
+        log: StateLog,
+        definition: Definition,
+        index: int,
+        trusts: Callable[[Definition], bool],
+    ) -> None:
+        self._link, self._log, self._definition, self._index = link, log, definition, index
+        directory = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="ottla-sql-")))
+        self._files = directory / "files"
+        self._files.mkdir()
+        started = time.thread_time()
+        (first, files), steps = log.read(self._files)
+        self._origin, self._successor = first, None
+        self._plan = plan = definition.plan()
+        if (former := Definition.from_json(first.definition.encode())).revision != definition.revision:
+            is_same = (former.select, former.sources) == (definition.select, definition.sources)
+            if steps and plan.has_state and not is_same and not trusts(former):
+                raise Paused(
+                    "its last steps must be replayed with an earlier revision, which this program has not given. "
+                    f"RESUME it where a worker runs, or first run that statement here, with OR REPLACE: {former.text}"
+                )
+            self._successor = definition, plan
+            self._definition, self._plan = definition, plan = former, former.plan()
+            if reason := replacing.obstacle(plan, self._successor[1]):
+                raise Paused(f"the query does not fit its state: {reason}; drop the query and create it again")
+        self._lookups = {source.relation.name for source in plan.sources if source.lookup}
+        self._codec = formats.Codec(link, definition.relation)
+        self._has_dead_letter_topic = False
+        # Compaction may remove a record whose effect is written. Replay needs it, or its retraction would never come.
+        self._copied = {
+            relation.name
+            for relation in (source.relation for source in plan.sources if plan.has_state)
+            if relation.kind == "table"
+            or "compact" in topic_settings(link, relation.topic).get("cleanup.policy", "compact")
+        }
+        self._spool = stack.enter_context(contextlib.closing(Spool(self._files)))
+        topic_ids = {**first.topics, snapshot.topic_of(definition): link.describe(snapshot.topic_of(definition)).id}
+        self.feed = stack.enter_context(
+            Feed(
+                link,
+                catalog,
+                plan,
+                first.offsets,
+                self._encoder(),
+                directory=directory,
+                topic_ids=topic_ids,
+                owns=self._owns,
+            )
+        )
+        self.feed.check_topics()
+        if first.state is not None:
+            self.feed.pipeline.load(str(files), first.state)
+        loaded = time.thread_time()
+        self._replay(steps)
+        for stored in (Stored(first, files), *steps):
+            if stored.entry.files:
+                shutil.rmtree(stored.directory)
+        last = steps[-1].entry if steps else first
+        self.number = last.number
+        self.feed.is_new = last.number == 0 or self.feed.pipeline.rewrites
+        self._totals = collections.Counter(last.totals)
+        self._offsets = dict(self.feed.offsets)  # the committed ones
+        self._snapshot_cost = loaded - started
+        self._replay_cost = time.thread_time() - loaded
+        self._changed_at = monotonic() if steps else None  # the first step after the last snapshot
+
+    def hand_over(self) -> bool:
+        """If it has recovered with an earlier revision, it writes a snapshot for the present one, and ends."""
+        if self._successor is None:
+            return False
+        definition, plan = self._successor
+        self.feed.pipeline.rewrites |= self.number > 0 and replacing.changes_rows(self._plan, plan)
+        self._origin = dataclasses.replace(self._origin, definition=definition.to_json().decode())
+        self._snapshot()
+        return True
+
+    def _encoder(self) -> Callable[[str], str]:
+        relation, plan = self._definition.relation, self._plan
+        count = self._link.describe(relation.topic).partition_count
+        counts = {
+            partition_count
+            for source, partition_count in self._origin.partition_counts.items()
+            if source not in self._lookups
+        }
+        kept = (
+            f"CASE WHEN _partition < {count if plan.keeps_partitions and counts == {count} else 0} THEN _partition END"
+        )
+        return lambda rows: formats.encode(
+            relation,
+            f"(SELECT * REPLACE ({kept} AS _partition) FROM {rows})",
+            keyed=plan.keyed,
+            unnamed=plan.unnamed_key,
+        )
+
+    def _owns(self, source: str, partition: int) -> bool:
+        tasks = self._definition.options.tasks
+        if source in self._lookups or tasks == 1:
+            return True
+        if partition >= self._origin.partition_counts[source] and self._plan.has_state:
+            raise Paused(
+                f"partitions were added to {source}, so keys have moved away from the tasks that have their state; "
+                "create the query again with tasks = 1"
+            )
+        return partition % tasks == self._index
+
+    # --- Replay
+
+    def _replay(self, steps: list[Stored]) -> None:
+        feed = self.feed
+        needed = [entry for entry, _ in steps if self._plan.has_state]
+        polled = {key for entry in needed for key in entry.offsets if key[0] in entry.counts.keys() - entry.copies}
+        for group in self._merged(steps):
+            ends = {key: offset for entry, _ in group for key, offset in entry.offsets.items()}
+            for key in sorted(ends.keys() - feed.offsets.keys()):
+                feed.add_partition(*key)
+            if self._plan.has_state or group[0].entry.number == 1:
+                self._link.check()
+                feed.seek({key: feed.offsets.get(key, 0) for key in polled})
+                batches = self._records_of(group, {key: ends.get(key, 0) for key in polled})
+                skipped = [tuple(position) for entry, _ in group for position in entry.skipped]
+                for _ in feed.pipeline.run(batches, group[-1].entry.watermark, replay=skipped):
+                    pass
+            feed.offsets.update(ends)
+            marks = {(name, at): mark for entry, _ in group for name, at, mark in entry.marks}
+            feed.pipeline.watermarks.marks.update(
+                {key: marks[key] for key in marks.keys() & feed.pipeline.watermarks.marks}
+            )
+        self._spool.clear()
+
+    def _merged(self, steps: list[Stored]) -> Iterator[list[Stored]]:
+        """Groups the steps that give the same state if they run as one."""
+        known = set(self.feed.offsets)
+        group: list[Stored] = []
+        is_copied: dict[str, bool] = {}
+        count = 0
+        for stored in steps:
+            entry = stored.entry
+            if group and not (
+                self._plan.can_merge
+                and count < _REPLAY_RECORDS_MAX
+                and group[-1].entry.number > 1
+                and not entry.has_late  # that depends on the watermark just before it
+                and not self._lookups & entry.counts.keys()
+                and entry.offsets.keys() <= known
+                and all(is_copied.get(name, name in entry.copies) == (name in entry.copies) for name in entry.counts)
+            ):
+                yield group
+                group, is_copied, count = [], {}, 0
+            group.append(stored)
+            is_copied.update({name: name in entry.copies for name in entry.counts})
+            count += sum(entry.counts.values())
+            known.update(entry.offsets)
+        if group:
+            yield group
+
+    def _records_of(self, group: list[Stored], ends: Offsets) -> dict[str, Any]:
+        """The records of these steps, as one batch for each source, however the fetches cut them now."""
+        self._spool.clear()
+        counts: collections.Counter[str] = collections.Counter()
+        copies = collections.defaultdict(list)
+        for entry, directory in group:
+            counts.update(entry.counts)
+            for name, file in entry.copies.items():
+                copies[name].append(literal(str(directory / file)))
+        selects = {name: f"FROM read_parquet([{', '.join(copies[name])}], union_by_name = true)" for name in copies}
+        ends = {key: 0 if key[0] in copies else end for key, end in ends.items()}
+        while any(self.feed.positions[key] < end for key, end in ends.items()):
+            self._link.check()
+            batches, moved = self.feed.poll(POLL_SECONDS, ends)
+            for name, records in batches.items():
+                self._spool.append(name, records)
+                selects[name] = f"FROM {quote(name)}"
+            if not moved:
+                self.feed.check_topics()
+        found = {name: Spooled(self._spool, select) for name, select in selects.items()}
+        for name in counts.keys() | found.keys():
+            if (count := len(found.get(name, ()))) != counts[name]:
+                raise Paused(
+                    f"the state cannot be recovered: {name} has {count} records where the query has read "
+                    f"{counts[name]}; drop the query and create it again"
+                )
+        return found
+
+    # --- Steps
+
+    def advance(self, timeout: float) -> bool:
+        """Commits the steps of the next batch, and a snapshot if one is due. Returns whether there was a step."""
+        started, number = time.thread_time(), self.number
+        for step in self.feed.steps(timeout):
+            self._commit(step, is_whole=step.is_last and self.number == number)
+            if not step.is_last:
+                self._link.check()
+        if self.number > number:
+            self._replay_cost += time.thread_time() - started
+            self._changed_at = self._changed_at or monotonic()
+        if self._changed_at is not None and (
+            self._replay_cost >= max(_SNAPSHOT_COST_FACTOR * self._snapshot_cost, _REPLAY_SECONDS_MIN)
+            or monotonic() - self._changed_at >= _SNAPSHOT_AGE_SECONDS_MAX
+        ):
+            self._snapshot()
+        return self.number > number
+
+    def finish(self) -> None:
+        """With a last snapshot the next owner needs no replay, so retention cannot delete what it needs."""
+        if self._changed_at is not None and self._plan.has_state and self._snapshot_cost <= _LAST_SNAPSHOT_SECONDS_MAX:
+            self._snapshot()
+
+    def _commit(self, step: Step, is_whole: bool) -> None:
+        definition = self._definition
+        moved = {key: offset for key, offset in self.feed.offsets.items() if self._offsets.get(key) != offset}
+        entry = Entry(
+            self.number + 1, moved, watermark=step.watermark, has_late=step.late > 0, skipped=list(step.skipped)
+        )
+        entry.marks = [[*key, mark] for key, mark in self.feed.pipeline.watermarks.marks.items() if key in moved]
+        copies = self._files / "copies"
+        for at, (name, records) in enumerate(self.feed.batches.items()):
+            select = "FROM _records" if is_whole else f"FROM _records WHERE {self._is_in_step(name, moved)}"
+            if name in self._copied:
+                copies.mkdir(exist_ok=True)
+                entry.copies[name] = f"{at}.parquet"
+                sql = f"COPY ({select}) TO {literal(str(copies / entry.copies[name]))}"
+                entry.counts[name] = self._spool.run(sql, records)[0][0]
+            else:
+                entry.counts[name] = (
+                    len(records) if is_whole else self._spool.run(f"SELECT count(*) {select}", records)[0][0]
+                )
+        self._totals.update(
+            records_in=sum(entry.counts.values()), records_out=step.output_count, late=step.late, bad=step.bad
+        )
+        entry.totals = dict(self._totals)
+
+        shared = self._lookups if self._index else set()  # each task reads these, and the first one speaks for all
+        dead_letters = [letters for name, letters in step.dead_letters.items() if name not in shared]
+        if dead_letters and not self._has_dead_letter_topic:
+            settings = {"cleanup.policy": "delete", "max.message.bytes": str(RECORD_SIZE_MAX), **ANY_TIMESTAMP}
+            self._link.create_topic(dead_letter_topic(definition), 1, settings=settings, exist_ok=True)
+            self._has_dead_letter_topic = True
+        offsets = {(self.feed.topics[name], at): offset for (name, at), offset in moved.items() if name not in shared}
+        with self._log.producer.transaction() as out:
+            if step.output is not None:
+                self._codec.send(out, step.output)
+            for letters in dead_letters:
+                out.send_arrow(dead_letter_topic(definition), letters)
+            self._log.write_step(out, entry, copies)
+            out.send_offsets(snapshot.group_of(definition), offsets)
+        self.number += 1
+        self._offsets.update(moved)
+        if entry.copies:
+            shutil.rmtree(copies)
+
+    def _is_in_step(self, source: str, moved: Offsets) -> str:
+        """The condition for the records of a batch that a step has taken, if the batch was halved."""
+        ranges = [
+            f'("partition" = {at} AND "offset" >= {self._offsets[name, at]} AND "offset" < {end})'
+            for (name, at), end in moved.items()
+            if name == source
+        ]
+        return " OR ".join(ranges) or "false"
+
+    def _snapshot(self) -> None:
+        started = time.thread_time()
+        directory = self._files / "snapshot"
+        directory.mkdir()
+        state = self.feed.pipeline.save(str(directory))
+        entry = dataclasses.replace(
+            self._origin, number=self.number, offsets=self._offsets, totals=dict(self._totals), state=state
+        )
+        self._log.write_snapshot(entry, directory)
+        shutil.rmtree(directory)
+        self._snapshot_cost, self._replay_cost, self._changed_at = time.thread_time() - started, 0, None
+
+    def differs_from(self, status: Status) -> bool:
+        now = self.number, self.feed.is_settled, self.feed.pipeline.watermarks.promised
+        return now != (status.steps, status.settled, status.followed) or self._has_newer_promise(status)
+
+    def _has_newer_promise(self, status: Status) -> bool:
+        last = status.written[-1][0] if status.written else NEVER
+        return self._definition.has_watermark and self.feed.pipeline.promise() > last
+
+    def _written(self, status: Status) -> list[list[int]]:
+        """The ends are read after the steps were committed, so they are beyond all records of these steps."""
+        if not self._has_newer_promise(status):
+            return status.written
+        topic = self._definition.relation.topic
+        found = run_blocking(self._link._list_offsets(topic, "earliest", "latest", readCommitted=False))["partitions"]
+        starts, ends = zip(*(partition["offsets"] for partition in found))
+        kept = [entry for entry in status.written if any(end > start for start, end in zip(starts, entry[1:]))]
+        size_max = min(_WRITTEN_MAX, _WRITTEN_OFFSETS_MAX // len(ends))
+        return thinned([*kept, [self.feed.pipeline.promise(), *ends]], size_max)
+
+    def report(self, last: Status) -> dict[str, Any]:
+        """Fields of the next status."""
+        pipeline = self.feed.pipeline
+        return {
+            **{name: self._totals[name] for name in ("records_in", "records_out", "late", "bad")},
+            "state": "running",
+            "reason": None,
+            "lag": self.feed.lag,
+            "watermark": None if pipeline.watermarks.current == NEVER else pipeline.watermarks.current,
+            "written": self._written(last),
+            "followed": pipeline.watermarks.promised,
+            "state_size": pipeline.size_bytes(),
+            "waits_for": None if self.feed.lag else pipeline.waits_for(),  # it is costly, and the record may be there
+            "steps": self.number,
+            "revision": self._definition.revision - pipeline.rewrites,
+            "offsets": [[*key, offset] for key, offset in self._offsets.items()],
+            "topics": self._origin.topics,
+            "settled": self.feed.is_settled,
+            "reported": time.time(),
+        }

@@ -1,0 +1,1 @@
+"""Converts records to rows and back, and discovers the columns of a topic."""

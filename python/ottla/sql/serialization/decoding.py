@@ -1,0 +1,220 @@
+"""Turns records into rows. The native decoder reads keys and values, and SQL adds what the records say besides."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any, NamedTuple
+
+from ottla import _native
+from ottla.sql.database import Connection, literal, quote
+from ottla.sql.model import KEY_BYTES, WINDOW_BOUNDS, Column, Relation
+from ottla.sql.serialization import formats, json_values, patterns
+from ottla.sql.serialization.formats import NULL, NUMBER_SIZES, field_name, is_typed, parts_of
+
+_REASON_MAX = 300  # characters; a reason ends with the wrong value
+_TYPE_SHOWN_MAX = 100
+_INTEGER_BITS = {"TINYINT": 8, "SMALLINT": 16, "INTEGER": 32, "BIGINT": 64}
+_PLACES = {"TIMESTAMP_S": 0, "TIMESTAMP_MS": 3, "TIMESTAMP_NS": 9, "TIME_NS": 9, "TIMESTAMPTZ_NS": 9}
+_KINDS = {"BOOLEAN": "boolean", "FLOAT": "float32", "DOUBLE": "float64", "VARCHAR": "text", "JSON": "json"}
+_KINDS |= {"BLOB": "bytes", "DATE": "date", "LIST": "list", "MAP": "map", "STRUCT": "structure", "TUPLE": "tuple"}
+
+
+class Field(NamedTuple):
+    """A column or a part of one. python/src/sql_column.h says what the kinds and their two numbers mean."""
+
+    name: str
+    kind: str
+    low: int = -1
+    high: int = 0
+    parts: Sequence[Field] = ()
+    minds_case: bool = False
+
+    def walk(self) -> Iterator[Field]:
+        yield self
+        for part in self.parts:
+            yield from part.walk()
+
+
+class Payload(NamedTuple):
+    """How the native decoder reads a key or a value. Its columns become `_key0`, `_key1` and so on."""
+
+    source: str  # the column of the records that has it
+    what: str  # "key" or "value"
+    layout: str  # "object", "json" for one bare value, "kafka", "kafka number" or "delimited"
+    row: Field
+    expects: list[str]  # for each column, how the reason for a wrong value begins
+    places: list[int]  # of the columns among all fields
+    place_count: int
+    delimiter: str
+    suffix_size: int  # so many bytes at its end are a window
+    is_ksqldb: bool
+    quotes_json: bool
+    small_letters: dict[str, str]
+
+
+def _field(name: str, type: str, is_printed: bool) -> Field:
+    """`is_printed`: DuckDB has printed the JSON, from what a schema has decoded."""
+    kind, parts, size = json_values.shape(type)
+    if bits := _INTEGER_BITS.get(kind.removeprefix("U") if kind != "UBIGINT" else kind):
+        low = 0 if kind[0] == "U" else -(2 ** (bits - 1))
+        return Field(name, "integer", low, low + 2**bits - 1)
+    if json_values.is_integer(kind):
+        return Field(name, "digits")
+    if kind == "DECIMAL":
+        return Field(name, "decimal", *json_values.digits(type))
+    if kind.startswith("TIMESTAMP"):
+        return Field(name, "timestamp", _PLACES.get(kind, 6), json_values.has_zone(kind))
+    if kind in ("TIME", "TIME_NS"):
+        return Field(name, "time", _PLACES.get(kind, 6))
+    if kind not in _KINDS or (kind == "BLOB" and is_printed):
+        return Field(name, "string", 6 if kind.startswith(("INTERVAL", "TIME")) else -1, kind.startswith("TIME"))
+    fields = [_field(part.name or f"_{at}", part.type, is_printed) for at, part in enumerate(parts)]
+    return Field(name, _KINDS[kind], -1 if size is None else size, parts=fields)
+
+
+def _expects(name: str, type: str) -> str:
+    return f"{name}: expects {type if len(type) <= _TYPE_SHOWN_MAX else type[:_TYPE_SHOWN_MAX] + '...'}, not "
+
+
+class Decoder:
+    """Gives a row for each record, and raises for none.
+
+    Its columns are `_partition`, `_offset`, `_timestamp`, `_deleted`, `_problem` (why the record is bad, or NULL), and
+    then `columns`. Those may be pseudocolumns and KEY_BYTES. No other column is checked. `_deleted` marks a record
+    without a value, except in a stream of the default dialect, where that is a row of NULLs.
+    """
+
+    def __init__(self, relation: Relation, columns: Sequence[str]) -> None:
+        formats.check(relation, writes=False)
+        self._relation = relation
+        self._columns = columns
+        self._payloads: list[Payload] = []
+        self._printed: list[str] = []  # the JSON of the keys or values that a schema decodes
+        self._problems = ["""if("key" IS NULL, 'the record has no key', NULL)"""] * (relation.kind == "table")
+        self._problems += ["problem"] * (is_typed(relation, "key") or is_typed(relation, "value")) + ["_reason"]
+        time = 'make_timestamp(nullif(epoch_us("timestamp"), -1000))'  # a record without a timestamp has -1 ms
+        self._values = {"_timestamp": time, **_of_the_record(relation, time)}
+        sets_time = "rowtime" in columns and relation.event_time == "rowtime"
+        timed = [column for column in relation.columns if sets_time and column.name == relation.timestamp]
+        for what in ("key", "value"):
+            needed = [column for column in parts_of(relation, what) if column.name in columns or column in timed]
+            if needed or what == "value":
+                self._add(what, needed)
+        for name, type in timed:
+            value = self._values[name]
+            event = _time_of(type, value, relation.timestamp_format)
+            self._check(event, value, _expects(name, "a time"))
+            self._values["rowtime"] = f'CASE WHEN "value" IS NULL THEN coalesce({event}, {time}) ELSE {event} END'
+
+    def _check(self, value: str, given: str, expects: str) -> None:
+        self._problems.append(f"CASE WHEN {value} IS NULL THEN {literal(expects)} || {given}::VARCHAR END")
+
+    def _add(self, what: str, columns: list[Column]) -> None:
+        relation, every = self._relation, parts_of(self._relation, what)
+        source, layout, hint = what, formats.layout_of(relation, what), ""
+        if is_printed := is_typed(relation, what):
+            source, layout, text = f"_{what}_json", "object", f"to_json(decoded_{what})::VARCHAR"
+            if len(every) == 1:  # its schema may be no record
+                bare = json_values.write_object([(field_name(relation, every[0].name), text)])
+                is_record = every[0].type.startswith("STRUCT") and formats.is_bare(relation, what)
+                text = bare if is_record else f"if(typeof(decoded_{what}) LIKE 'STRUCT%)', {text}, {bare})"
+            self._printed.append(f"CASE WHEN {quote(what)} IS NOT NULL THEN coalesce({text}, 'null') END AS {source}")
+        elif layout == "kafka" and columns and (size := NUMBER_SIZES.get(columns[0].type)):
+            layout, hint = "kafka number", f" as {size} bytes, big-endian"
+            hint += " (key_format = 'json' reads digits)" * (what == "key")
+        twins = {field_name(relation, name).lower() for name in relation.renamed}
+        fields = [_field(field_name(relation, name), type, is_printed) for name, type in columns]
+        row = Field("", "structure", parts=[it._replace(minds_case=it.name.lower() in twins) for it in fields])
+        letters = {letter for field in row.walk() for letter in field.name if not letter.isascii()}
+        self._payloads.append(
+            Payload(
+                source,
+                what,
+                layout,
+                row,
+                expects=[_expects(name, type + hint) for name, type in columns],
+                places=[at for at, column in enumerate(every) if column in columns],
+                place_count=len(every),
+                delimiter=formats.delimiter_of(relation, what),
+                suffix_size=0 if what == "value" or relation.window is None else 8 if relation.window else 16,
+                is_ksqldb=relation.dialect == "ksqldb",
+                quotes_json=is_printed or what == "key",
+                small_letters={form: letter.lower() for letter in letters for form in (letter, letter.upper())},
+            )
+        )
+        for at, ((name, type), field) in enumerate(zip(columns, fields)):
+            given = f"_{what}{at}"
+            self._values[name] = f"{given}::{type}"
+            if any(part.kind in ("digits", "string", "json") for part in field.walk()):  # DuckDB reads these
+                self._values[name] = f"try({given}::{type})"
+                self._check(self._values[name], given, _expects(name, type))
+
+    def rows(self, db: Connection, records: Any, table: str) -> str:
+        """A SELECT for the rows of what `Codec.prepare` gave. `table` becomes a view with the records' own columns."""
+        db.register(table, _Decoded(db, records, self._printed, self._payloads))
+        has_tombstones = self._relation.kind == "table" or self._relation.dialect == "ksqldb"
+        selected = [
+            f'"partition" AS _partition, "offset" AS _offset, {self._values["_timestamp"]} AS _timestamp',
+            '"value" IS NULL AS _deleted' if has_tombstones else "false AS _deleted",
+            f"left(coalesce({', '.join(self._problems)}), {_REASON_MAX}) AS _problem",
+            *(f"{self._values[name]} AS {quote(name)}" for name in self._columns),
+        ]
+        return f"SELECT {', '.join(selected)} FROM {table}"
+
+
+class _Decoded:
+    """Records with the columns of their keys and values. They are decoded while DuckDB reads them."""
+
+    def __init__(self, db: Connection, records: Any, printed: list[str], payloads: list[Payload]) -> None:
+        self._db, self._records, self._printed, self._payloads = db, records, printed, payloads
+        self._cursors: list[Connection] = []  # a cursor has one open result
+
+    def __arrow_c_stream__(self, requested_schema: Any = None) -> Any:
+        records = self._records
+        if self._printed:
+            self._cursors.append(cursor := self._db.cursor())
+            cursor.register("_records", records)
+            records = cursor.sql(
+                f"SELECT COLUMNS(lambda c: c NOT LIKE 'decoded%'), {', '.join(self._printed)} FROM _records"
+            )
+        return _native.decode_rows(records.__arrow_c_stream__(), self._payloads)
+
+
+def _of_the_record(relation: Relation, time: str) -> dict[str, str]:
+    """The pseudocolumns, and the columns that come from headers or from the window at the end of a key."""
+    key = f'CASE WHEN "key" = {NULL} THEN NULL WHEN "key"[1:10] = {NULL} || {NULL} THEN "key"[6:] ELSE "key" END'
+    found = {
+        KEY_BYTES: '"key"',
+        "rowkey": f'CASE WHEN encode(decode("key", \'replace\')) = "key" THEN decode({key}) ELSE "key"::VARCHAR END',
+        "rowtime": time,
+        "rowpartition": '"partition"',
+        "rowoffset": '"offset"',
+        "headers": "list_transform(headers, lambda one: {'key': one.name, 'value': one.value})",
+    }
+    every, types = found["headers"], dict(relation.columns)
+    for name, *header in relation.headers:
+        last = header and f"list_filter(headers, lambda one: one.name = {literal(header[0])})[-1].value"
+        found[name] = last or f"{every}::{types[name]}"
+    if relation.window is not None:
+        start, end = (f'try("key"[{place}]::BIT::BIGINT)' for place in ("-8:", "-16:-9"))
+        found.update(
+            zip(WINDOW_BOUNDS, (start, f"try({start} + {relation.window // 1000})" if relation.window else end))
+        )
+    return found
+
+
+def _time_of(type: str, value: str, pattern: str | None) -> str:
+    """A number is milliseconds since 1970. A text has the pattern, or else is ISO 8601 or such a number."""
+    if json_values.is_integer(type):
+        return f"try(epoch_ms({value}::BIGINT))"
+    if type.startswith(("DOUBLE", "FLOAT", "DECIMAL")):
+        return f"try(make_timestamp(({value}::DOUBLE * 1000)::BIGINT))"
+    if type.startswith("TIMESTAMP"):
+        return f"{value}::TIMESTAMP"
+    text = f"{value}::VARCHAR"
+    if pattern is not None:
+        return f"try({patterns.parsing(pattern, may_raise=False).format(text, literal('UTC'))})"
+    iso = r"\d{4,}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d*)?)?"  # DuckDB's casts accept much else, and TIMESTAMPTZ is slow
+    return f"""CASE WHEN regexp_full_match({text}, '{iso}Z?)?') THEN try_cast({text} AS TIMESTAMP)
+        WHEN regexp_full_match({text}, '{iso}[-+]\\d\\d(:?\\d\\d)?)') THEN try({text}::TIMESTAMPTZ::TIMESTAMP)
+        WHEN regexp_full_match({text}, '-?\\d+') THEN try(epoch_ms({text}::BIGINT)) END"""

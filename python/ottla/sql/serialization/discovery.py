@@ -1,0 +1,219 @@
+"""The columns of a topic that nobody has declared: from the schema registry, or from a sample of its records."""
+
+from __future__ import annotations
+
+import datetime
+import decimal
+import itertools
+import json
+import re
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+import duckdb
+
+from ottla._common.error_codes import ErrorCode
+from ottla._serialization.schema import Schema
+from ottla.errors import Error, SqlError
+from ottla.sql.database import concrete, quote
+from ottla.sql.model import INTERNAL_COLUMNS, Column, Format, Kind, Relation
+
+_SAMPLE_MAX = 500  # records from the beginning, and as many from the end
+_SAMPLE_SIZE_MAX = 4 << 20  # bytes, likewise
+_TOMBSTONES_MAX = 100_000  # that are passed over, likewise
+_COLUMNS_MAX = 1000  # with more, the value is one column of JSON
+_FIELDS_MAX = 50  # with more, a nested object is JSON
+_DEPTH_MAX = 4  # and so is anything deeper
+
+FORMATS: dict[str, Format] = {"AVRO": "avro", "PROTOBUF": "protobuf", "JSON": "json_sr"}
+_TIME = re.compile(r"\d{4}-\d\d-\d\d([T ]\d\d:\d\d:\d\d(?:\.(\d{1,9}))?(?:Z|[-+]\d\d(?::?\d\d)?)?)?", re.ASCII)
+
+
+def discover(connection: Any, topic: str, value_format: Format | None = None) -> Relation:
+    """The topic as a stream, or as a table if it is compacted. A declaration without columns may name the format.
+
+    Raises UnknownTopicError if there is no such topic, and SqlError if nothing tells its columns.
+    """
+    sample = _sample(connection, topic)
+    values = [value for value, _ in sample]
+    kind: Kind = "table" if "compact" in _cleanup_policy(connection, topic) else "stream"
+    # Topics of plain JSON do not depend on a registry that answers.
+    may_be_typed = not sample or 2 * sum(is_framed for _, is_framed in sample) >= len(sample)
+    if value_format in FORMATS.values() or (value_format is None and may_be_typed):
+        if (relation := _from_registry(connection, topic, kind)) is not None:
+            return relation
+        if value_format is not None:
+            raise SqlError(f"the schema registry has no subject {topic}-value; register it, or declare the columns")
+    declare = f"declare them, as in CREATE {kind.upper()} {quote(topic)} (id BIGINT, name VARCHAR)"
+    if not values:
+        raise SqlError(f"topic {topic} has no value and no schema that would tell its columns; {declare}")
+
+    objects = [document for document in map(_parsed, values) if isinstance(document, dict)]
+    if value_format == "delimited":
+        raise SqlError(f"the format delimited has no names for the columns of topic {topic}; {declare}")
+    if value_format != "kafka" and 2 * len(objects) >= len(values):
+        fields = _fields(objects)
+        if 0 < len(fields) <= _COLUMNS_MAX:
+            return _relation(topic, kind, [Column(name, _type(found, 1)) for name, found in fields.items()], "json")
+        type = "JSON"
+    else:
+        type = "VARCHAR" if all(map(_is_text, values)) else "BLOB"
+    if value_format == "json":
+        raise SqlError(f"the values of topic {topic} are no JSON objects that tell columns; {declare}")
+    return _relation(topic, kind, [Column("value", type)], "kafka")
+
+
+def latest_schema(connection: Any, subject: str) -> Schema | None:
+    """None if there is no such subject, or no registry."""
+    try:
+        return connection.subject(subject).schema()  # type: ignore[no-any-return]
+    except Error as error:
+        if error.code not in (ErrorCode.RESOURCE_NOT_FOUND, ErrorCode.INVALID_STATE):
+            raise
+    return None
+
+
+def _cleanup_policy(connection: Any, topic: str) -> str:
+    [policy] = connection.admin.run(
+        "describe_settings", {"kind": "topic", "name": topic, "settings": ["cleanup.policy"]}
+    )
+    return str(policy["value"])
+
+
+def _sample(connection: Any, topic: str) -> list[tuple[bytes, bool]]:
+    """Values, and for each whether it may name a schema."""
+    records = connection.topic(topic, key="bytes").read()
+    starts, ends = records._starts, records._ends
+
+    def some(starts: dict[int, int]) -> Iterator[tuple[bytes, bool]]:
+        count = size = 0
+        for record in itertools.islice(itertools.chain.from_iterable(records._read(starts)), _TOMBSTONES_MAX):
+            if (value := record.value) is not None:
+                yield (
+                    value,
+                    value[:1] in (b"\0", b"\1") or any(name == "__value_schema_id" for name, _ in record.headers),
+                )
+                count, size = count + 1, size + len(value)
+                if count == _SAMPLE_MAX or size >= _SAMPLE_SIZE_MAX:
+                    return
+
+    each = max(1, _SAMPLE_MAX // len(starts))
+    return [
+        *some(starts),
+        *some({partition: max(start, ends[partition] - each) for partition, start in starts.items()}),
+    ]
+
+
+def schema_columns(connection: Any, topic: str, what: str) -> list[Column]:
+    """The fields in the latest schema of the "key" or the "value". A schema that is no record is one column."""
+    empty = connection.topic(topic, **{what: "registry"}).read(end="earliest")
+    with duckdb.connect() as db:
+        type = db.from_arrow(empty).select(quote(what)).types[0]
+        children: Any = type.children if type.id == "struct" else [("rowkey" if what == "key" else what, type)]
+        return [Column(name, concrete(str(type))) for name, type in children]
+
+
+def _from_registry(connection: Any, topic: str, kind: Kind) -> Relation | None:
+    value, key = latest_schema(connection, f"{topic}-value"), latest_schema(connection, f"{topic}-key")
+    if value is None:
+        return None
+    values = schema_columns(connection, topic, "value")
+    keys = [] if key is None else schema_columns(connection, topic, "key")
+    taken = {*INTERNAL_COLUMNS, "rowtime", *(name.lower() for name, _ in values)}
+    if key is None or any(name.lower() in taken for name, _ in keys):
+        return _relation(topic, kind, values, FORMATS[value.type])  # a name cannot be read from both
+    names = tuple(name for name, _ in keys)
+    return _relation(topic, kind, keys + values, FORMATS[value.type], key=names, key_format=FORMATS[key.type])
+
+
+def _relation(topic: str, kind: Kind, fields: Sequence[Column], format: Format, **more: Any) -> Relation:
+    """A field gets a number after its name if DuckDB or a query could not tell it from another column."""
+    columns, renamed, taken = [], [], {"", *INTERNAL_COLUMNS}
+    for name, type in fields:
+        if name.lower() in taken or (name.lower() == "rowtime" and type != "TIMESTAMP"):
+            used = taken | {field.name.lower() for field in fields}
+            name = next(f"{name}_{n}" for n in itertools.count(1) if f"{name}_{n}".lower() not in used)
+            renamed.append(name)
+        taken.add(name.lower())
+        columns.append(Column(name, type))
+    return Relation(topic, kind, topic, tuple(columns), value_format=format, renamed=tuple(renamed), **more)
+
+
+def _parsed(value: bytes) -> Any:
+    try:
+        return json.loads(value.decode(), parse_float=decimal.Decimal)
+    except (ValueError, ArithmeticError, RecursionError):
+        return None
+
+
+def _is_text(value: bytes) -> bool:
+    return b"\0" not in value and value.decode(errors="ignore").encode() == value
+
+
+def _fields(objects: Sequence[dict[str, Any]]) -> dict[str, list[Any]]:
+    """The values of each field. Names that differ in case are one field, unless an object has both."""
+    apart = {name.lower() for document in objects for name in _twins(document)}
+    spellings: dict[str, str] = {}
+    fields: dict[str, list[Any]] = {}
+    for name, value in itertools.chain.from_iterable(document.items() for document in objects):
+        if not re.search("[\0\ud800-\udfff]", name):  # SQL cannot name the others
+            fields.setdefault(name if name.lower() in apart else spellings.setdefault(name.lower(), name), []).append(
+                value
+            )
+    return fields
+
+
+def _twins(names: dict[str, Any]) -> list[str]:
+    first: dict[str, str] = {}
+    return [name for name in names if first.setdefault(name.lower(), name) != name]
+
+
+def _type(found: Sequence[Any], depth: int) -> str:
+    """The type that holds all these values as they are. JSON holds any."""
+    values = [value for value in found if value is not None]
+    kinds = {type(value) for value in values}
+    if kinds == {bool}:
+        return "BOOLEAN"
+    if kinds == {int}:
+        bits = max((value if value >= 0 else ~value).bit_length() for value in values)
+        return "BIGINT" if bits < 64 else "HUGEINT" if bits < 128 else "JSON"
+    if kinds & {float, decimal.Decimal} and all(map(_is_double, values)):
+        return "DOUBLE"
+    if kinds and kinds <= {int, decimal.Decimal}:
+        numbers = [decimal.Decimal(value) for value in values]
+        scale = max(0, *(-int(number.as_tuple().exponent) for number in numbers))
+        return (
+            f"DECIMAL(38,{scale})" if max(0, *(number.adjusted() + 1 for number in numbers)) + scale <= 38 else "JSON"
+        )
+    if kinds == {str}:
+        times = {_time_type(value) for value in values}
+        if "VARCHAR" in times or ("DATE" in times and len(times) > 1):
+            return "VARCHAR"
+        return max(times)  # TIMESTAMP_NS if one needs it
+    if kinds == {list} and depth < _DEPTH_MAX:
+        return _type([item for value in values for item in value], depth + 1) + "[]"
+    if kinds == {dict} and depth < _DEPTH_MAX:
+        fields = _fields(values)
+        if 0 < len(fields) <= _FIELDS_MAX and "" not in fields and not _twins(fields):
+            text = ", ".join(f"{quote(name)} {_type(found, depth + 1)}" for name, found in fields.items())
+            return str(duckdb.sqltype(f"STRUCT({text})"))
+    return "JSON"
+
+
+def _is_double(value: Any) -> bool:
+    if type(value) in (int, decimal.Decimal):  # a DOUBLE may have printed it, in its shortest form or with 17 digits
+        number = float(str(value))
+        return value in (decimal.Decimal(repr(number)), decimal.Decimal(f"{number:.17g}"))
+    return type(value) is float or value in ("NaN", "Infinity", "-Infinity")
+
+
+def _time_type(text: str) -> str:
+    if not (found := _TIME.fullmatch(text)):
+        return "VARCHAR"
+    try:
+        year = datetime.datetime.fromisoformat(text).year
+    except ValueError:
+        return "VARCHAR"
+    if len((found[2] or "").rstrip("0")) > 6:
+        return "TIMESTAMP_NS" if 1678 <= year <= 2261 else "VARCHAR"
+    return "TIMESTAMP" if found[1] else "DATE"

@@ -1,0 +1,296 @@
+"""What the formats hold, the SQL that turns rows into records, and their schemas. decoding.py reads records."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+from typing import TYPE_CHECKING, Any
+
+from ottla._common.error_codes import ErrorCode
+from ottla._serialization.schema import Schema
+from ottla.errors import Error, SqlError
+from ottla.sql.database import literal, quote
+from ottla.sql.model import INTERNAL_COLUMNS, REGISTRY_FORMATS, Column, Format, Relation
+from ottla.sql.serialization import avro, json_values
+from ottla.sql.serialization.discovery import FORMATS, latest_schema, schema_columns
+from ottla.sql.serialization.json_values import Form
+
+if TYPE_CHECKING:
+    from ottla._client.topic import Topic
+
+NULL = r"'\x00null'::BLOB"  # NULL in the format kafka. A value that begins with these bytes gets them once more.
+NUMBER_SIZES = {"INTEGER": 4, "BIGINT": 8, "FLOAT": 4, "DOUBLE": 8}
+_VERSIONS_MAX = 100  # the newest versions of an Avro subject, whose fields are read
+
+
+def parts_of(relation: Relation, what: str) -> list[Column]:
+    """The columns that the format of the "key" or of the "value" reads."""
+    types = dict(relation.columns)
+    if what == "key":
+        return [Column(name, types[name]) for name in relation.key[: None if relation.window is None else -2]]
+    others = {*relation.key, *(name for name, *_ in relation.headers)}
+    return [column for column in relation.columns if column.name not in others]
+
+
+def _written(relation: Relation, what: str) -> list[Column]:
+    """An object also gets the columns of the key, so that its reader needs no declaration. In ksqlDB it does not."""
+    own = parts_of(relation, what)
+    repeats_key = what == "value" and relation.dialect != "ksqldb" and layout_of(relation, what) == "object"
+    return (
+        [column for column in relation.columns if column in own or column.name in relation.key] if repeats_key else own
+    )
+
+
+def field_name(relation: Relation, name: str) -> str:
+    return name.rpartition("_")[0] if name in relation.renamed else name
+
+
+def _format(relation: Relation, what: str) -> Format:
+    return relation.key_format if what == "key" else relation.value_format
+
+
+def delimiter_of(relation: Relation, what: str) -> str:
+    return relation.key_delimiter if what == "key" else relation.value_delimiter
+
+
+def is_typed(relation: Relation, what: str) -> bool:
+    return _format(relation, what) in REGISTRY_FORMATS and (what == "value" or bool(relation.key))
+
+
+def is_bare(relation: Relation, what: str) -> bool:
+    """Whether it is one column without an object or a record around it."""
+    if what == "value":
+        return not relation.wraps
+    is_wrapped = relation.key_format in (("protobuf",) if relation.dialect == "ksqldb" else REGISTRY_FORMATS)
+    return len(parts_of(relation, what)) == 1 and not is_wrapped
+
+
+def layout_of(relation: Relation, what: str) -> str:
+    """One of "object", "json", "kafka" and "delimited". A key of the type JSON is its own text in two formats."""
+    format, types = _format(relation, what), [type for _, type in parts_of(relation, what)]
+    if format == "delimited":
+        return format
+    if len(types) == 1 and (format == "kafka" or (what, format, *types) == ("key", "json", "JSON")):
+        return "kafka"
+    return "json" if is_bare(relation, what) else "object"
+
+
+def check(relation: Relation, *, writes: bool = True) -> None:
+    """Raises SqlError if the formats of the relation cannot hold its columns."""
+    name, count, keys = relation.name, len(parts_of(relation, "value")), len(parts_of(relation, "key"))
+    if relation.value_format == "kafka" and count != 1:
+        raise SqlError(f"the value format kafka holds one column, but {name} has {count}; use 'json'")
+    if not relation.wraps and (count != 1 or relation.value_format == "protobuf"):
+        raise SqlError(
+            f"wrap_single_value = false needs one column besides the key, and no Protobuf; {name} has {count}"
+        )
+    if relation.value_format == "none" or (relation.key_format == "none" and (keys or relation.kind == "table")):
+        raise SqlError(f"the format none is only for the key of a stream without key columns; give {name} another")
+    if relation.dialect == "ksqldb" and relation.key_format == "kafka" and keys > 1:
+        raise SqlError(f"the key format kafka holds one column, but {name} has {keys}; say WITH (key_format = 'json')")
+    if relation.window is not None and is_typed(relation, "key"):
+        raise SqlError(f"the windowed key of {name} needs the key_format 'kafka', 'json' or 'delimited'")
+    for column, type in relation.columns:
+        if column.lower() in INTERNAL_COLUMNS:
+            raise SqlError(f"the name {column} is reserved; give that column of {name} another")
+        try:
+            json_values.write(type, "x", "json")
+        except SqlError as error:
+            raise SqlError(f"column {column}: {error.reason}") from None
+    if writes:  # the struct of a union is read with names that no field may have
+        _avro_schemas(relation)
+
+
+def _unquoted(type: str, value: str, form: Form, is_ksqldb: bool) -> str:
+    """The JSON of a value, without the quotes of a string."""
+    if type in ("VARCHAR", "JSON"):
+        return f"({value})::VARCHAR"
+    text = json_values.write(type, value, form, is_ksqldb=is_ksqldb)
+    return f"CASE WHEN starts_with({text}, '\"') THEN json_extract_string({text}, '$') ELSE {text} END"
+
+
+def _write_kafka(type: str, value: str, form: Form, is_ksqldb: bool) -> str:
+    if type in NUMBER_SIZES:
+        data = f"{json_values.normal(type, value) if form == 'key' else value}::BIT::BLOB"
+        # Nobody can tell the text "12345678" from a number of eight bytes. So that number gets a zero before it.
+        is_numeral = f"regexp_full_match({data}::VARCHAR, '[-+]?[0-9]+([.][0-9]+)?')"
+        is_large = f"{value} >= {ord('+') << 8 * NUMBER_SIZES[type] - 8}" if json_values.is_integer(type) else "true"
+        escape = f"WHEN CASE WHEN {is_large} THEN {is_numeral} END THEN '\\x00'::BLOB"
+    else:
+        data = f"({value})" if type == "BLOB" else f"encode({_unquoted(type, value, form, is_ksqldb)})"
+        escape = f"WHEN {data}[1:5] = {NULL} THEN {NULL}"
+    return data if is_ksqldb else f"CASE {escape} || {data} ELSE coalesce({data}, {NULL}) END"
+
+
+def _write(relation: Relation, what: str, values: dict[Column, str]) -> str:
+    """The bytes of a key or a value, or the JSON text that its schema encodes."""
+    layout, typed = layout_of(relation, what), is_typed(relation, what)
+    is_ksqldb = relation.dialect == "ksqldb"
+    form: Form = "key" if what == "key" else "typed" if typed else "json"
+    if layout == "kafka":
+        [(column, value)] = values.items()
+        return _write_kafka(column.type, value, form, is_ksqldb)
+    if layout == "delimited":
+        delimiter = delimiter_of(relation, what)
+        special = literal(f'^$|["\\r\\n\\x{{{ord(delimiter):x}}}]')
+        texts = [
+            f"""CASE WHEN regexp_matches({text}, {special}) THEN '"' || replace({text}, '"', '""') || '"' """
+            f"ELSE coalesce({text}, '') END"
+            for text in (_unquoted(type, value, form, is_ksqldb) for (_, type), value in values.items())
+        ]
+        return f"encode(concat_ws({literal(delimiter)}, {', '.join(texts or [literal('')])}))"
+    fields = [
+        (field_name(relation, name), json_values.write(type, it, form, is_ksqldb=is_ksqldb))
+        for (name, type), it in values.items()
+    ]
+    text = json_values.write_object(fields) if layout == "object" else fields[0][1]
+    if layout == "json" and not is_ksqldb:  # it would be a tombstone
+        text = f"coalesce({text}, 'null')"
+    return text if typed else f"encode({text})"
+
+
+def _write_key(relation: Relation, unnamed: Column | None) -> str:
+    if unnamed and not relation.key and relation.key_format in ("kafka", "json"):
+        relation = dataclasses.replace(relation, columns=(unnamed,), key=(unnamed.name,))
+    parts = parts_of(relation, "key")
+    if not parts:
+        return "encode(to_json(_key)::VARCHAR)"
+    key = _write(relation, "key", {it: f"struct_extract_at(_key, {at})::{it.type}" for at, it in enumerate(parts, 1)})
+    if relation.dialect == "ksqldb" and len(parts) == 1:
+        key = f"CASE WHEN struct_extract_at(_key, 1) NOTNULL THEN {key} END"
+    if relation.window is not None:  # as Kafka Streams has it: the start, and before it the end of a session
+        bounds = [len(parts) + 2] * (not relation.window) + [len(parts) + 1]
+        key += "".join(f" || struct_extract_at(_key, {at})::BIGINT::BIT::BLOB" for at in bounds)
+    return key
+
+
+def encode(relation: Relation, rows: str, *, keyed: bool, unnamed: Column | None = None) -> str:
+    """A SELECT with the key, value, timestamp and partition of a record for each row, for `Codec.send`.
+
+    `rows` has the relation's columns, `_key`, `_deleted`, `_timestamp` and `_partition`. With `keyed`, `_key` is a
+    struct of the key's parts. `unnamed` is its only part, if that is no column of the relation. Without `keyed`,
+    `_key` is the key's bytes. The SELECT raises for a row that it cannot write.
+    """
+    check(relation)
+    value = _write(relation, "value", {column: quote(column.name) for column in _written(relation, "value")})
+    time, first = "_timestamp::TIMESTAMP", "TIMESTAMP '1970-01-01'"
+    # A record's timestamp cannot be negative. That loses nothing if a column has the event time.
+    beyond = first if relation.timestamp else f"error('a record cannot have the timestamp ' || {time})"
+    return (
+        f'SELECT {_write_key(relation, unnamed) if keyed else "_key::BLOB"} AS "key", '
+        f'CASE WHEN NOT _deleted THEN {value} END AS "value", '
+        f'CASE WHEN {time} < {first} OR isinf({time}) THEN {beyond} ELSE {time} END AS "timestamp", '
+        f'_partition::INTEGER AS "partition" FROM {rows}'
+    )
+
+
+def _avro_schemas(relation: Relation) -> dict[str, Any]:
+    """The schemas that the columns give to the "key" and the "value", if their format is Avro."""
+    schemas = {}
+    for what, name in (("key", "Key"), ("value", "Row")):
+        if is_typed(relation, what) and _format(relation, what) == "avro":
+            columns = [Column(field_name(relation, name), type) for name, type in _written(relation, what)]
+            record = avro.schema(name, columns, relation.dialect)
+            schemas[what] = record["fields"][0]["type"] if is_bare(relation, what) else record
+    return schemas
+
+
+def _is_own(schema: Schema) -> bool:
+    return json.dumps(avro.NAMESPACE) in schema.text
+
+
+class Codec:
+    """What reading and writing a relation need besides SQL: the schemas of the registry's formats."""
+
+    def __init__(self, connection: Any, relation: Relation) -> None:
+        self._connection = connection
+        self._relation = relation
+        self._serdes = {what: "registry" if is_typed(relation, what) else "bytes" for what in ("key", "value")}
+        self._read: Topic[Any, Any] | None = None
+        self._written: Topic[Any, Any] | None = None
+        self._readers: dict[str, Any] = dict(self._serdes)
+        self._latest: dict[str, Schema] = {}  # the versions that `_read` was made for
+        self._followed = [what for what in ("key", "value") if is_typed(relation, what)]
+
+    def prepare(self, records: Any) -> Any:
+        """The table that a `Decoder` reads."""
+        relation = self._relation
+        if "registry" not in self._serdes.values():
+            return records
+        for what in list(self._followed):  # these records may have a newer schema
+            latest = latest_schema(self._connection, f"{relation.topic}-{what}")
+            if latest is not None and latest != self._latest.get(what):
+                self._readers[what] = self._reader(what, latest)
+                self._latest[what], self._read = latest, None
+        if self._read is None:
+            self._read = self._connection.topic(relation.topic, **self._readers)
+        return records.decoded(self._read)
+
+    def _reader(self, what: str, latest: Schema) -> Schema | str:
+        relation = self._relation
+        fields = [Column(field_name(relation, name), type) for name, type in parts_of(relation, what)]
+        if latest.type == "AVRO":
+            subject = self._connection.subject(f"{relation.topic}-{what}")
+            older = [
+                subject.schema(version) for version in subject.versions()[-_VERSIONS_MAX:] if version < latest.version
+            ]
+            versions = [latest, *(schema for schema in reversed(older) if schema.type == "AVRO")]
+            return avro.reader(versions, fields, relation.version if what == "value" else 0)
+        found = {name.lower(): type for name, type in schema_columns(self._connection, relation.topic, what)}
+        types = [(type, found.get(name.lower())) for name, type in fields]
+        if not any(has is None or ("STRUCT" in type and has != type) for type, has in types):
+            self._followed.remove(what)  # a later version may only lack columns
+        return "registry"
+
+    def check_subjects(self) -> None:
+        """Raises SqlError if the registry's subjects would not let `send` write. It changes nothing."""
+        relation, own = self._relation, _avro_schemas(self._relation)
+        for what, format in (("key", relation.key_format), ("value", relation.value_format)):
+            if not is_typed(relation, what):
+                continue
+            subject = self._connection.subject(f"{relation.topic}-{what}")
+            try:
+                found = subject.schema()
+            except Error as error:
+                if error.code != ErrorCode.RESOURCE_NOT_FOUND:
+                    raise
+                if what in own:
+                    continue
+                raise SqlError(
+                    f"the format {format} needs a schema in the subject {subject.name}; register one, or use 'avro'"
+                ) from None
+            if FORMATS[found.type] != format:
+                reasons = [f"its format is {FORMATS[found.type]}, not {format}"]
+            elif what in own and _is_own(found):
+                reasons = subject.check(Schema(json.dumps(own[what])))
+            elif format != "json_sr" and not is_bare(relation, what):  # which may allow any field
+                described = json.loads(self._connection._registry.codec(subject.name, found).describe(None))[0]
+                fields = {child.get("name") for child in described.get("children", ())}
+                names = [field_name(relation, name) for name, _ in _written(relation, what)]
+                if format == "protobuf":  # it also takes the JSON name myId for my_id
+                    plain = {str(field).replace("_", "").lower() for field in fields}
+                    fields.update(name for name in names if name.lower() in plain)
+                is_union = found.text.lstrip().startswith("[")  # its branch depends on the row
+                reasons = [f"it has no field {name}" for name in names if name not in fields and not is_union]
+            else:
+                reasons = []
+            if reasons:
+                raise SqlError(
+                    f"the columns of {relation.name} do not fit the subject {subject.name}: {reasons[0]}. Change the "
+                    "columns, or choose another kafka_topic. If no record needs the subject any more, as after DROP "
+                    f"with DELETE TOPIC, delete it in the registry: kafka.subject({subject.name!r}).delete()"
+                )
+
+    def send(self, out: Any, table: Any) -> int:
+        """Sends what `encode` selected, in the transaction `out` if there is one, and returns the count.
+
+        A subject that somebody else has made keeps its schema. Otherwise Avro gets the schema of the columns.
+        """
+        if self._written is None:
+            serdes: dict[str, Any] = dict(self._serdes)
+            for what, schema in _avro_schemas(self._relation).items():
+                found = latest_schema(self._connection, f"{self._relation.topic}-{what}")
+                if found is None or _is_own(found):
+                    serdes[what] = Schema(json.dumps(schema))
+            self._written = self._connection.topic(self._relation.topic, **serdes)
+        return int(self._written.send_arrow(table) if out is None else out.send_arrow(self._written, table))
