@@ -263,7 +263,7 @@ docs-serve: ## Serve the site, and rebuild it when a page changes
 
 docs-update: test-env ## Regenerate the reference pages and the kits' generated code
 	@.ci/build test core_foundation_model_test core_sim_world_test
-	@OTTLA_UPDATE=1 ctest --preset test -R '^core_(model|sim_world)_test[.]Pages[.]'
+	@OTTLA_UPDATE=1 ctest --preset test -R '^core_(foundation_model|sim_world)_test[.]Pages[.]'
 	@$(PYTEST) --update bindings-tests/docs/reference_test.py bindings-tests/python/codes_test.py \
 	  cluster/testkits/tests/sources_test.py \
 	  $(KAFKA_TESTS)/authorization_test.py::test_the_acl_page_says_what_each_request_needs

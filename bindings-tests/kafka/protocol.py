@@ -24,7 +24,9 @@ SERVED = {  # without Ottla's own API, whose key has four digits
 }
 ERRORS = {
     int(code): name.upper()
-    for code, name in re.findall(r"^OTTLA_ERROR\((-?\d+),\s*(\w+)", (CORE / "model/errors.inc").read_text(), re.M)
+    for code, name in re.findall(
+        r"^OTTLA_ERROR\((-?\d+),\s*(\w+)", (CORE / "foundation/model/errors.inc").read_text(), re.M
+    )
 }
 FORMATS = {
     "bool": "?",
@@ -76,7 +78,7 @@ def read_field(member, field, structs):
 @functools.cache
 def layout(api):
     """The fields of the request and of the response, and the flexible versions."""
-    (header,) = CORE.glob(f"wire/messages/{SERVED[api]:02}_*.h")
+    (header,) = CORE.glob(f"protocol/wire/messages/{SERVED[api]:02}_*.h")
     structs, unfinished, flexible = {}, [], ()
     for found in DECLARATION.finditer(re.sub(r"//.*", "", header.read_text())):
         if found["struct"]:

@@ -30,10 +30,10 @@ def golden(path):
         yield name, bytes.fromhex(hexadecimal), text
 
 
-GOLDEN_BATCHES = list(golden("record/tests/testdata/batches.tsv"))
+GOLDEN_BATCHES = list(golden("protocol/record/tests/testdata/batches.tsv"))
 BATCHES = {name: (data, json.loads(text)) for name, data, text in GOLDEN_BATCHES if not name.startswith("legacy")}
 LEGACY = {name: data for name, data, _ in GOLDEN_BATCHES if name.startswith("legacy")}
-FILES = {name: (data, json.loads(text)) for name, data, text in golden("log/tests/testdata/files.tsv")}
+FILES = {name: (data, json.loads(text)) for name, data, text in golden("storage/log/tests/testdata/files.tsv")}
 
 
 def batch_at(offset, epoch=0, name="none-three-records"):
