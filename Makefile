@@ -65,7 +65,7 @@ test-all: test-build all-clients ## Add the long tests: the large model checks, 
 
 test-kafka: program ## Run Apache Kafka's own integration tests against nodes; ONLY='Class set' picks some
 	@.ci/setup python test java kafka-tests
-	@python3 $(KAFKA_TESTS)/apache_suite.py $(foreach name,$(ONLY),'$(name)')
+	@python3 $(BROKER)/apache/apache_suite.py $(foreach name,$(ONLY),'$(name)')
 
 test-safety: ## Run the long simulations and model checks with fresh seeds; SEED repeats a run
 	@.ci/setup build test
@@ -118,7 +118,7 @@ sim-log: ## Random histories of one log (100,000)
         stress-portable stress-kits stress-chaos stress-sql-cases stress-sql-faults stress-flink
 
 STRESS = ulimit -n "$$(ulimit -Hn)"; $(PYTEST) -s -rs -o faulthandler_timeout=0 --stress $(if $(COUNT),--count $(COUNT))
-KAFKA_TESTS = bindings-tests/kafka
+BROKER = bindings-tests/broker
 
 mutants: test-build ## Check that the tests catch (all) mutants; ONLY=name,name picks some
 	@.ci/mutants build/release $(if $(ONLY),--only '$(ONLY)') $(if $(COUNT),--sample $(COUNT))
@@ -132,26 +132,26 @@ stress-soak: test-env ## Keep a node under load for (180) seconds
 	@$(STRESS) cluster/cli/tests/node_soak.py
 
 stress-hostile: test-env ## Let a hostile user attack a secure cluster for (600) seconds
-	@$(STRESS) $(KAFKA_TESTS)/hostile_soak.py
+	@$(STRESS) $(BROKER)/security/hostile_soak.py
 
 stress-routine: test-env java-clients ## Restart, grow, shrink and flood two aged clusters, each for (900) seconds
-	@$(STRESS) $(KAFKA_TESTS)/routine_test.py $(KAFKA_TESTS)/backlog_test.py
+	@$(STRESS) $(BROKER)/operations/routine_test.py $(BROKER)/operations/backlog_test.py
 
 stress-faults: test-env java-clients ## Run the fault tests with (20) kills of the leader
-	@$(STRESS) $(KAFKA_TESTS)/fault_test.py $(KAFKA_TESTS)/share_fault_test.py cluster/cli/tests/power_cut_test.py
+	@$(STRESS) $(BROKER)/faults/fault_test.py $(BROKER)/faults/share_fault_test.py cluster/cli/tests/power_cut_test.py
 
 stress-gray: test-env java-clients ## Try each gray failure on every node, then kills, pauses and power cuts for (3,600) seconds
-	@$(STRESS) $(KAFKA_TESTS)/gray_failure_test.py
+	@$(STRESS) $(BROKER)/faults/gray_failure_test.py
 
 stress-mirror: test-env java-clients ## Move and restore applications, with (100) kills of copiers and leaders
-	@$(STRESS) $(KAFKA_TESTS)/migration_test.py $(KAFKA_TESTS)/drill_test.py
+	@$(STRESS) $(BROKER)/copies/migration_test.py $(BROKER)/copies/drill_test.py
 
 stress-s3: test-env ## Back up to MinIO and SeaweedFS for (20) seconds, and restore; needs micromamba
-	@$(STRESS) $(KAFKA_TESTS)/s3_stores.py
+	@$(STRESS) $(BROKER)/copies/s3_stores.py
 
 stress-oauth: test-env java-clients ## Produce for (10) token lifetimes while Keycloak rotates its key twice
 	@.ci/setup keycloak
-	@$(STRESS) $(KAFKA_TESTS)/keycloak_rotation.py
+	@$(STRESS) $(BROKER)/security/keycloak_rotation.py
 
 stress-portable: ## Run the C and Python tests on the code for macOS, compiled for Linux
 	@.ci/setup build python test clients portable macos
@@ -206,10 +206,12 @@ bench-micro: ## The micro-benchmarks of single modules
 	@for bench in build/release/microbench/*; do echo "== $${bench##*/}"; $$bench || exit 1; done
 
 bench-failover: bench-build ## The failover time when nodes are killed, paused or restarted, COUNT (20) times each
-	@$(STRESS) $(addprefix $(KAFKA_TESTS)/,failover_bench.py rolling_test.py moving_test.py repairing_test.py throttle_bench.py)
+	@$(STRESS) $(BROKER)/faults/failover_bench.py \
+	  $(addprefix $(BROKER)/operations/,rolling_test.py moving_test.py repairing_test.py throttle_bench.py)
 
 bench-quotas: bench-build ## How closely clients keep to their quotas; with Valgrind, the instructions per request
-	@$(STRESS) $(if $(AGAINST),--against '$(AGAINST)') $(KAFKA_TESTS)/quotas_test.py $(KAFKA_TESTS)/instructions_bench.py
+	@$(STRESS) $(if $(AGAINST),--against '$(AGAINST)') \
+	  $(BROKER)/operations/quotas_test.py $(BROKER)/operations/instructions_bench.py
 
 bench-console: bench-build all-clients ## The console with ten million records, with 30,000 partitions, and in a failover
 	@$(STRESS) bindings-tests/console/speed_bench.py
@@ -266,7 +268,7 @@ docs-update: test-env ## Regenerate the reference pages and the kits' generated 
 	@OTTLA_UPDATE=1 ctest --preset test -R '^core_(foundation_model|sim_world)_test[.]Pages[.]'
 	@$(PYTEST) --update bindings-tests/docs/reference_test.py bindings-tests/python/codes_test.py \
 	  cluster/testkits/tests/sources_test.py \
-	  $(KAFKA_TESTS)/authorization_test.py::test_the_acl_page_says_what_each_request_needs
+	  $(BROKER)/security/authorization_test.py::test_the_acl_page_says_what_each_request_needs
 
 docs-screenshots: test-env all-clients ## Take a screenshot of each page of the console, into build/screenshots
 	@$(PYTHON) bindings-tests/console/screenshots.py build/screenshots

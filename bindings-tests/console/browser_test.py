@@ -609,7 +609,7 @@ def test_a_remote_notebook_shows_the_console_through_its_proxy_or_says_how(clust
 
 
 def test_the_console_works_with_apache_kafka(tmp_path, open_tab):
-    from apache import ApacheKafka
+    from harness.apache import ApacheKafka
 
     try:
         jars = fetched.get("tools", again=False)

@@ -12,12 +12,11 @@ import sys
 import urllib.parse
 
 import pytest
+from harness import fetched
+from harness.fleet import Fleet
+from harness.node_program import OTTLA, eventually, stable_port
 
 ROOT = pathlib.Path(__file__).parents[2]
-sys.path += [str(ROOT / "bindings-tests/kafka"), str(ROOT / "cluster/cli/tests")]
-import fetched  # noqa: E402
-from fleet import Fleet  # noqa: E402
-from node_program import OTTLA, eventually, stable_port  # noqa: E402
 
 __all__ = ["OTTLA", "eventually", "stable_port"]
 

@@ -19,7 +19,7 @@ import pytest
 from consoles import ROOT, eventually, running, stable_port
 
 # isort: split
-import hostile_console as hostile
+from harness import hostile_console as hostile
 
 pytestmark = [pytest.mark.slow, pytest.mark.not_sanitized("it measures memory and processor time")]
 

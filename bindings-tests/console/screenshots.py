@@ -7,6 +7,8 @@ import pathlib
 import sys
 
 import ottla
+
+sys.path.append(str(pathlib.Path(__file__).parents[1]))  # for the harness, when this file runs as a script
 from consoles import NARROW, WIDE, Api, Tab, chromium
 from shop_cluster import PAGES, shop
 

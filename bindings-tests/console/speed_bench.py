@@ -6,7 +6,7 @@ import time
 
 import pytest
 from consoles import OTTLA, Api, eventually, real_nodes
-from fleet import get, samples
+from harness.fleet import get, samples
 
 RECORDS = 10_000_000
 

@@ -22,7 +22,7 @@ NOT_RUN = {
     r"cmake --install .*": "runner.py runs it, with the build under test",
     r"pip install .*": "it compiles everything again; make test builds the same wheel from the build under test",
     r"--strict": "it is an option of mypy, with which package_test.py runs it",
-    r"(mvn|javac?) .*|python \.\./authorization\.py": "it overwrites reference data in the repository",
+    r"(mvn|javac?) .*|python \.\./\.\./security/authorization\.py": "it overwrites reference data in the repository",
 }
 
 

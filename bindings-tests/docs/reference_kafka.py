@@ -9,14 +9,11 @@ import sys
 import time
 import urllib.request
 
+from harness import protocol
+from harness.clients import CLIENTS
+from harness.fetched import OLD_RELEASES
+from harness.node import PROGRAM, Node, Nodes
 from pages import ROOT
-
-KAFKA_TESTS = ROOT / "bindings-tests/kafka"
-sys.path.append(str(KAFKA_TESTS))
-import protocol  # noqa: E402
-from clients import CLIENTS  # noqa: E402
-from fetched import OLD_RELEASES  # noqa: E402
-from node import PROGRAM, Node, Nodes  # noqa: E402
 
 METRICS = """\
 # Metrics
@@ -90,7 +87,7 @@ runs confluent-kafka, and `make test-ci` runs all of them.
 | --- | --- | --- | ---: |
 {clients}
 A client is left out of a test if it lacks the feature, or if its driver does not use the feature. That says nothing
-about whether the feature works with Ottla. [The drivers' page](../../bindings-tests/kafka/drivers/README.md) explains
+about whether the feature works with Ottla. [The drivers' page](../../bindings-tests/harness/drivers/README.md) explains
 the variants, such as `group:range`, and how to add a client.
 """
 BEHAVIOURS = {
@@ -171,7 +168,7 @@ def apis(folder):
 def client_tests():
     """File -> (test, variant) -> clients, as pytest collects them."""
     environment = {name: value for name, value in os.environ.items() if not name.startswith(("OTTLA_", "PYTEST_"))}
-    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", KAFKA_TESTS]
+    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", ROOT / "bindings-tests/broker"]
     ids = subprocess.run(command, capture_output=True, text=True, check=True, env=environment).stdout
     files = collections.defaultdict(lambda: collections.defaultdict(set))
     pattern = rf"(\w+)_test\.py::test_(\w+)\[({'|'.join(CLIENTS)})(?:-(.*))?\]$"
@@ -195,7 +192,7 @@ def clients():
         if client.needs:  # a program of the system, which a driver only calls
             language, version = "command line", "the system's package"
         else:
-            version = re.search(pattern.format(name), (KAFKA_TESTS / manifest).read_text(), re.M)[1]
+            version = re.search(pattern.format(name), (ROOT / "bindings-tests/harness" / manifest).read_text(), re.M)[1]
         count = sum(name in tested for tests in files.values() for tested in tests.values())
         rows += f"| {name} | {language} | {version} | {count} |\n"
     page = CLIENT_MATRIX.format(clients=rows)

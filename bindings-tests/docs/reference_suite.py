@@ -2,14 +2,11 @@
 
 import collections
 import re
-import sys
 
+from broker.apache.apache_suite import COUNTS, SUITE, expected_failures, short_name
 from pages import ROOT
 
-sys.path.append(str(ROOT / "bindings-tests/kafka"))
-from apache_suite import COUNTS, SUITE, expected_failures, short_name  # noqa: E402
-
-VERSION = re.search(r"<kafka>(.*)</kafka>", (ROOT / "bindings-tests/kafka/shim/pom.xml").read_text())[1]
+VERSION = re.search(r"<kafka>(.*)</kafka>", (ROOT / "bindings-tests/broker/apache/shim/pom.xml").read_text())[1]
 KINDS = {
     "missing": "Missing features",
     "difference": "Deliberate differences",

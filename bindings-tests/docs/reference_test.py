@@ -1,7 +1,7 @@
 """The pages of docs/reference agree with their sources. `make docs-update` regenerates them.
 
 core/foundation/model/tests/pages_test.cc makes settings.md and errors.md, and
-../kafka/authorization_test.py makes acls.md.
+../broker/security/authorization_test.py makes acls.md.
 The site fills the Python pages from the docstrings; site_test.py checks that they have the members of each class.
 """
 
@@ -71,11 +71,13 @@ def test_the_apis_page_is_current(tmp_path):
 
 
 def test_the_clients_page_is_current():
-    assert_current("clients.md", "the tests in bindings-tests/kafka", reference_kafka, reference_kafka.clients())
+    assert_current("clients.md", "the tests in bindings-tests/broker", reference_kafka, reference_kafka.clients())
 
 
 def test_the_page_of_kafkas_tests_is_current_and_the_readme_has_its_figure():
-    assert_current("kafka-tests.md", "bindings-tests/kafka/shim/suite.toml", reference_suite, reference_suite.render())
+    assert_current(
+        "kafka-tests.md", "bindings-tests/broker/apache/shim/suite.toml", reference_suite, reference_suite.render()
+    )
     assert reference_suite.figure() in " ".join((ROOT / "README.md").read_text().split())
 
 

@@ -14,10 +14,8 @@ import time
 
 import pytest
 import suite
+from harness import fetched
 from pages import ROOT, SHELLS, PageError, check_excerpt, matches
-
-sys.path.insert(0, str(ROOT / "bindings-tests" / "kafka"))
-import fetched  # noqa: E402
 
 LONGEST_SECONDS = 180  # a JVM starts slowly on a busy machine
 RETRY_SECONDS = 90

@@ -10,7 +10,6 @@ import re
 import socket
 import ssl
 import subprocess
-import sys
 import threading
 import time
 import urllib.parse
@@ -19,10 +18,8 @@ import urllib.request
 import http_proxy
 import ottla
 import pytest
+from harness.raw_client import crc32c
 from ottla._commands.program import PATH
-
-sys.path.append(str(pathlib.Path(__file__).parents[2] / "cluster/cli/tests"))
-from raw_client import crc32c  # noqa: E402
 
 
 @dataclasses.dataclass

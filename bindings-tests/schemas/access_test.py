@@ -1,17 +1,13 @@
 """A secure cluster's registry has the users and the ACLs of its Kafka clients."""
 
 import contextlib
-import pathlib
 import ssl
-import sys
 
 import pytest
+from harness.keys import Certificate, TokenKey, token_settings, write_key_set
+from harness.node import Node
+from harness.secured import SecuredNode
 from rest import Rest, record, url_of
-
-sys.path.append(str(pathlib.Path(__file__).parents[1] / "kafka"))
-from keys import Certificate, TokenKey, token_settings, write_key_set  # noqa: E402
-from node import Node  # noqa: E402
-from secured import SecuredNode  # noqa: E402
 
 ANY_PORT = {"ottla.schema.registry.listener": "127.0.0.1:0"}
 

@@ -5,17 +5,13 @@ multiplies their number.
 import base64
 import collections
 import json
-import pathlib
 import re
 import subprocess
-import sys
 
 import pytest
 from avro_cases import Case, avro, loads, write
 from driver import Refused, case_factor
-
-sys.path.append(str(pathlib.Path(__file__).parents[1] / "kafka"))
-import fetched
+from harness import fetched
 
 pytestmark = pytest.mark.slow
 

@@ -6,17 +6,12 @@ the order to the case's topic, reads the record that confluent-kafka wrote, and 
 
 import base64
 import json
-import pathlib
 import subprocess
-import sys
 
 import ottla
 import pytest
+from harness import fetched, languages
 from orders import ORDER, TEXTS, compiled, connect, read, write
-
-sys.path.append(str(pathlib.Path(__file__).parents[1] / "kafka"))
-import fetched  # noqa: E402
-import languages  # noqa: E402
 
 pytestmark = pytest.mark.slow
 

@@ -4,18 +4,14 @@ import concurrent.futures
 import contextlib
 import http.client
 import itertools
-import pathlib
 import signal
-import sys
 import threading
 import time
 
 import ottla
 import pytest
+from harness.node import Nodes
 from rest import TIMEOUT_SECONDS, Rest, record, url_of
-
-sys.path.append(str(pathlib.Path(__file__).parents[1] / "kafka"))
-from node import Nodes  # noqa: E402
 
 TOPIC = "__schemas"
 ANY_PORT = {"ottla.schema.registry.listener": "127.0.0.1:0"}

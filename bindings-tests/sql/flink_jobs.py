@@ -19,13 +19,12 @@ import time
 import ottla
 import pytest
 from flink_cases import DECLARATIONS, QUERIES, statement
+from harness import fetched
+from harness.local_flink import LocalFlink
 from ottla.sql import flink
 from ottla.sql.runtime.catalog import Catalog
 
 ROOT = pathlib.Path(__file__).parents[2]
-sys.path.append(str(ROOT / "bindings-tests" / "kafka"))
-import fetched  # noqa: E402
-from local_flink import LocalFlink  # noqa: E402
 
 SECONDS = 180
 BEGIN = (int(time.time()) // 3600 - 24) * 3_600_000  # recent, so that retention keeps the records

@@ -5,7 +5,6 @@
 
 import contextlib
 import os
-import pathlib
 import random
 import signal
 import subprocess
@@ -16,13 +15,11 @@ import time
 import ottla
 import pytest
 import suite
+from harness.node import PROGRAM, Nodes
 from ottla.sql.runtime import snapshot
 from ottla.sql.runtime.catalog import Catalog
 from ottla.sql.runtime.worker import Worker
 from shop import SECONDS, Shop, state_keys, stream, until
-
-sys.path.append(str(pathlib.Path(__file__).parents[1] / "kafka"))
-from node import PROGRAM, Nodes
 
 pytestmark = pytest.mark.thorough
 

@@ -16,9 +16,9 @@ import types
 import confluent_kafka.admin
 import ottla
 import report
+from harness.writers import Ticker, Topic
 from measure import Usage, finish_load, recycle_memory, resident_mb, start_load, threads
 from peers import PATIENCE_SECONDS, BenchError, java
-from writers import Ticker, Topic
 
 REPORT = report
 HAS_PEERS = True  # Apache Kafka, or another build

@@ -18,9 +18,9 @@ import time
 import confluent_kafka.admin
 
 ROOT = pathlib.Path(__file__).parents[2]
-sys.path.append(str(ROOT / "bindings-tests" / "kafka"))
-import fetched  # noqa: E402, F401 (for bench.py)
-from node import reserved_port  # noqa: E402
+sys.path.append(str(ROOT / "bindings-tests"))
+from harness import fetched  # noqa: E402, F401 (for bench.py)
+from harness.node import reserved_port  # noqa: E402
 
 PROGRAM = pathlib.Path(os.environ.get("OTTLA_PROGRAM", ROOT / "build/release/bin/ottla")).resolve()
 BENCH_PROGRAMS = PROGRAM.parents[1] / "bench"

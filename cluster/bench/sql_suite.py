@@ -17,6 +17,7 @@ import measure
 import ottla
 import peers
 import sql_report
+from harness.local_flink import LocalFlink
 from ottla.sql import database, flink
 from ottla.sql.runtime import snapshot
 from ottla.sql.runtime.catalog import Catalog
@@ -26,7 +27,6 @@ from targets import attempt
 
 sys.path.append(str(peers.ROOT / "bindings-tests" / "sql"))
 import nexmark  # noqa: E402
-from local_flink import LocalFlink  # noqa: E402
 from nexmark import QUERIES, Query  # noqa: E402
 
 REPORT = sql_report

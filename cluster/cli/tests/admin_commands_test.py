@@ -7,9 +7,9 @@ import struct
 import subprocess
 
 import pytest
-from node_program import OTTLA, Node, eventually
-from node_program import ottla as run
-from raw_client import RawClient, batch, crc32c
+from harness.node_program import OTTLA, Node, eventually
+from harness.node_program import ottla as run
+from harness.raw_client import RawClient, batch, crc32c
 
 
 class ExternalNode:

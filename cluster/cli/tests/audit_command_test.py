@@ -12,12 +12,12 @@ import sys
 import uuid
 
 import pytest
-from node_program import eventually, ottla, stable_port
+from harness import protocol
+from harness.node_program import eventually, ottla, stable_port
 from secure_cluster_test import Cluster
 
 ROOT = pathlib.Path(__file__).parents[3]
-sys.path += [str(ROOT / "bindings-tests/kafka"), str(ROOT / "bindings-tests/console")]
-import protocol  # noqa: E402
+sys.path.append(str(ROOT / "bindings-tests/console"))
 from consoles import Api  # noqa: E402
 
 TABLE = dict(

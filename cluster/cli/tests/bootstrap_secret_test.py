@@ -9,8 +9,8 @@ import tarfile
 import time
 
 import pytest
-from fleet import get, samples
-from node_program import eventually
+from harness.fleet import get, samples
+from harness.node_program import eventually
 
 PASSWORD = "the admin's password"
 

@@ -12,9 +12,9 @@ import threading
 
 import confluent_kafka
 import pytest
-from fleet import get, samples
-from node_program import OTTLA, eventually, ottla
-from secure_program import SecureNode
+from harness.fleet import get, samples
+from harness.node_program import OTTLA, eventually, ottla
+from harness.secure_program import SecureNode
 
 PASSWORD = "the admin's password"
 ATTACK = "the attack succeeded"

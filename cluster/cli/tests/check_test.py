@@ -6,7 +6,7 @@ import time
 
 import pytest
 from fake_node import FakeNode, cluster_state, replica
-from node_program import OTTLA, eventually, ottla, output_of, stable_port
+from harness.node_program import OTTLA, eventually, ottla, output_of, stable_port
 
 THREE = [replica(1), replica(2), replica(3)]
 SILENT = [replica(1), replica(2), replica(3, last_fetch=9_000)]

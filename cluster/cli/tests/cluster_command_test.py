@@ -9,7 +9,7 @@ import urllib.request
 
 import pytest
 from fake_node import NOW, FakeNode, cluster_state, quorum, replica
-from node_program import eventually, ottla, output_of, stable_port
+from harness.node_program import eventually, ottla, output_of, stable_port
 
 
 def problems(*arguments):

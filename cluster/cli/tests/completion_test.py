@@ -6,8 +6,8 @@ import shutil
 import subprocess
 
 import pytest
-from node_program import OTTLA, ottla, output_of
-from raw_client import RawClient
+from harness.node_program import OTTLA, ottla, output_of
+from harness.raw_client import RawClient
 
 
 def words(*line):

@@ -8,7 +8,7 @@ import socket
 import subprocess
 
 import pytest
-from node_program import OTTLA, ottla, output_of, stable_port
+from harness.node_program import OTTLA, ottla, output_of, stable_port
 
 OTHER_VARIABLES = {name: value for name, value in os.environ.items() if not name.startswith(("KAFKA_", "OTTLA_"))}
 

@@ -2,8 +2,8 @@ import concurrent.futures
 import signal
 
 import pytest
-from fleet import Fleet
-from node_program import Node, stable_port
+from harness.fleet import Fleet
+from harness.node_program import Node, stable_port
 
 
 @pytest.fixture

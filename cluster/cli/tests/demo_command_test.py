@@ -3,7 +3,7 @@
 import re
 import subprocess
 
-from node_program import OTTLA
+from harness.node_program import OTTLA
 
 
 def demo(*words):

@@ -7,8 +7,8 @@ import re
 import subprocess
 
 import pytest
-from node_program import OTTLA
-from raw_client import batch
+from harness.node_program import OTTLA
+from harness.raw_client import batch
 
 NAME = "a\x1b]0;x\x07\r\x7f\x9b\u202e\nforged"
 SHOWN = r"a\u001b]0;x\u0007\u000d\u007f\u009b\u202e\u000aforged"

@@ -14,7 +14,7 @@ import threading
 import time
 
 import pytest
-from raw_client import batch
+from harness.raw_client import batch
 
 SIZE = 16 << 20
 KAFKA_STORAGE_ERROR = 56

@@ -17,7 +17,7 @@ import sys
 import uuid
 
 import pytest
-from node_program import OTTLA, Node
+from harness.node_program import OTTLA, Node
 
 
 @dataclasses.dataclass

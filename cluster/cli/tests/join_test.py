@@ -7,8 +7,8 @@ import subprocess
 import time
 
 import pytest
-from node_program import OTTLA, READY
-from raw_client import RawClient, batch
+from harness.node_program import OTTLA, READY
+from harness.raw_client import RawClient, batch
 
 
 class Shell:

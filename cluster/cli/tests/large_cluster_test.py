@@ -12,8 +12,8 @@ import time
 
 import pytest
 from fake_node import FakeNode, cluster_state, replica
-from node_program import OTTLA, eventually, ottla, output_of
-from raw_client import varint
+from harness.node_program import OTTLA, eventually, ottla, output_of
+from harness.raw_client import varint
 
 pytestmark = pytest.mark.thorough
 

@@ -7,9 +7,9 @@ import signal
 import struct
 
 import pytest
-from node_program import eventually, ottla, output_of
-from raw_client import string
-from secure_program import SecureNode
+from harness.node_program import eventually, ottla, output_of
+from harness.raw_client import string
+from harness.secure_program import SecureNode
 
 # No other node takes the groups and transactions of one that is away: they have one replica, and a paused node keeps
 # its session.

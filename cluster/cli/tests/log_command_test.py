@@ -17,7 +17,7 @@ import subprocess
 import termios
 
 import pytest
-from raw_client import batch
+from harness.raw_client import batch
 
 PROGRAM = os.environ.get("OTTLA_PROGRAM", "build/release/bin/ottla")
 CORE = pathlib.Path(__file__).parents[3] / "core"

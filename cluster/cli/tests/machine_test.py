@@ -11,8 +11,8 @@ import subprocess
 import urllib.request
 
 import pytest
-from node_program import OTTLA, eventually, ottla, output_of, stable_port
-from raw_client import RawClient, batch
+from harness.node_program import OTTLA, eventually, ottla, output_of, stable_port
+from harness.raw_client import RawClient, batch
 
 READY = re.compile(r"ottla \S+: (\d+) nodes? listens? at (.+), data in \S+, ready after \d+ ms\n")
 

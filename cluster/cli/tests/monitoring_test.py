@@ -6,8 +6,8 @@ import socket
 import subprocess
 import time
 
-from fleet import get
-from node_program import OTTLA, eventually, ottla
+from harness.fleet import get
+from harness.node_program import OTTLA, eventually, ottla
 
 THROTTLE = "ottla.replication.catch.up.bytes.per.second"
 

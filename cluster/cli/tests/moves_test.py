@@ -6,7 +6,7 @@ import subprocess
 import time
 
 import pytest
-from node_program import OTTLA, eventually
+from harness.node_program import OTTLA, eventually
 
 THROTTLE = "ottla.replication.catch.up.bytes.per.second"
 RECORDS = "".join(f"{number}:{number:0999}\n" for number in range(2000))  # 2 MB

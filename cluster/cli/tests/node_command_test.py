@@ -9,8 +9,8 @@ import threading
 import time
 
 import pytest
-from node_program import OTTLA, READY
-from raw_client import Closed, RawClient, batch
+from harness.node_program import OTTLA, READY
+from harness.raw_client import Closed, RawClient, batch
 
 
 def misused(*arguments):

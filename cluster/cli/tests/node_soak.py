@@ -12,7 +12,7 @@ import threading
 import time
 
 import suite
-from raw_client import Closed, batch
+from harness.raw_client import Closed, batch
 
 SECONDS = suite.count(180, 180)
 UPTIME = 30  # seconds from a start of the node to its end

@@ -6,8 +6,8 @@ import signal
 import subprocess
 
 import pytest
-from node_program import eventually, output_of
-from raw_client import batch
+from harness.node_program import eventually, output_of
+from harness.raw_client import batch
 
 ARCHIVE = pathlib.Path(__file__).resolve().parent / "testdata/before-journal/directories.tar.gz"
 RECORDS = {

@@ -5,8 +5,8 @@ import socket
 import subprocess
 import time
 
-from fleet import get, preloading, samples
-from node_program import OTTLA, Node
+from harness.fleet import get, preloading, samples
+from harness.node_program import OTTLA, Node
 
 
 def test_a_disk_that_ignores_case_has_one_spelling_of_a_topic_at_a_time(tmp_path):

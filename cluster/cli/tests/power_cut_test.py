@@ -12,7 +12,7 @@ import time
 import confluent_kafka
 import pytest
 import suite
-from loop_disks import loop_disks
+from harness.loop_disks import loop_disks
 
 TOPIC, PARTITIONS = "orders", 50
 PATIENCE_SECONDS = 60

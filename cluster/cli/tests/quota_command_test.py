@@ -3,7 +3,7 @@
 import json
 import time
 
-from node_program import eventually
+from harness.node_program import eventually
 
 
 def test_quotas_are_set_listed_and_removed_on_all_nodes(fleet):

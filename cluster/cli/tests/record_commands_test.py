@@ -8,7 +8,7 @@ import subprocess
 import time
 
 import pytest
-from node_program import OTTLA, Node
+from harness.node_program import OTTLA, Node
 
 
 @pytest.fixture(scope="module")

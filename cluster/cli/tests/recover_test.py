@@ -5,7 +5,7 @@ import pty
 import signal
 import subprocess
 
-from node_program import OTTLA, eventually
+from harness.node_program import OTTLA, eventually
 
 
 def recover(data, *words, stdin=subprocess.DEVNULL):

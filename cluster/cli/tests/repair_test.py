@@ -10,8 +10,8 @@ import time
 
 import pytest
 from full_disk_test import SmallDisk
+from harness.node_program import eventually
 from moves_test import RECORDS, fill, has_all_records, partitions, refusal, replicas
-from node_program import eventually
 
 
 def report(nodes):

@@ -7,8 +7,8 @@ import subprocess
 import tarfile
 
 import pytest
-from node_program import OTTLA, ottla, output_of
-from secure_program import SecureNode
+from harness.node_program import OTTLA, ottla, output_of
+from harness.secure_program import SecureNode
 
 
 def files_of(archive):

@@ -7,7 +7,7 @@ import subprocess
 import urllib.request
 
 import pytest
-from node_program import stable_port
+from harness.node_program import stable_port
 from suite import PROGRAM
 
 PIPES = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}

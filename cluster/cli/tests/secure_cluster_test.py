@@ -12,9 +12,9 @@ import subprocess
 import threading
 
 import pytest
-from fleet import shifted_clock, with_environment
-from node_program import OTTLA, eventually, ottla
-from secure_program import SecureNode
+from harness.fleet import shifted_clock, with_environment
+from harness.node_program import OTTLA, eventually, ottla
+from harness.secure_program import SecureNode
 
 
 class Cluster:

@@ -8,8 +8,8 @@ import subprocess
 import time
 
 import pytest
-from node_program import OTTLA, ottla, stable_port
-from secure_program import SecureNode
+from harness.node_program import OTTLA, ottla, stable_port
+from harness.secure_program import SecureNode
 
 
 @pytest.fixture

@@ -7,7 +7,7 @@ import signal
 import subprocess
 
 import pytest
-from node_program import OTTLA, Node, eventually, ottla, output_of
+from harness.node_program import OTTLA, Node, eventually, ottla, output_of
 
 pytestmark = pytest.mark.slow
 

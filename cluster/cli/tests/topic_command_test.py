@@ -4,8 +4,8 @@ import json
 
 import pytest
 from fake_node import FakeNode, cluster_state, replica
-from node_program import eventually, ottla, output_of
-from raw_client import batch
+from harness.node_program import eventually, ottla, output_of
+from harness.raw_client import batch
 
 
 def described(*arguments):

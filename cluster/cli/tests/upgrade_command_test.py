@@ -4,7 +4,7 @@ import json
 
 import pytest
 from fake_node import FakeNode, cluster_state, replica
-from node_program import ottla
+from harness.node_program import ottla
 
 
 @pytest.fixture

@@ -6,8 +6,8 @@ import signal
 import subprocess
 
 import suite
-from fleet import NEXT_RELEASE
-from node_program import OTTLA, eventually
+from harness.fleet import NEXT_RELEASE
+from harness.node_program import OTTLA, eventually
 
 LEVELS = pathlib.Path(__file__).resolve().parent / "testdata/levels"
 

@@ -8,8 +8,8 @@ import struct
 import time
 
 import pytest
-from fleet import Fleet
-from node_program import eventually, ottla
+from harness.fleet import Fleet
+from harness.node_program import eventually, ottla
 from recover_test import files, recover
 
 NUMBERS = [str(number) for number in range(100)]

@@ -10,15 +10,15 @@ import subprocess
 import time
 import urllib.parse
 
-import fetched
 import pytest
 import yaml
 from containers import DEPLOY, KEYED, RECORDS, run
-from fleet import Fleet, get, hanging_syncs, shifted_clock
 from full_disk_test import SmallDisk
-from node_program import OTTLA, Node, eventually, stable_port
-from protocol import send_from_new_producers
-from raw_client import RawClient, batch, string
+from harness import fetched
+from harness.fleet import Fleet, get, hanging_syncs, shifted_clock
+from harness.node_program import OTTLA, Node, eventually, stable_port
+from harness.protocol import send_from_new_producers
+from harness.raw_client import RawClient, batch, string
 
 RULES = DEPLOY / "monitoring/alerts.yml"
 API = "http://127.0.0.1:9090/api/v1"

@@ -12,8 +12,8 @@ import time
 import pytest
 import yaml
 from containers import DEPLOY, KEYED, RECORDS, VALUES, run
-from fleet import get
-from node_program import OTTLA, eventually
+from harness.fleet import get
+from harness.node_program import OTTLA, eventually
 
 CHART = DEPLOY / "chart"
 SERVER = "https://127.0.0.1:6443"

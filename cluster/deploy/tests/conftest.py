@@ -8,7 +8,7 @@ import tempfile
 import pytest
 
 ROOT = pathlib.Path(__file__).parents[3]
-sys.path += [str(ROOT / "cluster/cli/tests"), str(ROOT / "bindings-tests/kafka")]
+sys.path.append(str(ROOT / "cluster/cli/tests"))
 os.environ["PATH"] = f"{ROOT}/build/deploy-tools/bin:{os.environ['PATH']}"
 
 from containers import Engine, Image, own_network  # noqa: E402

@@ -12,8 +12,8 @@ import subprocess
 import tarfile
 import threading
 
-from fleet import get
-from node_program import OTTLA, eventually
+from harness.fleet import get
+from harness.node_program import OTTLA, eventually
 
 DEPLOY = pathlib.Path(__file__).parents[1]
 ROOT = DEPLOY.parents[1]

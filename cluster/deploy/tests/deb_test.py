@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 from containers import DEPLOY, package, run
-from node_program import OTTLA, eventually
+from harness.node_program import OTTLA, eventually
 
 UNIT = DEPLOY / "debian/ottla.service"
 

@@ -8,8 +8,8 @@ import signal
 
 import pytest
 from containers import DEPLOY, KEYED, RECORDS, VALUES, run
-from fleet import get
-from node_program import OTTLA, eventually
+from harness.fleet import get
+from harness.node_program import OTTLA, eventually
 
 
 def ottla(port, *words, **options):

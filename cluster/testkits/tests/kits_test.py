@@ -13,10 +13,8 @@ import time
 import pytest
 import suite
 
-sys.path += [str(suite.ROOT / "bindings-tests" / name) for name in ("kafka", "docs")]
-import fetched  # noqa: E402
-import fetching  # noqa: E402
-import languages  # noqa: E402
+sys.path.append(str(suite.ROOT / "bindings-tests/docs"))
+from harness import fetched, fetching, languages
 from pages import Page  # noqa: E402
 
 HERE = pathlib.Path(__file__).parent

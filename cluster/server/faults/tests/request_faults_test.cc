@@ -1,4 +1,4 @@
-// The rules of request faults that have mutants. bindings-tests/kafka/inject_test.py tests all else.
+// The rules of request faults that have mutants. bindings-tests/broker/faults/inject_test.py tests all else.
 #include <gtest/gtest.h>
 
 #include "cluster/server/embedded/embedded_cluster.h"

@@ -1,5 +1,5 @@
 // Writes a partition with batches of every kind and a compacted one to the real disk. If OTTLA_KEEP_DIRECTORY is set,
-// the directory stays, and Kafka's own tool reads it: bindings-tests/kafka/dump_test.py.
+// the directory stays, and Kafka's own tool reads it: bindings-tests/broker/apache/dump_test.py.
 #include <gtest/gtest.h>
 
 #include <cstdlib>

@@ -11,8 +11,8 @@ from confluent_kafka import Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parents[1]))
-from node_program import Node, eventually  # noqa: E402
+sys.path.append(str(HERE.parents[4] / "bindings-tests"))
+from harness.node_program import Node, eventually  # noqa: E402
 
 SETTINGS = ["transaction.state.log.num.partitions=1", "log.cleaner.backoff.ms=100", "log.initial.task.delay.ms=0"]
 TOPICS = {

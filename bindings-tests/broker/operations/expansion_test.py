@@ -1,0 +1,66 @@
+"""One node becomes three while foreign clients write, and then the first one dies."""
+
+import contextlib
+import signal
+import subprocess
+
+from harness.node import PROGRAM, Node, reserved_port
+from harness.writers import FAST_RECONNECT, TIMEOUT_SECONDS, Counter, Transactor, await_true
+
+TOPICS = ("t", "__consumer_offsets", "__transaction_state")
+REFUSED = 'ottla_topic_failed_produces_total{topic="t"}'
+SETTINGS = {
+    "min.insync.replicas": 2,
+    "auto.leader.rebalance.enable": "false",  # a former leader refuses writes, and that is not what is tested
+    "offsets.topic.num.partitions": 3,
+    "transaction.state.log.num.partitions": 3,
+}
+
+
+def test_all_topics_get_three_replicas_and_no_write_is_refused(confluent, tmp_path, monkeypatch):
+    # A client that knows only the first node is lost with it. By itself librdkafka looks for new ones every five
+    # minutes.
+    monkeypatch.setitem(FAST_RECONNECT, "topic.metadata.refresh.interval.ms", 1000)
+    with contextlib.ExitStack() as stack:
+        first = Node(tmp_path / "first", SETTINGS)
+        stack.callback(first.process.kill)
+        admin = confluent.admin.AdminClient({"bootstrap.servers": first.address, **FAST_RECONNECT})
+        admin.create_topics([confluent.admin.NewTopic("t", 3)])["t"].result(TIMEOUT_SECONDS)
+        writers = [Counter(confluent, first.address, 0), Transactor(confluent, first.address, 1)]
+        for writer in writers:
+            stack.callback(writer.stopping.set)
+        await_true("nothing is written", lambda: all(writer.stored for writer in writers))
+
+        def isr_sizes():
+            topics = admin.list_topics(timeout=TIMEOUT_SECONDS).topics
+            return {len(partition.isrs) for name in TOPICS for partition in topics[name].partitions.values()}
+
+        assert isr_sizes() == {1}
+        refused_before = first.metrics()[REFUSED]
+        ports = [reserved_port(), reserved_port()]
+        for port in ports:
+            settings = ["--set", f"log.dirs={tmp_path / str(port)}", "--set", f"listeners=PLAINTEXT://127.0.0.1:{port}"]
+            joiner = subprocess.Popen([PROGRAM, "node", "--join", first.address, *settings], stdout=subprocess.DEVNULL)
+            stack.callback(joiner.wait)
+            stack.callback(joiner.kill)
+        await_true("replicas are missing", lambda: isr_sizes() == {3})
+        assert first.metrics()[REFUSED] == refused_before
+
+        def all_vote():
+            result = first.metrics()
+            return (
+                result["ottla_quorum_voters"] == 3
+                and result["ottla_quorum_committed_offset"] == result["ottla_quorum_log_end_offset"]
+            )
+
+        await_true("the new nodes do not vote", all_vote)
+        for client in (*(writer.producer for writer in writers), writers[1].group):
+            # The nodes may have joined since its last refresh.
+            assert len(client.list_topics(timeout=TIMEOUT_SECONDS).brokers) == 3
+        first.stop(signal.SIGKILL)
+        for writer in writers:
+            stored = writer.stored
+            await_true("nothing is acknowledged any more", lambda: writer.stored > stored + 1)
+            writer.stop()
+            writer.settings["bootstrap.servers"] = f"127.0.0.1:{ports[0]}"
+            writer.check()

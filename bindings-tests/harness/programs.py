@@ -1,0 +1,49 @@
+"""Java programs that run beside a test, which may kill and restart them."""
+
+import signal
+import subprocess
+import time
+
+from harness import fetched
+
+LONGEST_SECONDS = 120  # a JVM starts slowly on a busy machine
+
+
+class Program:
+    """A Java program. Its warnings go to `log`, and so does everything that `verbose` classes log."""
+
+    def __init__(self, log, main, *arguments, classpath=(), verbose=()):
+        self.log = log
+        logging = {"defaultLogLevel": "warn", **{f"log.{name}": "info" for name in verbose}}
+        self.command = [*fetched.java(main, *classpath, logging=logging), *map(str, arguments)]
+        self.start()
+
+    def start(self):
+        with open(self.log, "a") as log:
+            self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=log, stderr=log)
+
+    def output(self):
+        return self.log.read_text(errors="replace")
+
+    def end(self, by=signal.SIGTERM):
+        """Stops the program, or kills it."""
+        self.process.stdin.close()
+        self.process.send_signal(by)
+        try:
+            self.process.wait(LONGEST_SECONDS)
+        finally:
+            self.process.kill()
+
+    def restart(self, by=signal.SIGTERM):
+        assert self.process.poll() is None, self.output()
+        self.end(by)
+        self.start()
+
+    def wait_until(self, what, done):
+        """Waits until `done` returns something, and returns that."""
+        deadline = time.monotonic() + LONGEST_SECONDS
+        while not (result := done()):
+            assert self.process.poll() is None, f"it ended before {what}:\n{self.output()}"
+            assert time.monotonic() < deadline, f"{what} takes more than {LONGEST_SECONDS} s:\n{self.output()}"
+            time.sleep(0.05)
+        return result
