@@ -369,15 +369,11 @@ void Broker::tick(Instant now, Timestamp wall) {
   p.route->tick(now);
   p.peer_requests->tick();
   p.registration->tick(now, own_wall);
-  p.check_health();
-  const bool is_clock_trusted =
-      p.clock->is_trusted() || (p.options.time_advances != nullptr && p.options.time_advances->count() > 0);
-  p.groups->set_clock_trusted(is_clock_trusted);
-  p.transactions->set_clock_trusted(is_clock_trusted);
-  p.replicas->tick(now, wall, is_clock_trusted);
+  const NodeHealth health = p.check_health();
+  p.replicas->tick(now, wall, health);
   p.shares->tick();
-  p.groups->tick(now, wall);
-  p.transactions->tick(now, wall);
+  p.groups->tick(now, wall, health);
+  p.transactions->tick(now, wall, health);
   if (p.schema_registry != nullptr) p.schema_registry->tick();
   if (p.stage == Parts::Stage::ready) {
     p.group_lag->tick();
@@ -395,19 +391,23 @@ void Broker::tick(Instant now, Timestamp wall) {
   p.connections.admit_waiting();
 }
 
-void Broker::Parts::check_health() {
+NodeHealth Broker::Parts::check_health() {
   if (stage < Stage::closing) directory_health->watch_disks(*registration);
   if (!failure.has_value() && !directory_health->fatal_error().empty())
     failure = StartError{directory_health->fatal_error()};
   if (stage == Stage::ready) directory_health->watch_syncs(*registration, *quorum, *controller->latest());
   const bool may_be_replaced = stage == Stage::ready && image->brokers().size() > 1 && !quorum->has_lost_majority();
-  isolation->tick(registration->confirmed_at(), may_be_replaced, raft::kElectionTimeout);
+  const bool has_changed = isolation->tick(registration->confirmed_at(), may_be_replaced, raft::kElectionTimeout);
+  return {.is_clock_trusted =
+              clock->is_trusted() || (options.time_advances != nullptr && options.time_advances->count() > 0),
+          .cut_off_from = isolation->cut_off_from(),
+          .has_isolation_changed = has_changed,
+          .critical_directories = directory_health->critical_directories()};
 }
 
 void Broker::set_disks_full(bool are_full) {
   Parts& p = *parts_;
   if (std::exchange(p.are_disks_set_full, are_full) == are_full) return;
-  for (size_t at = 0; at < p.options.disks.size(); ++at) p.replicas->set_critical(at, are_full);
   p.directory_health->report(*p.registration);
   p.registration->hurry();
 }

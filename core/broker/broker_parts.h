@@ -55,7 +55,7 @@ struct Broker::Parts final : RequestSink, Services {
   void make_registration(const Incarnation& incarnation);
   [[nodiscard]] ShutdownKind last_shutdown() const;
 
-  void check_health();
+  NodeHealth check_health();
   void take_committed(const MetadataDelta& delta);
   bool dispatch_controller_replies();
   bool take_change_events();

@@ -41,8 +41,10 @@ class TransactionCoordinators final : private CoordinatorShardFactory, private P
   void apply(const ImagePtr& image, const MetadataDelta& delta);
   // The node's settings have changed.
   void reconfigure();
-  void set_clock_trusted(bool is_trusted) { context_.is_clock_trusted = is_trusted; }
-  void tick(Instant now, Timestamp wall) { shards_.tick(now, wall); }
+  void tick(Instant now, Timestamp wall, const NodeHealth& health = {}) {
+    context_.is_clock_trusted = health.is_clock_trusted;
+    shards_.tick(now, wall);
+  }
   [[nodiscard]] Instant next_deadline() const { return shards_.next_deadline(); }
   bool turn() { return shards_.turn(); }
   std::string catch_up(uint64_t round) { return shards_.catch_up(round); }

@@ -46,7 +46,6 @@ void DirectoryHealth::watch_disks(Registration& registration) {
     DiskMonitor& disk = disks_[at];
     if (logs(at).has_failed()) continue;
     has_changed |= disk.tick(services_.now);
-    services_.replicas->set_critical(at, disk.is_critical() || services_.are_disks_set_full);
     if (disk.failure().empty()) continue;
     const std::string_view name = logs(at).disk.name();
     if (at == 0)
@@ -56,6 +55,11 @@ void DirectoryHealth::watch_disks(Registration& registration) {
     report_event(*services_.sink, NodeEvent::disk_failed, {{"directory", name}, {"error", disk.failure()}});
     services_.replicas->fail_directory(at);
     has_changed = true;
+  }
+  critical_.clear();
+  for (size_t at = 0; at < stalls_.size(); ++at) {
+    const bool is_critical = services_.are_disks_set_full || (!disks_.empty() && disks_[at].is_critical());
+    if (is_critical && !logs(at).has_failed()) critical_.push_back(at);
   }
   if (has_changed) report(registration);
   report_usage(registration);

@@ -2,6 +2,7 @@
 // replicas, and the controller through the broker's registration.
 #pragma once
 
+#include <span>
 #include <string>
 #include <vector>
 
@@ -30,7 +31,8 @@ class DirectoryHealth {
   bool completed(JobId id, const Job& result);
   void report(Registration& registration) const;
 
-  [[nodiscard]] const std::vector<StallCheck>& stalls() const { return stalls_; }  // by directory
+  [[nodiscard]] const std::vector<StallCheck>& stalls() const { return stalls_; }           // by directory
+  [[nodiscard]] std::span<const size_t> critical_directories() const { return critical_; }  // see NodeHealth
   // Why the broker cannot go on: the directory with the metadata log has failed. Empty if it has not.
   [[nodiscard]] const std::string& fatal_error() const { return fatal_error_; }
 
@@ -42,6 +44,7 @@ class DirectoryHealth {
   Services& services_;
   std::vector<DiskMonitor> disks_;  // by directory
   std::vector<StallCheck> stalls_;
+  std::vector<size_t> critical_;
   Instant next_usage_;
   Instant next_resignation_;
   std::string fatal_error_;

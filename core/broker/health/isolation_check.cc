@@ -7,7 +7,6 @@
 #include "core/foundation/model/node_event.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/metadata/features.h"
-#include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 namespace {
@@ -28,7 +27,7 @@ IsolationCheck::IsolationCheck(Services& services)
 }
 
 // The wait for a peer begins with the first request. So a process that was paused takes nobody for silent.
-void IsolationCheck::tick(Instant confirmed_at, bool may_be_replaced, Duration election_timeout) {
+bool IsolationCheck::tick(Instant confirmed_at, bool may_be_replaced, Duration election_timeout) {
   const Instant now = services_.now;
   if (!may_be_replaced) replaceable_since_ = now;
   confirmed_at = std::max(confirmed_at, replaceable_since_);
@@ -37,7 +36,7 @@ void IsolationCheck::tick(Instant confirmed_at, bool may_be_replaced, Duration e
     next_round_ = confirmed_at + session_timeout_ > now ? confirmed_at + session_timeout_ : Instant::never();
     return set_cut_off_from({});
   }
-  if (now < next_round_ && !peers_.empty()) return;
+  if (now < next_round_ && !peers_.empty()) return false;
   next_round_ = now + kFencingRequestInterval;
   std::vector<BrokerId> cut_off_from;
   size_t broker_count = 1;
@@ -51,7 +50,7 @@ void IsolationCheck::tick(Instant confirmed_at, bool may_be_replaced, Duration e
     if (peer.says_fenced || now - peer.responded_at >= election_timeout * 2) cut_off_from.push_back(id);
   }
   if (!is_fenced && 2 * cut_off_from.size() < broker_count) cut_off_from.clear();
-  set_cut_off_from(std::move(cut_off_from));
+  return set_cut_off_from(std::move(cut_off_from));
 }
 
 void IsolationCheck::ask(BrokerId id, Peer& peer) {
@@ -66,15 +65,15 @@ void IsolationCheck::ask(BrokerId id, Peer& peer) {
       });
 }
 
-void IsolationCheck::set_cut_off_from(std::vector<BrokerId> brokers) {
-  if (brokers == cut_off_from_) return;
+bool IsolationCheck::set_cut_off_from(std::vector<BrokerId> brokers) {
+  if (brokers == cut_off_from_) return false;
   if (cut_off_from_.empty()) {
     report_event(*services_.sink, NodeEvent::node_isolated);
   } else if (brokers.empty()) {
     services_.sink->info("is not cut off from the cluster any more");
   }
-  cut_off_from_ = brokers;
-  services_.replicas->set_cut_off_from(std::move(brokers));
+  cut_off_from_ = std::move(brokers);
+  return true;
 }
 
 }  // namespace ottla

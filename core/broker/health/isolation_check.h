@@ -9,6 +9,7 @@
 #pragma once
 
 #include <map>
+#include <span>
 #include <vector>
 
 #include "core/broker/services.h"
@@ -21,11 +22,12 @@ class IsolationCheck {
   explicit IsolationCheck(Services& services);
 
   // `confirmed_at`: when the metadata were last known to be current. `may_be_replaced`: the broker serves, and other
-  // nodes could take over from it.
-  void tick(Instant confirmed_at, bool may_be_replaced, Duration election_timeout);
+  // nodes could take over from it. Returns whether cut_off_from() has changed.
+  bool tick(Instant confirmed_at, bool may_be_replaced, Duration election_timeout);
   [[nodiscard]] Instant next_deadline() const { return next_round_; }
 
   [[nodiscard]] bool is_isolated() const { return !cut_off_from_.empty(); }
+  [[nodiscard]] std::span<const BrokerId> cut_off_from() const { return cut_off_from_; }  // see NodeHealth
 
  private:
   struct Peer {
@@ -35,7 +37,7 @@ class IsolationCheck {
   };
 
   void ask(BrokerId id, Peer& peer);
-  void set_cut_off_from(std::vector<BrokerId> brokers);
+  bool set_cut_off_from(std::vector<BrokerId> brokers);
 
   Services& services_;
   const Duration session_timeout_;

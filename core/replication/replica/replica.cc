@@ -22,8 +22,8 @@ std::string_view text(ReplicaState state) {
 }
 
 bool ReplicaContext::is_leader_uncertain(const PartitionImage& partition) const {
-  if (cut_off_from.empty()) return false;
-  const auto is_cut_off_from = [this](BrokerId id) { return std::ranges::binary_search(cut_off_from, id); };
+  if (health.cut_off_from.empty()) return false;
+  const auto is_cut_off_from = [this](BrokerId id) { return std::ranges::binary_search(health.cut_off_from, id); };
   if (partition.leader != self) return is_cut_off_from(partition.leader);
   return std::ranges::any_of(partition.isr(), is_cut_off_from) || std::ranges::any_of(partition.elr(), is_cut_off_from);
 }
@@ -55,7 +55,7 @@ ErrorCode Replica::check_leader(LeaderEpoch claimed) const {
     if (claimed < leader_epoch_) return ErrorCode::fenced_leader_epoch;
     // Clients wait at a broker that does not know their epoch yet. An isolated one will not learn it.
     if (claimed > leader_epoch_)
-      return context_.cut_off_from.empty() ? ErrorCode::unknown_leader_epoch : ErrorCode::not_leader_or_follower;
+      return context_.health.cut_off_from.empty() ? ErrorCode::unknown_leader_epoch : ErrorCode::not_leader_or_follower;
   }
   return is_leader() && !hands_over() && !is_leader_uncertain_ ? ErrorCode::none : ErrorCode::not_leader_or_follower;
 }

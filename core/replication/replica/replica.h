@@ -28,6 +28,7 @@
 #include "core/foundation/model/errors.h"
 #include "core/metadata/image.h"
 #include "core/replication/replica/leader_tail.h"
+#include "core/replication/replica/node_health.h"
 #include "core/replication/replica/partition_follower.h"
 #include "core/replication/replica/partition_leader.h"
 #include "core/replication/replica/topic_settings.h"
@@ -55,6 +56,7 @@ struct ReplicaContext {
 
   BrokerId self = kNoBroker;
   Instant now;
+  NodeHealth health;
   IsrTimeouts isr_timeouts;
   IsrChangeLog isr_changes;
   SendWindows windows;
@@ -66,7 +68,6 @@ struct ReplicaContext {
   std::vector<LogNumber> changed;    // replicas that changed, each once, in the order in which they did
   std::vector<AlterIsrRequest> alter_isr_requests;  // to the controller
   std::vector<LogNumber> diverged;                  // followers that may not truncate their logs yet (replica_repair.h)
-  std::vector<BrokerId> cut_off_from;               // see ReplicaManager::set_cut_off_from()
   // When leaders and followers have to be polled, the earliest first. An entry counts if it is its replica's timer_.
   using Timer = std::pair<Instant, LogNumber>;
   std::priority_queue<Timer, std::vector<Timer>, std::greater<>> timers;

@@ -177,8 +177,9 @@ Replica* ReplicaManager::replica_of(Log& log) {
   return topic == nullptr ? nullptr : get_or_create(*topic, log.partition().partition, JobPriority::background);
 }
 
-void ReplicaManager::tick(Instant now, Timestamp wall, bool is_clock_trusted) {
-  const Timestamp expiry_time = is_clock_trusted ? wall : Timestamp::from_ms(0);  // nothing is older than 1970
+void ReplicaManager::tick(Instant now, Timestamp wall, const NodeHealth& health) {
+  apply_health(health);
+  const Timestamp expiry_time = health.is_clock_trusted ? wall : Timestamp::from_ms(0);  // nothing is older than 1970
   now_ = now;
   wall_ = wall;
   context_.now = now;
@@ -198,7 +199,7 @@ void ReplicaManager::tick(Instant now, Timestamp wall, bool is_clock_trusted) {
   continue_applying();
   continue_disconnecting();
   run_replica_timers();
-  if (first_image_ == nullptr) maintenance_.tick(*this, replicas_, now, expiry_time, is_clock_trusted);
+  if (first_image_ == nullptr) maintenance_.tick(*this, replicas_, now, expiry_time, health.is_clock_trusted);
   if (first_image_ == nullptr && has_image()) {
     for (Scrubber& scrubber : scrubbers_) scrubber.tick(*this, now, wall);
     repair_.tick(*image_, wall);
@@ -781,14 +782,6 @@ void ReplicaManager::on_alter_isr_result(const AlterIsrRequest& request, AlterIs
   replica->mark_changed();
 }
 
-void ReplicaManager::set_cut_off_from(std::vector<BrokerId> brokers) {
-  context_.cut_off_from = std::move(brokers);
-  image_->for_each_topic([this](const TopicImage& topic) {
-    apply_again(topic);
-    return true;
-  });
-}
-
 // --- Disks and damage
 
 bool ReplicaManager::has_synced_less(size_t directory) const {
@@ -809,10 +802,19 @@ std::vector<DirectoryPosition> ReplicaManager::journal_positions() const {
   return positions;
 }
 
-void ReplicaManager::set_critical(size_t directory, bool is_critical) {
-  if ((context_.disks[directory] == DiskState::critical) == is_critical) return;
-  context_.disks[directory] = is_critical ? DiskState::critical : DiskState::usable;
-  update_disk_states();
+void ReplicaManager::apply_health(const NodeHealth& health) {
+  context_.health = health;
+  for (size_t at = 0; at < context_.disks.size(); ++at) {
+    const bool is_critical = std::ranges::count(health.critical_directories, at) > 0;
+    if ((context_.disks[at] == DiskState::critical) == is_critical) continue;
+    context_.disks[at] = is_critical ? DiskState::critical : DiskState::usable;
+    update_disk_states();
+  }
+  if (!health.has_isolation_changed) return;
+  image_->for_each_topic([this](const TopicImage& topic) {
+    apply_again(topic);
+    return true;
+  });
 }
 
 void ReplicaManager::update_disk_states() {
@@ -850,7 +852,6 @@ void ReplicaManager::fail_directory(size_t directory) {
     if (directory_of(replicas_[at]->number()) == directory) destroy_replica(replicas_[at]->number());
   }
   directories_[directory].logs->fail();
-  set_critical(directory, false);
 }
 
 DiskUsage ReplicaManager::disk_usage() const {

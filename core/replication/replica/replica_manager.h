@@ -125,8 +125,7 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
   // The part of it that went into creating and deleting logs. find() creates one even if the budget is used up.
   [[nodiscard]] int64_t turn_file_work() const { return file_budget_.spent(); }
 
-  // Without `is_clock_trusted` nothing is deleted by time.
-  void tick(Instant now, Timestamp wall, bool is_clock_trusted = true);
+  void tick(Instant now, Timestamp wall, const NodeHealth& health = {});
   [[nodiscard]] Instant next_deadline() const;
   // As LogMaintenance::catch_up(). It loads a dormant log, and does nothing for a partition that is not here.
   std::string_view catch_up(const TopicImage& topic, PartitionIndex partition);
@@ -155,9 +154,8 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
   // The local logs of partitions that need unclean recovery. If there are many, each call returns some of them.
   std::vector<ReplicaLogInfo> log_infos();
 
-  // Sets the brokers that may know newer metadata than this one, which is cut off from them. They are sorted.
-  void set_cut_off_from(std::vector<BrokerId> brokers);
-  // Whether one of them leads the partition, or could have taken it from this broker. Its replica serves no client then.
+  // Whether a broker that this one is cut off from leads the partition, or could have taken it over. The local replica
+  // serves no clients then.
   [[nodiscard]] bool is_leader_uncertain(const PartitionImage& partition) const {
     return context_.is_leader_uncertain(partition);
   }
@@ -168,8 +166,6 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
   [[nodiscard]] bool has_synced_less(size_t directory) const;
   // Of the directories that work and have kept their journals.
   [[nodiscard]] std::vector<DirectoryPosition> journal_positions() const;
-  // Whether less than half of the directory's reserve is left. Its owner watches that (disk_monitor.h).
-  void set_critical(size_t directory, bool is_critical);
   // The directory's disk has failed. Its replicas are destroyed, and made anew where the image names another directory.
   void fail_directory(size_t directory);
   // Why producers may not write to this leader now, as a sentence that names the full disk; empty if they may.
@@ -249,6 +245,7 @@ class ReplicaManager final : private LogMaintenance::ReplicaLookup,
   Replica* apply_disconnects(Replica* replica);
 
   // --- Disks and damage
+  void apply_health(const NodeHealth& health);
   void update_disk_states();
   [[nodiscard]] std::string find_full_disk(const Replica& replica) const;
   void replace_log(Log& log, const std::function<void()>& change) override;
