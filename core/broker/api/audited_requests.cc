@@ -12,6 +12,7 @@
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/json.h"
 #include "core/protocol/wire/messages/08_offset_commit.h"
+#include "core/protocol/wire/secrets.h"
 
 namespace ottla {
 namespace {
@@ -26,14 +27,10 @@ bool is_one_of(std::string_view word, std::initializer_list<std::string_view> wo
 
 // --- Messages as JSON
 
-// A name that no table has may be a secret's, misspelt or with a listener's prefix. A URL may have credentials.
-bool is_public_setting(std::string_view name, std::string_view value) {
-  using enum SettingScope;
+// A URL may contain credentials, even in a public setting.
+bool may_show_setting(std::string_view name, std::string_view value) {
   if (value.find_first_of("@?", value.find("://")) != value.npos) return false;
-  for (const SettingScope scope : {node, topic, group, client_metrics}) {
-    if (const Setting* row = find_setting(scope, name)) return !row->is_sensitive();
-  }
-  return name == broker_loggers::kRoot;
+  return wire::is_public_setting(name) || name == broker_loggers::kRoot;
 }
 
 // Empty if the number is written as it is.
@@ -76,7 +73,8 @@ class RedactedMessage {
   // False: the codec writes the member.
   bool write_member(const wire::Schema& schema, const wire::Field& field, const void* structure) {
     const std::string_view name = field.name;
-    // Bytes are salts, salted passwords and tokens. An error's message may quote a value.
+    if (field.secrecy == wire::Secrecy::secret) return true;
+    // Binary data and free text are left out. An error's message may quote a value.
     if (field.kind == wire::Kind::bytes || field.kind == wire::Kind::records) return true;
     if (is_one_of(name, {"errorMessage", "committedMetadata", "timeoutMs", "throttleTimeMs"})) return true;
     if (name == "configs" && schema.find("errorCode") != nullptr) return true;  // all settings of a new topic
@@ -91,8 +89,8 @@ class RedactedMessage {
     if (field.kind == wire::Kind::int8) shown = name_of_number(schema, name, wire::value_at<int8_t>(member));
     if (field.kind == wire::Kind::string) {
       const std::string_view value = wire::value_at<wire::String>(member).view();
-      const wire::Field* setting = name == "value" ? schema.find("name") : nullptr;
-      if (setting != nullptr && !is_public_setting(wire::value_at<wire::String>(setting->in(structure)).view(), value))
+      if (field.secrecy == wire::Secrecy::setting_value &&
+          !may_show_setting(wire::setting_name_in(schema, structure), value))
         shown = "[hidden]";
       if (shown.empty()) return !has_room(value.size());
     }

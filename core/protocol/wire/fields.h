@@ -36,6 +36,9 @@
 // lacks the field, a decoded message holds the default. A nullable field whose default is not null needs the
 // initializer `= empty` or `= ""`.
 //
+// Mark a credential with .secret(), and the value of a setting with .setting_value(). The audit log and the request log
+// hide fields by these marks.
+//
 // The struct's .cc is one line, OTTLA_WIRE_MESSAGE(DeleteTopicsRequest), from schema_builder.h, where the list becomes
 // a Schema while compiling. The list itself is cheap to include.
 #pragma once
@@ -58,6 +61,7 @@ struct FieldSpec {
   Versions null_versions = never;
   bool nullable = false;
   int16_t tag = -1;
+  Secrecy secrecy = Secrecy::none;
 };
 
 template <auto member>
@@ -72,6 +76,15 @@ struct FieldEntry : FieldSpec {
   [[nodiscard]] constexpr FieldEntry tagged(int16_t number) const {
     FieldEntry entry = *this;
     entry.tag = number;
+    return entry;
+  }
+  [[nodiscard]] constexpr FieldEntry secret() const { return with(Secrecy::secret); }
+  [[nodiscard]] constexpr FieldEntry setting_value() const { return with(Secrecy::setting_value); }
+
+ private:
+  [[nodiscard]] constexpr FieldEntry with(Secrecy mark) const {
+    FieldEntry entry = *this;
+    entry.secrecy = mark;
     return entry;
   }
 };

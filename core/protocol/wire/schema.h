@@ -48,6 +48,7 @@ struct Field {
   Kind kind;  // for an array, the kind of its elements
   bool array : 1;
   bool nullable_type : 1;  // the member is a Nullable
+  Secrecy secrecy;
   Versions versions;
   Versions null_versions;
   int16_t tag;  // -1 if the field is not tagged

@@ -91,6 +91,7 @@ consteval Field build_fields(const FieldSpec& rule, size_t& end) {
   field.versions = rule.versions;
   field.null_versions = rule.null_versions;
   field.tag = rule.tag;
+  field.secrecy = rule.secrecy;
   return field;
 }
 

@@ -200,4 +200,11 @@ struct Record {
   Versions flexible = never;
 };
 
+// Whether a log of messages has to hide a field.
+enum class Secrecy : uint8_t {
+  none,
+  secret,         // a credential, which is never shown
+  setting_value,  // shown only if the setting is public (secrets.h). The struct's first field names the setting
+};
+
 }  // namespace ottla::wire

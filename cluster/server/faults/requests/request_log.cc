@@ -6,26 +6,17 @@
 #include "cluster/server/faults/requests/messages.h"
 #include "cluster/server/faults/requests/targets.h"
 #include "core/foundation/model/limits.h"
-#include "core/foundation/model/settings.h"
 #include "core/protocol/wire/json.h"
+#include "core/protocol/wire/secrets.h"
 
 namespace ottla::intercept {
 namespace {
 
-// A setting that Ottla does not know may be a password, such as one with a listener's prefix.
-bool is_public_setting(std::string_view name) {
-  for (const SettingScope scope :
-       {SettingScope::node, SettingScope::topic, SettingScope::group, SettingScope::client_metrics}) {
-    if (const Setting* setting = find_setting(scope, name)) return !setting->is_sensitive();
-  }
-  return false;
-}
-
-bool may_be_secret(const wire::Schema& schema, const wire::Field& field, const void* structure, wire::Version version) {
-  if (field.kind == wire::Kind::bytes) return true;
-  if (field.kind != wire::Kind::string || std::string_view(field.name) != "value") return false;
-  const wire::Field* name = find_field(schema, version, {"name", "key"});
-  return name == nullptr || !is_public_setting(text_at(name->in(structure)));
+// All bytes are hidden, because only their sender knows what they contain.
+bool may_be_secret(const wire::Schema& schema, const wire::Field& field, const void* structure) {
+  if (field.secrecy == wire::Secrecy::secret || field.kind == wire::Kind::bytes) return true;
+  return field.secrecy == wire::Secrecy::setting_value &&
+         !wire::is_public_setting(wire::setting_name_in(schema, structure));
 }
 
 // Returns the field that would have the topic's name in an older version, if this one has only its id.
@@ -44,7 +35,7 @@ std::string render(const wire::Message& message, const void* whole, wire::Versio
       json.key(field.name), json.number(wire::view_at(field.in(structure)).count);
       return true;
     }
-    if (may_be_secret(schema, field, structure, version)) {
+    if (may_be_secret(schema, field, structure)) {
       json.key(field.name), json.string("[hidden]");
       return true;
     }

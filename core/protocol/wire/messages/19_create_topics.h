@@ -36,7 +36,7 @@ struct CreateTopicsRequest {
 
     static constexpr auto fields() {
       using M = Config;
-      return wire::fields(field<&M::name>(), field<&M::value>().nullable());
+      return wire::fields(field<&M::name>(), field<&M::value>().nullable().setting_value());
     }
   };
 
@@ -80,7 +80,7 @@ struct CreateTopicsResponse {
     static constexpr auto fields() {
       using M = Config;
       return wire::fields(field<&M::name>(),
-                          field<&M::value>().nullable(),
+                          field<&M::value>().nullable().setting_value(),
                           field<&M::read_only>(),
                           field<&M::config_source>(),
                           field<&M::is_sensitive>());

@@ -53,7 +53,7 @@ struct DescribeConfigsResponse {
 
     static constexpr auto fields() {
       using M = Synonym;
-      return wire::fields(field<&M::name>(), field<&M::value>().nullable(), field<&M::source>());
+      return wire::fields(field<&M::name>(), field<&M::value>().nullable().setting_value(), field<&M::source>());
     }
   };
 
@@ -72,7 +72,7 @@ struct DescribeConfigsResponse {
     static constexpr auto fields() {
       using M = Config;
       return wire::fields(field<&M::name>(),
-                          field<&M::value>().nullable(),
+                          field<&M::value>().nullable().setting_value(),
                           field<&M::read_only>(),
                           field<&M::is_default>(only(0)),
                           field<&M::config_source>(since(1)),

@@ -21,7 +21,7 @@ struct AlterConfigsRequest {
 
     static constexpr auto fields() {
       using M = Config;
-      return wire::fields(field<&M::name>(), field<&M::value>().nullable());
+      return wire::fields(field<&M::name>(), field<&M::value>().nullable().setting_value());
     }
   };
 

@@ -17,7 +17,7 @@ struct SaslAuthenticateRequest {
 
   static constexpr auto fields() {
     using M = SaslAuthenticateRequest;
-    return wire::fields(field<&M::auth_bytes>());
+    return wire::fields(field<&M::auth_bytes>().secret());
   }
 };
 
@@ -33,7 +33,7 @@ struct SaslAuthenticateResponse {
     using M = SaslAuthenticateResponse;
     return wire::fields(field<&M::error_code>(),
                         field<&M::error_message>().nullable(),
-                        field<&M::auth_bytes>(),
+                        field<&M::auth_bytes>().secret(),
                         field<&M::session_lifetime_ms>(since(1)));
   }
 };

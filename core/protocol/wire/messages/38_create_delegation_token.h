@@ -52,7 +52,7 @@ struct CreateDelegationTokenResponse {
   int64_t expiry_timestamp_ms = 0;  // ms since 1970; renewing moves it, up to max_timestamp_ms
   int64_t max_timestamp_ms = 0;
   String token_id;
-  Bytes hmac;  // the secret
+  Bytes hmac;
   int32_t throttle_time_ms = 0;
 
   static constexpr auto fields() {
@@ -66,7 +66,7 @@ struct CreateDelegationTokenResponse {
                         field<&M::expiry_timestamp_ms>(),
                         field<&M::max_timestamp_ms>(),
                         field<&M::token_id>(),
-                        field<&M::hmac>(),
+                        field<&M::hmac>().secret(),
                         field<&M::throttle_time_ms>());
   }
 };

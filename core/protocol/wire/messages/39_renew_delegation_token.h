@@ -17,7 +17,7 @@ struct RenewDelegationTokenRequest {
 
   static constexpr auto fields() {
     using M = RenewDelegationTokenRequest;
-    return wire::fields(field<&M::hmac>(), field<&M::renew_period_ms>());
+    return wire::fields(field<&M::hmac>().secret(), field<&M::renew_period_ms>());
   }
 };
 

@@ -17,7 +17,7 @@ struct ExpireDelegationTokenRequest {
 
   static constexpr auto fields() {
     using M = ExpireDelegationTokenRequest;
-    return wire::fields(field<&M::hmac>(), field<&M::expiry_time_period_ms>());
+    return wire::fields(field<&M::hmac>().secret(), field<&M::expiry_time_period_ms>());
   }
 };
 

@@ -53,7 +53,7 @@ struct DescribeDelegationTokenResponse {
     int64_t expiry_timestamp = 0;  // unless renewed
     int64_t max_timestamp = 0;     // renewed or not
     String token_id;
-    Bytes hmac;  // the secret
+    Bytes hmac;
     Array<Renewer> renewers;
 
     static constexpr auto fields() {
@@ -66,7 +66,7 @@ struct DescribeDelegationTokenResponse {
                           field<&M::expiry_timestamp>(),
                           field<&M::max_timestamp>(),
                           field<&M::token_id>(),
-                          field<&M::hmac>(),
+                          field<&M::hmac>().secret(),
                           field<&M::renewers>());
     }
   };

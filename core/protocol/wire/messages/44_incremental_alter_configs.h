@@ -18,7 +18,8 @@ struct IncrementalAlterConfigsRequest {
 
     static constexpr auto fields() {
       using M = Config;
-      return wire::fields(field<&M::name>(), field<&M::config_operation>(), field<&M::value>().nullable());
+      return wire::fields(
+          field<&M::name>(), field<&M::config_operation>(), field<&M::value>().nullable().setting_value());
     }
   };
 

@@ -34,8 +34,8 @@ struct AlterUserScramCredentialsRequest {
       return wire::fields(field<&M::name>(),
                           field<&M::mechanism>(),
                           field<&M::iterations>(),
-                          field<&M::salt>(),
-                          field<&M::salted_password>());
+                          field<&M::salt>().secret(),
+                          field<&M::salted_password>().secret());
     }
   };
 

@@ -23,7 +23,7 @@ struct StreamsGroupHeartbeatRequest {
 
     static constexpr auto fields() {
       using M = KeyValue;
-      return wire::fields(field<&M::key>(), field<&M::value>());
+      return wire::fields(field<&M::key>(), field<&M::value>().setting_value());
     }
   };
 

@@ -31,7 +31,7 @@ struct StreamsGroupDescribeResponse {
 
     static constexpr auto fields() {
       using M = KeyValue;
-      return wire::fields(field<&M::key>(), field<&M::value>());
+      return wire::fields(field<&M::key>(), field<&M::value>().setting_value());
     }
   };
 
