@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from ottla.errors import SqlError
 from ottla.sql.database import quote
-from ottla.sql.dialects.ksql_expressions import DIFFERENT
+from ottla.sql.dialects.ksql_functions import FUNCTIONS
 from ottla.sql.dialects.options import DURATION_MAX, UNITS, suggest
 from ottla.sql.dialects.tokens import DEPTH_MAX, Reader, Token, Tokens, find, flatten, render, separate
 from ottla.sql.functions import INTERNAL, MACROS
@@ -60,9 +60,9 @@ REWRITTEN += tuple(type + verb for type in ("timestamp", "date", "time") for ver
 TAKES_CONSTANTS = {*_FORMATS_TIME, *_CHOICES, "EARLIEST_BY_OFFSET", "LATEST_BY_OFFSET", "HEADER"}
 """The calls with an argument that is read from its token."""
 
-_KNOWN = {*REWRITTEN, *MACROS.keys() - INTERNAL, *(key.split("/")[0].split()[0] for key in DIFFERENT)} | {
+_KNOWN = {*REWRITTEN, *MACROS.keys() - INTERNAL, *FUNCTIONS} | {
     *"abs acos asin atan atan2 cbrt cos cosh cot degrees exp greatest least ln pi power radians random sin sinh sqrt "
-    "tan tanh map map_keys map_values concat concat_ws lcase ucase md5 replace coalesce ifnull nullif count min max "
+    "tan tanh map map_keys map_values lcase ucase md5 replace coalesce ifnull nullif count min max "
     "struct cast decimal select from where and or not in on by having when then else case between like is as within "
     "tumbling hopping session values distinct escape".split()
 }
