@@ -15,7 +15,7 @@ def import_graph(package):
     files = {
         ".".join(("ottla", *file.relative_to(package).with_suffix("").parts)).removesuffix(".__init__"): file
         for file in package.rglob("*.py*")
-        if file.suffix in (".py", ".pyi") and "sql" not in file.relative_to(package).parts
+        if file.suffix in (".py", ".pyi")
     }
     graph = {}
     for module, file in files.items():
@@ -36,7 +36,7 @@ def import_graph(package):
 
 def test_there_is_no_import_cycle():
     graph = import_graph(PACKAGE)
-    assert "ottla.connection" in graph["ottla.cluster"]
+    assert "ottla.connection" in graph["ottla.cluster"] and "ottla.sql.query" in graph["ottla.sql.session"]
     graphlib.TopologicalSorter(graph).prepare()  # its CycleError lists the cycle
 
 

@@ -122,7 +122,7 @@ def good_records(run, logs, history, source):
                 if record.value == "{" or kind == "bad":
                     assert kind == "bad" and (record.value == "{" or '"s": "x"' in record.value)
                     continue
-                is_behind = source.timed and record.timestamp * 1000 < mark
+                is_behind = source.timeline.is_watched and record.timestamp * 1000 < mark
                 assert kind != "late" or is_behind, "a record is late only if it is below the query's watermark"
                 good += [record] * (kind != "late")
             mark, start = step.watermark, step.ends[name, partition]

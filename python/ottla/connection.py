@@ -346,7 +346,7 @@ class Connection(ClientApi, BaseConnection, Displayable):
 
     def _close_sql(self) -> None:
         if (session := self._sql_sessions.pop(os.getpid(), None)) is not None:
-            session.close()
+            session.context.close()
 
     def _release(self) -> None:
         try:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from ottla._client.base_connection import BaseConnection
 from ottla._sql import Parameters
 from ottla.sql import pull, query
+from ottla.sql.context import Context
 from ottla.sql.query import Row, Rows, Status
 from ottla.sql.runtime.feed import POLL_SECONDS
 from ottla.sql.session import Session
@@ -25,7 +26,7 @@ __all__ = ["Changes", "Query"]
 T = TypeVar("T")
 
 
-async def _cancellable(connection: BaseConnection, session: Session, function: Callable[[], T]) -> T:
+async def _cancellable(connection: BaseConnection, context: Context, function: Callable[[], T]) -> T:
     """Calls it on a thread of its own. If the wait is cancelled, its pull queries are interrupted."""
     event = threading.Event()
 
@@ -37,7 +38,7 @@ async def _cancellable(connection: BaseConnection, session: Session, function: C
     try:
         return await connection._call(lambda: contextvars.Context().run(call))
     except asyncio.CancelledError:
-        session.puller.cancel(event)
+        context.puller.cancel(event)
         raise
 
 
@@ -50,7 +51,7 @@ async def execute(
     variables: Mapping[str, Any],
 ) -> Any:
     result = await _cancellable(
-        connection, session, lambda: session.execute(text, parameters, run=run, variables=variables)
+        connection, session.context, lambda: session.execute(text, parameters, run=run, variables=variables)
     )
     if isinstance(result, query.Query):
         return Query(connection, result)
@@ -77,7 +78,7 @@ class Query:
         self.topic = inner.topic
 
     async def _call(self, method: Callable[..., T], *arguments: Any) -> T:
-        return await _cancellable(self._connection, self._inner._session, functools.partial(method, *arguments))
+        return await _cancellable(self._connection, self._inner._context, functools.partial(method, *arguments))
 
     async def wait(self, timeout: float | None = 60) -> None:
         """Waits until all that was sent before is in the result."""

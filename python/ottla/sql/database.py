@@ -79,3 +79,7 @@ def quote(name: str) -> str:
 
 def literal(text: str) -> str:
     return "'" + text.replace("'", "''") + "'"
+
+
+def quote_if_needed(name: str) -> str:
+    return name if name.isidentifier() else quote(name)

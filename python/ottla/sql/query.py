@@ -2,27 +2,24 @@
 
 from __future__ import annotations
 
-import atexit
 import contextlib
 import dataclasses
 import datetime
 import itertools
 import math
-import os
 import queue
 import re
-import sys
-import threading
-import time
 import weakref
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from ottla._common.clock import monotonic
 from ottla._common.error_codes import ErrorCode
-from ottla._display.render import ROWS_MAX, Displayable, Grid, Page, count
+from ottla._display.render import ROWS_MAX, Displayable, Grid, Page
 from ottla.errors import ClosedError, Error, SqlError
-from ottla.sql import database
+from ottla.sql import database, syntax
+from ottla.sql.background import Background, Screen, Watch
+from ottla.sql.context import Context, dead_letters_text
 from ottla.sql.database import quote
 from ottla.sql.planning.plan import Plan
 from ottla.sql.pull import warn_of_records
@@ -31,20 +28,14 @@ from ottla.sql.runtime import worker
 from ottla.sql.runtime.catalog import Definition
 from ottla.sql.runtime.feed import POLL_SECONDS, Feed, Link, Offsets
 from ottla.sql.runtime.pipeline import Paused
-from ottla.sql.runtime.task import dead_letter_topic
 
 if TYPE_CHECKING:
     from ottla.sql.flink import Job
-    from ottla.sql.session import Session
 
 __all__ = ["Changes", "Message", "Query", "Row", "Rows", "Status"]
 
 _EPOCH = datetime.datetime(1970, 1, 1)
-_REDRAW_SECONDS = 0.5
 _BATCHES_AHEAD_MAX = 2  # a push query waits when nobody takes its rows
-_CLOSE_SECONDS = 5
-
-_threads: weakref.WeakSet[Background] = weakref.WeakSet()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -91,14 +82,9 @@ class Status(Displayable):
         return "; ".join(filter(None, [f"{self.state}, lag {self.lag}", self.warning, self.reason, self.waits_for]))
 
 
-def dead_letters_text(query: Definition, late: int, bad: int) -> str | None:
-    counts = " and ".join(count(total, f"{kind} record") for kind, total in (("late", late), ("bad", bad)) if total)
-    return f"its result lacks {counts}; see topic {dead_letter_topic(query)}" if counts else None
-
-
-def status_of(session: Session, definition: Definition) -> Status:
+def status_of(context: Context, definition: Definition) -> Status:
     """As the catalog was last read."""
-    found = worker.status(session.link, session.catalog, definition, session.local)
+    found = context.status(definition)
     known = {**vars(found), "warning": dead_letters_text(definition, found.late, found.bad)}
     fields = {field.name: known[field.name] for field in dataclasses.fields(Status)}
     if found.watermark is not None:
@@ -124,15 +110,15 @@ class Query(Displayable):
     (Row(customer='ann', total=7), False)
     """
 
-    def __init__(self, session: Session, definition: Definition) -> None:
-        self._session = session
+    def __init__(self, context: Context, definition: Definition) -> None:
+        self._context = context
         self._definition = definition
         self.name = definition.name
         self.topic = definition.relation.topic
 
     def _current(self) -> Definition:
-        self._session.catalog.refresh()
-        current = self._session.catalog.current(self._definition)
+        self._context.catalog.refresh()
+        current = self._context.catalog.current(self._definition)
         if current is None:
             raise Error(ErrorCode.INVALID_STATE, f"query {self.name} was dropped")
         return current
@@ -143,25 +129,25 @@ class Query(Displayable):
         A window that no later record has closed stays open. Raises a TimedOutError, and an Error if it is paused.
         New late or bad records of these queries give a RuntimeWarning.
         """
-        session = self._session
-        session.flush()
-        chain = worker.wait(session.link, session.catalog, self._definition, timeout, session.local)
-        session.warn_of_dead_letters(chain)
-        for watch in list(session.watches.values()):
+        context = self._context
+        context.flush()
+        chain = worker.wait(context.link, context.catalog, self._definition, timeout, context.local)
+        context.warn_of_dead_letters(chain)
+        for watch in list(context.watches.values()):
             watch.redraw()
 
     def status(self) -> Status:
         """Returns its state, lag, watermark and counters, wherever it runs."""
-        self._session.flush()
-        return status_of(self._session, self._current())
+        self._context.flush()
+        return status_of(self._context, self._current())
 
     def pause(self) -> None:
         """Stops it and keeps its state, as PAUSE does. It writes nothing after this has returned."""
-        self._session.control("pause", self._current())
+        self._context.pause(self._current())
 
     def resume(self) -> None:
         """Lets it continue, as RESUME does."""
-        self._session.control("resume", self._current())
+        self._context.resume(self._current())
 
     def flink(self, *, topic: str | None = None) -> str:
         """Returns the same query as a script for Apache Flink. Raises a SqlError for what cannot be translated.
@@ -170,26 +156,26 @@ class Query(Displayable):
         """
         from ottla.sql import flink
 
-        return flink.script(self._session.link, self._current(), topic=topic)
+        return flink.script(self._context.link, self._current(), topic=topic)
 
     def submit_to_flink(self, gateway: str, *, topic: str | None = None) -> Job:
         """Creates that topic, and starts the script through the SQL Gateway at this URL. The query runs on."""
         from ottla.sql import flink
 
-        return flink.submit(self._session.link, self._current(), gateway, topic=topic)
+        return flink.submit(self._context.link, self._current(), gateway, topic=topic)
 
     def rows(self) -> Rows:
         """Returns all rows that are committed now."""
-        self._session.flush()
+        self._context.flush()
         return self._select("")
 
     def _select(self, rest: str, parameters: Any = None, last: int | None = None, *, warns: bool = True) -> Rows:
         relation = self._current().relation
         if warns:
-            self._session.warn_of_gaps([relation])
-        with self._session.store.cursor() as db:
+            self._context.warn_of_gaps([relation])
+        with self._context.store.cursor() as db:
             reads = [(relation, [name for name, _ in relation.columns])]
-            return self._session.puller.run(db, f"FROM {quote(relation.name)} {rest}", reads, parameters, last)
+            return self._context.puller.run(db, f"FROM {quote(relation.name)} {rest}", reads, parameters, last)
 
     def get(self, key: Any) -> Row | None:
         """Returns the row of a table with this key, or None."""
@@ -199,8 +185,8 @@ class Query(Displayable):
         parts = list(key) if isinstance(key, tuple) else [key]
         if len(parts) != len(relation.key):
             raise TypeError(f"key: expects a value for each of {', '.join(relation.key)}, not {key!r}")
-        self._session.flush()
-        with self._session.errors():
+        self._context.flush()
+        with syntax.sql_errors():
             found = self._select(
                 f"WHERE {' AND '.join(f'{quote(column)} IS NOT DISTINCT FROM ?' for column in relation.key)}", parts
             )
@@ -235,7 +221,7 @@ class Query(Displayable):
             watch.run()
 
     def _watch(self, seconds: float | None) -> Watch:
-        watches = self._session.watches
+        watches = self._context.watches
         if (earlier := watches.get(self.name.lower())) is not None:
             earlier.close()
         watch = watches[self.name.lower()] = Watch(self._rows_page, _deadline(seconds))
@@ -248,11 +234,11 @@ class Query(Displayable):
         else:  # a transaction's marker has an offset, too
             newest = f"OFFSET (SELECT greatest(0, count(*) - {ROWS_MAX}) FROM {quote(relation.name)})"
             rows = self._select(newest, last=2 * ROWS_MAX, warns=False)
-        status = status_of(self._session, self._definition)
+        status = status_of(self._context, self._definition)
         return Page(f"{relation.kind.capitalize()} {relation.name}: {status._summary()}", rows._page().grids)
 
     def _page(self) -> Page:
-        relation, status = self._definition.relation, status_of(self._session, self._current())
+        relation, status = self._definition.relation, status_of(self._context, self._current())
         return Page(f"Query {self.name}, into {relation.kind} {relation.name}: {status._summary()}", [])
 
     def __repr__(self) -> str:
@@ -263,104 +249,15 @@ def _deadline(seconds: float | None) -> float:
     return monotonic() + (math.inf if seconds is None else seconds)
 
 
-class Background:
-    """A thread that ends with its connection or with the interpreter."""
-
-    def __init__(self) -> None:
-        self.stopping = threading.Event()
-        self._thread = threading.Thread(target=self.run, name="ottla-sql-" + type(self).__name__.lower(), daemon=True)
-
-    def run(self) -> None:
-        raise NotImplementedError
-
-    def start(self) -> None:
-        _threads.add(self)
-        self._thread.start()
-
-    def close(self) -> None:
-        self.stopping.set()
-        if self._thread.is_alive() and self._thread is not threading.current_thread():
-            self._thread.join(_CLOSE_SECONDS)
-
-
-@atexit.register
-def _close_all() -> None:
-    for thread in list(_threads):
-        thread.close()
-
-
-os.register_at_fork(after_in_child=_threads.clear)
-
-
-class Screen:
-    """The output of a notebook's cell, or standard output."""
-
-    def __init__(self) -> None:
-        ipython = sys.modules.get("IPython")
-        self.is_in_notebook = ipython is not None and hasattr(ipython.get_ipython(), "kernel")
-        self._handle: Any = None
-        self._shown = ""
-
-    def show(self, page: Page) -> None:
-        text, before = page.text(), self._shown
-        if text == before:
-            return
-        self._shown = text
-        if not self.is_in_notebook:
-            clear = "\x1b[H\x1b[2J" if sys.stdout.isatty() else "\n" if before else ""
-            print(clear + text, flush=True)
-        elif self._handle is None:
-            display = sys.modules["IPython.display"].display
-            self._handle = display({"text/plain": text, "text/html": page.html()}, raw=True, display_id=True)
-        else:
-            self._handle.update({"text/plain": text, "text/html": page.html()}, raw=True)
-
-
-class Watch(Background):
-    """Shows a page again when it has changed."""
-
-    def __init__(self, page: Callable[[], Page], deadline: float) -> None:
-        super().__init__()
-        self._page, self._deadline = page, deadline
-        self._screen, self._lock = Screen(), threading.Lock()
-        self.is_in_notebook = self._screen.is_in_notebook
-        self._last = page()
-
-    def show(self) -> None:
-        self._screen.show(self._last)
-
-    def run(self) -> None:
-        cost = 0.0
-        while (left := self._deadline - monotonic()) > 0:
-            if self.stopping.wait(min(left, max(_REDRAW_SECONDS, 10 * cost))):
-                break
-            started = time.thread_time()
-            self.redraw()
-            cost = time.thread_time() - started
-        self.stopping.set()
-
-    def redraw(self) -> None:
-        with self._lock:
-            if self.stopping.is_set():
-                return
-            try:
-                page = self._last = self._page()
-            except Error as error:
-                page = Page(f"This is not up to date: {error.message}", self._last.grids)
-                if not error.retriable:
-                    self.stopping.set()
-            self._screen.show(page)
-
-
 class Pump(Background):
     """Runs a push query. Its queue gets `Rows`, texts of warnings, and at last an exception or None."""
 
-    def __init__(self, session: Session, plan: Plan, offsets: Offsets, ends: Offsets, limit: int | None) -> None:
+    def __init__(self, context: Context, plan: Plan, offsets: Offsets, ends: Offsets, limit: int | None) -> None:
         super().__init__()
         self.queue: queue.Queue[Any] = queue.Queue(_BATCHES_AHEAD_MAX)
-        self._connection, self._plan, self._offsets, self._ends = session.link, plan, offsets, ends
-        self._store: Store = session.store
-        self._catalog = session.catalog
+        self._connection, self._plan, self._offsets, self._ends = context.link, plan, offsets, ends
+        self._store: Store = context.store
+        self._catalog = context.catalog
         self.notify: Callable[[], None] = lambda: None  # the queue has more, or the thread ends
         self._left = math.inf if limit is None else limit
         self.columns = [name for name, _ in plan.columns]

@@ -7,22 +7,20 @@ import dataclasses
 import datetime
 import difflib
 import functools
-import os
 import re
-import threading
-import weakref
 import zlib
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Union
 
 import duckdb
 
 from ottla._client.base_connection import BaseConnection
-from ottla._common.error_codes import ErrorCode
 from ottla._common.sync import run_blocking
 from ottla._sql import Parameters
-from ottla.errors import ClosedError, SqlError
+from ottla.errors import SqlError
 from ottla.sql import database, insert, read_only, syntax
+from ottla.sql.context import Context
+from ottla.sql.database import quote_if_needed
 from ottla.sql.dialects import options, parser, tokens
 from ottla.sql.dialects.parameters import bind
 from ottla.sql.model import REGISTRY_FORMATS, Column, Dialect, Options, Relation, Select
@@ -30,12 +28,12 @@ from ottla.sql.planning import replacing
 from ottla.sql.planning.batch import batch_query
 from ottla.sql.planning.builder import backlog_note
 from ottla.sql.planning.plan import Plan, plan_query
-from ottla.sql.pull import Puller, warn
-from ottla.sql.query import Changes, Message, Pump, Query, Rows, Watch, dead_letters_text, status_of
-from ottla.sql.rows import Arrow, Store
+from ottla.sql.pull import warn
+from ottla.sql.query import Changes, Message, Pump, Query, Rows, status_of
+from ottla.sql.rows import Arrow
 from ottla.sql.runtime import worker
-from ottla.sql.runtime.catalog import TASKS_MAX, TOPIC, Catalog, Definition
-from ottla.sql.runtime.feed import ANY_TIMESTAMP, Link, first_offsets, topic_settings
+from ottla.sql.runtime.catalog import TASKS_MAX, TOPIC, Definition
+from ottla.sql.runtime.feed import ANY_TIMESTAMP, first_offsets, topic_settings
 from ottla.sql.runtime.task import dead_letter_topic
 from ottla.sql.serialization import formats, json_values
 from ottla.sql.serialization.discovery import discover, latest_schema
@@ -47,51 +45,17 @@ _ATTEMPTS_MAX = 10  # of a CREATE while others change the same name
 
 
 class Session:
-    """The SQL of one connection. It is thread-safe, and has a connection of its own with the settings that it needs.
+    """Executes the SQL statements of one connection, and remembers its SET options. It is thread-safe.
 
-    flushes        False: the caller flushes the connection, because it belongs to an event loop
-    is_read_only   its statements may only read topics
+    flushes        if False, the caller flushes the connection, because it belongs to an event loop
+    is_read_only   if True, statements may only read topics
     """
 
     def __init__(self, connection: BaseConnection, *, flushes: bool = True, is_read_only: bool = False) -> None:
         self.is_read_only = is_read_only
-        self.pid = os.getpid()
-        self._flush: Callable[[], None] = connection.flush if flushes else lambda: None
-        self._closing = threading.Event()
-        # INSERT ... VALUES puts a key where send() puts it. Queries do not, because any worker may run them.
-        has_crc32 = dict(connection._settings).get("partitioner.class", "").strip() == "consistent_random"
-        partitioner = "consistent_random" if has_crc32 else "murmur2_random"
-        self.link = Link(connection, self._closing, auto_offset_reset="earliest", partitioner_class=partitioner)
-        self.catalog = Catalog(self.link)
-        self.store = Store(is_locked=is_read_only)
-        self.puller = Puller(self.link, self.store)
-        self.local: worker.LocalWorker | None = None
-        self.watches: dict[str, Watch] = {}
-        self._pumps: weakref.WeakSet[Pump] = weakref.WeakSet()
-        self._settings: dict[str, Any] = {}  # what SET has said
-        self._told: dict[str, int] = {}  # by the id of a query: its dead letters that a warning has named
-        self._lock = threading.Lock()
-
-    def close(self) -> None:
-        """Stops the queries that run here. Their definitions and their state stay in the cluster."""
-        with self._lock:
-            if self._closing.is_set() or self.pid != os.getpid():
-                return
-            self._closing.set()
-            threads = [*self.watches.values(), *self._pumps]
-        for thread in threads:
-            thread.stopping.set()
-        if self.local is not None:
-            self.local.close()
-        for thread in threads:
-            thread.close()
-        self.link.close()
-
-    def __enter__(self) -> Session:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
+        self.context = context = Context(connection, flushes=flushes, is_locked=is_read_only)
+        self.link, self.catalog, self.store = context.link, context.catalog, context.store
+        self._settings: dict[str, Any] = {}  # the values given with SET
 
     @property
     def chosen_dialect(self) -> Dialect:
@@ -106,21 +70,6 @@ class Session:
     def _defaults(self) -> Options:
         start = self._settings.get("auto.offset.reset") or ("latest" if self.chosen_dialect == "ksqldb" else "earliest")
         return Options(start, batch_max=1 if self._settings.get(_CACHE) == "0" else Options.batch_max)
-
-    def flush(self) -> None:
-        if self._closing.is_set():
-            raise ClosedError(ErrorCode.CLOSED, "the connection was closed", fatal=True)
-        self._flush()
-
-    @contextlib.contextmanager
-    def errors(self, select: Select | None = None, sources: Iterable[Relation] = ()) -> Iterator[None]:
-        """Turns DuckDB's errors into SqlErrors."""
-        try:
-            yield
-        except duckdb.Error as error:
-            if isinstance(error.__context__, KeyboardInterrupt):
-                raise error.__context__ from None
-            raise syntax.sql_error(error, select or Select(""), sources) from None
 
     def parse(self, text: str) -> list[parser.Statement]:
         """The statements of a text whose parameters are bound."""
@@ -149,7 +98,7 @@ class Session:
                 raise SqlError("a push query must be the last statement", text, text.find(statement.text))
         result: Result = Message("There is no statement")
         for statement in statements:
-            self.flush()
+            self.context.flush()
             self.catalog.refresh()
             if not self._settings.get("dialect") and (meaning := parser.looks_like_ksqldb(statement)):
                 warn(
@@ -191,30 +140,6 @@ class Session:
             f"Later queries have the dialect {self.chosen_dialect}, and start at the {self._defaults.start} offset"
         )
 
-    # --- Warnings
-
-    def warn_of_dead_letters(self, queries: Iterable[Definition]) -> None:
-        """Once for each time that a query has more."""
-        for query in queries:
-            tasks = worker.task_statuses(self.catalog, query, self.local)
-            late, bad = sum(task.late for task in tasks), sum(task.bad for task in tasks)
-            if late + bad > self._told.get(query.id, 0):
-                self._told[query.id] = late + bad
-                warn(f"query {query.name}: {dead_letters_text(query, late, bad)}")
-
-    def warn_of_gaps(self, relations: Iterable[Relation]) -> None:
-        """Of what these lack, because a query that leads to them is not running, or has left records out."""
-        queries = list(worker.leading_to(self.catalog, {relation.topic for relation in relations}, set()))
-        self.warn_of_dead_letters(queries)
-        for query in queries:
-            states = {task.state for task in worker.task_statuses(self.catalog, query, self.local)}
-            if (query.paused or states & {"stopped", "paused"}) and (status := status_of(self, query)).lag:
-                cause = status.reason or f"say RESUME {_name(query.name)}"
-                warn(
-                    f"the rows are not up to date: query {query.name} is {status.state}, with a lag of "
-                    f"{status.lag}: {cause}"
-                )
-
     def _warn_of_backlog(self, query: Definition) -> None:
         plan = query.plan()
         tables = " and ".join(source.relation.name for source in plan.sources if source.lookup)
@@ -227,14 +152,14 @@ class Session:
 
     def _pull(self, select: Select, names: _Names) -> Rows:
         try:
-            with self.errors(select), self.store.cursor() as db:
+            with syntax.sql_errors(select), self.store.cursor() as db:
                 sql, reads = names.batch_query(db, select)
                 if self.is_read_only:  # again, in case DuckDB has lost quotes in writing this text from its tree
                     read_only.check_select(Select(sql), names)
                 sources = [relation for relation, _ in reads]
-                self.warn_of_gaps(sources)
-                with self.errors(select, sources):
-                    return self.puller.run(db, sql, reads, by_offset=select.by_offset)
+                self.context.warn_of_gaps(sources)
+                with syntax.sql_errors(select, sources):
+                    return self.context.puller.run(db, sql, reads, by_offset=select.by_offset)
         except SqlError as error:
             if not (unknown := re.match("Table with name (.+) does not exist", error.reason)):
                 raise
@@ -272,11 +197,11 @@ class Session:
 
     def _changes(self, plan: Plan, limit: int | None) -> Changes:
         sources = [source.relation for source in plan.sources]
-        self.warn_of_gaps(sources)
+        self.context.warn_of_gaps(sources)
         offsets = first_offsets(self.link, sources, self._starts(plan))
         ends = {(source.name, at): end for source in sources for at, end in self.link.ends(source.topic).items()}
-        pump = Pump(self, plan, offsets, {key: ends[key] for key in offsets}, limit)
-        self._pumps.add(pump)
+        pump = Pump(self.context, plan, offsets, {key: ends[key] for key in offsets}, limit)
+        self.context.pumps.add(pump)
         return Changes(pump)
 
     def _starts(self, plan: Plan) -> dict[str, dict[int, int]]:
@@ -425,25 +350,15 @@ class Session:
         with contextlib.suppress(SqlError, duckdb.Error):
             is_own = is_own or (run and self._means(new, given(_Names(self, {}))))
         if run and is_own:
-            self._run(new, is_new=new is not old)
+            self.context.run(new, is_new=new is not old)
         elif run:
             warn(
                 f"query {name} exists with another definition, so this program does not run it; see EXPLAIN "
-                f"{_name(name)}"
+                f"{quote_if_needed(name)}"
             )
         if new is not old and not new.revision:
             self._warn_of_backlog(new)
-        return Query(self, new)
-
-    def _run(self, definition: Definition, *, is_new: bool) -> None:
-        """A query that exists stays with the workers. If another program runs it, this one takes over after it."""
-        is_running = not is_new and status_of(self, definition).state not in ("stopped", "paused")
-        if is_running and not any(status.get("since") for status in self.catalog.statuses(definition).values()):
-            return
-        with self._lock:
-            self.link.check()
-            self.local = self.local or worker.LocalWorker(self.link)
-        self.local.start(definition, standby=is_running)
+        return Query(self.context, new)
 
     def _change(self, name: str, old: Definition | None, decide: Callable[[], Definition | None]) -> None:
         """Changes the catalog, unless another statement has changed this name since `old` was read."""
@@ -550,7 +465,7 @@ class Session:
         named = [definition for definition in self.catalog.definitions() if definition.relation.topic == topic]
         drop = (
             _ending(sorted(named, key=lambda definition: not definition.is_insert))
-            or f"DROP {new.relation.kind.upper()} {_name(topic)}"
+            or f"DROP {new.relation.kind.upper()} {quote_if_needed(topic)}"
         )
         instead = f"choose another name or kafka_topic, or delete it: {drop} DELETE TOPIC"
         if not new.revision and starts != ends:
@@ -566,7 +481,7 @@ class Session:
     def _insert(self, statement: parser.InsertValues | parser.InsertSelect, run: bool, names: _Names) -> Result:
         relation = self._target(statement, names)
         select = statement.values if isinstance(statement, parser.InsertValues) else statement.query.select(names)
-        with self.errors(select), self.store.cursor() as db:
+        with syntax.sql_errors(select), self.store.cursor() as db:
             if isinstance(statement, parser.InsertValues):
                 selects = insert.values(db, select)
             else:
@@ -660,7 +575,7 @@ class Session:
     def _stop_and_change(self, name: str, old: Definition | None, decide: Callable[[], Definition | None]) -> None:
         if old is None or not old.is_query:
             return self._change(name, old, decide)
-        worker.pause(self.link, self.catalog, old, self.local)
+        self.context.pause(old)
         try:
             self._change(name, old, decide)
         except SqlError:
@@ -680,21 +595,20 @@ class Session:
         if statement.name is not None:
             queries = [self._named_query(statement, statement.name)]
         for query in queries:
-            self.control(statement.action, query)
+            if statement.action == "pause":
+                self.context.pause(query)
+            elif statement.action == "resume":
+                self.context.resume(query)
+            else:
+                self._terminate(query)
         if statement.name is not None and statement.action != "terminate":
-            return Query(self, queries[0])
+            return Query(self.context, queries[0])
         return Message(f"{statement.action.capitalize()}d {', '.join(query.name for query in queries) or 'no query'}")
 
-    def control(self, action: str, definition: Definition) -> None:
-        if action == "pause":
-            worker.pause(self.link, self.catalog, definition, self.local)
-        elif action == "resume":
-            self.catalog.set_paused(definition, False)
-            if self.local is not None:
-                self.local.wake()
-        else:  # what it has written stays as a declared stream or table
-            rest = None if definition.is_insert else Definition(definition.name, "", definition.relation)
-            self._remove(definition.name, definition, lambda: rest)
+    def _terminate(self, query: Definition) -> None:
+        """What the query has written remains as a declared stream or table."""
+        rest = None if query.is_insert else Definition(query.name, "", query.relation)
+        self._remove(query.name, query, lambda: rest)
 
     # --- SHOW, DESCRIBE and EXPLAIN
 
@@ -718,7 +632,7 @@ class Session:
                 "late BIGINT, bad BIGINT, state_size BIGINT, reason, waits_for, warning"
             )
             fields = [column.split()[0] for column in columns.split(", ")[2:]]
-            statuses = [(definition, status_of(self, definition)) for definition in definitions if definition.is_query]
+            statuses = [(it, status_of(self.context, it)) for it in definitions if it.is_query]
             rows = [
                 (definition.name, definition.relation.topic, *(getattr(it, name) for name in fields))
                 for definition, it in statuses
@@ -759,7 +673,7 @@ class Session:
         rows: list[Sequence[Any]]
         if isinstance(target, parser.Query) and not target.emit:
             title, select = "Pull query", target.select(names)
-            with self.errors(select), self.store.cursor() as db:
+            with syntax.sql_errors(select), self.store.cursor() as db:
                 rows = [
                     (relation.name, "copy", "reads what is new in its topic into a local copy", "a row for each key")
                     if relation.kind == "table"
@@ -864,13 +778,7 @@ def _version(definition: Definition | None) -> tuple[str, str, int] | None:
     return None if definition is None else (definition.id, definition.text, definition.revision)
 
 
-def _name(name: str) -> str:
-    return name if name.isidentifier() else database.quote(name)
-
-
 def _ending(definitions: Sequence[Definition]) -> str:
     """The statements that remove these definitions."""
-    return " and ".join(
-        f"{'TERMINATE' if named.is_insert else f'DROP {named.relation.kind.upper()}'} {_name(named.name)}"
-        for named in definitions
-    )
+    verbs = ["TERMINATE" if it.is_insert else f"DROP {it.relation.kind.upper()}" for it in definitions]
+    return " and ".join(f"{verb} {quote_if_needed(it.name)}" for verb, it in zip(verbs, definitions))

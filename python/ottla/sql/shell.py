@@ -26,6 +26,7 @@ from ottla.sql.query import Changes, Query, Rows
 from ottla.sql.runtime import worker
 from ottla.sql.serialization import json_values
 from ottla.sql.session import Session, _Names
+from ottla.sql.syntax import sql_errors
 
 HISTORY_MAX = 1000  # statements
 _ALIGNED_ROWS = 1000  # so many rows are printed together
@@ -75,7 +76,8 @@ class Shell:
                 is_placed = error.position is not None and error.args[1] == statement.text
                 raise (_moved(error, text, start, line) if is_placed else error) from None
             if self._has_prompt:  # a script is warned only of the queries whose results it reads
-                self._session.warn_of_dead_letters(it for it in self._session.catalog.definitions() if it.is_query)
+                queries = [it for it in self._session.catalog.definitions() if it.is_query]
+                self._session.context.warn_of_dead_letters(queries)
 
     def read(self, lines: Iterable[str]) -> None:
         """Executes each statement as soon as it has come. The last one needs no semicolon."""
@@ -123,7 +125,7 @@ class Shell:
                 self._say(f"({count(len(result), 'row')})")
 
     def _who_runs(self, query: Query) -> str:
-        status, local = query.status(), self._session.local
+        status, local = query.status(), self._session.context.local
         if status.state != "paused" and local is not None and local.has_chosen(query._current()):
             return f"Query {query.name} runs in this shell until it ends. Then it needs a worker: ottla sql --serve"
         if status.state == "stopped":  # workers take a moment to find a new query
@@ -137,7 +139,7 @@ class Shell:
         for rows in batches:
             if self._as_json:
                 fields = list(zip(rows.columns, map(_json, rows.columns, rows.types)))
-                with self._session.errors():
+                with sql_errors():
                     for chunk in _chunks(rows._fetch(json_values.write_object(fields))):
                         print("".join(f"{_one_line(text)}\n" for (text,) in chunk), end="", flush=True)
                 continue

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import difflib
 import json
 import re
@@ -187,6 +188,17 @@ def sql_error(error: duckdb.Error, select: Select, sources: Iterable[Relation] =
     if select.dialect == "ksqldb":
         reason = reason.replace("ANY_VALUE", "LATEST_BY_OFFSET")
     return SqlError(reason, *select.place(at))
+
+
+@contextlib.contextmanager
+def sql_errors(select: Select | None = None, sources: Iterable[Relation] = ()) -> Iterator[None]:
+    """Converts the DuckDB errors of a block into SqlErrors."""
+    try:
+        yield
+    except duckdb.Error as error:
+        if isinstance(error.__context__, KeyboardInterrupt):
+            raise error.__context__ from None
+        raise sql_error(error, select or Select(""), sources) from None
 
 
 def typed_nulls(types: dict[str, str]) -> str:

@@ -144,7 +144,7 @@ class Plan:
         ):
             ancestor.name = f"s{number}"  # a new filter does not rename the tables of the state
 
-        self.is_timed = any(source.timed for source in self.sources)
+        self.is_timed = any(source.timeline.is_watched for source in self.sources)
         self.has_state = self.is_timed or any(ancestor.bound() for ancestor in self.stages)
         self.delays = any(ancestor.delays() for ancestor in self.stages)
         self.lag = self._choose_watermarks(times[0][1] if times else stage.record.get("time", ""))
@@ -158,9 +158,9 @@ class Plan:
     def _choose_watermarks(self, id: str) -> int | None:
         """A query that needs no watermark keeps one for its readers, if its result has the event time `id`."""
         time = self.result.times.get(id) if self.kind == "stream" else None
-        for source in self.sources:
-            source.counts = source.timed or (not self.is_timed and time is not None and source in time.sources)
-        return time.lag if time and all(source.counts for source in time.sources) else None
+        for line in (source.timeline for source in self.sources):
+            line.counts = line.is_watched or (not self.is_timed and time is not None and line in time.timelines)
+        return time.lag if time and all(line.counts for line in time.timelines) else None
 
     def _checked_columns(self, binder: Binder, expected: list[Column], result: Result) -> tuple[Column, ...]:
         if [binder.types[id] for id in self.ids] != [type for _, type in expected]:
@@ -260,7 +260,7 @@ class Plan:
             name = f"{node['function_name']}()" if "function_name" in node else node["column_names"][0]
             advice = "use hash(rowpartition, rowoffset)" if "rand" in name or "uuid" in name else "use rowtime"
             raise binder.refuse(f"{name} would differ after a restart; {advice}", node)
-        for relation in (source.relation for source in self.sources if source.timed and source.relation.lost_time):
+        for relation in (it.relation for it in self.sources if it.timeline.is_watched and it.relation.lost_time):
             raise binder.refuse(
                 f"{relation.name} has no event time, because its query does not select {relation.lost_time}; select it "
                 "there, or say WITH (timestamp = 'rowtime') there to take the times of the records"

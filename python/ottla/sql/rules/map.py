@@ -77,7 +77,7 @@ class Union(Stage):
             if not self.is_table and len(times) == len(inputs):
                 self.times[id] = times[0]._replace(
                     lag=max(time.lag for time in times),
-                    sources=tuple(source for time in times for source in time.sources),
+                    timelines=tuple(timeline for time in times for timeline in time.timelines),
                     window=id if all(time.window for time in times) else "",
                     base="",
                 )

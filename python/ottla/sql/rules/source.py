@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from ottla.sql.model import KEY_BYTES, Relation
-from ottla.sql.rules.stage import Guard, Stage, Step, Time, listed, same_key
+from ottla.sql.rules.stage import Stage, Step, Time, Timeline, listed, same_key
 from ottla.sql.rules.store import Store
 
 RECORD_COLUMNS = {"_partition": "INTEGER", "_offset": "BIGINT", "_timestamp": "TIMESTAMP", "_deleted": "BOOLEAN"}
@@ -22,9 +22,7 @@ class Source(Stage):
     The pipeline puts the good records of a step into the view `records`. A table keeps the last one of each key.
 
     slots        the id of each column, by its name
-    timed        stages act on its watermark, so each record needs an event time
-    counts       its partitions count for the watermark, perhaps only for the queries that read the result
-    guards       they say which of its records are late
+    timeline     its event time, and what later stages require of it
     has_grace    the grace is not the default
     skips_empty  its records without a value give no row
     lookup       a lookup join reads it
@@ -41,8 +39,8 @@ class Source(Stage):
         self.types = {**dict((*relation.columns, *relation.pseudocolumns)), KEY_BYTES: "BLOB", **RECORD_COLUMNS}
         self.slots = {name: name if name in RECORD_COLUMNS else f"c{name.encode().hex()}" for name in self.types}
         self.key = [self.slots[name] for name in relation.key or [KEY_BYTES]]
-        self.guards: list[Guard] = []
-        self.timed = self.counts = self.lookup = self.needs_keys = False
+        self.timeline = Timeline()
+        self.lookup = self.needs_keys = False
         self.skips_empty = relation.kind == "stream" and relation.dialect == "ksqldb"
         self.keeps_rows = False
 
@@ -116,7 +114,7 @@ class Scan(Stage):
         self.keys = [[self.record["partition"], self.record["offset"]]]
         time = self.source.relation.event_time
         if self.source.types.get(time, "").startswith("TIMESTAMP"):
-            self.times = {self.ids[time]: Time(1, (self.source,))}  # a record at the watermark is not late
+            self.times = {self.ids[time]: Time(1, (self.source.timeline,))}  # a record at the watermark is in time
 
     def demand(self) -> None:
         self.source.needed |= {self.source.slots[name] for name, id in self.ids.items() if id in self.needed}

@@ -9,13 +9,10 @@ from __future__ import annotations
 
 import datetime
 from collections.abc import Collection, Iterable, Sequence
-from typing import TYPE_CHECKING, Literal, NamedTuple, Union
+from typing import Literal, NamedTuple, Union
 
 from ottla.sql.model import SECOND
 from ottla.sql.rules.store import Store
-
-if TYPE_CHECKING:
-    from ottla.sql.rules.source import Source
 
 
 class Expression(NamedTuple):
@@ -23,19 +20,32 @@ class Expression(NamedTuple):
     uses: frozenset[str] = frozenset()  # ids
 
 
+class Timeline:
+    """The event time of one source, and what the plan's stages require of it.
+
+    is_watched   some stage acts on the source's watermark, so each record needs an event time
+    counts       the source's partitions count for the watermark, if only for the queries that read the result
+    guards       the rules for which records are late
+    """
+
+    def __init__(self) -> None:
+        self.is_watched = self.counts = False
+        self.guards: list[Guard] = []
+
+
 class Time(NamedTuple):
-    """Of a column that follows the watermark: all rows that are still to come are above `watermark - lag`."""
+    """Describes a column that follows the watermark: in all future rows it is above `watermark - lag`."""
 
     lag: int
-    sources: tuple[Source, ...]  # those whose event time it is
-    window: str = ""  # for a bound of a window, the id of that window's end
-    base: str = ""  # and the id of the time that it was made from
+    timelines: tuple[Timeline, ...]  # of the sources whose event time this column is
+    window: str = ""  # for a window bound, the id of the window's end
+    base: str = ""  # for a window bound, the id of the time column that the window was computed from
 
     def watch(self, guard: Guard | None) -> None:
-        """Says that a stage acts on the watermark, and which records it cannot take."""
-        for source in self.sources:
-            source.timed = True
-            source.guards += [guard] if guard else []
+        """Records that a stage acts on the watermark, and which records arrive too late for that stage."""
+        for timeline in self.timelines:
+            timeline.is_watched = True
+            timeline.guards += [guard] if guard else []
 
 
 class Guard(NamedTuple):

@@ -329,7 +329,8 @@ class Feed:
 
         A new writer takes longer to begin than the catalog may be old. So its records move no watermark.
         """
-        watermarks, sources = self.pipeline.watermarks, [it for it in self.pipeline.plan.sources if it.counts]
+        watermarks = self.pipeline.watermarks
+        sources = [it for it in self.pipeline.plan.sources if it.timeline.counts]
         if sources and (has_records or watermarks.promised):
             self._catalog.refresh(age_max=_CATALOG_SECONDS[not has_records])
         promised = {}

@@ -88,13 +88,13 @@ class Pipeline:
         self._sources = {
             source.relation.name: source for source in sorted(plan.sources, key=lambda source: not source.lookup)
         }
-        counted = [(name, at) for name, source in self._sources.items() if source.counts for at in partitions[name]]
+        counted = [(name, at) for name, it in self._sources.items() if it.timeline.counts for at in partitions[name]]
         self.watermarks = Watermarks(counted, plan.options.idle)
         # A table may be silent for ever. Its versions have the times of their records, unless it names a column.
         self.clocks = {
             name: source.grace
             for name, source in self._sources.items()
-            if source.timed and source.relation.kind == "table" and source.relation.timestamp is None
+            if source.timeline.is_watched and source.relation.kind == "table" and source.relation.timestamp is None
         }
         self._slack = {  # how much longer than its grace the state of a source is kept
             name: 0 if source.has_grace or plan.delays else LONG_GRACE - source.grace
@@ -148,7 +148,7 @@ class Pipeline:
             *(f"{quote(name)} AS {source.slots[name]}" for name in names),
         ]
         problem, time = "_problem", "NULL::BIGINT"
-        if source.counts:
+        if source.timeline.counts:
             event = relation.event_time
             names += [event] * (event not in names)
             # A tombstone has no value.
@@ -161,7 +161,7 @@ class Pipeline:
             # One record from the future would make all later ones late.
             is_ahead = f"{time} > epoch_us(_timestamp) + {relation.ahead_max}"
             ahead = f"its event time is more than {duration_text(relation.ahead_max)} after its timestamp (ahead_max)"
-            if source.timed:
+            if source.timeline.is_watched:
                 problem = f"""CASE WHEN _problem NOTNULL THEN _problem
                     WHEN {time} ISNULL THEN {literal(f"it has no event time in {relation.timestamp or event}")}
                     WHEN {is_ahead} THEN {literal(ahead)} END"""
@@ -358,7 +358,7 @@ class Pipeline:
         """Sets the bad and the late records of a part aside, and notes how far its partitions get."""
         store, source, rows = self._store, part.source, self._range(part)
         name, batch, was = source.relation.name, f"{source.name}_batch", self.watermarks.current
-        first = max((guard.first_in_time(was) for guard in source.guards), default=None)
+        first = max((guard.first_in_time(was) for guard in source.timeline.guards), default=None)
         is_late, time = "false" if first is None else f"_time < {first}", "CASE WHEN _problem ISNULL THEN _time END"
         if queries := [sql for it in self.plan.stages if (sql := it.late(store)) and source in it.ancestors()]:
             self._show(source, f"{rows} AND _time < {was}", 1)
@@ -410,7 +410,7 @@ class Pipeline:
     # --- Time
 
     def add_partition(self, source: str, partition: int) -> None:
-        if self._sources[source].counts:
+        if self._sources[source].timeline.counts:
             self.watermarks.marks.setdefault((source, partition), self.watermarks.of_sources().get(source, NEVER))
 
     def reached(self) -> int:

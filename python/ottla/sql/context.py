@@ -1,0 +1,111 @@
+"""The SQL resources of one connection. Its statements and the query handles that they return share them."""
+
+from __future__ import annotations
+
+import os
+import threading
+import weakref
+from collections.abc import Callable, Iterable
+
+from ottla._client.base_connection import BaseConnection
+from ottla._common.error_codes import ErrorCode
+from ottla._display.render import count
+from ottla.errors import ClosedError
+from ottla.sql.background import Background, Watch
+from ottla.sql.database import quote_if_needed
+from ottla.sql.model import Relation
+from ottla.sql.pull import Puller, warn
+from ottla.sql.rows import Store
+from ottla.sql.runtime import worker
+from ottla.sql.runtime.catalog import Catalog, Definition
+from ottla.sql.runtime.feed import Link
+from ottla.sql.runtime.task import Status, dead_letter_topic
+
+
+class Context:
+    """Owns a separate connection with the settings that SQL needs, the catalog, the local database and all threads."""
+
+    def __init__(self, connection: BaseConnection, *, flushes: bool, is_locked: bool) -> None:
+        self._pid = os.getpid()
+        self._flush: Callable[[], None] = connection.flush if flushes else lambda: None
+        self._closing = threading.Event()
+        # INSERT ... VALUES puts a key where send() puts it. Queries do not, because any worker may run them.
+        has_crc32 = dict(connection._settings).get("partitioner.class", "").strip() == "consistent_random"
+        partitioner = "consistent_random" if has_crc32 else "murmur2_random"
+        self.link = Link(connection, self._closing, auto_offset_reset="earliest", partitioner_class=partitioner)
+        self.catalog = Catalog(self.link)
+        self.store = Store(is_locked=is_locked)
+        self.puller = Puller(self.link, self.store)
+        self.local: worker.LocalWorker | None = None
+        self.watches: dict[str, Watch] = {}
+        self.pumps: weakref.WeakSet[Background] = weakref.WeakSet()
+        self._told: dict[str, int] = {}  # by the id of a query: its dead letters that a warning has named
+        self._lock = threading.Lock()
+
+    def close(self) -> None:
+        """Stops the queries that run here. Their definitions and their state stay in the cluster."""
+        with self._lock:
+            if self._closing.is_set() or self._pid != os.getpid():
+                return
+            self._closing.set()
+            threads = [*self.watches.values(), *self.pumps]
+        for thread in threads:
+            thread.stopping.set()
+        if self.local is not None:
+            self.local.close()
+        for thread in threads:
+            thread.close()
+        self.link.close()
+
+    def flush(self) -> None:
+        if self._closing.is_set():
+            raise ClosedError(ErrorCode.CLOSED, "the connection was closed", fatal=True)
+        self._flush()
+
+    def run(self, definition: Definition, *, is_new: bool) -> None:
+        """A query that exists stays with the workers. If another program runs it, this one takes over after it."""
+        is_running = not is_new and self.status(definition).state not in ("stopped", "paused")
+        if is_running and not any(status.get("since") for status in self.catalog.statuses(definition).values()):
+            return
+        with self._lock:
+            self.link.check()
+            self.local = self.local or worker.LocalWorker(self.link)
+        self.local.start(definition, standby=is_running)
+
+    def pause(self, query: Definition) -> None:
+        worker.pause(self.link, self.catalog, query, self.local)
+
+    def resume(self, query: Definition) -> None:
+        self.catalog.set_paused(query, False)
+        if self.local is not None:
+            self.local.wake()
+
+    def status(self, query: Definition) -> Status:
+        return worker.status(self.link, self.catalog, query, self.local)
+
+    def warn_of_dead_letters(self, queries: Iterable[Definition]) -> None:
+        """Once for each time that a query has more."""
+        for query in queries:
+            tasks = worker.task_statuses(self.catalog, query, self.local)
+            late, bad = sum(task.late for task in tasks), sum(task.bad for task in tasks)
+            if late + bad > self._told.get(query.id, 0):
+                self._told[query.id] = late + bad
+                warn(f"query {query.name}: {dead_letters_text(query, late, bad)}")
+
+    def warn_of_gaps(self, relations: Iterable[Relation]) -> None:
+        """Of what these lack, because a query that leads to them is not running, or has left records out."""
+        queries = list(worker.leading_to(self.catalog, {relation.topic for relation in relations}, set()))
+        self.warn_of_dead_letters(queries)
+        for query in queries:
+            states = {task.state for task in worker.task_statuses(self.catalog, query, self.local)}
+            if (query.paused or states & {"stopped", "paused"}) and (status := self.status(query)).lag:
+                cause = status.reason or f"say RESUME {quote_if_needed(query.name)}"
+                warn(
+                    f"the rows are not up to date: query {query.name} is {status.state}, with a lag of "
+                    f"{status.lag}: {cause}"
+                )
+
+
+def dead_letters_text(query: Definition, late: int, bad: int) -> str | None:
+    counts = " and ".join(count(total, f"{kind} record") for kind, total in (("late", late), ("bad", bad)) if total)
+    return f"its result lacks {counts}; see topic {dead_letter_topic(query)}" if counts else None
