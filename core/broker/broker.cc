@@ -303,7 +303,7 @@ void Broker::Parts::make_registration(const Incarnation& incarnation) {
     for (const OpenDirectory& directory : directories->directories) broker.directories.push_back(directory.id);
   }
   broker.last_shutdown = last_shutdown();
-  broker.positions = replicas->journal_positions();
+  broker.positions = replicas->logs().journal_positions();
   registration = std::make_unique<Registration>(
       std::move(broker),
       Registration::Times{.heartbeat_interval = milliseconds(node, settings::kBrokerHeartbeatIntervalMs),
@@ -330,20 +330,15 @@ ShutdownKind Broker::Parts::last_shutdown() const {
 }
 
 void Broker::Parts::make_replicas() {
-  std::vector<ReplicaManager::Directory> log_dirs;
-  for (const OpenDirectory& directory : directories->directories) {
-    directory.logs->time_advances = options.time_advances;
-    log_dirs.push_back({.logs = directory.logs.get(), .id = directory.id});
-  }
+  for (const OpenDirectory& directory : directories->directories) directory.logs->time_advances = options.time_advances;
   replicas = std::make_unique<ReplicaManager>(
       ReplicaManager::Options{.self = self,
                               .node = options.settings,
-                              .profile = options.settings->profile(),
                               .replication_window_size = options.replication_window_size,
                               .fetch_from_follower = fetch_from_follower,
                               .turn_work_max = options.turn_work_max,
                               .memory = memory},
-      std::move(log_dirs), *jobs, *options.entropy, *options.sink, now);
+      directories->directories, *jobs, *options.entropy, *options.sink, now);
 }
 
 Broker::Broker(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
@@ -641,7 +636,7 @@ void Broker::take_effects(Effects& effects) {
 
 void Broker::Parts::take_committed(const MetadataDelta& delta) {
   image = delta.after();
-  const bool first = !replicas->has_image();
+  const bool first = !replicas->applier().has_image();
   const bool brokers_changed =
       std::any_of(delta.configs().begin(), delta.configs().end(),
                   [](const ConfigResource& resource) { return resource.type == ConfigResource::Type::broker; });
@@ -840,7 +835,7 @@ std::string Broker::coordinator_error() const {
 const ImagePtr& Broker::image() const { return parts_->image; }
 const std::string& Broker::cluster_id() const { return parts_->cluster_id; }
 const TimeCatchUp* Broker::time_catch_up() const { return parts_->time_catch_up.get(); }
-size_t Broker::dirty_log_count() const { return parts_->replicas->compaction_stats().backlog.log_count; }
+size_t Broker::dirty_log_count() const { return parts_->replicas->maintenance().compaction_stats().backlog.log_count; }
 const Metrics& Broker::metrics() const { return *parts_->metrics; }
 const Incarnation& Broker::incarnation() const { return parts_->incarnation; }
 QuorumView Broker::quorum() const {
@@ -859,10 +854,12 @@ ErrorCode Broker::force_rebalance(std::string_view group) {
 }
 
 const Replica* Broker::replica(const TopicImage& topic, PartitionIndex partition) const {
-  return parts_->replicas->peek(topic.id, partition);
+  return parts_->replicas->table().peek({topic.id, partition});
 }
 
-std::vector<DirectoryPosition> Broker::journal_positions() const { return parts_->replicas->journal_positions(); }
+std::vector<DirectoryPosition> Broker::journal_positions() const {
+  return parts_->replicas->logs().journal_positions();
+}
 
 std::vector<BrokerId> Broker::voters() const {
   std::vector<BrokerId> ids;

@@ -7,9 +7,9 @@ PartitionAccess access_leader(Services& services, const TopicImage* topic, Parti
   const PartitionImage* partition = topic != nullptr ? topic->find(index) : nullptr;
   if (partition == nullptr) return {.error = ErrorCode::unknown_topic_or_partition};
   // The lookup may have to create the log, and the request pays for that.
-  const int64_t file_work = services.replicas->turn_file_work();
+  const int64_t file_work = services.replicas->logs().budget().spent();
   Replica* replica = services.replicas->find(*topic, index);
-  services.budget.spend(services.replicas->turn_file_work() - file_work);
+  services.budget.spend(services.replicas->logs().budget().spent() - file_work);
   // The partition is on other brokers, or its log could not be made just now. The client looks for the leader and
   // retries.
   if (replica == nullptr) return {.error = ErrorCode::not_leader_or_follower};

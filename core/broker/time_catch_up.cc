@@ -71,7 +71,7 @@ std::string TimeCatchUp::waits_for() const {
 }
 
 std::optional<TimeCatchUp::LogRange> TimeCatchUp::log_range(const TopicImage& topic, PartitionIndex index) const {
-  const Log* log = services_.replicas->find_log(topic, index);
+  const Log* log = services_.replicas->logs().find(topic, index);
   if (log == nullptr || !log->ends_known()) return std::nullopt;
   return LogRange{log->log_start(), log->log_end()};
 }

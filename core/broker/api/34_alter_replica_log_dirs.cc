@@ -10,7 +10,7 @@ namespace ottla::api::alter_replica_log_dirs {
 namespace {
 
 ErrorCode check_place(const ReplicaManager& replicas, const TopicPartition& partition, std::string_view path) {
-  const auto all = replicas.directories();
+  const auto all = replicas.logs().directories();
   const auto wanted =
       std::ranges::find_if(all, [&](const auto& directory) { return directory.logs->disk.name() == path; });
   if (wanted == all.end()) return ErrorCode::log_dir_not_found;

@@ -74,7 +74,7 @@ class DirectoryListing {
       : services_(&services),
         scrubs_(request.ottla_scrub),
         includes_health_(request.ottla_include_health),
-        directories_(services.replicas->directories()),
+        directories_(services.replicas->logs().directories()),
         context_(std::move(context)),
         wanted_(request, context_->arena()),
         results_(context_->arena().array<Response::LogDir>(directories_.size())) {}
@@ -189,7 +189,7 @@ class DirectoryListing {
   Services* services_;
   bool scrubs_;
   bool includes_health_;
-  std::span<const ReplicaManager::Directory> directories_;
+  std::span<const OpenDirectory> directories_;
   RequestContextPtr context_;
   PartitionFilter wanted_;
   std::span<Response::LogDir> results_;

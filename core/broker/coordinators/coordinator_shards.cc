@@ -68,7 +68,7 @@ void CoordinatorShards::apply(const ImagePtr& image, const MetadataDelta& delta)
 }
 
 bool CoordinatorShards::is_empty(const TopicImage& topic, PartitionIndex index) const {
-  const Log* log = options_.replicas->find_log(topic, index);
+  const Log* log = options_.replicas->logs().find(topic, index);
   return log == nullptr || (log->ends_known() && log->log_start() == log->log_end());
 }
 

@@ -70,7 +70,7 @@ void DirectoryHealth::report_usage(Registration& registration) {
   if (services_.now < next_usage_ || services_.image->brokers().size() < 2) return;
   if (!services_.settings->get(settings::kBalanceAuto)) return;
   next_usage_ = services_.now + kUsageInterval;
-  DiskUsage usage = services_.replicas->disk_usage();
+  DiskUsage usage = services_.replicas->logs().disk_usage();
   usage.free_size = disks_.empty() ? INT64_MAX : 0;
   for (const DiskMonitor& disk : disks_) usage.free_size += disk.plannable_size();
   registration.set_usage(std::move(usage));
@@ -99,7 +99,7 @@ void DirectoryHealth::watch_syncs(Registration& registration, Quorum& quorum, co
   const Instant now = services_.now;
   for (size_t at = 0; at < stalls_.size(); ++at) {
     const auto has_synced_less = [&] {
-      return (at == 0 && quorum.has_synced_less()) || services_.replicas->has_synced_less(at);
+      return (at == 0 && quorum.has_synced_less()) || services_.replicas->is_behind_follower_syncs(at);
     };
     if (!stalls_[at].tick(now, logs(at).oldest_sync_began(), has_synced_less)) continue;
     if (stalls_[at].is_stalled()) {

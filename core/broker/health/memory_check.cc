@@ -19,8 +19,8 @@ MemoryCheck MemoryCheck::of(const Services& services) {
                     .size_max = services.memory.of(MemoryShare::coordinators),
                     .producers_max = services.memory.producers_max()};
   // Each data directory has an equal part of the limit, so the fullest one decides.
-  const auto& directories = services.replicas->directories();
-  for (const ReplicaManager::Directory& directory : directories)
+  const auto& directories = services.replicas->logs().directories();
+  for (const OpenDirectory& directory : directories)
     check.producer_count = std::max(check.producer_count, directory.logs->producers.count * directories.size());
   return check;
 }

@@ -27,7 +27,7 @@ void count_mirror(const Services& services, const TopicImage& topic, MirrorCount
     const PartitionIndex index(at);
     if (topic.find(index)->leader != services.self) continue;
     const MirrorReports::Report* report = services.mirror_reports->find(topic.id, index);
-    const Replica* replica = services.replicas->peek(topic.id, index);
+    const Replica* replica = services.replicas->table().peek({topic.id, index});
     ++counts.partitions;
     if (report == nullptr || !report->problem.empty() || services.now - report->received > kMirrorReportAgeMax)
       ++counts.stalled;

@@ -101,7 +101,7 @@ void write_metadata(PrometheusPage& page, const MetadataImage& image) {
 
 void write_disks(PrometheusPage& page, const ReplicaManager& replicas) {
   std::vector<std::pair<std::string, DiskSpace>> disks;
-  for (const ReplicaManager::Directory& directory : replicas.directories()) {
+  for (const OpenDirectory& directory : replicas.logs().directories()) {
     Disk& disk = directory.logs->disk;
     if (const auto space = disk.space(); space.ok()) disks.emplace_back(label("directory", disk.name()), *space);
   }
@@ -116,7 +116,7 @@ void write_logs(PrometheusPage& page, const ReplicaManager& replicas, size_t par
   size_t log_count = 0;
   size_t failed_count = 0;
   std::vector<std::pair<std::string, const Log*>> listed;  // each with its labels
-  for (const ReplicaManager::Directory& directory : replicas.directories()) {
+  for (const OpenDirectory& directory : replicas.logs().directories()) {
     LogDirectory& logs = *directory.logs;
     log_count += logs.log_count;
     failed_count += logs.failed_log_count;
@@ -131,10 +131,10 @@ void write_logs(PrometheusPage& page, const ReplicaManager& replicas, size_t par
   page.one("ottla_logs", "gauge", "Partitions that have a log here.", log_count - 1);  // without the metadata log
   page.one("ottla_logs_offline", "gauge", "Logs that are damaged or whose disk failed.", failed_count);
   page.one("ottla_replicas_in_use", "gauge", "Partitions in use; the others cost next to nothing.",
-           replicas.in_use_count());
+           replicas.table().all().size());
   size_t waiting_count = 0;
   size_t open_count = 0;
-  for (const ReplicaManager::Directory& directory : replicas.directories()) {
+  for (const OpenDirectory& directory : replicas.logs().directories()) {
     waiting_count += directory.logs->waiting_load_count();
     open_count += directory.logs->files.open_count();
   }
@@ -226,14 +226,14 @@ void write_storage_metrics(std::string& text, const Services& services, const Au
   int64_t scrubbed_size = 0;
   uint64_t scrub_count = 0;
   JournalMetrics journals;
-  for (size_t at = 0; at < replicas.directories().size(); ++at) {
-    const JournalMetrics journal = replicas.directories()[at].logs->journal.metrics();
+  for (size_t at = 0; at < replicas.logs().directories().size(); ++at) {
+    const JournalMetrics journal = replicas.logs().directories()[at].logs->journal.metrics();
     journals.size += journal.size;
     journals.frame_count += journal.frame_count;
     journals.written_size += journal.written_size;
     journals.copied_size += journal.copied_size;
     journals.checkpoint_count += journal.checkpoint_count;
-    failed_count += replicas.directories()[at].logs->has_failed() ? 1 : 0;
+    failed_count += replicas.logs().directories()[at].logs->has_failed() ? 1 : 0;
     loss_count += std::ranges::count(replicas.repair().reports(at), DamageState::lost, &DamageReport::state);
     scrubbed_size += replicas.scrubber(at).checked_size();
     scrub_count += replicas.scrubber(at).pass_count();
@@ -250,7 +250,7 @@ void write_storage_metrics(std::string& text, const Services& services, const Au
   page.one("ottla_directories_full", "gauge", "Data directories that have only their reserve left.",
            self == nullptr ? 0 : self->full.size());
   page.one("ottla_directories_failed", "gauge", "Data directories whose disk has failed.", failed_count);
-  const LogMaintenance::CompactionStats cleaner = replicas.compaction_stats();
+  const LogMaintenance::CompactionStats cleaner = replicas.maintenance().compaction_stats();
   page.one("ottla_cleaner_backlog_logs", "gauge", "Logs that need compaction, or are being compacted.",
            cleaner.backlog.log_count);
   page.one("ottla_cleaner_backlog_bytes", "gauge", "Size of their dirty segments.", cleaner.backlog.dirty_size);
@@ -290,7 +290,7 @@ void write_health_metrics(std::string& text, const Services& services) {
   page.one("ottla_directories_stalled", "gauge", "Data directories whose syncs hang, or did a moment ago.",
            std::ranges::count_if(services.directory_health->stalls(), &StallCheck::is_stalled));
   Instant oldest = services.now;
-  for (const ReplicaManager::Directory& directory : services.replicas->directories())
+  for (const OpenDirectory& directory : services.replicas->logs().directories())
     oldest = std::min(oldest, directory.logs->oldest_sync_began());
   page.one("ottla_sync_oldest_seconds", "gauge", "Age of the oldest unfinished sync that somebody waits for.",
            services.now - oldest);

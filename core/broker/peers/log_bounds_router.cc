@@ -48,11 +48,11 @@ std::pair<Offset, Offset> LogBoundsRouter::local_bounds(const EndOffsetsRequest:
   const TopicImage* topic = services_.image->find_topic(partition.topic);
   const PartitionImage* image = topic == nullptr ? nullptr : topic->find(partition.index);
   if (image == nullptr || image->leader != services_.self) return kUnknown;
-  if (const Replica* replica = services_.replicas->peek(partition.topic, partition.index)) {
+  if (const Replica* replica = services_.replicas->table().peek({partition.topic, partition.index})) {
     const bool knows = replica->state() == ReplicaState::leading && replica->is_high_watermark_current();
     return knows ? std::pair(replica->log_start(), replica->high_watermark()) : kUnknown;
   }
-  const Log* log = services_.replicas->find_log(*topic, partition.index);
+  const Log* log = services_.replicas->logs().find(*topic, partition.index);
   if (image->replicas().size() > 1) return kUnknown;
   if (log == nullptr) return {Offset(0), Offset(0)};  // it is created at its first use
   if (log->ends_known()) return {log->log_start(), log->log_end()};

@@ -71,7 +71,7 @@ void Registration::turn(const MetadataImage& image, BrokerId controller, Replica
              .wants_shutdown = shutting_down_,
              .log_infos = replicas == nullptr ? std::vector<ReplicaLogInfo>() : replicas->log_infos(),
              .usage = std::exchange(is_usage_sent_, true) ? std::nullopt : usage_,
-             .positions = replicas == nullptr ? std::vector<DirectoryPosition>() : replicas->journal_positions(),
+             .positions = replicas == nullptr ? std::vector<DirectoryPosition>() : replicas->logs().journal_positions(),
              .wall = wall_}});
     sent_at_ = now_;
     has_just_registered_ = false;

@@ -32,9 +32,6 @@ class IsrChangeLog {
       return;
     }
     ++line_count;
-    constexpr std::string_view kReasons[] = {"it has caught up", "it lags for replica.lag.time.max.ms",
-                                             "it makes no progress for ottla.replica.stall.timeout.ms",
-                                             kRemovedByController};
     report_event(sink_, change.cause == IsrUpdate::Cause::caught_up ? NodeEvent::isr_expanded : NodeEvent::isr_shrunk,
                  {{"partition", partition.text()},
                   {"follower", change.follower.value()},
@@ -42,7 +39,7 @@ class IsrChangeLog {
                   {"isr_size", isr_size},
                   {"leader_epoch", epoch.value()}});
   }
-  // It needs no deadline, because heartbeats cause turns.
+  // Logs the counts when an interval has ended. This needs no deadline, because heartbeats cause regular turns.
   void tick(Instant now) {
     if (now < interval_end_) return;
     if (added_count_ + removed_count_ > 0)
@@ -55,10 +52,14 @@ class IsrChangeLog {
  private:
   static constexpr Duration kInterval = Duration::from_s(10);
   static constexpr size_t kLinesMax = 10;
+  // Indexed by IsrUpdate::Cause.
+  static constexpr std::string_view kReasons[] = {"it has caught up", "it lags for replica.lag.time.max.ms",
+                                                  "it makes no progress for ottla.replica.stall.timeout.ms",
+                                                  kRemovedByController};
 
   LogSink& sink_;
   Instant interval_end_ = Instant::never();
-  std::array<size_t, 4> line_counts_{};  // by cause
+  std::array<size_t, std::size(kReasons)> line_counts_{};  // by cause
   size_t added_count_ = 0;
   size_t removed_count_ = 0;
 };

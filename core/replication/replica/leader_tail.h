@@ -17,7 +17,7 @@ namespace ottla {
 
 class LeaderTail {
  public:
-  // Of all tails of the node. It outlives them.
+  // Shared by every LeaderTail on this node, and must outlive them.
   struct Memory {
     size_t size = 0;
     size_t size_max = limits::kLeaderTailsSizeMax;

@@ -5,12 +5,16 @@
 #include <utility>
 
 #include "core/foundation/model/settings_handles.h"
-#include "core/replication/replica/data_directories.h"
 #include "core/storage/cleanup/compaction_pass.h"
 #include "core/storage/cleanup/retention.h"
 
 namespace ottla {
 namespace {
+
+constexpr Duration kIdleScanInterval = Duration::from_s(10);
+constexpr Duration kIdleScanTimePerReplica = Duration::from_ms(2);
+constexpr size_t kIdleScanLogsMax = 1024;
+constexpr size_t kIdleScanFlushesMax = 8;  // logs that begin to write in one step: others need the disk too
 
 // Whether a round of retention has nothing to do for the log, and need not load it.
 bool can_skip(const Log& log, Timestamp wall) {
@@ -25,20 +29,44 @@ bool can_skip(const Log& log, Timestamp wall) {
   return !needs_retention(log, wall) && (!log.settings().compacts || is_compacted(log));
 }
 
-}  // namespace
+// Returns how many segments have left the log.
+LogResult<size_t> delete_old_segments(Replica& replica, Timestamp wall, Instant now, Marks& marks) {
+  if (!replica.ready()) return size_t{0};
+  Log& log = replica.log();
+  // A follower's log starts where its leader's does. Otherwise the leader would send consumers here for records that
+  // are gone, and they would be sent back and forth.
+  if (!replica.is_leader()) {
+    // No batch comes that would close the active segment.
+    if (replica.disk_state() != DiskState::usable && log.log_start() == log.log_end()) OTTLA_TRY_DONE(log.roll());
+    return log.release_below_log_start(now);
+  }
+  const Offset start_before = log.log_start();
+  const Offset high_watermark = replica.high_watermark();
+  OTTLA_TRY(const size_t gone, apply_retention(log, high_watermark, wall, now, marks));
+  // Retention deletes only committed records.
+  OTTLA_ASSERT(log.log_start() <= std::max(start_before, high_watermark), log.log_start(), high_watermark);
+  if (gone > 0) replica.mark_changed();
+  return gone;
+}
 
-LogMaintenance::~LogMaintenance() = default;
+// Compaction keeps the tombstones from this offset on, because a follower has yet to receive them.
+Offset unsent_start_of(const Replica& replica) {
+  return replica.as_leader() == nullptr ? Offset(INT64_MAX) : replica.as_leader()->unsent_start();
+}
+
+}  // namespace
 
 void LogMaintenance::begin(Instant now) {
   const Compactor::Options options{.map_size_max =
-                                       std::min(map_size_max_ / directories_.size(),
+                                       std::min(map_size_max_ / logs_.directories().size(),
                                                 static_cast<size_t>(node_.get(settings::kLogCleanerDedupeBufferSize)))};
-  for (LogDirectory* directory : directories_) cleaners_.push_back({Compactor(*directory, entropy_, options)});
+  for (const OpenDirectory& each : logs_.directories()) cleaners_.push_back({Compactor(*each.logs, entropy_, options)});
   // Shorter intervals cut the default delay, but an operator may rely on one that is set.
   const bool is_delay_set = node_.source(settings::kLogInitialTaskDelayMs.name) != ConfigSource::default_config;
   not_before_ = is_delay_set ? now + initial_delay() : now;
   next_retention_ = std::max(not_before_, now + std::min(initial_delay(), retention_interval()));
   next_search_ = std::max(not_before_, now + std::min(initial_delay(), compaction_interval()));
+  next_idle_scan_ = now;
 }
 
 Duration LogMaintenance::initial_delay() const {
@@ -53,16 +81,15 @@ Duration LogMaintenance::compaction_interval() const {
   return std::max(Duration::from_ms(node_.get(settings::kLogCleanerBackoffMs)), kStep);
 }
 
-void LogMaintenance::tick(ReplicaLookup& lookup, const Replicas& replicas, Instant now, Timestamp wall,
-                          bool is_clock_trusted) {
+void LogMaintenance::tick(Instant now, Timestamp wall, bool is_clock_trusted) {
   if (stopping_) return;
   if (now >= next_retention_ || has_loaded_a_log()) {
-    if (!scan_.has_value()) scan_ = ScanPosition{};
-    scan_logs(lookup, now, wall);
+    if (!scan_.has_value()) scan_.emplace();
+    scan_logs(now, wall);
     next_retention_ = now + (scan_.has_value() ? kStep : retention_interval());
   }
   if (now >= next_search_) {
-    if (is_clock_trusted) search(replicas, now, wall);
+    if (is_clock_trusted) search(now, wall);
     next_search_ = now + (searched_count_ > 0 ? kStep : compaction_interval());
   }
   for (Cleaner& cleaner : cleaners_) {
@@ -70,7 +97,7 @@ void LogMaintenance::tick(ReplicaLookup& lookup, const Replicas& replicas, Insta
     if (cleaner.compactor.compacting() || cleaner.can_start())
       cleaner.compactor.set_rate_max(node_.get(settings::kLogCleanerIoMaxBytesPerSecond));
     cleaner.compactor.resume(now);
-    if (cleaner.can_start()) start_pass(lookup, cleaner, now, wall);
+    if (cleaner.can_start()) start_pass(cleaner, now, wall);
     if (!cleaner.needs_search()) continue;
     cleaner.has_worked = false;
     next_search_ = std::min(next_search_, now + kStep);
@@ -80,7 +107,7 @@ void LogMaintenance::tick(ReplicaLookup& lookup, const Replicas& replicas, Insta
 Instant LogMaintenance::next_deadline() const {
   if (stopping_) return Instant::never();
   if (has_loaded_a_log()) return {};
-  Instant next = std::min(next_retention_, next_search_);
+  Instant next = std::min({next_retention_, next_search_, next_idle_scan_});
   for (const Cleaner& cleaner : cleaners_) {
     if (cleaner.can_start() || cleaner.needs_search()) return {};
     next = std::min(next, cleaner.compactor.next_deadline());
@@ -91,8 +118,8 @@ Instant LogMaintenance::next_deadline() const {
 // --- Retention
 
 Log* LogMaintenance::find_log(const TopicPartition& partition) const {
-  for (LogDirectory* directory : directories_) {
-    if (Log* log = directory->find(partition)) return log;
+  for (const OpenDirectory& directory : logs_.directories()) {
+    if (Log* log = directory.logs->find(partition)) return log;
   }
   return nullptr;
 }
@@ -105,31 +132,25 @@ bool LogMaintenance::has_loaded_a_log() const {
 }
 
 // Makes a step of the round. A log that has to be loaded first gets its turn when it is, and the round waits for it.
-void LogMaintenance::scan_logs(ReplicaLookup& lookup, Instant now, Timestamp wall) {
+void LogMaintenance::scan_logs(Instant now, Timestamp wall) {
   std::erase_if(loading_, [&](const TopicPartition& partition) {
     Log* log = find_log(partition);
     if (log != nullptr && log->state() == LogState::loading) return false;
-    if (Replica* replica = log != nullptr && log->state() == LogState::ready ? lookup.replica_of(*log) : nullptr) {
+    if (Replica* replica = log != nullptr && log->state() == LogState::ready ? applier_.get_or_create(*log) : nullptr) {
       enforce_retention(*replica, now, wall);
       if (log->settings().compacts) next_search_ = std::min(next_search_, now + kStep);
     }
     return true;
   });
 
-  for (size_t count = 0; count < kLogsPerStepMax && loading_.size() < kLoadingMax;) {
-    if (scan_->directory == directories_.size()) {
+  for (size_t count = 0; count < kLogsPerStepMax && loading_.size() < kLoadingMax; ++count) {
+    Log* log = logs_.next(*scan_);
+    if (log == nullptr) {
       if (loading_.empty()) scan_.reset();
       return;
     }
-    Log* log = directories_[scan_->directory]->next_after(scan_->after);
-    if (log == nullptr) {
-      *scan_ = ScanPosition{.directory = scan_->directory + 1};
-      continue;
-    }
-    scan_->after = log->partition();
-    ++count;
     if (can_skip(*log, wall)) continue;
-    Replica* replica = lookup.replica_of(*log);
+    Replica* replica = applier_.get_or_create(*log);
     if (replica == nullptr) continue;
     if (log->state() == LogState::ready) {
       enforce_retention(*replica, now, wall);
@@ -139,14 +160,9 @@ void LogMaintenance::scan_logs(ReplicaLookup& lookup, Instant now, Timestamp wal
   }
 }
 
-bool LogMaintenance::needs(const Log& log, Offset high_watermark, Timestamp wall, Instant now) {
-  if (std::find(loading_.begin(), loading_.end(), log.partition()) != loading_.end()) return true;
-  return compactor_of(log).find_dirty(log, high_watermark, wall, now).has_value();
-}
-
 bool LogMaintenance::enforce_retention(Replica& replica, Instant now, Timestamp wall) {
-  LogDirectory& directory = *directories_[directory_of(replica.number())];
-  const auto gone = replica.enforce_retention(wall, now, directory.marks);
+  LogDirectory& directory = logs_.directory(replica.number());
+  const auto gone = delete_old_segments(replica, wall, now, directory.marks);
   if (!gone.ok()) {
     directory.sink.warn("could not delete old segments",
                         {{"partition", replica.partition().text()}, {"reason", text(gone.error().code())}});
@@ -186,7 +202,8 @@ std::string_view LogMaintenance::catch_up(Replica& replica, Instant now, Timesta
   if (!enforce_retention(replica, now, wall)) return "the retention";
   // The check brings the log start and the high watermark to the followers without delay.
   (void)replica.request_leadership_check();
-  const bool is_done = !compacts || compactor.catch_up(log, replica.high_watermark(), replica.read_from(), wall, now);
+  const bool is_done =
+      !compacts || compactor.catch_up(log, replica.high_watermark(), unsent_start_of(replica), wall, now);
   return is_done ? "" : "the compaction";
 }
 
@@ -194,7 +211,8 @@ std::string_view LogMaintenance::catch_up(Replica& replica, Instant now, Timesta
 
 Compactor& LogMaintenance::compactor_of(const Log& log) { return cleaners_[directory_of(log.number())].compactor; }
 
-void LogMaintenance::search(const Replicas& replicas, Instant now, Timestamp wall) {
+void LogMaintenance::search(Instant now, Timestamp wall) {
+  const auto replicas = table_.all();
   for (size_t work = 0; searched_count_ < replicas.size(); ++searched_count_, ++work) {
     if (work >= kSearchedPerStepMax) return;
     const Replica& replica = *replicas[searched_count_];
@@ -217,11 +235,12 @@ void LogMaintenance::search(const Replicas& replicas, Instant now, Timestamp wal
   }
 }
 
-void LogMaintenance::start_pass(ReplicaLookup& lookup, Cleaner& cleaner, Instant now, Timestamp wall) {
-  if (Replica* replica = lookup.find(cleaner.queue.back().number); replica != nullptr && replica->ready()) {
+void LogMaintenance::start_pass(Cleaner& cleaner, Instant now, Timestamp wall) {
+  if (Replica* replica = table_.find(cleaner.queue.back().number); replica != nullptr && replica->ready()) {
     // The rounds of retention may always meet a busy log while it replaces segments, and then release none.
     if (replica->log().settings().deletes) enforce_retention(*replica, now, wall);
-    if (!cleaner.compactor.compact({replica->partition(), replica->high_watermark(), replica->read_from()}, wall, now))
+    if (!cleaner.compactor.compact({replica->partition(), replica->high_watermark(), unsent_start_of(*replica)}, wall,
+                                   now))
       return;
     cleaner.has_worked |= cleaner.compactor.compacting();
   }
@@ -245,6 +264,48 @@ bool LogMaintenance::completed(JobId id, Job& result, Instant now) {
 void LogMaintenance::stop() {
   stopping_ = true;
   for (Cleaner& cleaner : cleaners_) cleaner.compactor.stop();
+}
+
+// --- Idle logs
+
+void LogMaintenance::unload_idle_logs(Instant now, Timestamp wall) {
+  if (now < next_idle_scan_) return;
+  next_idle_scan_ = now + kStep;
+  size_t count = 0;
+  size_t begun = 0;
+  const auto visit = [&](Log& log) {
+    if (is_idle(log, now, wall)) {
+      if (log.unload(now)) {
+        table_.destroy(log.number());
+      } else if (log.has_running_jobs()) {
+        ++begun;
+      }
+    }
+    return ++count < kIdleScanLogsMax && begun < kIdleScanFlushesMax;
+  };
+  for (; idle_scan_.directory < logs_.directories().size(); idle_scan_ = {.directory = idle_scan_.directory + 1}) {
+    if (!logs_.directories()[idle_scan_.directory].logs->visit_from(idle_scan_.after, visit)) return;
+  }
+  idle_scan_ = {};
+  // Many logs are scanned less often, so that an idle node stays idle.
+  const Duration interval = std::max(kIdleScanInterval, kIdleScanTimePerReplica * std::ssize(table_.all()));
+  next_idle_scan_ = now + std::min(interval, Duration::from_ms(node_.get(settings::kLogIdleMs)));
+}
+
+// A log without a replica is idle. The metadata log never is, because it belongs to no topic.
+bool LogMaintenance::is_idle(const Log& log, Instant now, Timestamp wall) {
+  if (log.state() != LogState::ready) return false;
+  const Replica* replica = table_.find(log.number());
+  if ((replica != nullptr && replica->has_other_replicas()) || applier_.image().find_topic(log.topic_id()) == nullptr)
+    return false;
+  if (replica == nullptr) return true;
+  if (replica->has_state_machine() || applier_.leaderless().contains({replica->topic_id(), log.partition().partition}))
+    return false;
+  const std::optional<Instant> last_used = table_.last_used(*replica);
+  if (last_used.has_value() && now - *last_used < Duration::from_ms(node_.get(settings::kLogIdleMs))) return false;
+  // A log that retention or compaction will work on soon stays in memory.
+  return std::ranges::count(loading_, log.partition()) == 0 &&
+         !compactor_of(log).find_dirty(log, replica->high_watermark(), wall, now).has_value();
 }
 
 }  // namespace ottla

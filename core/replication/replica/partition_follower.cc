@@ -64,6 +64,28 @@ std::optional<Offset> PartitionFollower::find_divergence(const ReplicationRespon
   return offset < log.log_end() ? std::optional(offset) : std::nullopt;
 }
 
+// A blocked follower keeps sending requests, because the verdict changes when the leader commits.
+bool PartitionFollower::may_truncate(const ReplicationResponse::Partition& response, const Log& log,
+                                     Offset high_watermark, LeaderEpoch last_unclean_epoch, Instant now) {
+  if (!is_current(response) || response.verdict == ReplicationResponse::Verdict::not_ready) return true;
+  const std::optional<Offset> offset = find_divergence(response, log);
+  if (offset.has_value()) {
+    if (blocked_ != nullptr && blocked_->verdict == TruncationVerdict::truncate && blocked_->offset <= *offset)
+      return true;
+    const TruncationVerdict verdict = judge_truncation({.offset = *offset,
+                                                        .own_high_watermark = high_watermark,
+                                                        .own_last_epoch = log.epochs().at(log.log_end() - 1),
+                                                        .leader_high_watermark = response.high_watermark,
+                                                        .last_unclean_epoch = last_unclean_epoch});
+    if (verdict != TruncationVerdict::truncate) {
+      blocked_ = std::make_unique<BlockedTruncation>(BlockedTruncation{*offset, verdict, now});
+      return false;
+    }
+  }
+  blocked_.reset();
+  return true;
+}
+
 void PartitionFollower::on_response(const ReplicationResponse::Partition& response, Log& log, Instant now) {
   if (!is_current(response)) {
     // The leader is slow, and the last request is in its queue. A new one would make that response useless, too. With

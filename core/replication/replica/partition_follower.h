@@ -6,6 +6,7 @@
 //   open        batches arrive
 #pragma once
 
+#include <memory>
 #include <optional>
 
 #include "core/foundation/base/time.h"
@@ -13,6 +14,13 @@
 #include "core/storage/log/log.h"
 
 namespace ottla {
+
+// A truncation that the leader asks for, and that has to wait for ReplicaRepair.
+struct BlockedTruncation {
+  Offset offset;
+  TruncationVerdict verdict = TruncationVerdict::refuse;  // `truncate` once there is a copy
+  Instant judged_at{};
+};
 
 class PartitionFollower {
  public:
@@ -22,19 +30,21 @@ class PartitionFollower {
   [[nodiscard]] BrokerId leader() const { return leader_; }
   [[nodiscard]] bool follows(BrokerId leader, LeaderEpoch epoch) const { return leader == leader_ && epoch == epoch_; }
 
-  // The request that is due, which opens the stream `number`. The log is ready.
+  // Returns the request that opens the stream `number`, if one is due. The log must be ready.
   std::optional<ReplicationRequest::Partition> take_request(Log& log, StreamNumber number, int32_t partition_epoch,
                                                             Instant now);
-  [[nodiscard]] bool is_current(const ReplicationResponse::Partition& response) const {
-    return response.stream.number == stream_ && stream_ != StreamNumber();
+  // Returns false, and blocks the truncation, if the response would remove records that must be kept or copied first.
+  bool may_truncate(const ReplicationResponse::Partition& response, const Log& log, Offset high_watermark,
+                    LeaderEpoch last_unclean_epoch, Instant now);
+  [[nodiscard]] const BlockedTruncation* blocked_truncation() const { return blocked_.get(); }
+  // Unblocks the truncation, because the records from `offset` on have been copied.
+  void allow_truncation(Offset offset) {
+    if (blocked_ != nullptr) *blocked_ = {offset, TruncationVerdict::truncate};
   }
-  // The first offset at which the response would take records that differ from the leader's; none if it takes none.
-  [[nodiscard]] std::optional<Offset> find_divergence(const ReplicationResponse::Partition& response,
-                                                      const Log& log) const;
   void on_response(const ReplicationResponse::Partition& response, Log& log, Instant now);
   // Appends the batches. Returns false if they belong to an older stream, or if the follower has to send a new request.
   bool on_batches(const ReplicationBatches::Partition& data, Log& log, Timestamp wall, Instant now);
-  // The progress to report to the leader: both ends, when either has changed.
+  // Returns the progress to report to the leader, if the log end or the synced end has changed.
   std::optional<ReplicationProgress::Partition> take_progress(const Log& log);
   // The log has changed, so an append that it has refused as not_ready may succeed now.
   void on_log_notice(Instant now);
@@ -46,11 +56,17 @@ class PartitionFollower {
  private:
   static constexpr Duration kBackoffMin = Duration::from_ms(10);
 
+  [[nodiscard]] bool is_current(const ReplicationResponse::Partition& response) const {
+    return response.stream.number == stream_ && stream_ != StreamNumber();
+  }
+  // The first offset at which the response would remove records that differ from the leader's, if there is one.
+  [[nodiscard]] std::optional<Offset> find_divergence(const ReplicationResponse::Partition& response,
+                                                      const Log& log) const;
   void retry_after(Instant now, Duration delay);
   void retry_with_backoff(Instant now);  // the backoff doubles each time
   void truncate(const ReplicationResponse::Partition& response, Log& log, Instant now);
   void truncate_fully(const ReplicationResponse::Partition& response, Log& log, Instant now);
-  // Where the leader sends from.
+  // The offset from which the leader sends.
   [[nodiscard]] Offset next_offset(const Log& log) const { return start_inside_batch_.value_or(log.log_end()); }
 
   const BrokerId leader_;
@@ -70,11 +86,12 @@ class PartitionFollower {
     Offset log_start{};
   };
   Check latest_check_;
-  Check awaited_check_;  // an earlier one, so that a log start that keeps rising delays no check for ever
+  Check awaited_check_;  // may be older, so that a log start that keeps rising cannot delay all checks for ever
   uint64_t confirmed_check_ = 0;
   uint64_t reported_check_ = 0;
   // The leader's log starts here, within a batch. The local log is empty, and begins where that batch does.
   std::optional<Offset> start_inside_batch_;
+  std::unique_ptr<BlockedTruncation> blocked_;
 };
 
 }  // namespace ottla

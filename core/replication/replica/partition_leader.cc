@@ -74,19 +74,15 @@ std::vector<IsrUpdate> PartitionLeader::apply_image(const PartitionImage& image,
     begun_ = false;
     reader_ = {};
   }
-  tail_.drop_below(awaited_from());  // everything in a new epoch, which has no streams yet
+  tail_.drop_below(isr_unsent_start());  // everything in a new epoch, which has no streams yet
   leader_epoch_ = image.leader_epoch;
   partition_epoch_ = image.partition_epoch;
   on_disk_ = image.on_disk;
   replica_count_ = image.replicas().size();
   adding_count_ = image.adding().size();
-  set_min_isr(min_isr);
+  min_isr_ = effective_min_isr(min_isr, replica_count_, adding_count_);
   check_invariants();
   return updates;
-}
-
-void PartitionLeader::set_min_isr(int64_t min_isr) {
-  min_isr_ = effective_min_isr(min_isr, replica_count_, adding_count_);
 }
 
 void PartitionLeader::begin_epoch(Offset start, const LocalState& local) {
@@ -189,7 +185,7 @@ bool PartitionLeader::on_progress(BrokerId follower, const ReplicationProgress::
 void PartitionLeader::close(BrokerId follower) {
   if (Follower* state = find(follower)) state->stream = {}, state->compared_end.reset();
   dequeue(follower);
-  tail_.drop_below(awaited_from());
+  tail_.drop_below(isr_unsent_start());
 }
 
 void PartitionLeader::end_streams(std::vector<ReplicationEnvelope>& out) const {
@@ -289,7 +285,7 @@ PartitionLeader::Chunk PartitionLeader::next_chunk(BrokerId follower, const Loca
     chunk.next.batches = std::move((*read)->batches);
     state->sent_end = *end;
   }
-  tail_.drop_below(awaited_from());
+  tail_.drop_below(isr_unsent_start());
   chunk.what = What::batches;
   if (state->sent_end < local.ends.log_end) state->queued_in = queued_in;
   state->sent_high_watermark = local.high_watermark;
@@ -304,10 +300,10 @@ void PartitionLeader::on_sent(BrokerId follower, ReplicationWindow window, uint6
 }
 
 void PartitionLeader::on_appended(std::span<const LeaderAppend> appends, std::span<const AppendedBatch> appended) {
-  if (awaited_from() <= appended.back().last_offset) tail_.add(appends, appended);
+  if (isr_unsent_start() <= appended.back().last_offset) tail_.add(appends, appended);
 }
 
-Offset PartitionLeader::awaited_from() const {
+Offset PartitionLeader::isr_unsent_start() const {
   Offset least(INT64_MAX);
   for (size_t i = 0; i < followers_.size(); ++i) {
     const bool is_awaited = known_[i + 1].in_sync || known_[i + 1].in_pending_isr;
@@ -316,7 +312,7 @@ Offset PartitionLeader::awaited_from() const {
   return least;
 }
 
-Offset PartitionLeader::read_from() const {
+Offset PartitionLeader::unsent_start() const {
   Offset least(INT64_MAX);
   for (const Follower& follower : followers_) {
     if (follower.stream != StreamNumber()) least = std::min(least, follower.sent_end);

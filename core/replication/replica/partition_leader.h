@@ -38,12 +38,12 @@ struct AlterIsrRequest {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   int32_t partition_epoch = -1;
   std::vector<Member> members;
-  bool on_disk = false;                           // all of them have what was acknowledged on their disks
-  ReplicaFailure failure = ReplicaFailure::none;  // any other: a follower reports it, and there are no members
-  Uuid directory{};  // not zero: any replica reports that its folder was moved there, and nothing else
+  bool on_disk = false;                           // all members have the acknowledged records on disk
+  ReplicaFailure failure = ReplicaFailure::none;  // if set, a follower reports its failure, without members
+  Uuid directory{};  // if set, a replica only reports that its folder was moved to this directory
 };
 
-// What a follower has to be sent, from the least urgent on.
+// What has to be sent to a follower, in ascending order of urgency.
 enum class PendingUpdate : uint8_t {
   none,
   high_watermark,  // not urgent, unless consumers fetch from the follower
@@ -67,7 +67,6 @@ class PartitionLeader {
   // Applies the next partition epoch, which settles a pending ISR change of an older one. Returns how the ISR has changed
   // under this leader.
   std::vector<IsrUpdate> apply_image(const PartitionImage& image, int64_t min_isr);
-  void set_min_isr(int64_t min_isr);
   // The log is ready for this leader epoch. `start` is where it ended when the epoch began.
   void begin_epoch(Offset start, const LocalState& local);
   [[nodiscard]] bool has_begun() const { return begun_; }
@@ -107,7 +106,7 @@ class PartitionLeader {
   void close(BrokerId follower);
   // Tells all followers that their streams have ended, because this object is about to be replaced in its epoch.
   void end_streams(std::vector<ReplicationEnvelope>& out) const;
-  // The followers that have a stream, and for which producers do not wait.
+  // Counts the followers that have a stream, and are outside the maximal ISR.
   [[nodiscard]] size_t catching_up_count() const;
   // Whether the follower has the record at `offset`, or will soon. An earlier leader may have deleted records
   // there that this one still has.
@@ -158,8 +157,8 @@ class PartitionLeader {
   // One write has appended these batches. They stay in memory until they are sent to the ISR.
   void on_appended(std::span<const LeaderAppend> appends, std::span<const AppendedBatch> appended);
   void job_ended(JobId id) { reader_.job_ended(id); }
-  // The least offset that a follower has to be sent next.
-  [[nodiscard]] Offset read_from() const;
+  // The lowest offset that has yet to be sent to a follower.
+  [[nodiscard]] Offset unsent_start() const;
 
   // --- The ISR
 
@@ -178,7 +177,7 @@ class PartitionLeader {
   // Notes whether the follower has more records. The request opens no stream.
   void compare_log(BrokerId follower, int64_t broker_epoch, const ReplicationRequest::Partition& request,
                    const Log& log);
-  // For which silent followers it waits. `electable`: those that are or were in the ISR or the ELR.
+  // The silent followers that the leader waits for. `electable` means those that are or were in the ISR or the ELR.
   enum class Awaited : uint8_t { all, electable, none };
   // Requests to add the follower with the most records to the ISR, so that resign() can succeed. Returns false if there
   // is no successor to wait for.
@@ -223,8 +222,8 @@ class PartitionLeader {
   }
   // Whether all replicas in the ISR and the ELR have the acknowledged records on their disks.
   [[nodiscard]] bool all_on_disk(const LocalState& local) const;
-  // The least offset that has to be sent to a follower for which producers wait.
-  [[nodiscard]] Offset awaited_from() const;
+  // The lowest offset that has yet to be sent to a follower in the maximal ISR.
+  [[nodiscard]] Offset isr_unsent_start() const;
   void measure_lag(Follower& follower, const LocalState& local);
   void clear_pending_isr();
   void check_invariants() const;
@@ -244,7 +243,7 @@ class PartitionLeader {
   std::vector<Follower> followers_;  // in the order of the replicas
   std::vector<KnownReplica> known_;  // this broker, and then the followers
   LeaderTail tail_;
-  RecordsReader reader_;  // for what the tail lacks
+  RecordsReader reader_;  // reads the batches that are not in the tail
   uint64_t check_ = 0;    // the latest leadership check
 
   std::optional<AlterIsrRequest> pending_isr_;

@@ -7,7 +7,6 @@
 #include "core/protocol/record/batch_view.h"
 #include "core/replication/replica/data_directories.h"
 #include "core/replication/replica/replica_log.h"
-#include "core/storage/cleanup/retention.h"
 
 namespace ottla {
 
@@ -28,8 +27,8 @@ bool ReplicaContext::is_leader_uncertain(const PartitionImage& partition) const 
   return std::ranges::any_of(partition.isr(), is_cut_off_from) || std::ranges::any_of(partition.elr(), is_cut_off_from);
 }
 
-Replica::Replica(ReplicaContext& context, Log& log, const TopicId& topic_id)
-    : context_(context), log_(log), topic_id_(topic_id), high_watermark_(log.log_start()) {}
+Replica::Replica(ReplicaContext& context, Log& log, const TopicId& topic_id, size_t slot)
+    : context_(context), log_(log), topic_id_(topic_id), slot_(slot), high_watermark_(log.log_start()) {}
 
 Replica::~Replica() = default;
 
@@ -41,11 +40,11 @@ ReplicaState Replica::state() const {
     case LogState::ready: break;
     default: return ReplicaState::loading;
   }
-  if (hands_over()) return ReplicaState::loading;
+  if (awaits_successor()) return ReplicaState::loading;
   return is_leader() ? ReplicaState::leading : ReplicaState::following;
 }
 
-bool Replica::hands_over() const {
+bool Replica::awaits_successor() const {
   return log_.may_lack_records() && as_leader_ != nullptr && log_.state() == LogState::ready;
 }
 
@@ -57,7 +56,8 @@ ErrorCode Replica::check_leader(LeaderEpoch claimed) const {
     if (claimed > leader_epoch_)
       return context_.health.cut_off_from.empty() ? ErrorCode::unknown_leader_epoch : ErrorCode::not_leader_or_follower;
   }
-  return is_leader() && !hands_over() && !is_leader_uncertain_ ? ErrorCode::none : ErrorCode::not_leader_or_follower;
+  return is_leader() && !awaits_successor() && !is_leader_uncertain_ ? ErrorCode::none
+                                                                     : ErrorCode::not_leader_or_follower;
 }
 
 bool Replica::has_min_isr() const { return as_leader_ != nullptr ? as_leader_->has_min_isr() : in_isr_; }
@@ -106,7 +106,7 @@ void Replica::on_log_grown(size_t size) {
   const size_t count = as_leader_ == nullptr ? 0 : as_leader_->catching_up_count();
   context_.catch_up_credit = std::min(context_.catch_up_credit + count * size, kCatchUpCreditMax);
   mark_changed();
-  advance();
+  advance_high_watermark();
 }
 
 DiskState Replica::disk_state() const {
@@ -140,56 +140,33 @@ LogResult<> Replica::delete_records(Offset offset) {
   return {};
 }
 
-LogResult<size_t> Replica::enforce_retention(Timestamp wall, Instant now, Marks& marks) {
-  if (!ready()) return size_t{0};
-  // A follower's log starts where its leader's does. Otherwise the leader would send consumers here for records that
-  // are gone, and they would be sent back and forth.
-  if (!is_leader()) {
-    // No batch comes that would close the active segment.
-    if (disk_state() != DiskState::usable && log_.log_start() == log_.log_end()) OTTLA_TRY_DONE(log_.roll());
-    return log_.release_below_log_start(now);
-  }
-  const Offset start_before = log_.log_start();
-  OTTLA_TRY(const size_t gone, apply_retention(log_, high_watermark_, wall, now, marks));
-  // Retention deletes only committed records.
-  OTTLA_ASSERT(log_.log_start() <= std::max(start_before, high_watermark_), log_.log_start(), high_watermark_);
-  if (gone > 0) mark_changed();
-  return gone;
-}
-
 ReplicatedLog& Replica::replicated() {
   if (replicated_ == nullptr) replicated_ = std::make_unique<ReplicaLog>(*this);
   return *replicated_;
 }
 
-void Replica::apply_settings(const TopicSettings& settings) {
-  log_.set_settings(settings.log);
-  min_isr_ = settings.min_isr;
-  if (as_leader_ != nullptr) as_leader_->set_min_isr(min_isr_);
-  mark_changed();
-  advance();
+void Replica::notify_state_machine() {
+  if (replicated_ != nullptr) replicated_->notify_observer();
 }
 
 void Replica::apply_image(const PartitionImage& image, const TopicSettings& settings) {
   OTTLA_ASSERT(image.leader_epoch >= leader_epoch_, image.leader_epoch, leader_epoch_);
   const bool is_new_epoch = image.leader_epoch > leader_epoch_ || image.leader != leader_;
-  if (is_new_epoch) {
-    epoch_begun_ = false;
-    blocked_.reset();
-  }
+  if (is_new_epoch) epoch_begun_ = false;
   is_leader_uncertain_ = context_.is_leader_uncertain(image);
   last_unclean_epoch_ = image.last_unclean_epoch;
   leader_ = image.leader;
   leader_epoch_ = image.leader_epoch;
   partition_epoch_ = image.partition_epoch;
-  min_isr_ = settings.min_isr;
   in_isr_ = std::ranges::find(image.isr(), context_.self) != image.isr().end();
   is_isr_large_enough_ =
-      image.isr().size() >= effective_min_isr(min_isr_, image.replicas().size(), image.adding().size());
-  update_role(image, is_new_epoch);
+      image.isr().size() >= effective_min_isr(settings.min_isr, image.replicas().size(), image.adding().size());
+  update_role(image, is_new_epoch, settings.min_isr);
   // With its stream open, the leader would ask again and again to add it to the ISR.
   if (as_follower_ != nullptr && waits_for_space()) as_follower_->on_disconnect(context_.now);
-  apply_settings(settings);
+  log_.set_settings(settings.log);
+  mark_changed();
+  advance_high_watermark();
   begin_epoch();
 }
 
@@ -199,7 +176,7 @@ void Replica::on_log_notice(std::optional<JobId> job) {
   if (job.has_value() && as_leader_ != nullptr) as_leader_->job_ended(*job);
   if (as_follower_ != nullptr) as_follower_->on_log_notice(context_.now);
   begin_epoch();
-  advance();
+  advance_high_watermark();
   // The leader may have deleted what this broker had, or lack records that were acknowledged.
   if (as_follower_ != nullptr && ready()) {
     high_watermark_ = std::clamp(high_watermark_, log_.log_start(), log_.log_end());
@@ -210,7 +187,7 @@ void Replica::on_log_notice(std::optional<JobId> job) {
 // that this log was written under, and it is not safe to write to it.
 void Replica::begin_epoch() {
   const bool leader_has_begun = as_leader_ == nullptr || as_leader_->has_begun();
-  if ((epoch_begun_ && leader_has_begun) || log_.state() != LogState::ready || hands_over()) return;
+  if ((epoch_begun_ && leader_has_begun) || log_.state() != LogState::ready || awaits_successor()) return;
   // What readers have seen before a restart they see after it, even if the ISR is too small now.
   high_watermark_ = std::clamp(std::max(high_watermark_, log_.last_high_watermark()), log_.log_start(), log_.log_end());
   if (is_leader() && !epoch_begun_) {
@@ -227,10 +204,10 @@ void Replica::begin_epoch() {
   if (as_leader_ != nullptr)
     as_leader_->begin_epoch(epoch_start_, local_state());  // perhaps late: replicas were added to a single one
   epoch_begun_ = true;
-  advance();
+  advance_high_watermark();
 }
 
-void Replica::advance() {
+void Replica::advance_high_watermark() {
   if (!is_leader() || !ready()) return;
   Offset least = log_.durable_end();
   if (as_leader_ != nullptr) least = as_leader_->next_high_watermark(local_state());
@@ -256,14 +233,14 @@ void Replica::mark_changed() {
 
 // --- Replication, as the leader or as a follower
 
-void Replica::update_role(const PartitionImage& image, bool is_new_epoch) {
+void Replica::update_role(const PartitionImage& image, bool is_new_epoch, int32_t min_isr) {
   const PartitionIndex index = partition().partition;
   if (!is_leader() || image.replicas().size() == 1) {
     as_leader_.reset();
   } else {
     if (as_leader_ == nullptr)
       as_leader_ = std::make_unique<PartitionLeader>(context_.self, topic_id_, index, context_.tails);
-    for (const IsrUpdate& update : as_leader_->apply_image(image, min_isr_))
+    for (const IsrUpdate& update : as_leader_->apply_image(image, min_isr))
       context_.isr_changes.add(partition(), leader_epoch_, update, image.isr().size(), context_.now);
   }
   if (is_leader() || leader_ == kNoBroker) {
@@ -285,12 +262,16 @@ PartitionLeader::LocalState Replica::local_state() const {
           .now = context_.now};
 }
 
-bool Replica::has_request_due() const {
-  return as_follower_ != nullptr && ready() && as_follower_->next_deadline() <= context_.now;
+void Replica::on_timer(Instant at) {
+  if (timer_ != at) return;
+  timer_ = Instant::never();
+  // The follower's request is sent at the end of the turn.
+  if (as_follower_ != nullptr && ready() && as_follower_->next_deadline() <= context_.now) mark_changed();
+  if (has_other_replicas()) poll();
 }
 
 void Replica::poll() {
-  const bool resigns = as_leader_ != nullptr && (state() == ReplicaState::failed || hands_over());
+  const bool resigns = as_leader_ != nullptr && (state() == ReplicaState::failed || awaits_successor());
   if (!ready() && !resigns) return;  // the log's notice comes here again
   Instant next = as_follower_ == nullptr ? Instant::never() : as_follower_->next_deadline();
   if (as_leader_ != nullptr) {
@@ -303,21 +284,13 @@ void Replica::poll() {
   if (next > context_.now && next < timer_) context_.timers.emplace(timer_ = next, number());
 }
 
-// A log that loads gives notice when it is ready, and the follower is woken again.
-PartitionLeader::Chunk Replica::next_chunk(BrokerId follower, ReplicationWindow window, size_t size_max) {
-  if (as_leader_ == nullptr || !as_leader_->queued_in(follower, window)) return {};
-  if (ready()) return as_leader_->next_chunk(follower, local_state(), log_, size_max);
-  as_leader_->dequeue(follower);
-  return {};
-}
-
 // Streams stay open while the log is written again after a failed sync, and a follower reports its progress only once.
 void Replica::on_progress(BrokerId follower, const ReplicationProgress::Partition& progress) {
   if (as_leader_ == nullptr) return;
   const uint64_t confirmed = as_leader_->confirmed_leadership_check();
   if (!as_leader_->on_progress(follower, progress, local_state()) || !ready()) return;
   const Offset before = high_watermark_;
-  advance();
+  advance_high_watermark();
   if (high_watermark_ > before || as_leader_->confirmed_leadership_check() > confirmed) return mark_changed();
   poll();  // the follower may join
 }
@@ -328,27 +301,33 @@ uint64_t Replica::request_leadership_check() {
   return as_leader_->request_leadership_check();
 }
 
-void Replica::on_batches(BrokerId leader, const ReplicationBatches::Partition& data, Timestamp wall) {
+void Replica::on_batches(BrokerId leader, const ReplicationBatches::Partition& data) {
   if (as_follower_ == nullptr || as_follower_->leader() != leader) return;
   if (!ready()) return as_follower_->on_disconnect(context_.now);
   mark_changed();
   OTTLA_ASSERT(!is_leader());
   if (waits_for_space()) return as_follower_->on_disconnect(context_.now);
-  if (!as_follower_->on_batches(data, log_, wall, context_.now)) return;
-  follow_high_watermark(data.high_watermark);
+  if (!as_follower_->on_batches(data, log_, context_.wall, context_.now)) return;
+  if (const Offset end = std::min(data.high_watermark, log_.log_end()); end > high_watermark_)
+    raise_high_watermark(end);
   if (log_.log_end() >= data.high_watermark) log_.set_complete();
   follow_log_start(data.log_start);
 }
 
 // This fails only during a shutdown. The follower then confirms no leadership check that came with this log start.
-void Replica::follow_log_start(Offset leaders) { (void)log_.raise_log_start(std::min(leaders, high_watermark_)).ok(); }
+void Replica::follow_log_start(Offset leader_start) {
+  (void)log_.raise_log_start(std::min(leader_start, high_watermark_)).ok();
+}
 
 void Replica::on_response(BrokerId leader, const ReplicationResponse::Partition& response) {
   if (as_follower_ == nullptr || as_follower_->leader() != leader) return;
   if (!ready()) return as_follower_->on_disconnect(context_.now);  // the response may have ended the stream
   OTTLA_ASSERT(!is_leader());                                      // a leader's log is never truncated
   mark_changed();
-  if (!may_truncate(response)) return as_follower_->on_disconnect(context_.now);
+  if (!as_follower_->may_truncate(response, log_, high_watermark_, last_unclean_epoch_, context_.now)) {
+    context_.diverged.push_back(number());
+    return as_follower_->on_disconnect(context_.now);
+  }
   as_follower_->on_response(response, log_, context_.now);
   // Retention has to free this disk, too.
   if (!ready() || !waits_for_space() || response.log_start <= log_.log_start()) return;
@@ -359,42 +338,11 @@ void Replica::on_response(BrokerId leader, const ReplicationResponse::Partition&
   }
 }
 
-// The follower goes on asking, because the verdict changes when the leader commits.
-bool Replica::may_truncate(const ReplicationResponse::Partition& response) {
-  if (!as_follower_->is_current(response) || response.verdict == ReplicationResponse::Verdict::not_ready) return true;
-  const LeaderEpoch last_epoch =
-      log_.log_end() > log_.log_start() ? log_.epochs().at(log_.log_end() - 1) : kNoLeaderEpoch;
-  const std::optional<Offset> offset = as_follower_->find_divergence(response, log_);
-  if (!offset.has_value()) {
-    blocked_.reset();
-    return true;
-  }
-  if (blocked_ != nullptr && blocked_->verdict == TruncationVerdict::truncate && blocked_->offset <= *offset)
-    return true;
-  const TruncationVerdict verdict = judge_truncation({.offset = *offset,
-                                                      .own_high_watermark = high_watermark_,
-                                                      .own_last_epoch = last_epoch,
-                                                      .leader_high_watermark = response.high_watermark,
-                                                      .last_unclean_epoch = last_unclean_epoch_});
-  if (verdict == TruncationVerdict::truncate) {
-    blocked_.reset();
-    return true;
-  }
-  blocked_ = std::make_unique<BlockedTruncation>(BlockedTruncation{*offset, verdict, context_.now});
-  context_.diverged.push_back(number());
-  return false;
-}
-
 void Replica::on_disconnect(BrokerId broker) {
   if (as_leader_ != nullptr) as_leader_->close(broker);
   if (as_follower_ == nullptr || as_follower_->leader() != broker) return;
   as_follower_->on_disconnect(context_.now);
   mark_changed();
-}
-
-void Replica::follow_high_watermark(Offset leaders) {
-  const Offset end = std::min(leaders, log_.log_end());
-  if (end > high_watermark_) raise_high_watermark(end);
 }
 
 }  // namespace ottla

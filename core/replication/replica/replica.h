@@ -1,19 +1,18 @@
-// The replica of one partition on this broker, while it is in use: its leader, its ISR, its high watermark. It
-// is made when the partition is first used. An idle partition needs no more than its image and its dormant log.
+// The replica of one partition on this broker, while it is in use: its leader, its ISR and its high watermark.
 //
-// A replica leads or follows in an epoch that the image names. A leader appends, advances the high watermark
-// (replication_rules.h), and lets consumers read up to it. If the partition has no other replica, that is its own
-// durable end. A follower replicates its leader's log and high watermark.
+// A replica leads or follows in the epoch that the metadata image names. A leader appends, advances the high watermark
+// (replication_rules.h), and lets consumers read up to it. Without other replicas, the high watermark is the leader's
+// own durable end. A follower replicates its leader's log and high watermark.
 //
 // The two roles are in partition_leader.h and partition_follower.h, and replication_traffic.h carries their messages. A
-// partition with a single replica has neither, and pays nothing for them.
+// partition with a single replica has neither role, and pays nothing for them.
 //
 //   loading      the log is being recovered or truncated; requests wait for the notice that it is ready
-//   leading      appends and reads
+//   leading      it takes appends and reads
 //   following    another broker leads; clients get not_leader_or_follower
-//   failed       the log is quarantined or offline: kafka_storage_error, and failure_reason() says why
+//   failed       the log is quarantined or offline: clients get kafka_storage_error, and failure_reason() says why
 //
-// ReplicaManager owns it and may destroy it in apply() and tick(). So keep its number() and look it up again.
+// ReplicaManager::apply() and tick() may destroy a replica. So keep its number(), and look it up again.
 #pragma once
 
 #include <cstdint>
@@ -46,39 +45,39 @@ enum class Isolation : uint8_t { uncommitted, committed, log_end };  // log_end:
 
 enum class DiskState : uint8_t {
   usable,
-  full,      // the metadata say that only its reserve is left
+  full,      // according to the metadata, only the reserve is left
   critical,  // less than half of the reserve is left, whatever the metadata say
 };
 
-// What the replicas of one broker share.
+// The state that the replicas of one broker share, and the queues in which they leave work for others.
 struct ReplicaContext {
   explicit ReplicaContext(LogSink& sink) : isr_changes(sink) {}
 
   BrokerId self = kNoBroker;
   Instant now;
+  Timestamp wall;
   NodeHealth health;
+  bool is_stopping = false;
+  std::vector<DiskState> disks;  // by data directory
   IsrTimeouts isr_timeouts;
   IsrChangeLog isr_changes;
   SendWindows windows;
-  size_t replication_window_size = 0;  // as in ReplicaManager::Options
   LeaderTail::Memory tails;
-  bool fetch_from_follower = false;  // as in ReplicaManager::Options
-  size_t catch_up_credit = 0;        // bytes that producers have added to what followers have to catch up with
-  std::vector<DiskState> disks;      // by data directory
-  std::vector<LogNumber> changed;    // replicas that changed, each once, in the order in which they did
-  std::vector<AlterIsrRequest> alter_isr_requests;  // to the controller
-  std::vector<LogNumber> diverged;                  // followers that may not truncate their logs yet (replica_repair.h)
-  // When leaders and followers have to be polled, the earliest first. An entry counts if it is its replica's timer_.
+  size_t catch_up_credit = 0;      // bytes that producers have added to the backlog of followers that catch up
+  std::vector<LogNumber> changed;  // the changed replicas, each once, in the order of their first change
+  std::vector<AlterIsrRequest> alter_isr_requests;  // for the controller
+  std::vector<LogNumber> diverged;                  // for ReplicaRepair: followers whose truncation is blocked
+  // The calls of Replica::on_timer() that are scheduled, the earliest first.
   using Timer = std::pair<Instant, LogNumber>;
   std::priority_queue<Timer, std::vector<Timer>, std::greater<>> timers;
 
-  // As ReplicaManager::is_leader_uncertain().
+  // See ReplicaManager::is_leader_uncertain().
   [[nodiscard]] bool is_leader_uncertain(const PartitionImage& partition) const;
 };
 
 class Replica {
  public:
-  Replica(ReplicaContext& context, Log& log, const TopicId& topic_id);
+  Replica(ReplicaContext& context, Log& log, const TopicId& topic_id, size_t slot);
   ~Replica();
   Replica(const Replica&) = delete;
   Replica& operator=(const Replica&) = delete;
@@ -93,13 +92,12 @@ class Replica {
   [[nodiscard]] LeaderEpoch leader_epoch() const { return leader_epoch_; }
   [[nodiscard]] BrokerId leader() const { return leader_; }
   [[nodiscard]] bool is_leader() const { return leader_ == context_.self; }
-  [[nodiscard]] bool is_leader_uncertain() const {
-    return is_leader_uncertain_;
-  }  // see ReplicaManager::is_leader_uncertain()
+  // The result of ReplicaManager::is_leader_uncertain() for the partition image that was last applied.
+  [[nodiscard]] bool is_leader_uncertain() const { return is_leader_uncertain_; }
 
-  // Why a client's request has to be refused, if so: not_leader_or_follower, kafka_storage_error, or, for a request
-  // that names a leader epoch (`claimed` is not -1), fenced_leader_epoch or unknown_leader_epoch. While the log is
-  // loading there is no error, and ready() is false.
+  // Returns the error for a client's request, if any: not_leader_or_follower or kafka_storage_error. A request that
+  // names a leader epoch (`claimed` is not -1) may also get fenced_leader_epoch or unknown_leader_epoch. While the log
+  // is loading there is no error, and ready() is false.
   [[nodiscard]] ErrorCode check_leader(LeaderEpoch claimed) const;
   // Whether its log can be used, as a leader or a follower.
   [[nodiscard]] bool ready() const { return epoch_begun_ && log_.state() == LogState::ready; }
@@ -137,7 +135,7 @@ class Replica {
   [[nodiscard]] bool can_serve(BrokerId follower, Offset offset) const {
     return as_leader_ != nullptr && as_leader_->can_serve(follower, offset);
   }
-  // Where a reader of this isolation stops.
+  // The offset at which a reader with this isolation level stops.
   [[nodiscard]] Offset readable_end(Isolation isolation) const;
 
   // For reads, searches by time, epochs, producers, segments. Appends and truncations go through the replica.
@@ -149,93 +147,76 @@ class Replica {
   // durable when Log::durable_log_start() has reached it.
   LogResult<> delete_records(Offset offset);
 
-  // For the state machines that are built on internal topics. Lives as long as the replica. Its observer is called from
+  // The log for a state machine on an internal topic. It lives as long as the replica. Its observer is called from
   // ReplicaManager::take_change_events().
   ReplicatedLog& replicated();
 
- private:
-  friend class ReplicaLog;
-  friend class ReplicaManager;
-  friend class ReplicaRepair;
-  friend class LogMaintenance;
-  friend class ReplicationTraffic;
+  // --- The rest is for the other classes of this module
 
-  // --- Called by ReplicaManager and LogMaintenance
+  // A small number that no other replica in use has. Other classes use it as an index into their own per-replica state.
+  [[nodiscard]] size_t slot() const { return slot_; }
+  [[nodiscard]] int32_t partition_epoch() const { return partition_epoch_; }
+  [[nodiscard]] bool is_in_isr() const { return in_isr_; }
+  // At most one of the two roles is set. A partition without other replicas has neither.
+  [[nodiscard]] PartitionLeader* as_leader() const { return as_leader_.get(); }
+  [[nodiscard]] PartitionFollower* as_follower() const { return as_follower_.get(); }
+  [[nodiscard]] bool has_other_replicas() const { return as_leader_ != nullptr || as_follower_ != nullptr; }
+  [[nodiscard]] bool has_state_machine() const { return replicated_ != nullptr; }
+  [[nodiscard]] PartitionLeader::LocalState local_state() const;
+  // Whether it was elected with a log that may lack committed records, which another replica may have. It serves nothing
+  // then, because its followers would truncate those records. ReplicaRepair ends this state.
+  [[nodiscard]] bool awaits_successor() const;
+  [[nodiscard]] DiskState disk_state() const;
+  // Whether this follower takes no batches because its disk is full. It keeps taking them while the ISR needs it.
+  [[nodiscard]] bool waits_for_space() const;
+
   // The image's leader epoch must not be below leader_epoch().
   void apply_image(const PartitionImage& image, const TopicSettings& settings);
-  void apply_settings(const TopicSettings& settings);
-  // Its log has changed, perhaps because `job` ended.
+  // The log has changed, perhaps because `job` has ended.
   void on_log_notice(std::optional<JobId> job);
-  // The least offset that a follower still has to read. Compaction keeps tombstones from there on.
-  [[nodiscard]] Offset read_from() const { return as_leader_ == nullptr ? Offset(INT64_MAX) : as_leader_->read_from(); }
-  [[nodiscard]] bool has_other_replicas() const { return as_leader_ != nullptr || as_follower_ != nullptr; }
-  // Whether it follows, and has to send a request to its leader now.
-  [[nodiscard]] bool has_request_due() const;
-  // Requests an ISR change if one is due, and schedules the next poll.
+  // Requests an ISR change if one is due, and schedules the next timer.
   void poll();
-  // Returns how many segments left the log.
-  LogResult<size_t> enforce_retention(Timestamp wall, Instant now, Marks& marks);
-
-  // --- Called by ReplicationTraffic
-  [[nodiscard]] PartitionLeader::LocalState local_state() const;
-  PartitionLeader::Chunk next_chunk(BrokerId follower, ReplicationWindow window, size_t size_max);
+  // Does nothing if an earlier timer has replaced the one for `at`.
+  void on_timer(Instant at);
   void on_progress(BrokerId follower, const ReplicationProgress::Partition& progress);
-  void on_batches(BrokerId leader, const ReplicationBatches::Partition& data, Timestamp wall);
+  void on_batches(BrokerId leader, const ReplicationBatches::Partition& data);
   void on_response(BrokerId leader, const ReplicationResponse::Partition& response);
   void on_disconnect(BrokerId broker);
 
-  // Returns false if the response would take records that must be saved first, or not be taken at all.
-  bool may_truncate(const ReplicationResponse::Partition& response);
+  // Adds the replica to ReplicaContext::changed. Further calls do nothing until clear_changed().
+  void mark_changed();
+  void clear_changed() { changed_ = false; }
+  void notify_state_machine();
 
-  // Whether it was elected with a log that may lack committed records, and another replica may have them. It serves
-  // nothing then, because the followers would truncate these records. ReplicaRepair ends that.
-  [[nodiscard]] bool hands_over() const;
-  [[nodiscard]] DiskState disk_state() const;
-  // Whether this follower takes no batches because its disk is full. It goes on while the ISR needs it.
-  [[nodiscard]] bool waits_for_space() const;
+ private:
   void on_appended(std::span<const LeaderAppend> appends, std::span<const AppendedBatch> appended);
   void on_log_grown(size_t size);
-  void update_role(const PartitionImage& image, bool is_new_epoch);
+  void update_role(const PartitionImage& image, bool is_new_epoch, int32_t min_isr);
   void begin_epoch();
-  void advance();
-  void follow_log_start(Offset leaders);
-  void follow_high_watermark(Offset leaders);
+  void advance_high_watermark();
   void raise_high_watermark(Offset offset);
-  void mark_changed();
+  void follow_log_start(Offset leader_start);
 
   ReplicaContext& context_;
   Log& log_;
   const TopicId topic_id_;
+  const size_t slot_;
   std::string failure_reason_;  // the replica's own; the log's is in log_.failure_reason()
 
   BrokerId leader_ = kNoBroker;
   LeaderEpoch leader_epoch_ = kNoLeaderEpoch;
   LeaderEpoch last_unclean_epoch_ = kNoLeaderEpoch;
   int32_t partition_epoch_ = -1;
-  int32_t min_isr_ = 1;
   bool is_leader_uncertain_ = false;
   bool in_isr_ = false;                             // this broker is in the ISR
   bool is_isr_large_enough_ = false;                // for min.insync.replicas
   std::unique_ptr<PartitionLeader> as_leader_;      // while it leads and there are other replicas
   std::unique_ptr<PartitionFollower> as_follower_;  // while another one leads
   Offset high_watermark_;
-  Offset epoch_start_;        // where the log ended when this broker began to lead
-  bool epoch_begun_ = false;  // the log is ready for leader_epoch_, and knows that it began if this broker leads
-  bool changed_ = false;      // is listed in context_.changed
+  Offset epoch_start_;                // where the log ended when this broker began to lead
+  bool epoch_begun_ = false;          // the log is ready for leader_epoch_, and a leader has recorded the epoch in it
+  bool changed_ = false;              // is listed in context_.changed
   Instant timer_ = Instant::never();  // its earliest entry in context_.timers
-  uint64_t disconnects_seen_ = 0;     // of those that ReplicaManager has counted
-  size_t index_ = 0;                  // in ReplicaManager's list
-  bool awaits_traffic_ = false;       // is queued in ReplicationTraffic
-  std::optional<Instant> last_used_;  // when a request last asked for it; empty if only maintenance did
-
-  // The truncation that the leader of this epoch asks for, if that has to wait for ReplicaRepair.
-  struct BlockedTruncation {
-    Offset offset;
-    TruncationVerdict verdict = TruncationVerdict::refuse;  // `truncate` once there is a copy
-    Instant judged_at{};
-  };
-  std::unique_ptr<BlockedTruncation> blocked_;
-
   std::unique_ptr<ReplicaLog> replicated_;
 };
 

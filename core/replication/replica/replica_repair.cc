@@ -6,7 +6,6 @@
 
 #include "core/foundation/model/node_event.h"
 #include "core/metadata/features.h"
-#include "core/replication/replica/data_directories.h"
 #include "core/replication/replica/durability_policy.h"
 
 namespace ottla {
@@ -27,6 +26,11 @@ constexpr size_t kDamageReportsMax = 1000;
 
 bool may_be_elected(const PartitionImage& partition, BrokerId broker) {
   return std::ranges::count(partition.isr(), broker) + std::ranges::count(partition.elr(), broker) > 0;
+}
+
+const BlockedTruncation* blocked_truncation_of(const Replica* replica) {
+  return replica == nullptr || replica->as_follower() == nullptr ? nullptr
+                                                                 : replica->as_follower()->blocked_truncation();
 }
 
 // Whether no other replica can be elected at the moment.
@@ -61,11 +65,11 @@ std::string_view text(DamageState state) {
   OTTLA_UNREACHABLE("a state without a text");
 }
 
-ReplicaRepair::ReplicaRepair(Owner& owner, ReplicaContext& context, std::vector<LogDirectory*> directories,
+ReplicaRepair::ReplicaRepair(ReplicaContext& context, ReplicaTable& table, PartitionLogs& logs,
                              const SettingValues& node, Jobs& jobs, LogSink& sink)
-    : owner_(owner), context_(context), directories_(std::move(directories)), node_(node), jobs_(jobs), sink_(sink) {
-  for (size_t at = 0; at < directories_.size(); ++at) {
-    for (std::string& file : directories_[at]->take_loss_reports()) note_loss(at, std::move(file));
+    : context_(context), table_(table), logs_(logs), node_(node), jobs_(jobs), sink_(sink) {
+  for (size_t at = 0; at < logs.directories().size(); ++at) {
+    for (std::string& file : logs_.directories()[at].logs->take_loss_reports()) note_loss(at, std::move(file));
   }
 }
 
@@ -89,6 +93,35 @@ void ReplicaRepair::on_log_notice(const Replica& replica) {
   ++damaged_count_;
 }
 
+void ReplicaRepair::on_image_applied(const Replica& replica, const PartitionImage& image, bool was_in_isr) {
+  if (image.recovering) keep_damaged_folders(replica);
+  if (was_in_isr || !replica.is_in_isr() || !replica.ready()) return;
+  if (!on_joined_isr(replica)) keep_damaged_folders(replica);
+  delete_damaged_folders(replica.topic_id(), replica.partition());
+}
+
+void ReplicaRepair::on_removed(const TopicId& topic, const TopicPartition& partition) {
+  delete_damaged_folders(topic, partition);
+  found_.erase(partition);
+}
+
+// After an unclean election the folder may have records that the leader lacks. Under another name it is an ordinary stray.
+void ReplicaRepair::keep_damaged_folders(const Replica& replica) {
+  for (const OpenDirectory& directory : logs_.directories()) {
+    const auto kept =
+        directory.logs->folders().keep_damaged(replica.partition(), replica.topic_id(), replica.leader_epoch());
+    if (!kept.has_value()) continue;
+    sink_.warn("keeps a damaged replica, because the new leader may lack its records",
+               {{"partition", replica.partition().text()}, {"folder", *kept}});
+  }
+}
+
+void ReplicaRepair::delete_damaged_folders(const TopicId& topic, const TopicPartition& partition) {
+  for (const OpenDirectory& directory : logs_.directories()) {
+    if (!directory.logs->stopping()) directory.logs->folders().delete_damaged(partition, topic);
+  }
+}
+
 bool ReplicaRepair::on_joined_isr(const Replica& replica) {
   const auto at = found_.find(replica.partition());
   if (at == found_.end() || at->second.state != DamageState::copying) return true;
@@ -110,27 +143,27 @@ void ReplicaRepair::note_repaired(const TopicPartition& partition, Found& found)
   report_event(sink_, NodeEvent::replica_repaired, {{"partition", partition.text()}});
 }
 
-void ReplicaRepair::tick(const MetadataImage& image, Timestamp wall) {
+void ReplicaRepair::tick(const MetadataImage& image) {
   if (context_.now < next_deadline()) return;
   next_step_ = context_.now + kRepairInterval;
   for (auto at = truncated_.begin(); at != truncated_.end();) {
-    Replica* replica = owner_.find(at->first);
-    if (replica != nullptr) step(*replica, at->second, image);
+    Replica* replica = table_.find(at->first);
+    if (replica != nullptr) handle_lost_tail(*replica, at->second, image);
     at = replica != nullptr && replica->log().may_lack_records() ? std::next(at) : truncated_.erase(at);
   }
   for (const LogNumber number : std::exchange(context_.diverged, {}))
     diverged_.try_emplace(number, Diverged{kNoLeaderEpoch});
   for (auto at = diverged_.begin(); at != diverged_.end();) {
-    Replica* replica = owner_.find(at->first);
-    const bool is_blocked =
-        replica != nullptr && replica->blocked_ != nullptr && replica->blocked_->verdict != TruncationVerdict::truncate;
-    if (is_blocked && replica->ready()) step(*replica, at->second, image, wall);
+    Replica* replica = table_.find(at->first);
+    const BlockedTruncation* blocked = blocked_truncation_of(replica);
+    const bool is_blocked = blocked != nullptr && blocked->verdict != TruncationVerdict::truncate;
+    if (is_blocked && replica->ready()) handle_divergence(*replica, at->second, image);
     at = is_blocked ? std::next(at) : diverged_.erase(at);
   }
   size_t discard_count = 0;
   for (auto at = failed_.begin(); at != failed_.end() && discard_count < kDiscardsPerTurnMax;) {
-    if (Replica* replica = owner_.find(at->first)) {
-      discard_count += step(*replica, at->second, image, wall) ? 1 : 0;
+    if (Replica* replica = table_.find(at->first)) {
+      discard_count += handle_failure(*replica, at->second, image) ? 1 : 0;
       ++at;
       continue;
     }
@@ -145,10 +178,10 @@ bool ReplicaRepair::accepts_loss(const MetadataImage& image, const TopicImage& t
   return DurabilityPolicies(image, node_).of(image.configs(ConfigResource::Type::topic, topic.name)).unclean_election;
 }
 
-void ReplicaRepair::step(Replica& replica, Truncated& truncated, const MetadataImage& image) {
+void ReplicaRepair::handle_lost_tail(Replica& replica, Truncated& truncated, const MetadataImage& image) {
   const TopicImage* topic = image.find_topic(replica.topic_id());
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(replica.partition().partition);
-  if (partition == nullptr || !replica.hands_over()) {
+  if (partition == nullptr || !replica.awaits_successor()) {
     truncated = {};
     return;
   }
@@ -161,7 +194,7 @@ void ReplicaRepair::step(Replica& replica, Truncated& truncated, const MetadataI
   Awaited awaited = is_late || partition->recovering ? Awaited::electable : Awaited::all;
   if (is_late && is_last_replica(image, *partition, context_.self) && accepts_loss(image, *topic))
     awaited = Awaited::none;
-  if (replica.as_leader_->seek_successor(replica.log(), awaited)) return;
+  if (replica.as_leader()->seek_successor(replica.log(), awaited)) return;
   if (is_late) {
     sink_.warn("leads with a log that its recovery has truncated. Records from log_end on may be missing",
                {{"partition", replica.partition().text()}, {"log_end", replica.log_end().value()}});
@@ -170,7 +203,7 @@ void ReplicaRepair::step(Replica& replica, Truncated& truncated, const MetadataI
   replica.on_log_notice(std::nullopt);
 }
 
-bool ReplicaRepair::step(Replica& replica, Failed& failed, const MetadataImage& image, Timestamp wall) {
+bool ReplicaRepair::handle_failure(Replica& replica, Failed& failed, const MetadataImage& image) {
   const TopicImage* topic = image.find_topic(replica.topic_id());
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(replica.partition().partition);
   if (partition == nullptr || !partition->has_replica(context_.self)) return false;
@@ -183,14 +216,14 @@ bool ReplicaRepair::step(Replica& replica, Failed& failed, const MetadataImage& 
     const bool may_lose = accepts_loss(image, *topic);
     const bool has_others = partition->replicas().size() > 1;
     if (is_salvaged || (!salvage_.has_value() && (has_others || may_lose) && context_.now >= failed.next_try))
-      continue_salvage(replica, *partition, may_lose, wall);
+      continue_salvage(replica, *partition, may_lose);
     return false;
   }
   if (is_salvaged) salvage_.reset();
   const bool has_other_leader = partition->leader != context_.self && partition->leader != kNoBroker;
   if (is_damaged && may_discard_log(failed.epoch, partition->leader_epoch, has_other_leader,
                                     may_be_elected(*partition, context_.self))) {
-    if (directories_[directory_of(replica.number())]->has_jobs(replica.log())) return false;
+    if (logs_.directory(replica.number()).has_jobs(replica.log())) return false;
     discard(replica);
     return true;
   }
@@ -210,58 +243,65 @@ bool ReplicaRepair::step(Replica& replica, Failed& failed, const MetadataImage& 
 void ReplicaRepair::discard(Replica& replica) {
   const TopicPartition partition = replica.partition();  // NOLINT(performance-unnecessary-copy-initialization)
   const TopicId topic = replica.topic_id();
-  LogDirectory& logs = *directories_[directory_of(replica.number())];
-  const Offset committed_last = std::max(replica.high_watermark_, replica.log().last_high_watermark()) - 1;
+  LogDirectory& logs = logs_.directory(replica.number());
+  const Offset committed_last = std::max(replica.high_watermark(), replica.log().last_high_watermark()) - 1;
   found_[partition].committed_last = committed_last;
   found_[partition].committed_epoch = replica.log().epochs().at(committed_last);
-  owner_.replace_log(replica.log(), [&] {
-    // Somebody may have deleted the folder.
-    if (!logs.disk.status(partition.text()).ok()) (void)logs.disk.make_directory(partition.text());
-    if (const auto done = logs.set_aside_damaged(partition, topic); !done.ok()) {
-      // The damage is found again before it is served. All begins anew then, after a delay.
-      ++logs.io_error_count;
-      found_[partition].is_stuck = true;
-      logs.reopen(partition, false);
-      return sink_.error("cannot set a damaged replica aside",
-                         {{"partition", partition.text()}, {"error", text(done.error().code())}});
-    }
-    found_[partition].state = DamageState::copying;
-    report_event(
-        sink_, NodeEvent::damaged_replica_set_aside,
-        {{"partition", partition.text()}, {"folder", logs.folders().find_damaged(partition, topic).value_or("")}});
-  });
+  destroy(replica);
+  // Somebody may have deleted the folder.
+  if (!logs.disk.status(partition.text()).ok()) (void)logs.disk.make_directory(partition.text());
+  if (const auto done = logs.set_aside_damaged(partition, topic); !done.ok()) {
+    // The damage is found again before it is served. The repair then starts over, after a delay.
+    ++logs.io_error_count;
+    found_[partition].is_stuck = true;
+    logs.reopen(partition, false);
+    return sink_.error("cannot set a damaged replica aside",
+                       {{"partition", partition.text()}, {"error", text(done.error().code())}});
+  }
+  found_[partition].state = DamageState::copying;
+  report_event(
+      sink_, NodeEvent::damaged_replica_set_aside,
+      {{"partition", partition.text()}, {"folder", logs.folders().find_damaged(partition, topic).value_or("")}});
+}
+
+void ReplicaRepair::destroy(const Replica& replica) {
+  destroyed_.push_back({replica.topic_id(), replica.partition().partition});
+  logs_.budget().spend(PartitionLogs::kLogFilesWork);
+  table_.destroy(replica.number());
 }
 
 // --- A leader that lacks records of its follower
 
-void ReplicaRepair::step(Replica& replica, Diverged& diverged, const MetadataImage& image, Timestamp wall) {
+void ReplicaRepair::handle_divergence(Replica& replica, Diverged& diverged, const MetadataImage& image) {
   const TopicImage* topic = image.find_topic(replica.topic_id());
   const PartitionImage* partition = topic == nullptr ? nullptr : topic->find(replica.partition().partition);
   if (partition == nullptr || partition->leader_epoch != replica.leader_epoch()) return;
   if (diverged.epoch != replica.leader_epoch()) diverged = {.epoch = replica.leader_epoch(), .since = context_.now};
   const bool can_report = image.feature(kOttlaVersion) >= ottla_version::kGrayFailures;
-  if (replica.blocked_->verdict == TruncationVerdict::refuse && can_report)
+  const BlockedTruncation& blocked = *blocked_truncation_of(&replica);
+  if (blocked.verdict == TruncationVerdict::refuse && can_report)
     return refuse_truncation(replica, diverged, *partition);
-  LogDirectory& logs = *directories_[directory_of(replica.number())];
-  const Offset start = replica.blocked_->offset;
+  LogDirectory& logs = logs_.directory(replica.number());
+  const Offset start = blocked.offset;
   if (copying_.has_value() || context_.now < diverged.next_try || logs.stopping() || start >= replica.log_end()) return;
   diverged.next_try = context_.now + kSalvageRetryDelay;
-  auto job =
-      std::make_unique<TailCopy>(logs.disk, replica.log(), start, truncated_directory_name(replica.partition(), wall));
+  auto job = std::make_unique<TailCopy>(logs.disk, replica.log(), start,
+                                        truncated_directory_name(replica.partition(), context_.wall));
   copying_ = Copying{logs.start(replica.number(), std::move(job)), replica.number(), diverged.epoch, start};
 }
 
 void ReplicaRepair::refuse_truncation(const Replica& replica, Diverged& diverged, const PartitionImage& partition) {
+  const BlockedTruncation& blocked = *blocked_truncation_of(&replica);
   if (!std::exchange(diverged.has_refused, true)) {
     ++refused_count_;
     report_event(sink_, NodeEvent::truncation_refused,
                  {{"partition", replica.partition().text()},
                   {"leader", replica.leader().value()},
-                  {"offset", replica.blocked_->offset.value()},
+                  {"offset", blocked.offset.value()},
                   {"high_watermark", replica.high_watermark().value()}});
   }
   if (!may_be_elected(partition, context_.self) && context_.now - diverged.since < kWitnessDelay) return;
-  if (context_.now - replica.blocked_->judged_at > kVerdictAgeMax || std::exchange(diverged.is_reporting, true)) return;
+  if (context_.now - blocked.judged_at > kVerdictAgeMax || std::exchange(diverged.is_reporting, true)) return;
   context_.alter_isr_requests.push_back({.topic = replica.topic_id(),
                                          .index = replica.partition().partition,
                                          .leader_epoch = partition.leader_epoch,
@@ -271,7 +311,7 @@ void ReplicaRepair::refuse_truncation(const Replica& replica, Diverged& diverged
 
 void ReplicaRepair::on_tail_copied(const TailCopy& job) {
   const Copying done = *std::exchange(copying_, std::nullopt);
-  LogDirectory& logs = *directories_[directory_of(done.log)];
+  LogDirectory& logs = logs_.directory(done.log);
   logs.job_ended(done.job);
   logs.folders().add(job.folder());
   next_step_ = context_.now;
@@ -282,16 +322,16 @@ void ReplicaRepair::on_tail_copied(const TailCopy& job) {
   }
   note_loss(directory_of(done.log), job.report_file());
   diverged_.erase(done.log);
-  Replica* replica = owner_.find(done.log);
-  if (replica != nullptr && replica->leader_epoch() == done.epoch && replica->blocked_ != nullptr)
-    *replica->blocked_ = {done.start, TruncationVerdict::truncate};
+  Replica* replica = table_.find(done.log);
+  if (replica != nullptr && replica->leader_epoch() == done.epoch && replica->as_follower() != nullptr)
+    replica->as_follower()->allow_truncation(done.start);
 }
 
 // --- The last replica
 
-void ReplicaRepair::continue_salvage(Replica& replica, const PartitionImage& partition, bool may_lose, Timestamp wall) {
+void ReplicaRepair::continue_salvage(Replica& replica, const PartitionImage& partition, bool may_lose) {
   Log& log = replica.log();
-  LogDirectory& logs = *directories_[directory_of(log.number())];
+  LogDirectory& logs = logs_.directory(log.number());
   if (logs.has_jobs(log)) return;
   if (!salvage_.has_value()) {
     DamagedLog damaged{log.directory(),
@@ -314,8 +354,9 @@ void ReplicaRepair::continue_salvage(Replica& replica, const PartitionImage& par
     const TopicPartition name = log.partition();  // NOLINT(performance-unnecessary-copy-initialization)
     salvage_.reset();
     found_[name].is_mended = true;
-    if (replica.as_leader_ != nullptr) replica.as_leader_->end_streams(outbox_);
-    return owner_.replace_log(log, [&] { logs.reopen(name, true); });
+    if (replica.as_leader() != nullptr) replica.as_leader()->end_streams(outbox_);
+    destroy(replica);
+    return logs.reopen(name, true);
   }
   const Offset wanted_from = context_.now - salvage.began < kDeletedWaitMax ? Offset(0) : salvage.survey->log.log_start;
   std::erase_if(salvage.unanswered, [&](const auto& entry) {
@@ -330,7 +371,7 @@ void ReplicaRepair::continue_salvage(Replica& replica, const PartitionImage& par
     if (is_only_replica && !may_lose && !fills_all_gaps(*salvage.survey, salvage.donated))
       return give_up_salvage("the replicas that are being added lack the damaged records");
     salvage.job = logs.start(log.number(), std::make_unique<MendJob>(logs.disk, logs.marks, std::move(*salvage.survey),
-                                                                     std::move(salvage.donated), wall));
+                                                                     std::move(salvage.donated), context_.wall));
     salvage.survey.reset();
   } else if (is_late) {
     give_up_salvage("node " + std::to_string(salvage.unanswered.begin()->first.value()) +
@@ -347,7 +388,7 @@ void ReplicaRepair::continue_salvage(Replica& replica, const PartitionImage& par
 
 void ReplicaRepair::give_up_salvage(std::string_view why) {
   failed_.at(salvage_->log).next_try = context_.now + kSalvageRetryDelay;
-  if (const Replica* replica = owner_.find(salvage_->log)) {
+  if (const Replica* replica = table_.find(salvage_->log)) {
     sink_.error("cannot repair the last replica of a partition yet",
                 {{"partition", replica->partition().text()}, {"why", why}});
     found_[replica->partition()].reason = replica->failure_reason() + "; " + std::string(why);
@@ -361,7 +402,7 @@ void ReplicaRepair::receive(BrokerId from, const RepairMessage& message, const M
   if (topic == nullptr || extraction_.has_value() || message.start < Offset(0) || message.start >= message.end) return;
   const TopicPartition partition{topic->name, message.index};
   RepairMessage response{message.topic, message.index, message.start, message.end, true};
-  for (LogDirectory* logs : directories_) {
+  for (const auto& [logs, id] : logs_.directories()) {
     std::vector<std::string> folders;
     const Log* log = logs->find(partition);
     if (log != nullptr && log->topic_id() == topic->id) folders.push_back(log->directory());
@@ -380,7 +421,7 @@ void ReplicaRepair::receive(BrokerId from, const RepairMessage& message, const M
 void ReplicaRepair::on_response(BrokerId from, const RepairMessage& response) {
   if (!salvage_.has_value() || !salvage_->survey.has_value()) return;
   Salvage& salvage = *salvage_;
-  const Replica* replica = owner_.find(salvage.log);
+  const Replica* replica = table_.find(salvage.log);
   const auto ranges = salvage.unanswered.find(from);
   if (replica == nullptr || replica->topic_id() != response.topic || replica->partition().partition != response.index)
     return;
@@ -428,7 +469,7 @@ bool ReplicaRepair::completed(JobId id, Job& result) {
   if (!salvage_.has_value() || salvage_->job != id) return false;
   Salvage& salvage = *salvage_;
   const size_t directory = directory_of(salvage.log);
-  directories_[directory]->job_ended(id);
+  logs_.directories()[directory].logs->job_ended(id);
   salvage.job.reset();
   salvage.began = next_step_ = context_.now;
   if (result.name() == MendJob::kName) {
@@ -457,7 +498,7 @@ void ReplicaRepair::drain_messages(std::vector<ReplicationEnvelope>& out) {
 
 void ReplicaRepair::note_loss(size_t directory, std::string file) {
   if (losses_.size() >= kDamageReportsMax || std::ranges::count(losses_, file, &Loss::file) > 0) return;
-  Disk& disk = directories_[directory]->disk;
+  Disk& disk = logs_.directories()[directory].logs->disk;
   std::array<uint8_t, 512> head{};
   const auto opened = disk.open(file, Access::read);
   const IoResult<size_t> size = opened.ok() ? (*opened)->read(0, head) : IoResult<size_t>(size_t{0});
@@ -497,7 +538,7 @@ void ReplicaRepair::note_loss(size_t directory, std::string file) {
 std::vector<DamageReport> ReplicaRepair::reports(size_t directory) {
   std::erase_if(losses_, [&](const Loss& loss) {
     if (loss.directory != directory) return false;
-    const auto status = directories_[directory]->disk.status(loss.file);
+    const auto status = logs_.directories()[directory].logs->disk.status(loss.file);
     return !status.ok() && status.error() == IoError::not_found;
   });
   std::vector<DamageReport> all;
@@ -505,18 +546,19 @@ std::vector<DamageReport> ReplicaRepair::reports(size_t directory) {
     if (loss.directory == directory) all.push_back(loss.report);
   }
   for (const auto& [number, truncated] : truncated_) {
-    const Replica* replica = directory_of(number) == directory ? owner_.find(number) : nullptr;
-    if (replica == nullptr || !replica->hands_over() || all.size() >= kDamageReportsMax) continue;
+    const Replica* replica = directory_of(number) == directory ? table_.find(number) : nullptr;
+    if (replica == nullptr || !replica->awaits_successor() || all.size() >= kDamageReportsMax) continue;
     all.push_back({replica->partition().text(), DamageState::damaged,
                    "its recovery has truncated it at offset " + std::to_string(replica->log().log_end().value()) +
                        ", and it serves nothing while another replica may have more"});
   }
   for (const auto& [number, diverged] : diverged_) {
-    const Replica* replica = directory_of(number) == directory ? owner_.find(number) : nullptr;
-    if (replica == nullptr || replica->blocked_ == nullptr || all.size() >= kDamageReportsMax) continue;
+    const Replica* replica = directory_of(number) == directory ? table_.find(number) : nullptr;
+    const BlockedTruncation* blocked = blocked_truncation_of(replica);
+    if (blocked == nullptr || all.size() >= kDamageReportsMax) continue;
     all.push_back({replica->partition().text(), DamageState::ahead,
                    "node " + std::to_string(replica->leader().value()) + " leads without the records from offset " +
-                       std::to_string(replica->blocked_->offset.value()) + " on"});
+                       std::to_string(blocked->offset.value()) + " on"});
   }
   for (const bool is_repaired : {false, true}) {
     for (const auto& [partition, found] : found_) {

@@ -1,7 +1,7 @@
 // Puts replicas whose logs have failed back into service.
 //
 //   a follower     reports its failure to the controller, which takes it out of the ISR in a new leader epoch. If it is
-//                  damaged, it then sets its folder aside, and copies the partition anew. The folder is deleted when the
+//                  damaged, it then sets its folder aside, and copies the partition again. The folder is deleted when the
 //                  replica is in the ISR again
 //   a leader       resigns if another replica can be elected (partition_leader.h), and is a follower then
 //   the last one   in the ISR and the ELR is never dropped. It finds its gaps, asks all other replicas for their batches,
@@ -10,22 +10,21 @@
 //
 // The last replica waits until all others have answered, and a partition's only replica stays quarantined: an operator
 // may have a disk or a backup. A leader whose recovery has truncated its log waits for a replica that has more
-// (Replica::hands_over()). With unclean.leader.election.enable all three go on with what there is.
+// (Replica::awaits_successor()). With unclean.leader.election.enable all three continue with the records that are left.
 //
 // It also deals with a follower whose leader lacks records that may have been acknowledged (judge_truncation()). Either
 // the follower asks the controller for another leader. Or it copies the records into a folder, and writes a loss report,
 // before it truncates them.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/foundation/model/settings_values.h"
-#include "core/replication/replica/replica.h"
-#include "core/storage/log/log_directory.h"
+#include "core/replication/replica/partition_logs.h"
 #include "core/storage/log/salvage.h"
 #include "core/storage/log/tail_copy.h"
 
@@ -42,24 +41,19 @@ struct DamageReport {
 
 class ReplicaRepair {
  public:
-  class Owner {
-   public:
-    virtual ~Owner() = default;
-    virtual Replica* find(LogNumber number) = 0;
-    // Destroys the log's replica, calls `change`, and makes the replica anew with the log that is there then.
-    virtual void replace_log(Log& log, const std::function<void()>& change) = 0;
-  };
-
-  ReplicaRepair(Owner& owner, ReplicaContext& context, std::vector<LogDirectory*> directories,
-                const SettingValues& node, Jobs& jobs, LogSink& sink);
+  // The arguments outlive this object.
+  ReplicaRepair(ReplicaContext& context, ReplicaTable& table, PartitionLogs& logs, const SettingValues& node,
+                Jobs& jobs, LogSink& sink);
 
   void on_log_notice(const Replica& replica);
-  // Returns false if the folder that it has set aside has committed records which its leader lacks.
-  bool on_joined_isr(const Replica& replica);
+  // A replica that is back in the ISR no longer needs the damaged folder that it has set aside.
+  void on_image_applied(const Replica& replica, const PartitionImage& image, bool was_in_isr);
   void on_report_result(LogNumber log);
-  void on_removed(const TopicPartition& partition) { found_.erase(partition); }
+  void on_removed(const TopicId& topic, const TopicPartition& partition);
   void on_image() { next_step_ = std::min(next_step_, context_.now); }
-  void tick(const MetadataImage& image, Timestamp wall);
+  void tick(const MetadataImage& image);
+  // Returns the partitions whose replicas tick() has destroyed to replace their logs. The caller creates them again.
+  std::vector<TopicIdPartition> take_destroyed() { return std::exchange(destroyed_, {}); }
   [[nodiscard]] Instant next_deadline() const {
     if (!context_.diverged.empty()) return context_.now;
     return failed_.empty() && truncated_.empty() && diverged_.empty() ? Instant::never() : next_step_;
@@ -68,7 +62,7 @@ class ReplicaRepair {
   void drain_messages(std::vector<ReplicationEnvelope>& out);
   bool completed(JobId id, Job& result);
 
-  // What was found since the start, and the losses whose report files still exist.
+  // Lists the damage that was found since the start, and the losses whose report files still exist.
   std::vector<DamageReport> reports(size_t directory);
   [[nodiscard]] uint64_t damaged_count() const { return damaged_count_; }
   [[nodiscard]] uint64_t repaired_count() const { return repaired_count_; }
@@ -76,7 +70,7 @@ class ReplicaRepair {
 
  private:
   struct Failed {
-    LeaderEpoch epoch;  // in which it was found
+    LeaderEpoch epoch;  // the leader epoch in which the failure was found
     Instant next_try{};
     bool is_reporting = false;  // the controller's response has not come
   };
@@ -103,7 +97,7 @@ class ReplicaRepair {
     size_t directory = 0;
     DamageState state = DamageState::damaged;
     std::string reason;
-    bool is_mended = false;  // and not loaded since
+    bool is_mended = false;  // its files are mended, and it has not been loaded since
     bool is_stuck = false;   // its folder could not be set aside
     // The last record in that folder which is known to be committed.
     Offset committed_last{-1};
@@ -114,7 +108,7 @@ class ReplicaRepair {
     std::string file;
     DamageReport report;
   };
-  // Of one log at a time.
+  // The repair of a last replica. Only one runs at a time.
   struct Salvage {
     LogNumber log;
     std::optional<JobId> job{};
@@ -122,7 +116,7 @@ class ReplicaRepair {
     bool is_mended = false;
     Instant began{};
     Instant next_request{};
-    std::map<BrokerId, std::vector<OffsetRange>> unanswered{};  // the next range last
+    std::map<BrokerId, std::vector<OffsetRange>> unanswered{};  // the range to ask for next is at the back
     std::map<Offset, Bytes> donated{};
     size_t donated_size = 0;
   };
@@ -133,22 +127,27 @@ class ReplicaRepair {
   };
 
   [[nodiscard]] bool accepts_loss(const MetadataImage& image, const TopicImage& topic) const;
-  void step(Replica& replica, Truncated& truncated, const MetadataImage& image);
+  void handle_lost_tail(Replica& replica, Truncated& truncated, const MetadataImage& image);
   // Returns whether it has changed files.
-  bool step(Replica& replica, Failed& failed, const MetadataImage& image, Timestamp wall);
+  bool handle_failure(Replica& replica, Failed& failed, const MetadataImage& image);
   void discard(Replica& replica);
-  void step(Replica& replica, Diverged& diverged, const MetadataImage& image, Timestamp wall);
+  void destroy(const Replica& replica);
+  // Returns false if the folder that the replica has set aside holds committed records which its leader lacks.
+  bool on_joined_isr(const Replica& replica);
+  void keep_damaged_folders(const Replica& replica);
+  void delete_damaged_folders(const TopicId& topic, const TopicPartition& partition);
+  void handle_divergence(Replica& replica, Diverged& diverged, const MetadataImage& image);
   void refuse_truncation(const Replica& replica, Diverged& diverged, const PartitionImage& partition);
   void on_tail_copied(const TailCopy& job);
-  void continue_salvage(Replica& replica, const PartitionImage& partition, bool may_lose, Timestamp wall);
+  void continue_salvage(Replica& replica, const PartitionImage& partition, bool may_lose);
   void give_up_salvage(std::string_view why);
   void on_response(BrokerId from, const RepairMessage& response);
   void note_loss(size_t directory, std::string file);
   void note_repaired(const TopicPartition& partition, Found& found);
 
-  Owner& owner_;
   ReplicaContext& context_;
-  std::vector<LogDirectory*> directories_;
+  ReplicaTable& table_;
+  PartitionLogs& logs_;
   const SettingValues& node_;
   Jobs& jobs_;
   LogSink& sink_;
@@ -161,6 +160,7 @@ class ReplicaRepair {
   std::optional<Salvage> salvage_;
   std::optional<Extraction> extraction_;
   std::vector<ReplicationEnvelope> outbox_;
+  std::vector<TopicIdPartition> destroyed_;
   Instant next_step_;
   uint64_t damaged_count_ = 0;
   uint64_t repaired_count_ = 0;

@@ -58,25 +58,27 @@ void send_in_parts(BrokerId to, Message& message, std::vector<ReplicationEnvelop
 
 }  // namespace
 
-ReplicationTraffic::ReplicationTraffic(ReplicaLookup& replicas, ReplicaContext& context, const SettingValues& node,
-                                       int64_t turn_work_max)
-    : replicas_(replicas),
-      context_(context),
+ReplicationTraffic::ReplicationTraffic(ReplicaContext& context, ReplicaTable& table, ImageApplier& applier,
+                                       const SettingValues& node, const Options& options)
+    : context_(context),
+      table_(table),
+      applier_(applier),
       node_(node),
-      receive_budget_(turn_work_max),
-      gather_budget_(turn_work_max),
-      senders_{Sender{.budget = TurnBudget(turn_work_max)}, Sender{.budget = TurnBudget(turn_work_max)}} {}
+      options_(options),
+      receive_budget_(options.turn_work_max),
+      collect_budget_(options.turn_work_max),
+      senders_{Sender{.budget = TurnBudget(options.turn_work_max)},
+               Sender{.budget = TurnBudget(options.turn_work_max)}} {}
 
-void ReplicationTraffic::tick(Timestamp wall) {
-  wall_ = wall;
+void ReplicationTraffic::tick() {
   receive_budget_.renew();
-  gather_budget_.renew();
+  collect_budget_.renew();
   for (Sender& sender : senders_) sender.budget.renew();
   while (!inbox_.empty() && handle(inbox_.front().from, inbox_.front().message, inbox_.front().next))
     inbox_.pop_front();
   for (; next_report() <= context_.now; withheld_.pop_front()) {
     follower_throttle_.set_debt(Duration(), next_report());
-    notify(withheld_.front().leader).progress.received[static_cast<size_t>(ReplicationWindow::catching_up)] +=
+    outbox_of(withheld_.front().leader).progress.received[static_cast<size_t>(ReplicationWindow::catching_up)] +=
         withheld_.front().size;
   }
 }
@@ -92,7 +94,7 @@ Instant ReplicationTraffic::next_deadline() const {
 }
 
 int64_t ReplicationTraffic::work() const {
-  return receive_budget_.spent() + gather_budget_.spent() + senders_[0].budget.spent() + senders_[1].budget.spent();
+  return receive_budget_.spent() + collect_budget_.spent() + senders_[0].budget.spent() + senders_[1].budget.spent();
 }
 
 // What waits in the inbox belongs to the old connection. Its bytes must not count in the windows of the next one.
@@ -132,19 +134,20 @@ bool ReplicationTraffic::handle(BrokerId from, const ReplicationMessage& message
 
 void ReplicationTraffic::handle(BrokerId from, const ReplicationRequest& request,
                                 const ReplicationRequest::Partition& partition) {
-  Peer& peer = notify(from);
-  Replica* replica = replicas_.find(partition.stream.topic, partition.stream.index);
-  if (replica != nullptr && replica->hands_over())
-    replica->as_leader_->compare_log(from, request.broker_epoch, partition, replica->log());
+  Peer& peer = outbox_of(from);
+  Replica* replica = applier_.find_current({partition.stream.topic, partition.stream.index});
+  if (replica != nullptr && replica->awaits_successor())
+    replica->as_leader()->compare_log(from, request.broker_epoch, partition, replica->log());
   SendWindow& window = *peer.windows[static_cast<size_t>(ReplicationWindow::catching_up)].bytes;
   if (window.received() >= peer.producers_end) peer.producers_size = 0;
-  const bool must_wait = partition.lacks_producers &&
-                         peer.producers_size >= std::min(kProducersInFlightSizeMax, context_.replication_window_size);
-  if (replica == nullptr || !replica->ready() || replica->as_leader_ == nullptr ||
+  const bool must_wait =
+      partition.lacks_producers && peer.producers_size >= std::min(kProducersInFlightSizeMax, options_.window_size);
+  if (replica == nullptr || !replica->ready() || replica->as_leader() == nullptr ||
       (must_wait && replica->log().log_start() > Offset(0))) {
     return peer.responses.partitions.push_back({.stream = partition.stream, .epoch_end = {}, .log_start = {}});
   }
-  peer.responses.partitions.push_back(replica->as_leader_->open(from, request.broker_epoch, partition, replica->log()));
+  peer.responses.partitions.push_back(
+      replica->as_leader()->open(from, request.broker_epoch, partition, replica->log()));
   peer.responses.partitions.back().high_watermark = replica->high_watermark();
   if (const Bytes& producers = peer.responses.partitions.back().producers; !producers.empty()) {
     receive_budget_.spend(work_for_producers(producers));
@@ -162,8 +165,9 @@ void ReplicationTraffic::handle(BrokerId from, const ReplicationResponse&,
     receive_budget_.spend(kTruncationWork + work_for_producers(partition.producers));
   }
   if (!partition.producers.empty())
-    notify(from).progress.received[static_cast<size_t>(ReplicationWindow::catching_up)] += partition.producers.size();
-  if (Replica* replica = replicas_.find(partition.stream.topic, partition.stream.index))
+    outbox_of(from).progress.received[static_cast<size_t>(ReplicationWindow::catching_up)] +=
+        partition.producers.size();
+  if (Replica* replica = applier_.find_current({partition.stream.topic, partition.stream.index}))
     replica->on_response(from, partition);
 }
 
@@ -176,15 +180,15 @@ void ReplicationTraffic::handle(BrokerId from, const ReplicationBatches& data,
     if (withheld_.empty()) follower_throttle_.take(Duration(), kCatchUpBurst, context_.now);
     withheld_.push_back({.leader = from, .size = partition.batches.size()});
   } else {
-    notify(from).progress.received[static_cast<size_t>(data.window)] += partition.batches.size();
+    outbox_of(from).progress.received[static_cast<size_t>(data.window)] += partition.batches.size();
   }
-  if (Replica* replica = replicas_.find(partition.stream.topic, partition.stream.index))
-    replica->on_batches(from, partition, wall_);
+  if (Replica* replica = applier_.find_current({partition.stream.topic, partition.stream.index}))
+    replica->on_batches(from, partition);
 }
 
 void ReplicationTraffic::handle(BrokerId from, const ReplicationProgress&,
                                 const ReplicationProgress::Partition& partition) {
-  if (Replica* replica = replicas_.find(partition.stream.topic, partition.stream.index))
+  if (Replica* replica = applier_.find_current({partition.stream.topic, partition.stream.index}))
     replica->on_progress(from, partition);
 }
 
@@ -198,22 +202,23 @@ void ReplicationTraffic::on_bytes_received(BrokerId follower, const ReplicationP
 
 // --- Outgoing messages
 
-void ReplicationTraffic::changed(LogNumber number) {
-  Replica* replica = replicas_.find(number);
-  if (replica != nullptr && !std::exchange(replica->awaits_traffic_, true)) changed_.push_back(number);
+void ReplicationTraffic::changed(const Replica& replica) {
+  if (replica.slot() >= queued_.size()) queued_.resize(replica.slot() + 1);
+  if (std::exchange(queued_[replica.slot()], replica.number()) != replica.number())
+    changed_.push_back({replica.number(), replica.slot()});
 }
 
 ReplicationTraffic::Peer& ReplicationTraffic::peer_of(BrokerId id) {
   const auto [peer, is_new] = peers_.try_emplace(id);
   if (is_new) {
-    const SendWindow empty(context_.replication_window_size);
+    const SendWindow empty(options_.window_size);
     auto& windows = context_.windows.insert({id, {empty, empty}}).first->second;
     for (size_t i = 0; i < kReplicationWindowCount; ++i) peer->second.windows[i].bytes = &windows[i];
   }
   return peer->second;
 }
 
-ReplicationTraffic::Peer& ReplicationTraffic::notify(BrokerId id) {
+ReplicationTraffic::Peer& ReplicationTraffic::outbox_of(BrokerId id) {
   Peer& peer = peer_of(id);
   if (!std::exchange(peer.is_listed, true)) to_notify_.push_back(id);
   return peer;
@@ -225,37 +230,38 @@ void ReplicationTraffic::schedule(BrokerId follower, ReplicationWindow which, Wi
   senders_[static_cast<size_t>(which)].followers.push_back(follower);
 }
 
-void ReplicationTraffic::gather(Replica& replica) {
-  replica.awaits_traffic_ = false;
+void ReplicationTraffic::collect_messages(Replica& replica) {
   if (!replica.ready()) return;
-  if (replica.as_leader_ != nullptr) {
+  if (replica.as_leader() != nullptr) {
     const auto wake = [&](BrokerId follower, ReplicationWindow which, PendingUpdate update, bool is_new) {
       Window& window = peer_of(follower).windows[static_cast<size_t>(which)];
       if (is_new) window.waiting.push_back(replica.number());
-      const bool can_wait = update == PendingUpdate::high_watermark && !context_.fetch_from_follower;
+      const bool can_wait = update == PendingUpdate::high_watermark && !options_.fetch_from_follower;
       window.due = std::min(window.due, can_wait ? context_.now + kHighWatermarkDelay : context_.now);
       schedule(follower, which, window);
     };
-    replica.as_leader_->wake_followers(replica.local_state(), wake);
+    replica.as_leader()->wake_followers(replica.local_state(), wake);
   }
-  if (replica.as_follower_ == nullptr) return;
-  PartitionFollower& following = *replica.as_follower_;
+  if (replica.as_follower() == nullptr) return;
+  PartitionFollower& following = *replica.as_follower();
   if (const auto progress = following.take_progress(replica.log())) {
-    notify(following.leader()).progress.partitions.push_back(*progress);
+    outbox_of(following.leader()).progress.partitions.push_back(*progress);
   }
   const StreamNumber next(last_stream_.value() + 1);
-  if (auto request = following.take_request(replica.log(), next, replica.partition_epoch_, context_.now)) {
+  if (auto request = following.take_request(replica.log(), next, replica.partition_epoch(), context_.now)) {
     last_stream_ = next;
     if (replica.waits_for_space()) request->leader_epoch = kNoLeaderEpoch;
-    notify(following.leader()).requests.partitions.push_back(*request);
+    outbox_of(following.leader()).requests.partitions.push_back(*request);
   }
   replica.poll();
 }
 
 void ReplicationTraffic::drain_messages(int64_t broker_epoch, std::vector<ReplicationEnvelope>& out) {
-  for (; !changed_.empty() && gather_budget_.has_left(); changed_.pop_front()) {
-    gather_budget_.spend(kStreamWork);
-    if (Replica* replica = replicas_.find(changed_.front())) gather(*replica);
+  for (; !changed_.empty() && collect_budget_.has_left(); changed_.pop_front()) {
+    collect_budget_.spend(kStreamWork);
+    const auto [number, slot] = changed_.front();
+    if (queued_[slot] == number) queued_[slot] = LogNumber();  // otherwise another replica has taken the slot
+    if (Replica* replica = table_.find(number)) collect_messages(*replica);
   }
   send_at_ = changed_.empty() ? Instant::never() : context_.now;
 
@@ -321,17 +327,22 @@ void ReplicationTraffic::send_batches(BrokerId to, ReplicationWindow which, Wind
   while (can_send(window) && may_send(sender)) {
     const LogNumber number = window.waiting.front();
     window.waiting.pop_front();
-    Replica* replica = replicas_.find(number);
-    PartitionLeader::Chunk chunk;
-    if (replica != nullptr && replica->as_leader_ != nullptr) chunk = replica->next_chunk(to, which, chunk_size);
+    Replica* replica = table_.find(number);
+    PartitionLeader* leader = replica == nullptr ? nullptr : replica->as_leader();
+    const bool is_queued = leader != nullptr && leader->queued_in(to, which);
+    // A log that is loading gives notice when it is ready, and the follower is queued again then.
+    if (is_queued && !replica->ready()) leader->dequeue(to);
+    PartitionLeader::Chunk chunk = is_queued && replica->ready()
+                                       ? leader->next_chunk(to, replica->local_state(), replica->log(), chunk_size)
+                                       : PartitionLeader::Chunk();
     sender.budget.spend(kStreamWork + work_for(chunk.next.batches));
     if (chunk.what == What::stream_end) {
       out.push_back({.to = to, .message = ReplicationResponse{.partitions = {chunk.end}}});
     }
     if (chunk.what != What::batches) continue;
-    if (replica->as_leader_->queued_in(to, which)) window.waiting.push_back(number);
+    if (leader->queued_in(to, which)) window.waiting.push_back(number);
     window.bytes->on_sent(chunk.next.batches.size(), context_.now);
-    if (!chunk.next.batches.empty()) replica->as_leader_->on_sent(to, which, window.bytes->sent());
+    if (!chunk.next.batches.empty()) leader->on_sent(to, which, window.bytes->sent());
     size += chunk.next.batches.size();
     if (which == ReplicationWindow::catching_up) {
       const size_t credit = std::min(context_.catch_up_credit, chunk.next.batches.size());

@@ -15,31 +15,29 @@
 #include "core/foundation/base/token_bucket.h"
 #include "core/foundation/base/turn_budget.h"
 #include "core/foundation/model/settings_values.h"
-#include "core/replication/replica/replica.h"
+#include "core/replication/replica/image_applier.h"
 #include "core/replication/replica/replication_messages.h"
 
 namespace ottla {
 
 class ReplicationTraffic {
  public:
-  class ReplicaLookup {
-   public:
-    virtual ~ReplicaLookup() = default;
-    virtual Replica* find(LogNumber number) = 0;
-    // Only if it is in use.
-    virtual Replica* find(const TopicId& topic, PartitionIndex index) = 0;
+  struct Options {
+    size_t window_size = 0;            // bytes in flight to a follower, in each window
+    bool fetch_from_follower = false;  // if set, followers get a new high watermark without delay
+    int64_t turn_work_max = kTurnWorkDefault;
   };
 
   // The arguments outlive this object.
-  ReplicationTraffic(ReplicaLookup& replicas, ReplicaContext& context, const SettingValues& node,
-                     int64_t turn_work_max);
+  ReplicationTraffic(ReplicaContext& context, ReplicaTable& table, ImageApplier& applier, const SettingValues& node,
+                     const Options& options);
 
   // Begins a turn, and continues with the messages that earlier turns have left.
-  void tick(Timestamp wall);
-  // The replica has changed, so it may have messages to send at the end of the turn.
-  void changed(LogNumber number);
+  void tick();
+  // Queues a replica that has changed, because it may have messages to send at the end of the turn.
+  void changed(const Replica& replica);
   void receive(BrokerId from, const ReplicationMessage& message);
-  // Messages in flight are lost, and so are those that wait here. The owner notifies the replicas.
+  // Drops the messages from and to this peer that are still queued. The caller tells the replicas.
   void peer_closed(BrokerId peer);
 
   // Appends the messages to send, at the end of a turn. `broker_epoch` is this broker's.
@@ -47,7 +45,7 @@ class ReplicationTraffic {
   // When the next turn is due, for work that is left or a message that was delayed.
   [[nodiscard]] Instant next_deadline() const;
   [[nodiscard]] int64_t work() const;  // since tick()
-  // For how long the rate for catching up has held batches back, since the start.
+  // The total time for which the catch-up rate limit has held batches back.
   [[nodiscard]] Duration throttled_time() const { return throttled_time_; }
 
  private:
@@ -60,7 +58,7 @@ class ReplicationTraffic {
   struct Peer {
     std::array<Window, kReplicationWindowCount> windows;
     ReplicationResponse responses;
-    // At most so many bytes of producer state are in flight. They end at this count of the window for catching up.
+    // The bytes of producer state that may be in flight, and the count of the catch-up window at which they end.
     size_t producers_size = 0;
     uint64_t producers_end = 0;
     // To a leader: this broker's requests and progress, with the number of bytes that it has received.
@@ -72,8 +70,8 @@ class ReplicationTraffic {
   // Serves one of the two windows of all followers.
   struct Sender {
     TurnBudget budget;
-    std::deque<BrokerId> followers{};  // for which partitions wait, in the order of their turns
-    TokenBucket throttle{};            // of the rates for catching up
+    std::deque<BrokerId> followers{};  // those with waiting partitions, in round-robin order
+    TokenBucket throttle{};            // enforces the catch-up rate limits
     Duration cost_of_mib{};            // at the rates with which its debt was computed
   };
   struct Received {
@@ -81,8 +79,11 @@ class ReplicationTraffic {
     ReplicationMessage message;
     size_t next = 0;  // the partitions before this one are done
   };
-
-  // Bytes that a follower has received, and does not report yet: follower.replication.throttled.rate.
+  struct Changed {
+    LogNumber log;
+    size_t slot = 0;
+  };
+  // Bytes that this follower has received, but reports later to keep to follower.replication.throttled.rate.
   struct Withheld {
     BrokerId leader;
     size_t size = 0;
@@ -98,34 +99,36 @@ class ReplicationTraffic {
   void on_bytes_received(BrokerId follower, const ReplicationProgress& progress);
 
   Peer& peer_of(BrokerId id);
-  // The peer, to which a request, a response or progress is sent at the end of the turn.
-  Peer& notify(BrokerId id);
+  // Returns the peer, and queues it so that its requests, responses and progress are sent at the end of the turn.
+  Peer& outbox_of(BrokerId id);
   void schedule(BrokerId follower, ReplicationWindow which, Window& window);
-  void gather(Replica& replica);
+  void collect_messages(Replica& replica);
   // Returns when it has to be called again.
   Instant serve_followers(ReplicationWindow which, std::vector<ReplicationEnvelope>& out);
   void send_batches(BrokerId to, ReplicationWindow which, Window& window, std::vector<ReplicationEnvelope>& out);
   [[nodiscard]] bool may_send(const Sender& sender) const {
     return sender.budget.has_left() && sender.throttle.paid_until() <= context_.now;
   }
-  static bool can_send(const Window& window) { return !window.waiting.empty() && window.bytes->has_room(); }
+  static bool can_send(const Window& window) { return !window.waiting.empty() && !window.bytes->is_full(); }
 
-  ReplicaLookup& replicas_;
   ReplicaContext& context_;
+  ReplicaTable& table_;
+  ImageApplier& applier_;
   const SettingValues& node_;
+  const Options options_;
   std::map<BrokerId, Peer> peers_;
   TurnBudget receive_budget_;
   std::deque<Received> inbox_;
-  TurnBudget gather_budget_;
-  std::deque<LogNumber> changed_;
+  TurnBudget collect_budget_;
+  std::deque<Changed> changed_;
+  std::vector<LogNumber> queued_;  // by Replica::slot(): the replica's number while it is in changed_
   std::vector<BrokerId> to_notify_;
   std::array<Sender, kReplicationWindowCount> senders_;
   std::deque<Withheld> withheld_;
-  TokenBucket follower_throttle_;  // has paid for the bytes that were reported
+  TokenBucket follower_throttle_;  // is charged for bytes when they are reported
   Instant send_at_ = Instant::never();
   Duration throttled_time_{};
   StreamNumber last_stream_;
-  Timestamp wall_;
 };
 
 }  // namespace ottla

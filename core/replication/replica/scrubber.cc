@@ -24,13 +24,13 @@ Instant Scrubber::next_deadline() const {
   return has_work && !job_.has_value() ? next_step_ : Instant::never();
 }
 
-void Scrubber::tick(LogMaintenance::ReplicaLookup& lookup, Instant now, Timestamp wall) {
+void Scrubber::tick(Instant now, Timestamp wall) {
   if (job_.has_value() || now < next_step_) return;
   next_step_ = now + (next_deadline() == Instant::never() ? Duration::from_ms(100) : kScrubPollDelay);
   begin_pass_if_due(now, wall);
   for (size_t count = 0; count < kScrubLogsPerStepMax; ++count) {
     if (!cursor_.has_value() && !take_next_log(wall)) return;
-    if (continue_log(lookup, now)) return;
+    if (continue_log(now)) return;
     cursor_.reset();
   }
 }
@@ -68,13 +68,13 @@ bool Scrubber::take_next_log(Timestamp wall) {
   return false;
 }
 
-bool Scrubber::continue_log(LogMaintenance::ReplicaLookup& lookup, Instant now) {
+bool Scrubber::continue_log(Instant now) {
   Cursor& cursor = *cursor_;
   Log* log = logs_.find(cursor.partition);
   if (log == nullptr || log->is_metadata_log() || cursor.failure_count >= kScrubFailuresMax) return false;
   if (log->state() == LogState::quarantined || log->state() == LogState::offline) return false;
   if (log->state() == LogState::dormant && log->ends_known() && log->size() == 0) return false;
-  if (lookup.replica_of(*log) == nullptr) return false;
+  if (applier_.get_or_create(*log) == nullptr) return false;
   if (log->state() != LogState::ready) return true;
   if (!cursor.end.has_value()) {
     // Open files can still be read and written after somebody has deleted them.

@@ -9,17 +9,17 @@
 #include <optional>
 #include <set>
 
-#include "core/replication/replica/log_maintenance.h"
-#include "core/storage/log/log_directory.h"
+#include "core/replication/replica/image_applier.h"
 
 namespace ottla {
 
 class Scrubber {
  public:
-  Scrubber(LogDirectory& logs, const SettingValues& node, Instant now) : logs_(logs), node_(node), started_(now) {}
+  Scrubber(LogDirectory& logs, ImageApplier& applier, const SettingValues& node, Instant now)
+      : logs_(logs), applier_(applier), node_(node), started_(now) {}
 
   void request(const TopicPartition& partition) { requested_.insert(partition); }
-  void tick(LogMaintenance::ReplicaLookup& lookup, Instant now, Timestamp wall);
+  void tick(Instant now, Timestamp wall);
   [[nodiscard]] Instant next_deadline() const;
   // To be called for every job, before its owner takes the result.
   void job_ended(JobId id, const Job& result, Instant now);
@@ -34,26 +34,27 @@ class Scrubber {
   struct Cursor {
     TopicPartition partition;
     bool is_requested = false;
-    std::optional<Offset> end{};  // of the log when its scrub began: a scrub must not chase producers
-    Offset base{0};               // of the segment
+    std::optional<Offset> end{};  // the log end when its scrub began, so that producers cannot prolong the scrub
+    Offset base{0};               // the base offset of the current segment
     int64_t position = 0;
     int64_t piece_size = 0;
-    int failure_count = 0;  // of that piece
+    int failure_count = 0;  // for the current piece
   };
 
   void begin_pass_if_due(Instant now, Timestamp wall);
-  // Returns false if there is none.
+  // Returns false if no log is left.
   bool take_next_log(Timestamp wall);
   // Returns false if the log is done.
-  bool continue_log(LogMaintenance::ReplicaLookup& lookup, Instant now);
+  bool continue_log(Instant now);
   void on_failure(Log& log, IoError error);
 
   LogDirectory& logs_;
+  ImageApplier& applier_;
   const SettingValues& node_;
   const Instant started_;
   std::set<TopicPartition> requested_;
   std::optional<TopicPartition> pass_;      // the last log that the running pass has taken
-  std::optional<Timestamp> last_pass_end_;  // none: the file was not read yet
+  std::optional<Timestamp> last_pass_end_;  // empty until the file has been read
   std::optional<Cursor> cursor_;
   std::optional<JobId> job_;
   Instant next_step_;

@@ -1,4 +1,4 @@
-// The flow control of one stream of bytes from a leader to a follower: how many may be in flight, and whether they move.
+// Flow control from a leader to one follower. It limits the bytes in flight, and notices when they stop arriving.
 //
 // Bytes beyond what the link carries in a round trip only wait in its queues. They would delay heartbeats and the reports
 // of progress there, until live nodes look dead. So the window begins small, doubles while it is the limit, and shrinks
@@ -23,7 +23,7 @@ class SendWindow {
   explicit SendWindow(size_t size_max) : size_max_(size_max), size_(std::min(size_max, kFirstSize)) {}
 
   [[nodiscard]] size_t size() const { return size_; }
-  [[nodiscard]] bool has_room() const { return sent_ - received_ < size_; }
+  [[nodiscard]] bool is_full() const { return sent_ - received_ >= size_; }
   // Both count bytes since the link was opened.
   [[nodiscard]] uint64_t sent() const { return sent_; }
   [[nodiscard]] uint64_t received() const { return received_; }
@@ -36,7 +36,7 @@ class SendWindow {
       moved_at_ = now;
     }
     sent_ += size;
-    was_full_ |= !has_room();
+    was_full_ |= is_full();
     if (timed_end_ <= received_ || timed_at_ == now)
       timed_end_ = sent_, timed_size_ = sent_ - received_, timed_at_ = now;
   }
@@ -60,7 +60,7 @@ class SendWindow {
     was_full_ = false;
   }
 
-  // Since when bytes are in flight, and none has arrived; never(): there are none.
+  // The time since which bytes have been in flight without any arriving, or never() if none are in flight.
   [[nodiscard]] Instant silent_since() const { return sent_ == received_ ? Instant::never() : moved_at_; }
   [[nodiscard]] Duration round_trip() const { return round_trip_; }  // the latest
   // Whether a recent round trip took too long.
@@ -79,7 +79,7 @@ class SendWindow {
   uint64_t sent_ = 0;
   uint64_t received_ = 0;
   Instant moved_at_;
-  // One round trip is measured at a time: until this count is received.
+  // One round trip is measured at a time. It ends when this count is received.
   uint64_t timed_end_ = 0;
   uint64_t timed_size_ = 0;  // in flight when it began
   Instant timed_at_;

@@ -28,7 +28,7 @@ const Replica* BrokerView::replica(const TopicPartition& partition) const {
   const TopicImage* topic = broker_.ready() ? broker_.image()->find_topic(partition.topic) : nullptr;
   if (topic == nullptr) return nullptr;
   auto& replicas = *parts_of(broker_).replicas;
-  const Log* log = replicas.find_log(*topic, partition.partition);
+  const Log* log = replicas.logs().find(*topic, partition.partition);
   return log == nullptr ? nullptr : replicas.find(log->number());
 }
 

@@ -10,7 +10,7 @@ using replica_testing::ReplicaWorld;
 using replica_testing::Values;
 
 LogState state_of(ReplicaWorld& world, int32_t partition) {
-  return world.replicas().find_log(*world.image->find_topic("t"), PartitionIndex(partition))->state();
+  return world.replicas().logs().find(*world.image->find_topic("t"), PartitionIndex(partition))->state();
 }
 
 // Passes the time that an idle log takes to become dormant, in ticks like those of a host.
@@ -34,7 +34,7 @@ TEST(IdleLogs, frees_an_idle_replica_and_makes_it_again) {
   world.pass(kIdle);
   pass_walks(world);
   EXPECT_EQ(state_of(world, 0), LogState::dormant);
-  EXPECT_EQ(world.replicas().in_use_count(), 0U);
+  EXPECT_EQ(world.replicas().table().all().size(), 0U);
   EXPECT_EQ(world.replicas().find(number), nullptr);
   EXPECT_EQ(world.directory().files.open_count(), 0U);
   EXPECT_EQ(world.values("t"), (Values{{0, "a"}}));
@@ -84,7 +84,7 @@ TEST(IdleLogs, is_not_disturbed_by_retention_that_has_nothing_to_delete) {
     world.pass(Duration::from_s(30));
     world.settle();
   }
-  EXPECT_EQ(world.replicas().in_use_count(), 0U);
+  EXPECT_EQ(world.replicas().table().all().size(), 0U);
   for (int32_t i = 0; i < 20; ++i) EXPECT_EQ(state_of(world, i), LogState::dormant) << i;
   EXPECT_EQ(world.disk().counters().operations[static_cast<size_t>(IoOperation::open)], opened) << "a file was opened";
 }
@@ -100,10 +100,10 @@ TEST(IdleLogs, is_interrupted_by_retention_and_resumed) {
     world.settle();
     pass_walks(world);
   }
-  const Log& log = *world.replicas().find_log(*world.image->find_topic("t"), PartitionIndex(0));
+  const Log& log = *world.replicas().logs().find(*world.image->find_topic("t"), PartitionIndex(0));
   EXPECT_EQ(log.log_start(), Offset(1));
   EXPECT_EQ(log.state(), LogState::dormant);
-  EXPECT_EQ(world.replicas().in_use_count(), 0U);
+  EXPECT_EQ(world.replicas().table().all().size(), 0U);
 }
 
 TEST(ReplicaManager, creates_thousands_of_partitions_step_by_step_and_requested_ones_at_once) {

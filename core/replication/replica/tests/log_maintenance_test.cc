@@ -76,7 +76,7 @@ TEST(LogMaintenance, leaves_empty_unused_partitions_alone) {
     world.pass(Duration::from_s(100));
     world.settle();
   }
-  EXPECT_EQ(world.replicas().in_use_count(), 0U);
+  EXPECT_EQ(world.replicas().table().all().size(), 0U);
 }
 
 TEST(LogMaintenance, compacts_and_remembers_how_far) {
@@ -135,12 +135,12 @@ TEST(LogMaintenance, compacts_one_log_after_the_other_without_a_pause_and_none_a
   for (int32_t partition = 0; partition < 100; ++partition) add_segments(world, partition, 4);
   sync_segments(world);
   run_for(world, Duration::from_s(16));
-  EXPECT_EQ(world.replicas().compaction_stats().passes_count, 100U);
-  EXPECT_EQ(world.replicas().compaction_stats().backlog.log_count, 0U);
+  EXPECT_EQ(world.replicas().maintenance().compaction_stats().passes_count, 100U);
+  EXPECT_EQ(world.replicas().maintenance().compaction_stats().backlog.log_count, 0U);
   for (int32_t partition = 0; partition < 100; ++partition) EXPECT_EQ(world.values("t", partition).size(), 2U);
   world.kill();
   run_for(world, Duration::from_s(60));
-  EXPECT_EQ(world.replicas().compaction_stats().passes_count, 0U);
+  EXPECT_EQ(world.replicas().maintenance().compaction_stats().passes_count, 0U);
 }
 
 TEST(LogMaintenance, loads_and_compacts_dormant_logs_as_fast_as_the_disk_allows) {
@@ -149,7 +149,7 @@ TEST(LogMaintenance, loads_and_compacts_dormant_logs_as_fast_as_the_disk_allows)
   for (int32_t partition = 0; partition < 200; ++partition) add_segments(world, partition, 3);
   world.restart();
   run_for(world, Duration::from_s(31));  // log.initial.task.delay.ms is 30 s
-  EXPECT_EQ(world.replicas().compaction_stats().passes_count, 200U);
+  EXPECT_EQ(world.replicas().maintenance().compaction_stats().passes_count, 200U);
 }
 
 TEST(LogMaintenance, compacts_the_dirtiest_log_first_and_reports_the_backlog) {
@@ -160,7 +160,7 @@ TEST(LogMaintenance, compacts_the_dirtiest_log_first_and_reports_the_backlog) {
   add_segments(world, 2, 8);
   sync_segments(world);
   run_for(world, Duration::from_s(20));
-  const CompactionBacklog backlog = world.replicas().compaction_stats().backlog;
+  const CompactionBacklog backlog = world.replicas().maintenance().compaction_stats().backlog;
   EXPECT_EQ(backlog.log_count, 3U);
   EXPECT_EQ(backlog.dirty_size, 21 * world.ready("t").log().segment(0).size() + 1);  // one value has two digits
   EXPECT_EQ(world.now - backlog.oldest_since, Duration::from_s(5));
@@ -173,7 +173,7 @@ TEST(LogMaintenance, compacts_the_dirtiest_log_first_and_reports_the_backlog) {
     }
   }
   EXPECT_EQ(order, (std::vector<int32_t>{1, 2, 0}));
-  EXPECT_EQ(world.replicas().compaction_stats().backlog.log_count, 0U);
+  EXPECT_EQ(world.replicas().maintenance().compaction_stats().backlog.log_count, 0U);
 }
 
 TEST(LogMaintenance, loses_nothing_when_the_broker_stops_during_a_compaction) {

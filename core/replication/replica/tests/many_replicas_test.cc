@@ -51,10 +51,10 @@ TEST(ManyReplicas, catch_up_with_the_image_when_a_request_needs_them) {
   world.run_turns();
 
   world.set("t", "ottla.durability", "persisted");
-  ASSERT_TRUE(world.replicas().is_applying());
+  ASSERT_TRUE(world.replicas().applier().is_applying());
   EXPECT_TRUE(world.find("t", last)->log().settings().persisted) << "served with old settings";
   world.assign("t", last, {1, 2}, {1, 2}, 2);
-  ASSERT_TRUE(world.replicas().is_applying());
+  ASSERT_TRUE(world.replicas().applier().is_applying());
   EXPECT_FALSE(world.find("t", last)->is_leader()) << "leads in an old epoch";
 
   const ImagePtr before = world.image;
@@ -87,7 +87,7 @@ TEST(ManyReplicas, take_a_new_log_start_while_the_start_still_sets_strays_aside)
   world.delete_topic("stray");
   ASSERT_TRUE(world.start());
   ASSERT_TRUE(world.ready("a").delete_records(Offset(1)).ok());
-  ASSERT_TRUE(world.replicas().is_applying());
+  ASSERT_TRUE(world.replicas().applier().is_applying());
   world.run_turns();
   world.pass(Duration::from_s(2));
   world.run_turns();

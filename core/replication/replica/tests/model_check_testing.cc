@@ -152,14 +152,14 @@ class World {
       if (now_.request.under_way) return handle_request();
       if (alive() != kAllBrokers) return start(std::countr_one(alive()));
     }
-    const bool has_room =
+    const bool may_add_version =
         now_.latest + 1 < (fault_free_ ? kVersionsMax : options_.versions);  // else a broker has to catch up first
-    if (has_room) controller();
+    if (may_add_version) controller();
     for (int b = 0; b < kBrokers; ++b) {
       const Broker& broker = now_.brokers[b];
       if (!fault_free_) failures(b);
       if (broker.incarnation != up) {
-        if (has_room) start(b);
+        if (may_add_version) start(b);
         continue;
       }
       if (broker.image < now_.latest) applies_metadata(b);

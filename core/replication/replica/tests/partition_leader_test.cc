@@ -291,7 +291,7 @@ TEST(SendWindow, grows_on_a_fast_link_and_holds_a_short_queue_on_a_slow_one) {
   SendWindow window(4 << 20);
   Instant now;
   const auto fill_and_deliver = [&](int64_t bytes_per_second) {
-    while (window.has_room()) window.on_sent(window.size() / 4, now);
+    while (!window.is_full()) window.on_sent(window.size() / 4, now);
     now =
         now + Duration::from_us(static_cast<int64_t>(window.sent() - window.received()) * 1'000'000 / bytes_per_second);
     window.on_received(window.sent(), now);

@@ -213,7 +213,7 @@ class History {
     if (!world_.running()) return;
     for (auto& [key, expected] : model_) {
       const TopicImage* topic = world_.image->find_topic(key.first);
-      const Log* log = world_.replicas().find_log(*topic, PartitionIndex(key.second));
+      const Log* log = world_.replicas().logs().find(*topic, PartitionIndex(key.second));
       Replica* replica = log == nullptr ? nullptr : world_.replicas().find(log->number());
       if (replica == nullptr) continue;
       if (replica->high_watermark() > expected.committed_end) expected.committed_end = replica->high_watermark();

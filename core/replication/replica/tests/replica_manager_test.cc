@@ -28,10 +28,10 @@ TEST(ReplicaManager, holds_nothing_in_memory_for_an_unused_partition) {
   ReplicaWorld world(1);
   world.create_topic("t", 100);
   world.restart();
-  EXPECT_EQ(world.replicas().in_use_count(), 0U);
-  EXPECT_EQ(world.replicas().find_log(*world.image->find_topic("t"), PartitionIndex(7))->state(), LogState::dormant);
+  EXPECT_EQ(world.replicas().table().all().size(), 0U);
+  EXPECT_EQ(world.replicas().logs().find(*world.image->find_topic("t"), PartitionIndex(7))->state(), LogState::dormant);
   EXPECT_TRUE(world.ready("t", 7).ready());
-  EXPECT_EQ(world.replicas().in_use_count(), 1U);
+  EXPECT_EQ(world.replicas().table().all().size(), 1U);
 }
 
 TEST(ReplicaManager, keeps_acknowledged_records_through_stops_and_crashes) {
@@ -62,7 +62,7 @@ TEST(ReplicaManager, deletes_the_directories_of_a_deleted_topic) {
   EXPECT_EQ(std::count(world.noticed.begin(), world.noticed.end(), number), 1);
   EXPECT_EQ(world.replicas().find(number), nullptr);
   EXPECT_EQ(world.replicas().find(*topic, PartitionIndex(0)), nullptr);
-  EXPECT_EQ(world.replicas().find_log(*topic, PartitionIndex(1)), nullptr);
+  EXPECT_EQ(world.replicas().logs().find(*topic, PartitionIndex(1)), nullptr);
   world.settle();
   EXPECT_TRUE(folders(world.disk()).empty());
 }
@@ -76,7 +76,7 @@ TEST(ReplicaManager, begins_empty_when_a_deleted_topic_is_created_again) {
   world.delete_topic("t");
   world.create_topic("t", 1);
   EXPECT_EQ(world.replicas().find(*old, PartitionIndex(0)), nullptr);
-  EXPECT_EQ(world.replicas().find_log(*old, PartitionIndex(0)), nullptr);
+  EXPECT_EQ(world.replicas().logs().find(*old, PartitionIndex(0)), nullptr);
   ASSERT_TRUE(world.append("t", 0, {"new"}).ok());
   world.settle();
   world.crash();
@@ -218,9 +218,9 @@ TEST(ReplicaManager, replicates_a_partition_again_once_it_has_another_directory)
     world.settle();
   }
   EXPECT_EQ(world.lines.lines().size(), logged) << "once is enough";
-  EXPECT_EQ(world.replicas().in_use_count(), 0U);
+  EXPECT_EQ(world.replicas().table().all().size(), 0U);
   world.assign("t", 0, {1, 2}, {2}, std::nullopt, world.open().directories[0].id);
-  EXPECT_EQ(world.replicas().in_use_count(), 1U);
+  EXPECT_EQ(world.replicas().table().all().size(), 1U);
 }
 
 // The node has missed the image without its replica.
@@ -317,10 +317,8 @@ TEST(ReplicaManager, sets_nothing_aside_on_a_disk_that_fails_before_the_first_im
     options.node = BrokerId(1);
     const auto open = open_data_directories(options, world.jobs, world.lines, world.marks, entropy, world.now);
     ASSERT_TRUE(open.ok());
-    std::vector<ReplicaManager::Directory> owned;
-    for (const OpenDirectory& each : open->directories) owned.push_back({.logs = each.logs.get(), .id = each.id});
-    ReplicaManager replicas({.self = BrokerId(1), .node = &world.node}, owned, world.jobs, entropy, world.lines,
-                            world.now);
+    ReplicaManager replicas({.self = BrokerId(1), .node = &world.node}, open->directories, world.jobs, entropy,
+                            world.lines, world.now);
     replicas.tick(world.now, world.wall);
     replicas.fail_directory(1);
     replicas.apply(world.image, *MetadataDelta::between(MetadataImage::empty(), world.image));
@@ -345,9 +343,8 @@ TEST(ReplicaManager, runs_the_directories_and_leaves_partitions_alone_before_the
   const auto open = open_data_directories(options, world.jobs, world.lines, world.marks, entropy, world.now);
   ASSERT_TRUE(open.ok());
   LogDirectory& directory = *open->directories[0].logs;
-  ReplicaManager replicas({.self = BrokerId(1), .node = &world.node},
-                          {{.logs = &directory, .id = open->directories[0].id}}, world.jobs, entropy, world.lines,
-                          world.now);
+  ReplicaManager replicas({.self = BrokerId(1), .node = &world.node}, open->directories, world.jobs, entropy,
+                          world.lines, world.now);
   const auto finish_jobs = [&] {
     while (world.jobs.count() > 0) {
       if (auto done = world.jobs.step()) {
@@ -365,7 +362,7 @@ TEST(ReplicaManager, runs_the_directories_and_leaves_partitions_alone_before_the
     replicas.sync();
     finish_jobs();
   }
-  EXPECT_FALSE(replicas.has_image());
+  EXPECT_FALSE(replicas.applier().has_image());
   EXPECT_EQ(directory.find({"t", PartitionIndex(0)})->state(), LogState::dormant);
   replicas.stop();
   finish_jobs();

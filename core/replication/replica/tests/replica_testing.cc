@@ -63,15 +63,12 @@ bool ReplicaWorld::start() {
     return false;
   }
   open_ = std::move(*opened);
-  std::vector<ReplicaManager::Directory> owned;
-  for (const OpenDirectory& directory : open_.directories)
-    owned.push_back({.logs = directory.logs.get(), .id = directory.id});
   replicas_ = std::make_unique<ReplicaManager>(
       ReplicaManager::Options{.self = options_.id,
                               .node = &node,
                               .replication_window_size = options_.replication_window_size,
                               .turn_work_max = options_.turn_work_max},
-      std::move(owned), jobs, entropy_, lines, now);
+      open_.directories, jobs, entropy_, lines, now);
   noticed.clear();
   replicas_->tick(now, wall);
   // The first delta holds everything that the metadata log has.
