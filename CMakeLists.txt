@@ -14,136 +14,160 @@ include(.cmake/packages.cmake)
 include(.cmake/llhttp.cmake)
 include(.cmake/modules.cmake)
 
-set(OTTLA_INNER_MODULES core/sim/world core/sim/lab)  # these lie inside another module's folder
+# These modules lie inside the folder of another module.
+set(OTTLA_INNER_MODULES core/broker/runtime core/broker/peers core/broker/connection core/broker/health
+                        core/broker/audit core/sim/world core/sim/lab)
 
-# Foundations
+# Foundation
 ottla_module(core/foundation/base)
 ottla_module(core/foundation/model USES core/foundation/base)
 ottla_module(core/foundation/json
-  USES core/foundation/base core/foundation/model
+  USES core/foundation/{base,model}
   LINKS nlohmann_json::nlohmann_json)
 ottla_module(core/foundation/http USES core/foundation/base)
 ottla_module(core/foundation/io USES core/foundation/base)
-ottla_module(core/foundation/os USES core/foundation/base core/foundation/io)
+ottla_module(core/foundation/os USES core/foundation/{base,io})
+
+# Kafka's protocol
+ottla_module(core/protocol/wire USES core/foundation/{base,model})
 ottla_module(core/protocol/record
-  USES core/foundation/base core/foundation/model
+  USES core/foundation/{base,model}
   LINKS ottla_gzip snappy lz4 zstd)
-ottla_module(core/protocol/wire USES core/foundation/base core/foundation/model)
-ottla_module(core/protocol/assignor USES core/foundation/base core/foundation/model)
-ottla_module(core/replication/balance USES core/foundation/base)
+ottla_module(core/protocol/assignor USES core/foundation/{base,model})
 
 # Storage
 ottla_module(core/storage/log
-  USES core/foundation/base core/foundation/model core/foundation/io core/protocol/record
-  TEST_USES core/sim core/foundation/os core/storage/cleanup)
+  USES core/foundation/{base,model,io} core/protocol/record
+  TEST_USES core/foundation/os core/storage/cleanup core/sim)
 ottla_module(core/storage/cleanup
-  USES core/foundation/base core/foundation/model core/foundation/io core/protocol/record core/storage/log
-  TEST_USES core/sim core/foundation/os)
-ottla_module(core/replication/state_machine
-  USES core/foundation/base core/foundation/model core/protocol/record core/foundation/io core/storage/log
-  TEST_USES core/sim core/replication/controller)
+  USES core/foundation/{base,model,io} core/protocol/record core/storage/log
+  TEST_USES core/foundation/os core/sim)
 
-# The broker's state machines, the client and the broker
-ottla_module(core/metadata USES core/foundation/base core/foundation/model core/protocol/record core/protocol/wire)
-ottla_module(core/access USES core/foundation/base core/foundation/model core/protocol/wire core/metadata)
-ottla_module(core/coordinators/share USES core/foundation/base core/foundation/model core/protocol/record core/storage/log)
-ottla_module(core/coordinators/group
-  USES core/foundation/base core/foundation/model core/protocol/record core/protocol/wire core/protocol/assignor core/foundation/io core/storage/log core/replication/state_machine
-       core/metadata core/coordinators/share
-  TEST_USES core/sim core/replication/controller)
-ottla_module(core/coordinators/transaction
-  USES core/foundation/base core/foundation/model core/protocol/record core/protocol/wire core/foundation/io core/storage/log core/replication/state_machine core/metadata
-  TEST_USES core/sim core/replication/controller)
-ottla_module(core/coordinators/registry
-  USES core/foundation/base core/foundation/model core/foundation/json core/foundation/http core/replication/state_machine)
-ottla_module(core/replication/replica
-  USES core/foundation/base core/foundation/model core/protocol/record core/foundation/io core/storage/log core/storage/cleanup core/metadata
-  TEST_USES core/sim core/foundation/os core/replication/controller)
-ottla_module(core/replication/controller
-  USES core/foundation/base core/replication/balance core/foundation/model core/protocol/record core/protocol/wire core/storage/log core/foundation/io core/replication/state_machine
-       core/metadata core/access core/replication/replica
-  TEST_USES core/sim)
+# Metadata and access control
+ottla_module(core/metadata USES core/foundation/{base,model} core/protocol/{wire,record})
+ottla_module(core/access USES core/foundation/{base,model} core/protocol/wire core/metadata)
+
+# Replication
 ottla_module(core/replication/raft
-  USES core/foundation/base core/foundation/model core/protocol/record core/protocol/wire core/foundation/io core/storage/log
+  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log
   TEST_USES core/sim)
+ottla_module(core/replication/replica
+  USES core/foundation/{base,model,io} core/protocol/record core/storage/{log,cleanup} core/metadata
+  TEST_USES core/foundation/os core/replication/controller core/sim)
+ottla_module(core/replication/state_machine
+  USES core/foundation/{base,model,io} core/protocol/record core/storage/log
+  TEST_USES core/replication/controller core/sim)
+ottla_module(core/replication/balance USES core/foundation/base)
+ottla_module(core/replication/controller
+  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata core/access
+       core/replication/{replica,state_machine,balance}
+  TEST_USES core/sim)
+
+# Coordinators
+ottla_module(core/coordinators/share USES core/foundation/{base,model} core/protocol/record core/storage/log)
+ottla_module(core/coordinators/group
+  USES core/foundation/{base,model,io} core/protocol/{wire,record,assignor} core/storage/log core/metadata
+       core/replication/state_machine core/coordinators/share
+  TEST_USES core/replication/controller core/sim)
+ottla_module(core/coordinators/transaction
+  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata
+       core/replication/state_machine
+  TEST_USES core/replication/controller core/sim)
+ottla_module(core/coordinators/registry USES core/foundation/{base,model,json,http} core/replication/state_machine)
+
+# The client and the broker
 ottla_module(core/client
-  USES core/foundation/base core/foundation/model core/protocol/wire core/protocol/record core/protocol/assignor core/access core/metadata)
+  USES core/foundation/{base,model} core/protocol/{wire,record,assignor} core/metadata core/access)
+ottla_module(core/broker/runtime
+  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata
+       core/replication/{replica,controller})
+ottla_module(core/broker/peers
+  USES core/foundation/{base,model} core/protocol/wire core/metadata core/replication/{raft,replica,controller}
+       core/coordinators/{share,transaction} core/broker/runtime)
+ottla_module(core/broker/connection
+  USES core/foundation/{base,model,io} core/protocol/wire core/metadata core/access core/broker/runtime)
+ottla_module(core/broker/health
+  USES core/foundation/{base,model} core/metadata core/replication/{raft,replica,controller}
+       core/broker/{runtime,peers})
+ottla_module(core/broker/audit
+  USES core/foundation/{base,model,json,http} core/protocol/record core/access core/broker/runtime)
 ottla_module(core/broker
-  USES core/foundation/base core/foundation/model core/foundation/json core/foundation/http core/coordinators/registry core/foundation/io core/protocol/record core/protocol/wire
-       core/protocol/assignor core/storage/log core/replication/state_machine core/metadata core/access core/coordinators/share core/coordinators/group
-       core/coordinators/transaction core/replication/raft core/replication/controller core/replication/replica
-  TEST_USES core/sim core/foundation/os)
+  USES core/foundation/{base,model,json,http,io} core/protocol/{wire,record,assignor} core/storage/log core/metadata
+       core/access core/replication/{raft,replica,state_machine,controller}
+       core/coordinators/{share,group,transaction,registry} core/broker/{runtime,peers,connection,health,audit}
+  TEST_USES core/foundation/os core/sim)
 
 # The simulator
-ottla_module(core/sim
-  USES core/foundation/base core/foundation/model core/foundation/io core/protocol/record core/protocol/wire core/protocol/assignor)
+ottla_module(core/sim USES core/foundation/{base,model,io} core/protocol/{wire,record,assignor})
 ottla_module(core/sim/world
-  USES core/foundation/base core/replication/balance core/foundation/model core/foundation/io core/protocol/record core/protocol/wire core/protocol/assignor core/storage/log
-       core/replication/state_machine core/metadata core/coordinators/share core/coordinators/group core/coordinators/transaction core/replication/raft
-       core/replication/controller core/replication/replica core/client core/foundation/json core/foundation/http core/coordinators/registry core/broker
+  USES core/foundation/{base,model,json,http,io} core/protocol/{wire,record,assignor} core/storage/log core/metadata
+       core/replication/{raft,replica,state_machine,balance,controller}
+       core/coordinators/{share,group,transaction,registry} core/client core/broker/{runtime,peers} core/broker
        core/sim)
 ottla_module(core/sim/lab
-  USES core/foundation/base core/foundation/model core/foundation/io core/protocol/record core/protocol/wire core/storage/log core/metadata core/coordinators/group
-       core/coordinators/transaction core/replication/replica core/client core/broker core/sim core/sim/world)
+  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata
+       core/replication/replica core/coordinators/{group,transaction} core/client core/broker core/sim core/sim/world)
 
-# Sockets, threads and third-party formats
+# Sockets, threads and schema formats
 ottla_module(cluster/transport/net
-  USES core/foundation/base core/foundation/model core/foundation/io core/foundation/os core/client core/broker
+  USES core/foundation/{base,model,io,os} core/client core/broker/{runtime,peers} core/broker
   LINKS ottla_capnp ottla_ssl)
 ottla_module(cluster/transport/http
-  USES core/foundation/base core/foundation/model core/foundation/os core/foundation/json core/foundation/http core/client core/broker cluster/transport/net
+  USES core/foundation/{base,model,json,http,os} core/client core/broker cluster/transport/net
   LINKS ottla_llhttp)
-ottla_module(cluster/schema
-  USES core/foundation/base core/foundation/model core/foundation/json core/coordinators/registry
-  LINKS ottla_protobuf ottla_re2)
 ottla_module(cluster/transport/rpc
-  USES core/foundation/base core/foundation/model core/foundation/http core/foundation/io core/foundation/os core/metadata core/broker cluster/transport/net
+  USES core/foundation/{base,model,http,io,os} core/metadata core/broker/{peers,connection} core/broker
+       cluster/transport/net
   LINKS ottla_capnp)
+ottla_module(cluster/schema
+  USES core/foundation/{base,model,json} core/coordinators/registry
+  LINKS ottla_protobuf ottla_re2)
 
 # Clients
 ottla_module(cluster/clients/admin
-  USES core/foundation/base core/replication/balance core/foundation/model core/foundation/os core/protocol/wire core/access core/client core/foundation/json
+  USES core/foundation/{base,model,json,os} core/protocol/wire core/access core/replication/balance core/client
        cluster/transport/net
   TEST_USES core/storage/log core/metadata core/broker core/sim core/sim/world)
 ottla_module(cluster/clients/records
-  USES core/foundation/base core/foundation/model core/foundation/os core/protocol/record core/protocol/wire core/client core/foundation/json core/foundation/http
-       core/coordinators/registry cluster/transport/net cluster/clients/admin cluster/transport/http cluster/schema
+  USES core/foundation/{base,model,json,http,os} core/protocol/{wire,record} core/coordinators/registry core/client
+       cluster/transport/{net,http} cluster/schema cluster/clients/admin
   LINKS nlohmann_json::nlohmann_json
-  TEST_USES core/broker cluster/server/node cluster/server/embedded)
+  TEST_USES core/broker cluster/server/{node,embedded})
 ottla_module(cluster/clients/mirror
-  USES core/foundation/base core/foundation/model core/foundation/io core/foundation/os core/protocol/record core/protocol/wire core/access core/metadata
-       core/client core/foundation/json core/coordinators/registry core/foundation/http cluster/transport/net cluster/transport/http cluster/clients/admin
+  USES core/foundation/{base,model,json,http,io,os} core/protocol/{wire,record} core/metadata core/access
+       core/coordinators/registry core/client cluster/transport/{net,http} cluster/clients/admin
   TEST_USES core/storage/log core/replication/replica core/broker core/sim core/sim/world)
-ottla_module(cluster/server/console
-  USES core/foundation/base core/foundation/model core/foundation/os core/protocol/record core/protocol/wire core/access core/client core/foundation/json
-       core/foundation/http core/coordinators/registry cluster/transport/net cluster/transport/http cluster/schema cluster/clients/admin cluster/clients/records
-  LINKS ottla_re2)
 
-# The node, the program and the C library
+# The server
+ottla_module(cluster/server/console
+  USES core/foundation/{base,model,json,http,os} core/protocol/{wire,record} core/access core/coordinators/registry
+       core/client cluster/transport/{net,http} cluster/schema cluster/clients/{admin,records}
+  LINKS ottla_re2)
 ottla_module(cluster/server/node
-  USES core/foundation/base core/foundation/model core/foundation/http core/coordinators/registry cluster/transport/http cluster/schema core/foundation/io core/foundation/os
-       core/metadata core/access core/broker cluster/transport/net cluster/transport/rpc core/client cluster/server/console
-       core/foundation/json
+  USES core/foundation/{base,model,json,http,io,os} core/metadata core/access core/coordinators/registry core/client
+       core/broker/{runtime,audit} core/broker cluster/transport/{net,http,rpc} cluster/schema cluster/server/console
   LINKS spdlog::spdlog nlohmann_json::nlohmann_json ottla_re2
   TEST_USES core/protocol/wire core/sim core/sim/world cluster/server/faults)
 ottla_module(cluster/server/faults
-  USES core/foundation/base core/foundation/model core/foundation/json core/foundation/http core/coordinators/registry core/foundation/os core/protocol/wire core/metadata
-       core/replication/replica core/client core/broker cluster/transport/net cluster/clients/admin cluster/server/console cluster/server/node
+  USES core/foundation/{base,model,json,http,os} core/protocol/wire core/metadata core/replication/replica
+       core/coordinators/registry core/client core/broker/connection core/broker cluster/transport/net
+       cluster/clients/admin cluster/server/{console,node}
   TEST_USES cluster/transport/http cluster/server/embedded)
 ottla_module(cluster/server/embedded
-  USES core/foundation/base core/foundation/model core/foundation/io core/foundation/os core/broker core/foundation/json cluster/transport/net cluster/clients/admin
-       cluster/server/console cluster/server/node cluster/server/faults
+  USES core/foundation/{base,model,json,io,os} core/broker cluster/transport/net cluster/clients/admin
+       cluster/server/{console,node,faults}
   TEST_USES core/client)
+
+# The program and the C library
 ottla_module(cluster/cli
-  USES core/foundation/base core/foundation/model core/foundation/io core/foundation/os core/protocol/record core/protocol/wire core/access core/storage/log core/client
-       core/foundation/json core/foundation/http core/coordinators/registry core/broker cluster/transport/net cluster/transport/http cluster/schema
-       cluster/clients/admin cluster/clients/records cluster/clients/mirror cluster/server/console cluster/server/node cluster/server/faults
-       cluster/server/embedded
+  USES core/foundation/{base,model,json,http,io,os} core/protocol/{wire,record} core/storage/log core/access
+       core/coordinators/registry core/client core/broker/runtime core/broker cluster/transport/{net,http}
+       cluster/schema cluster/clients/{admin,records,mirror} cluster/server/{console,node,faults,embedded}
   LINKS nlohmann_json::nlohmann_json CLI11::CLI11
   PROGRAM ottla)
 ottla_module(capi
-  USES core/foundation/base core/foundation/model core/client core/protocol/record core/foundation/os core/foundation/json core/foundation/http core/coordinators/registry
-       core/sim/lab cluster/schema cluster/clients/admin cluster/clients/records cluster/server/console cluster/server/embedded
+  USES core/foundation/{base,model,json,http,os} core/protocol/record core/coordinators/registry core/client
+       core/sim/lab cluster/schema cluster/clients/{admin,records} cluster/server/{console,embedded}
   LINKS ottla_headers)
 
 include(.cmake/embed.cmake)

@@ -176,7 +176,6 @@ LINUX_WORDS_IN = (
 )
 # Handlers reach what a client names only through RequestAuthorizer, whose lookups require a permission.
 HANDLERS = ("core/broker/api/", "core/broker/fetch/fetch_read.", "core/broker/share/share_operation.")
-HANDLERS_EXEMPT = {"core/broker/api/internal_topics.cc": "it finds the coordinators' own topics only"}
 LOOK_UP = re.compile(
     r"(?:\.|->)\s*(?:find_topic|for_each_topic)\s*\(|\bimage_?(?:\(\))?\s*(?:\.|->)\s*topic\s*\(|\b(?:groups|transactions)\s*->\s*find\s*\("
 )
@@ -431,7 +430,7 @@ def check_words(layers):
 
 def check_look_ups(layers):
     for _, path, file in layers.sources():
-        if not path.startswith(HANDLERS) or path in HANDLERS_EXEMPT:
+        if not path.startswith(HANDLERS):
             continue
         code = without_comments_and_strings(file.read_text(encoding="utf-8"))
         lines = code.splitlines()

@@ -8,6 +8,7 @@
 #include "core/broker/auth/certificate_principal.h"
 #include "core/broker/auth/http_authenticator.h"
 #include "core/broker/broker_parts.h"
+#include "core/broker/confirmation_wait.h"
 #include "core/broker/connection/password_verifier.h"
 #include "core/broker/coordinators/markers.h"
 #include "core/broker/coordinators/transaction_router.h"
@@ -23,9 +24,12 @@
 #include "core/broker/mirror/mirror_reports.h"
 #include "core/broker/monitoring/activity.h"
 #include "core/broker/monitoring/metrics_page.h"
+#include "core/broker/partition_access.h"
+#include "core/broker/peers/log_bounds_router.h"
 #include "core/broker/peers/node_liveness.h"
 #include "core/broker/power_cut.h"
 #include "core/broker/produce/append_queue.h"
+#include "core/broker/produce/schema_lookup.h"
 #include "core/broker/registry/registry_access.h"
 #include "core/broker/registry/schema_registry.h"
 #include "core/broker/runtime/limit_monitor.h"
@@ -102,6 +106,7 @@ Connections::Options connection_options(const SettingValues& node, MemoryBudget 
 Broker::Parts::Parts(const BrokerOptions& given, BrokerId id, Instant at, Timestamp date)
     : Services(id, *given.settings, *given.sink, *given.entropy),
       options(given),
+      http_authenticator(*this, *password_checks, *audit),
       connections(connection_options(*given.settings, given.memory), *this, *sink, metrics.get(), &budget) {
   options.sink = sink;
   budget = TurnBudget(options.turn_work_max);
@@ -125,7 +130,7 @@ Broker::Parts::~Parts() {
   connections.close_all("the broker is destroyed");
   append_queue.reset();
   shares.reset();
-  parking.reset();
+  purgatory.reset();
   peer_requests->drop_pending();
   schema_registry.reset();
   transactions.reset();
@@ -185,8 +190,27 @@ Result<std::unique_ptr<Broker>, StartError> Broker::start(const BrokerOptions& o
 void Broker::Parts::open(OpenDirectories opened) {
   directories = std::make_unique<OpenDirectories>(std::move(opened));
   make_replicas();
+  directory_health = std::make_unique<DirectoryHealth>(*this, *directories, *replicas, *jobs, options.ephemeral);
+  make_controller();
+  purgatory->set_controller(*route);
+  alter_partition = std::make_unique<AlterPartitionManager>(self, *replicas, *route);
+  partitions = std::make_unique<PartitionLookup>(*this, *replicas);
+  confirmations = std::make_unique<LeadershipConfirmations>(*this, replicas.get(), *purgatory);
+  internal_appends = std::make_unique<InternalAppends>(*this, *partitions, *replicas, *topics, *purgatory);
+  log_bounds = std::make_unique<LogBoundsRouter>(*this, *peer_requests, *replicas);
+  append_queue = AppendQueue::make(*this);
+  fetch_sessions = std::make_unique<FetchSessions>(
+      static_cast<size_t>(settings->get(settings::kMaxIncrementalFetchSessionCacheSlots)), *purgatory, *options.entropy,
+      *sink, memory.of(MemoryShare::sessions) / 2);
+  make_coordinators();
+  make_registration();
+  cluster_id = directories->cluster_id;
+  sasl_secret = options.sasl_secret.empty() ? Uuid::random(*options.entropy).text() : options.sasl_secret;
+  image = controller->image();
+}
+
+void Broker::Parts::make_controller() {
   const SettingValues& node = *options.settings;
-  directory_health = std::make_unique<DirectoryHealth>(*this, options.ephemeral);
   OpenDirectory& first = directories->directories.front();
   const bool is_new_voter = !directories->voter.is_zero();  // it has lost a metadata log, so it bootstraps no cluster
   std::string names;
@@ -237,20 +261,14 @@ void Broker::Parts::open(OpenDirectories opened) {
                                                                        .peers = peer_requests.get(),
                                                                        .sink = sink},
                                              now);
-  if (options.voters.has_value()) transaction_router = std::make_unique<TransactionRouter>(*this);
-  alter_partition = std::make_unique<AlterPartitionManager>(self, *replicas, *route);
-  parking = std::make_unique<Purgatory>(route.get(), &budget);
-  append_queue = AppendQueue::make(*this);
-  shares = std::make_unique<ShareManager>(*this, options.turn_work_max);
-  fetch_sessions =
-      std::make_unique<FetchSessions>(static_cast<size_t>(node.get(settings::kMaxIncrementalFetchSessionCacheSlots)),
-                                      *parking, *options.entropy, *sink, memory.of(MemoryShare::sessions) / 2);
+}
 
+void Broker::Parts::make_coordinators() {
   groups = std::make_unique<GroupCoordinators>(
       GroupCoordinators::Options{.self = self,
                                  .node = options.settings,
                                  .replicas = replicas.get(),
-                                 .parking = parking.get(),
+                                 .purgatory = purgatory.get(),
                                  .entropy = options.entropy,
                                  .sink = options.sink,
                                  .turn_work_max = options.turn_work_max,
@@ -258,32 +276,49 @@ void Broker::Parts::open(OpenDirectories opened) {
                                  .memory_size_max = memory.of(MemoryShare::coordinators),
                                  .request_budget = &budget},
       now, wall);
+  markers = std::make_unique<Markers>(*this, *partitions, *internal_appends, *groups);
+  if (options.voters.has_value())
+    transaction_router = std::make_unique<TransactionRouter>(*this, *peer_requests, markers.get());
   MarkerChannel* marker_channel = markers.get();
   if (transaction_router != nullptr) marker_channel = transaction_router.get();
   transactions =
       std::make_unique<TransactionCoordinators>(TransactionCoordinators::Options{.self = self,
                                                                                  .node = options.settings,
-                                                                                 .services = this,
+                                                                                 .producer_ids = producer_ids.get(),
                                                                                  .replicas = replicas.get(),
-                                                                                 .parking = parking.get(),
+                                                                                 .purgatory = purgatory.get(),
                                                                                  .markers = marker_channel,
                                                                                  .sink = options.sink,
                                                                                  .turn_work_max = options.turn_work_max,
                                                                                  .time_advances = options.time_advances,
                                                                                  .memory = &groups->memory()},
                                                 now, wall);
-  if (options.schema_parser != nullptr)
-    schema_registry = std::make_unique<SchemaRegistry>(*this, *options.schema_parser, options.turn_work_max);
-  group_lag = std::make_unique<GroupLagMonitor>(*this, node.find(settings::kMetricsListener).has_value(),
-                                                options.turn_work_max);
-  if (options.time_advances != nullptr) time_catch_up = std::make_unique<TimeCatchUp>(*this, *options.time_advances);
-  make_registration(incarnation);
-  cluster_id = directories->cluster_id;
-  sasl_secret = options.sasl_secret.empty() ? Uuid::random(*options.entropy).text() : options.sasl_secret;
-  image = controller->image();
+  transaction_checks =
+      std::make_unique<TransactionChecks>(*this, *transactions, *confirmations, *purgatory, transaction_router.get());
+
+  share_requests =
+      std::make_unique<ShareRequests>(*this, *groups, *replicas, *internal_appends, *topics, *validator, *metrics);
+  share_router = std::make_unique<ShareRouter>(*this, *peer_requests, share_requests.get());
+  audit->set_writer(std::bind_front(&ShareRouter::write_dead_letters, share_router.get()));
+  shares = std::make_unique<ShareManager>(
+      ShareDependencies{*this, *partitions, *topics, *cold_reads, *jobs, *purgatory, *share_router, *metrics},
+      options.turn_work_max);
+
+  if (options.schema_parser != nullptr) {
+    schema_registry =
+        std::make_unique<SchemaRegistry>(access(), http_authenticator, *peer_requests, *replicas, *purgatory, *jobs,
+                                         *options.schema_parser, options.turn_work_max);
+  }
+  schema_lookup = std::make_unique<SchemaLookup>(*this, schema_registry.get());
+  group_lag = std::make_unique<GroupLagMonitor>(
+      *this, *groups, *log_bounds, settings->find(settings::kMetricsListener).has_value(), options.turn_work_max);
+  if (options.time_advances != nullptr) {
+    time_catch_up = std::make_unique<TimeCatchUp>(*this, *replicas, *groups, *transactions, *rejected_batches,
+                                                  *options.time_advances);
+  }
 }
 
-void Broker::Parts::make_registration(const Incarnation& incarnation) {
+void Broker::Parts::make_registration() {
   const SettingValues& node = *options.settings;
   RegisterBroker broker;
   broker.id = self;
@@ -308,7 +343,7 @@ void Broker::Parts::make_registration(const Incarnation& incarnation) {
       std::move(broker),
       Registration::Times{.heartbeat_interval = milliseconds(node, settings::kBrokerHeartbeatIntervalMs),
                           .registration_timeout = milliseconds(node, settings::kInitialBrokerRegistrationTimeoutMs)},
-      *route, *options.sink, *clock);
+      *route, *options.sink, std::bind_front(&ClockCheck::on_comparison, clock.get()));
 }
 
 // After a clean stop everything is on the disk, and after a kill the system has it, as long as the machine runs. A loss
@@ -353,7 +388,7 @@ void Broker::tick(Instant now, Timestamp wall) {
   p.clock->tick(now, wall);
   const Timestamp own_wall = std::exchange(wall, p.clock->corrected_wall());
   p.wall = wall;
-  p.limit_monitor->tick(now);
+  p.limit_monitor.tick(now);
   p.foreign_nodes->tick();
   p.budget.renew();
   p.connections.tick(now);
@@ -377,10 +412,10 @@ void Broker::tick(Instant now, Timestamp wall) {
   }
   // Three kinds of requests get a budget each, so that none can starve another: those that earlier turns left undone,
   // those whose deadline has come, and those that begin or are woken in the rest of this turn.
-  p.parking->wake_deferred();
+  p.purgatory->wake_deferred();
   p.request_work = p.budget.spent();
   p.budget.renew();
-  p.parking->tick(now);
+  p.purgatory->tick(now);
   p.request_work += p.budget.spent();
   p.budget.renew();
   p.connections.admit_waiting();
@@ -400,12 +435,7 @@ NodeHealth Broker::Parts::check_health() {
           .critical_directories = directory_health->critical_directories()};
 }
 
-void Broker::set_disks_full(bool are_full) {
-  Parts& p = *parts_;
-  if (std::exchange(p.are_disks_set_full, are_full) == are_full) return;
-  p.directory_health->report(*p.registration);
-  p.registration->hurry();
-}
+void Broker::set_disks_full(bool are_full) { parts_->directory_health->set_full(are_full, *parts_->registration); }
 
 std::vector<UnsyncedTails> Broker::unsynced_tails() const {
   std::vector<UnsyncedTails> all;
@@ -472,7 +502,7 @@ void Broker::completed(JobId id, JobResult result) {
   if (p.controller->completed(id, *result)) return;
   if (p.directory_health->completed(id, *result)) return;
   p.cold_reads->ended(id);
-  p.parking->job_ended(id, *result);
+  p.purgatory->job_ended(id, *result);
   if (!p.quorum->completed(id, *result)) p.replicas->completed(id, std::move(result));
 }
 
@@ -497,7 +527,7 @@ void Broker::peer_opened(BrokerId peer, const Incarnation& incarnation) {
   const Incarnation known = p.last_known(peer);
   if (known != incarnation && !known.is_zero()) p.on_peer_process_exited(peer, known);
   p.peers[peer] = incarnation;
-  p.parking->on_log_advanced(kMetadataChangeKey);
+  p.purgatory->on_log_advanced(kMetadataChangeKey);
 }
 
 void Broker::peer_closed(BrokerId peer, PeerCloseReason loss) {
@@ -514,7 +544,7 @@ void Broker::peer_closed(BrokerId peer, PeerCloseReason loss) {
 Uuid Broker::founding() const { return parts_->directories->founding; }
 
 void Broker::on_foreign_node(BrokerId node, std::string_view address, bool is_caller) {
-  parts_->foreign_nodes->add(node, address, is_caller);
+  parts_->foreign_nodes->add(node, address, is_caller, parts_->directories->formatted);
 }
 
 Offset Broker::recovery() const { return parts_->directories->recovery; }
@@ -623,7 +653,7 @@ void Broker::take_effects(Effects& effects) {
   // This comes after all appends of the turn, so that one round syncs them all.
   p.replicas->sync();
   p.connections.collect(effects);
-  if (p.connections.take_abandoned()) p.parking->sweep_soon();
+  if (p.connections.take_abandoned()) p.purgatory->sweep_soon();
   for (const ConnectionId closed : effects.close) p.shares->sessions().connection_closed(closed);
   p.woken |= p.connections.has_work();
   p.collect_messages(effects.messages);
@@ -649,7 +679,7 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
   fetch_size_max = options.settings->get(settings::kFetchMaxBytes);
   const bool acls_changed = first || delta.acls_changed() || delta.features_changed();
   if (acls_changed && Authorizer::is_enabled(*image, *options.settings)) {
-    authorizer = std::make_unique<Authorizer>(*image, *options.settings);
+    authorizer = std::make_shared<Authorizer>(*image, *options.settings);
   }
   node_liveness->apply(delta, now);
   metadata_cache->apply(delta);
@@ -678,8 +708,8 @@ void Broker::Parts::take_committed(const MetadataDelta& delta) {
     if (change.after == nullptr) metrics->forget(change.before->name);
   }
   if (adds_partitions(delta)) fetch_sessions->partitions_added();
-  parking->image_reached(image->end());
-  parking->on_log_advanced(kMetadataChangeKey);
+  purgatory->image_reached(image->end());
+  purgatory->on_log_advanced(kMetadataChangeKey);
 }
 
 void Broker::Parts::on_first_image() {
@@ -705,7 +735,7 @@ bool Broker::Parts::dispatch_controller_replies() {
   const std::span<const ControllerReply> replies = route->take_responses();
   for (const ControllerReply& reply : replies) {
     if (registration->on_response(reply) || alter_partition->on_response(reply)) continue;
-    parking->on_response(reply, image->end());
+    purgatory->on_response(reply, image->end());
   }
   return !replies.empty();
 }
@@ -715,7 +745,7 @@ bool Broker::Parts::take_change_events() {
   for (const ReplicaNotice& notice : notices) {
     fetch_sessions->on_log_advanced(notice.number);
     shares->on_log_advanced(notice.number);
-    parking->on_log_advanced(notice.number);
+    purgatory->on_log_advanced(notice.number);
   }
   return !notices.empty();
 }
@@ -729,9 +759,9 @@ void Broker::stop(Duration drain, Stop what) {
   p.drain = drain;
   p.drain_until = p.now + drain;
   p.cluster_keeps_running = what == Stop::one_node;
-  const bool hands_over = p.cluster_keeps_running && p.settings->get(settings::kControlledShutdownEnable);
-  hands_over ? p.registration->begin_controlled_shutdown() : p.registration->skip_controlled_shutdown();
-  if (!hands_over || p.is_last()) p.connections.set_running(false);
+  const bool is_controlled = p.cluster_keeps_running && p.settings->get(settings::kControlledShutdownEnable);
+  is_controlled ? p.registration->begin_controlled_shutdown() : p.registration->skip_controlled_shutdown();
+  if (!is_controlled || p.is_last()) p.connections.set_running(false);
   p.woken = true;
 }
 
@@ -743,7 +773,7 @@ void Broker::Parts::continue_shutdown() {
     stage = Stage::draining;
     drain_until = now + std::min(drain, kClientDrainMax);
     connections.set_running(false);
-    parking->complete_read_only();
+    purgatory->complete_read_only();
     groups->stop_waiting();
   }
   if (stage == Stage::draining) {
@@ -753,7 +783,7 @@ void Broker::Parts::continue_shutdown() {
     groups->stop();
     transactions->stop();
     if (schema_registry != nullptr) schema_registry->stop();
-    parking->stop();
+    purgatory->stop();
     connections.close_all("the broker stops");
     audit->stop();
     replicas->stop();
@@ -803,7 +833,7 @@ Instant Broker::next_deadline() const {
   if (p.stage == Parts::Stage::stopped) return Instant::never();
   if (p.woken) return p.now;
   Instant next =
-      std::min({p.connections.next_deadline(), p.parking->next_deadline(), p.groups->next_deadline(),
+      std::min({p.connections.next_deadline(), p.purgatory->next_deadline(), p.groups->next_deadline(),
                 p.transactions->next_deadline(), p.quorum->next_deadline(), p.controller->next_deadline(),
                 p.quorum_requests->next_deadline(), p.route->next_deadline(), p.registration->next_deadline(),
                 p.replicas->next_deadline(), p.peer_requests->next_deadline(), p.shares->next_deadline()});
@@ -890,10 +920,10 @@ Readiness Broker::readiness() const {
   if (p.stage > Parts::Stage::ready || p.failure.has_value()) return Readiness::stopping;
   if (p.stage == Parts::Stage::starting) return Readiness::starting;
   if (p.isolation->is_isolated() || p.foreign_nodes->is_claimed()) return Readiness::isolated;
-  if (p.has_done_its_part) return Readiness::ready;
+  if (p.has_caught_up) return Readiness::ready;
   if (p.quorum->awaits_vote()) return Readiness::awaits_vote;
-  p.has_done_its_part = p.initial_catch_up.is_done(*p.image, p.self);
-  return p.has_done_its_part ? Readiness::ready : Readiness::catching_up;
+  p.has_caught_up = p.initial_catch_up.is_done(*p.image, p.self);
+  return p.has_caught_up ? Readiness::ready : Readiness::catching_up;
 }
 
 std::shared_ptr<void> Broker::authorize_scrape(const HttpRequest& request, ListenerId listener,
@@ -909,12 +939,12 @@ std::shared_ptr<void> Broker::authorize_scrape(const HttpRequest& request, Liste
     if (outcome.what == Outcome::What::overloaded)
       return done(plain_error(503, "the credentials cannot be checked now"));
     if (outcome.what == Outcome::What::refused)
-      return done(
-          p.http_authenticator->refusal(listener, [](const std::string& why) { return plain_error(401, why); }));
-    if (RegistryPermissions(p, outcome.principal, host).on_cluster(AclOperation::describe)) return done(std::nullopt);
+      return done(p.http_authenticator.refusal(listener, [](const std::string& why) { return plain_error(401, why); }));
+    if (RegistryPermissions(p.access(), outcome.principal, host).on_cluster(AclOperation::describe))
+      return done(std::nullopt);
     done(plain_error(403, "the metrics need the permission to describe the cluster"));
   };
-  return p.http_authenticator->authenticate(request, listener, address, authorize);
+  return p.http_authenticator.authenticate(request, listener, address, authorize);
 }
 
 void Broker::audit(const AuditEntry& entry) { parts_->audit->add(entry); }
@@ -929,10 +959,10 @@ void Broker::write_metrics(std::string& page) const {
   write_replication_metrics(page, *parts_, parts_->quorum->leading().has_value());
   write_storage_metrics(page, *parts_, parts_->controller->balancer(), recovery());
   write_health_metrics(page, *parts_);
-  write_mirror_metrics(page, *parts_);
+  write_mirror_metrics(page, *parts_, *parts_->mirror_reports, *parts_->replicas);
   write_coordinator_metrics(page, *parts_, parts_->group_lag->result());
   parts_->shares->write_metrics(page);
-  write_load_metrics(page, *parts_->jobs, *parts_->limit_monitor);
+  write_load_metrics(page, *parts_->jobs, parts_->limit_monitor);
   write_memory_metrics(page, *parts_, parts_->connections);
   write_quota_metrics(page, parts_->connections);
   parts_->audit->write_metrics(page);

@@ -20,6 +20,7 @@
 #include "core/access/credentials.h"
 #include "core/broker/effects.h"
 #include "core/broker/monitoring/readiness.h"
+#include "core/broker/runtime/listener.h"
 #include "core/broker/start_error.h"
 #include "core/foundation/base/entropy.h"
 #include "core/foundation/base/log_sink.h"
@@ -43,19 +44,6 @@ class SchemaParser;
 class TimeAdvances;
 class TimeCatchUp;
 struct Services;
-class TokenValidator;
-
-struct BrokerListener {
-  std::string name;
-  std::string advertised_host;  // clients get this address in metadata
-  uint16_t advertised_port = 0;
-  bool is_controller_listener = false;             // Kafka's tools reach the controller here (--bootstrap-controller)
-  std::vector<std::string> mechanisms{};           // the enabled SASL mechanisms; none: no authentication
-  std::shared_ptr<const TokenValidator> tokens{};  // for OAUTHBEARER
-  std::optional<Duration> session_max{};           // connections.max.reauth.ms
-  // ssl.principal.mapping.rules: the user of a certificate's subject, or nothing if no rule matches. Null: the subject.
-  std::function<std::optional<std::string>(const std::string& subject)> map_subject{};
-};
 
 // The cluster and the node that a node's data directories belong to.
 struct DirectoryOwner {

@@ -9,17 +9,22 @@
 #include <vector>
 
 #include "core/broker/api/served.h"
+#include "core/broker/auth/http_authenticator.h"
 #include "core/broker/broker.h"
 #include "core/broker/connection/connections.h"
 #include "core/broker/connection/request_interceptor.h"
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
+#include "core/broker/coordinators/transaction_router.h"
 #include "core/broker/monitoring/group_lag.h"
 #include "core/broker/peers/alter_partition_manager.h"
 #include "core/broker/peers/controller_router.h"
 #include "core/broker/peers/quorum_requests.h"
 #include "core/broker/peers/registration.h"
+#include "core/broker/registry/registry_access.h"
 #include "core/broker/services.h"
+#include "core/broker/share/share_requests.h"
+#include "core/broker/share/share_router.h"
 #include "core/broker/time_catch_up.h"
 #include "core/replication/controller/controller_runtime.h"
 #include "core/replication/raft/quorum.h"
@@ -52,7 +57,10 @@ struct Broker::Parts final : RequestSink, Services {
 
   void open(OpenDirectories opened);
   void make_replicas();
-  void make_registration(const Incarnation& incarnation);
+  void make_controller();
+  void make_coordinators();
+  void make_registration();
+  [[nodiscard]] AccessContext access() const { return {*this, *denials, *audit}; }
   [[nodiscard]] ShutdownKind last_shutdown() const;
 
   NodeHealth check_health();
@@ -76,11 +84,16 @@ struct Broker::Parts final : RequestSink, Services {
   [[nodiscard]] bool drained() const;
 
   BrokerOptions options;
+  HttpAuthenticator http_authenticator;
   std::unique_ptr<Quorum> quorum;
   std::unique_ptr<ControllerRuntime> controller;
   std::unique_ptr<QuorumRequestHandler> quorum_requests;
   std::unique_ptr<ControllerRouter> route;
   std::unique_ptr<AlterPartitionManager> alter_partition;
+  std::unique_ptr<InternalAppends> internal_appends;
+  std::unique_ptr<TransactionRouter> transaction_router;  // null in a single-node cluster
+  std::unique_ptr<ShareRequests> share_requests;
+  std::unique_ptr<ShareRouter> share_router;
   Incarnation incarnation;
   std::map<BrokerId, Incarnation> peers;  // the last known incarnation of each node
   Connections connections;
@@ -89,7 +102,7 @@ struct Broker::Parts final : RequestSink, Services {
   std::unique_ptr<GroupLagMonitor> group_lag;
   std::unique_ptr<TimeCatchUp> time_catch_up;  // only in a test cluster
   InitialCatchUp initial_catch_up;
-  bool has_done_its_part = false;                         // see Readiness
+  bool has_caught_up = false;                             // since it started; see Readiness
   std::vector<ReplicationEnvelope> replication_messages;  // for other brokers; empty between two turns
   Stage stage = Stage::starting;
   bool has_served = false;             // it has been ready

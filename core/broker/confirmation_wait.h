@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "core/broker/runtime/parking.h"
-#include "core/broker/services.h"
+#include "core/broker/runtime/broker_state.h"
+#include "core/broker/runtime/purgatory.h"
 #include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
@@ -37,10 +37,11 @@ inline bool all_confirmed(std::span<const LeadershipStatus> outcomes) {
 
 // `Respond` is called once, with the outcome of each probe, in order: respond(std::span<const LeadershipStatus>).
 template <class Respond>
-class DelayedLeadershipCheck final : public Parked {
+class DelayedLeadershipCheck final : public DelayedOperation {
  public:
-  DelayedLeadershipCheck(Services& services, std::vector<LeadershipProbe> probes, bool is_read_only, Respond respond)
-      : services_(services), probes_(std::move(probes)), is_read_only_(is_read_only), respond_(std::move(respond)) {}
+  DelayedLeadershipCheck(ReplicaManager& replicas, std::vector<LeadershipProbe> probes, bool is_read_only,
+                         Respond respond)
+      : replicas_(replicas), probes_(std::move(probes)), is_read_only_(is_read_only), respond_(std::move(respond)) {}
 
   // Each of thousands of logs may wake the request. So it continues at the first probe without an outcome.
   bool wake(Wake why, LogNumber) override {
@@ -56,36 +57,69 @@ class DelayedLeadershipCheck final : public Parked {
 
  private:
   [[nodiscard]] LeadershipStatus outcome_of(const LeadershipProbe& probe) const {
-    const Replica* replica = services_.replicas->find(probe.log);
+    const Replica* replica = replicas_.find(probe.log);
     if (replica == nullptr || !replica->is_leader() || replica->leader_epoch() != probe.epoch)
       return LeadershipStatus::lost;
     return probe.is_confirmed(*replica) ? LeadershipStatus::confirmed : LeadershipStatus::unknown;
   }
 
-  Services& services_;
+  ReplicaManager& replicas_;
   const std::vector<LeadershipProbe> probes_;
   std::vector<LeadershipStatus> outcomes_;  // of the first probes
   const bool is_read_only_;
   Respond respond_;
 };
 
-// Responds at once if there are no probes. `is_read_only`: as Parked::is_read_only().
-template <class Respond>
-void respond_when_confirmed(Services& services, std::vector<LeadershipProbe> probes, Duration at_most,
-                            bool is_read_only, Respond respond) {
-  if (probes.empty()) return respond({});
-  std::vector<LogNumber> logs;
-  for (const LeadershipProbe& probe : probes) logs.push_back(probe.log);
-  std::sort(logs.begin(), logs.end());
-  logs.erase(std::unique(logs.begin(), logs.end()), logs.end());
-  // A request that took several turns has missed the confirmations of those turns.
-  const Replica* last = services.replicas->find(probes.back().log);
-  const bool may_be_known =
-      last == nullptr || last->leader_epoch() != probes.back().epoch || probes.back().is_confirmed(*last);
-  const ParkedId id = services.parking->park(
-      std::make_unique<DelayedLeadershipCheck<Respond>>(services, std::move(probes), is_read_only, std::move(respond)),
-      services.now + at_most, logs);
-  if (may_be_known) services.parking->wake_later(id);
-}
+inline bool is_non_retriable(ErrorCode error) { return error != ErrorCode::none && !is_retriable(error); }
+
+class LeadershipConfirmations {
+ public:
+  // All arguments must outlive this object.
+  LeadershipConfirmations(const BrokerState& broker, ReplicaManager* replicas, Purgatory& purgatory)
+      : broker_(broker), replicas_(replicas), purgatory_(purgatory) {}
+
+  // Responds at once if there are no probes. `is_read_only`: as DelayedOperation::is_read_only().
+  template <class Respond>
+  void respond_when_confirmed(std::vector<LeadershipProbe> probes, Duration at_most, bool is_read_only,
+                              Respond respond) {
+    if (probes.empty()) return respond({});
+    std::vector<LogNumber> logs;
+    for (const LeadershipProbe& probe : probes) logs.push_back(probe.log);
+    std::sort(logs.begin(), logs.end());
+    logs.erase(std::unique(logs.begin(), logs.end()), logs.end());
+    // A request that took several turns has missed the confirmations of those turns.
+    const Replica* last = replicas_->find(probes.back().log);
+    const bool may_be_known =
+        last == nullptr || last->leader_epoch() != probes.back().epoch || probes.back().is_confirmed(*last);
+    const DelayedId id = purgatory_.park(std::make_unique<DelayedLeadershipCheck<Respond>>(
+                                             *replicas_, std::move(probes), is_read_only, std::move(respond)),
+                                         broker_.now + at_most, logs);
+    if (may_be_known) purgatory_.wake_later(id);
+  }
+
+  // A coordinator that has been replaced without knowing it may refuse what its successor has allowed, and a producer
+  // treats such an error as fatal. So a non-retriable error is reported only once the leadership is confirmed.
+  //
+  // Calls report(error) once, and without delay if the error is retriable or none. If the followers do not confirm in time,
+  // the error is coordinator_not_available. `log` belongs to the coordinator's partition.
+  template <class Report>
+  void report_when_confirmed(LogNumber log, ErrorCode error, Report report) {
+    std::vector<LeadershipProbe> probes;
+    if (is_non_retriable(error)) {
+      Replica* replica = replicas_->find(log);
+      const uint64_t probe_number = replica == nullptr ? 0 : replica->request_leadership_check();
+      if (probe_number != 0) probes.push_back({log, replica->leader_epoch(), probe_number});
+    }
+    respond_when_confirmed(std::move(probes), kConfirmationWait, true,
+                           [report = std::move(report), error](std::span<const LeadershipStatus> outcomes) mutable {
+                             report(all_confirmed(outcomes) ? error : ErrorCode::coordinator_not_available);
+                           });
+  }
+
+ private:
+  const BrokerState& broker_;
+  ReplicaManager* const replicas_;
+  Purgatory& purgatory_;
+};
 
 }  // namespace ottla

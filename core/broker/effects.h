@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/broker/peers/peer_message.h"
+#include "core/broker/runtime/listener.h"
 #include "core/broker/runtime/output.h"
 #include "core/foundation/base/strong_id.h"
 #include "core/foundation/http/message.h"
@@ -16,19 +17,8 @@
 namespace ottla {
 
 using HttpCallId = StrongId<struct HttpCallIdTag, uint64_t>;
-using ListenerId = StrongId<struct ListenerIdTag, uint32_t>;
 
-enum class ReadingChange : uint8_t { stop, resume };
-
-struct Effects {
-  std::vector<Output> outputs;
-  // The host stops or resumes reading these connections. Bytes that it has read already are still taken.
-  std::vector<std::pair<ConnectionId, ReadingChange>> reading;
-  // The host closes these once their outputs are sent. The broker has forgotten them, so client_closed() must not
-  // follow.
-  std::vector<ConnectionId> close;
-  // Some of those that close. Their outputs hold much memory, so the host drops what it cannot send at once.
-  std::vector<ConnectionId> discard;
+struct Effects : ConnectionEffects {
   // For other nodes. The host opens a link to a node when it has something for it, and drops what it cannot send.
   std::vector<PeerEnvelope> messages;
   // The host runs these, at the same time if it can, and passes the results to completed().

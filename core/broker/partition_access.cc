@@ -2,14 +2,14 @@
 
 namespace ottla {
 
-PartitionAccess access_leader(Services& services, const TopicImage* topic, PartitionIndex index,
-                              LeaderEpoch client_epoch) {
+PartitionAccess PartitionLookup::access_leader(const TopicImage* topic, PartitionIndex index,
+                                               LeaderEpoch client_epoch) {
   const PartitionImage* partition = topic != nullptr ? topic->find(index) : nullptr;
   if (partition == nullptr) return {.error = ErrorCode::unknown_topic_or_partition};
   // The lookup may have to create the log, and the request pays for that.
-  const int64_t file_work = services.replicas->logs().budget().spent();
-  Replica* replica = services.replicas->find(*topic, index);
-  services.budget.spend(services.replicas->logs().budget().spent() - file_work);
+  const int64_t file_work = replicas_.logs().budget().spent();
+  Replica* replica = replicas_.find(*topic, index);
+  broker_.budget.spend(replicas_.logs().budget().spent() - file_work);
   // The partition is on other brokers, or its log could not be made just now. The client looks for the leader and
   // retries.
   if (replica == nullptr) return {.error = ErrorCode::not_leader_or_follower};
@@ -17,27 +17,27 @@ PartitionAccess access_leader(Services& services, const TopicImage* topic, Parti
   return {.error = error, .replica = error == ErrorCode::none ? replica : nullptr, .number = replica->number()};
 }
 
-PartitionAccess access_replica(Services& services, const TopicImage* topic, PartitionIndex index,
-                               LeaderEpoch client_epoch) {
-  const PartitionAccess access = access_leader(services, topic, index, client_epoch);
+PartitionAccess PartitionLookup::access_replica(const TopicImage* topic, PartitionIndex index,
+                                                LeaderEpoch client_epoch) {
+  const PartitionAccess access = access_leader(topic, index, client_epoch);
   if (access.error != ErrorCode::not_leader_or_follower) return access;
-  Replica* replica = services.replicas->find(access.number);
+  Replica* replica = replicas_.find(access.number);
   if (replica == nullptr || replica->leader() == kNoBroker || replica->is_leader_uncertain()) return access;
   // A leader has refused for a reason, and so has a follower that the client knows to be stale.
   if (replica->is_leader() || client_epoch > replica->leader_epoch()) return access;
   return {.error = ErrorCode::none, .replica = replica, .number = access.number};
 }
 
-CurrentLeader find_current_leader(const Services& services, const TopicImage& topic, PartitionIndex index,
-                                  ListenerId listener) {
+CurrentLeader PartitionLookup::current_leader(const TopicImage& topic, PartitionIndex index,
+                                              ListenerId listener) const {
   CurrentLeader hint;
   const PartitionImage* partition = topic.find(index);
-  if (partition == nullptr || services.replicas->is_leader_uncertain(*partition)) return hint;
+  if (partition == nullptr || replicas_.is_leader_uncertain(*partition)) return hint;
   hint.leader_id = partition->leader.value();
   hint.leader_epoch = partition->leader_epoch.value();
-  const BrokerImage* leader = services.image->find_broker(partition->leader);
-  if (leader == nullptr || listener.value() >= services.listeners->size()) return hint;
-  hint.endpoint = leader->listener((*services.listeners)[listener.value()].name);
+  const BrokerImage* leader = broker_.image->find_broker(partition->leader);
+  if (leader == nullptr || listener.value() >= broker_.listeners->size()) return hint;
+  hint.endpoint = leader->listener((*broker_.listeners)[listener.value()].name);
   if (leader->rack.has_value()) hint.rack = &*leader->rack;
   return hint;
 }

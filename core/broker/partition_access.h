@@ -5,7 +5,7 @@
 #include <span>
 #include <string>
 
-#include "core/broker/services.h"
+#include "core/broker/runtime/broker_state.h"
 #include "core/protocol/wire/arena.h"
 #include "core/replication/replica/replica_manager.h"
 
@@ -17,14 +17,6 @@ struct PartitionAccess {
   LogNumber number{0};         // the replica's, set even with an error if there is a replica; 0: none
 };
 
-// A null `topic` means that it is unknown. `client_epoch` is the leader epoch that the client names, or kNoLeaderEpoch.
-PartitionAccess access_leader(Services& services, const TopicImage* topic, PartitionIndex index,
-                              LeaderEpoch client_epoch = kNoLeaderEpoch);
-
-// The same, but a follower will do.
-PartitionAccess access_replica(Services& services, const TopicImage* topic, PartitionIndex index,
-                               LeaderEpoch client_epoch);
-
 // The leader of a partition, for responses that send clients there.
 struct CurrentLeader {
   int32_t leader_id = -1;
@@ -32,8 +24,23 @@ struct CurrentLeader {
   const ListenerImage* endpoint = nullptr;
   const std::string* rack = nullptr;
 };
-CurrentLeader find_current_leader(const Services& services, const TopicImage& topic, PartitionIndex index,
-                                  ListenerId listener);
+
+class PartitionLookup {
+ public:
+  // Both arguments must outlive this object. Lookups spend the broker's budget for requests.
+  PartitionLookup(BrokerState& broker, ReplicaManager& replicas) : broker_(broker), replicas_(replicas) {}
+
+  // A null `topic` means that it is unknown. `client_epoch` is the leader epoch in the request, or kNoLeaderEpoch.
+  PartitionAccess access_leader(const TopicImage* topic, PartitionIndex index,
+                                LeaderEpoch client_epoch = kNoLeaderEpoch);
+  // The same, but a follower is accepted too.
+  PartitionAccess access_replica(const TopicImage* topic, PartitionIndex index, LeaderEpoch client_epoch);
+  [[nodiscard]] CurrentLeader current_leader(const TopicImage& topic, PartitionIndex index, ListenerId listener) const;
+
+ private:
+  BrokerState& broker_;
+  ReplicaManager& replicas_;
+};
 
 // Collects the addresses of the leaders that a response names, each once. They lie in the request's arena.
 template <class NodeEndpoint>

@@ -1,15 +1,14 @@
 #include "core/broker/services.h"
 
-#include "core/access/authorizer.h"
 #include "core/access/denial_log.h"
 #include "core/broker/audit/audit_log.h"
-#include "core/broker/auth/http_authenticator.h"
+#include "core/broker/confirmation_wait.h"
 #include "core/broker/connection/password_verifier.h"
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/coordinators/markers.h"
 #include "core/broker/coordinators/producer_ids.h"
+#include "core/broker/coordinators/transaction_check.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
-#include "core/broker/coordinators/transaction_router.h"
 #include "core/broker/fetch/cold_reads.h"
 #include "core/broker/fetch/fetch_read.h"
 #include "core/broker/fetch/fetch_sessions.h"
@@ -20,6 +19,7 @@
 #include "core/broker/metadata_cache.h"
 #include "core/broker/mirror/mirror_reports.h"
 #include "core/broker/monitoring/activity.h"
+#include "core/broker/partition_access.h"
 #include "core/broker/peers/log_bounds_router.h"
 #include "core/broker/peers/node_liveness.h"
 #include "core/broker/produce/append_queue.h"
@@ -27,11 +27,9 @@
 #include "core/broker/produce/rejected_batches.h"
 #include "core/broker/produce/schema_lookup.h"
 #include "core/broker/registry/schema_registry.h"
-#include "core/broker/runtime/limit_monitor.h"
 #include "core/broker/runtime/metrics.h"
 #include "core/broker/runtime/topic_log_config.h"
 #include "core/broker/share/share_manager.h"
-#include "core/broker/share/share_router.h"
 #include "core/replication/replica/data_directories.h"
 #include "core/replication/replica/replica_manager.h"
 #include "core/storage/log/marks.h"
@@ -39,11 +37,7 @@
 namespace ottla {
 
 Services::Services(BrokerId id, SettingValues& node, LogSink& log_sink, Entropy& random)
-    : self(id),
-      settings(&node),
-      limit_monitor(std::make_unique<LimitMonitor>(log_sink)),
-      sink(limit_monitor.get()),
-      entropy(&random),
+    : BrokerState(id, node, log_sink, random),
       marks(std::make_unique<Marks>()),
       metrics(std::make_unique<Metrics>()),
       activity(std::make_unique<Activity>()),
@@ -54,21 +48,17 @@ Services::Services(BrokerId id, SettingValues& node, LogSink& log_sink, Entropy&
       validator(std::make_unique<BatchValidator>()),
       cold_reads(std::make_unique<ColdReads>()),
       fetch_scratch(std::make_unique<FetchScratch>()),
-      producer_ids(std::make_unique<ProducerIdManager>()),
       rejected_batches(std::make_unique<RejectedBatches>(*sink, now)),
       topics(std::make_unique<TopicConfigCache>(node, node.profile(), log_sink)),
       password_checks(std::make_unique<PasswordVerifier>(*jobs)),
-      http_authenticator(std::make_unique<HttpAuthenticator>(*this)),
       denials(std::make_unique<DenialLog>()),
-      markers(std::make_unique<Markers>(*this)),
-      log_bounds(std::make_unique<LogBoundsRouter>(*this)),
-      share_router(std::make_unique<ShareRouter>(*this)),
-      schema_lookup(std::make_unique<SchemaLookup>(*this)),
       clock(std::make_unique<ClockCheck>(*sink)),
-      isolation(std::make_unique<IsolationCheck>(*this)),
+      isolation(std::make_unique<IsolationCheck>(*this, *peer_requests)),
       foreign_nodes(std::make_unique<ForeignNodes>(*this)),
       mirror_reports(std::make_unique<MirrorReports>()),
-      audit(std::make_unique<AuditLog>(*this)) {}
+      purgatory(std::make_unique<Purgatory>(budget)),
+      producer_ids(std::make_unique<ProducerIdManager>(*this, *purgatory)),
+      audit(std::make_unique<AuditLog>(*this, *purgatory)) {}
 
 Services::~Services() { jobs->forget_running(); }
 

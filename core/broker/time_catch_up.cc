@@ -5,7 +5,6 @@
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
 #include "core/broker/produce/rejected_batches.h"
-#include "core/broker/services.h"
 #include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
@@ -16,7 +15,7 @@ void TimeCatchUp::apply(const MetadataDelta& delta) {
     for (const PartitionIndex index : change.partitions) {
       if (advances_.find({change.after->id, index}) != nullptr) enqueue({change.after->id, index});
     }
-    next_step_ = progress_at_ = services_.now;  // also for a coordinator that has moved here
+    next_step_ = progress_at_ = broker_.now;  // also for a coordinator that has moved here
   }
 }
 
@@ -24,23 +23,23 @@ void TimeCatchUp::enqueue(const TimeAdvances::Partition& partition) { pending_.e
 
 void TimeCatchUp::begin_round() {
   round_ = advances_.round();
-  services_.rejected_batches->on_time_advanced();
+  rejected_batches_.on_time_advanced();
   for (const auto& [partition, ages] : advances_.partitions()) enqueue(partition);
-  next_step_ = progress_at_ = services_.now;
+  next_step_ = progress_at_ = broker_.now;
 }
 
 void TimeCatchUp::tick() {
   if (round_ != advances_.round()) begin_round();
-  if (services_.now < next_step_) return;
+  if (broker_.now < next_step_) return;
   visit_partitions();
-  pending_coordinator_ = services_.transactions->catch_up(round_);
-  if (pending_coordinator_.empty()) pending_coordinator_ = services_.groups->catch_up(round_);
+  pending_coordinator_ = transactions_.catch_up(round_);
+  if (pending_coordinator_.empty()) pending_coordinator_ = groups_.catch_up(round_);
   // A round that is stuck takes fewer and fewer steps.
-  const Duration pause = std::clamp((services_.now - progress_at_) / 8, Duration::from_ms(1), Duration::from_s(1));
-  next_step_ = pending_.empty() && pending_coordinator_.empty() ? Instant::never() : services_.now + pause;
+  const Duration pause = std::clamp((broker_.now - progress_at_) / 8, Duration::from_ms(1), Duration::from_s(1));
+  next_step_ = pending_.empty() && pending_coordinator_.empty() ? Instant::never() : broker_.now + pause;
 }
 
-Instant TimeCatchUp::next_deadline() const { return round_ == advances_.round() ? next_step_ : services_.now; }
+Instant TimeCatchUp::next_deadline() const { return round_ == advances_.round() ? next_step_ : broker_.now; }
 
 // A step ends early among partitions that only wait, since thousands may be queued for one compactor.
 void TimeCatchUp::visit_partitions() {
@@ -51,10 +50,10 @@ void TimeCatchUp::visit_partitions() {
     auto next = pending_.upper_bound(last_visited_);
     if (next == pending_.end()) next = pending_.begin();
     last_visited_ = next->first;
-    const TopicImage* topic = services_.image->find_topic(last_visited_.first);
-    const std::string_view awaited = topic == nullptr ? "" : services_.replicas->catch_up(*topic, last_visited_.second);
+    const TopicImage* topic = broker_.image->find_topic(last_visited_.first);
+    const std::string_view awaited = topic == nullptr ? "" : replicas_.catch_up(*topic, last_visited_.second);
     unchanged = awaited == next->second ? unchanged + 1 : 0;
-    if (unchanged == 0) progress_at_ = services_.now;
+    if (unchanged == 0) progress_at_ = broker_.now;
     next->second = awaited;
     if (awaited.empty()) pending_.erase(next);
   }
@@ -64,14 +63,14 @@ std::string TimeCatchUp::waits_for() const {
   if (next_deadline() == Instant::never()) return {};
   if (!pending_coordinator_.empty()) return "the coordinator of " + pending_coordinator_;
   for (const auto& [partition, awaited] : pending_) {
-    const TopicImage* topic = services_.image->find_topic(partition.first);
+    const TopicImage* topic = broker_.image->find_topic(partition.first);
     if (topic != nullptr) return std::string(awaited) + " of " + TopicPartition{topic->name, partition.second}.text();
   }
   return "its next turn";
 }
 
 std::optional<TimeCatchUp::LogRange> TimeCatchUp::log_range(const TopicImage& topic, PartitionIndex index) const {
-  const Log* log = services_.replicas->logs().find(topic, index);
+  const Log* log = replicas_.logs().find(topic, index);
   if (log == nullptr || !log->ends_known()) return std::nullopt;
   return LogRange{log->log_start(), log->log_end()};
 }

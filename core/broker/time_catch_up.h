@@ -11,13 +11,17 @@
 #include <string>
 #include <string_view>
 
+#include "core/broker/runtime/broker_state.h"
 #include "core/foundation/base/time.h"
 #include "core/foundation/model/time_advances.h"
 #include "core/metadata/delta.h"
 
 namespace ottla {
 
-struct Services;
+class GroupCoordinators;
+class RejectedBatches;
+class ReplicaManager;
+class TransactionCoordinators;
 
 class TimeCatchUp {
  public:
@@ -26,8 +30,15 @@ class TimeCatchUp {
     Offset end;
   };
 
-  // Both outlive this object.
-  TimeCatchUp(Services& services, const TimeAdvances& advances) : services_(services), advances_(advances) {}
+  // All arguments must outlive this object.
+  TimeCatchUp(const BrokerState& broker, ReplicaManager& replicas, GroupCoordinators& groups,
+              TransactionCoordinators& transactions, RejectedBatches& rejected_batches, const TimeAdvances& advances)
+      : broker_(broker),
+        replicas_(replicas),
+        groups_(groups),
+        transactions_(transactions),
+        rejected_batches_(rejected_batches),
+        advances_(advances) {}
 
   void apply(const MetadataDelta& delta);
   // Call it only while the broker is ready.
@@ -44,7 +55,11 @@ class TimeCatchUp {
   void enqueue(const TimeAdvances::Partition& partition);
   void visit_partitions();
 
-  Services& services_;
+  const BrokerState& broker_;
+  ReplicaManager& replicas_;
+  GroupCoordinators& groups_;
+  TransactionCoordinators& transactions_;
+  RejectedBatches& rejected_batches_;
   const TimeAdvances& advances_;
   uint64_t round_ = 0;
   std::map<TimeAdvances::Partition, std::string_view> pending_;  // each with what it waits for

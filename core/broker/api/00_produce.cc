@@ -38,7 +38,7 @@
 #include "core/broker/produce/rejected_batches.h"
 #include "core/broker/produce/schema_lookup.h"
 #include "core/broker/runtime/metrics.h"
-#include "core/broker/runtime/parking.h"
+#include "core/broker/runtime/purgatory.h"
 #include "core/broker/services.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
@@ -87,8 +87,8 @@ class ProduceOperation {
            (has(Stage::validating) || count(Stage::awaiting_acks) + count(Stage::done) == parts_.size());
   }
   // If it has paused, the parked request is woken in a later turn.
-  void resume_later(ParkedId id) const {
-    if (is_paused_) services_->parking->wake_later(id);
+  void resume_later(DelayedId id) const {
+    if (is_paused_) services_->purgatory->wake_later(id);
   }
 
  private:
@@ -137,7 +137,7 @@ class ProduceOperation {
   // The check with the coordinator. Its response is dropped if the request has completed meanwhile.
   struct PendingVerification {
     std::optional<TransactionCheckResult> result;  // on the parts verifying, in their order
-    std::optional<ParkedId> waiting;
+    std::optional<DelayedId> waiting;
   };
   // The query only grows, so each answer serves the partitions of the earlier ones, too.
   struct PendingLookup {
@@ -145,7 +145,7 @@ class ProduceOperation {
     SchemaLookup::Answer answer;
     JobQueue::Handle job;
     bool is_answered = false;  // and the partitions that await it have not been told yet
-    std::optional<ParkedId> waiting;
+    std::optional<DelayedId> waiting;
   };
 
   [[nodiscard]] TopicLookup find_topic(const RequestAuthorizer& auth, Permission permission,
@@ -372,7 +372,7 @@ void ProduceOperation::append(PartitionStatus& part) {
   constexpr std::string_view kAdminClientId = "__admin_client";
   const TopicLookup found = find_topic(RequestAuthorizer(*services_, *context_), AclOperation::write, part);
   const TopicImage* topic = found.image;
-  const PartitionAccess access = access_leader(*services_, topic, PartitionIndex(part.request->index));
+  const PartitionAccess access = services_->partitions->access_leader(topic, PartitionIndex(part.request->index));
   part.log = access.number;
   if (access.error != ErrorCode::none) return fail(part, lookup_error(found, access.error));
   if (is_internal_topic(topic->name) && (context_->client_id() != kAdminClientId || is_protected_topic(topic->name))) {
@@ -466,7 +466,7 @@ void ProduceOperation::look_up_schemas() {
         if (pending == nullptr) return;  // the request was answered meanwhile
         pending->answer = std::move(answer);
         pending->is_answered = true;
-        if (pending->waiting) services.parking->wake(*pending->waiting, Parked::Wake::completed);
+        if (pending->waiting) services.purgatory->wake(*pending->waiting, DelayedOperation::Wake::completed);
       });
 }
 
@@ -699,13 +699,13 @@ void ProduceOperation::send_check() {
   }
   if (check.partitions.empty()) return;
   check_ = std::make_shared<PendingVerification>();
-  check_transaction(*services_, std::move(check),
-                    [&services = *services_, out = std::weak_ptr(check_)](const TransactionCheckResult& result) {
-                      const std::shared_ptr<PendingVerification> pending = out.lock();
-                      if (pending == nullptr) return;  // the request was answered meanwhile
-                      pending->result = result;
-                      if (pending->waiting) services.parking->wake(*pending->waiting, Parked::Wake::completed);
-                    });
+  services_->transaction_checks->check(
+      std::move(check), [&services = *services_, out = std::weak_ptr(check_)](const TransactionCheckResult& result) {
+        const std::shared_ptr<PendingVerification> pending = out.lock();
+        if (pending == nullptr) return;  // the request was answered meanwhile
+        pending->result = result;
+        if (pending->waiting) services.purgatory->wake(*pending->waiting, DelayedOperation::Wake::completed);
+      });
 }
 
 void ProduceOperation::take_verification_result() {
@@ -752,10 +752,10 @@ void ProduceOperation::drop_guard(const PartitionStatus& part) {
 
 // --- Waiting: for logs to advance, for the coordinator's response, or for the job that validates batches
 
-class DelayedProduce final : public Parked {
+class DelayedProduce final : public DelayedOperation {
  public:
   explicit DelayedProduce(ProduceOperation&& operation) : operation_(std::move(operation)) {}
-  void set_parked_id(ParkedId id) {
+  void set_parked_id(DelayedId id) {
     id_ = id;
     operation_.resume_later(id);
   }
@@ -787,7 +787,7 @@ class DelayedProduce final : public Parked {
   }
 
   ProduceOperation operation_;
-  ParkedId id_{0};
+  DelayedId id_{0};
 };
 
 void ProduceOperation::wait(ProduceOperation&& operation) {
@@ -809,18 +809,18 @@ void ProduceOperation::wait(ProduceOperation&& operation) {
     if (std::exchange(operation.has_paused_, false)) loaded = operation.logs_loaded_meanwhile();
   }
   const RequestContext& context = *operation.context_;
-  auto* delayed = new (services.parking->memory()) DelayedProduce(std::move(operation));
-  std::unique_ptr<Parked> parked(delayed);
-  ParkedId id{0};
+  auto* delayed = new (services.purgatory->memory()) DelayedProduce(std::move(operation));
+  std::unique_ptr<DelayedOperation> parked(delayed);
+  DelayedId id{0};
   if (batches.empty()) {
-    id = services.parking->park(std::move(parked), deadline, logs);
+    id = services.purgatory->park(std::move(parked), deadline, logs);
   } else {
     delayed->job =
         services.jobs->start_for(context.account_name(), std::make_unique<BatchValidationJob>(std::move(batches)));
-    id = services.parking->await_job(delayed->job.id(), std::move(parked), deadline);
+    id = services.purgatory->await_job(delayed->job.id(), std::move(parked), deadline);
   }
   delayed->set_parked_id(id);
-  for (const LogNumber log : loaded) services.parking->wake_later(id, log);
+  for (const LogNumber log : loaded) services.purgatory->wake_later(id, log);
   if (check != nullptr) check->waiting = id;
   if (lookup != nullptr) lookup->waiting = id;
 }
@@ -881,7 +881,7 @@ void ProduceOperation::on_batches_validated(const BatchValidationJob& job) {
 void ProduceOperation::append_validated(PartitionStatus& part) {
   const auto& result = validated_[part.result];
   const TopicLookup topic = refresh_topic(part);
-  const PartitionAccess access = access_leader(*services_, topic.image, PartitionIndex(part.request->index));
+  const PartitionAccess access = services_->partitions->access_leader(topic.image, PartitionIndex(part.request->index));
   if (access.error != ErrorCode::none) {
     fail(part, lookup_error(topic, access.error));
   } else if (!result.ok()) {
@@ -999,7 +999,7 @@ void ProduceOperation::add_leader_hints() {
     const TopicImage* topic = refresh_topic(part).image;
     if (topic == nullptr) continue;
     const CurrentLeader hint =
-        find_current_leader(*services_, *topic, PartitionIndex(part.request->index), context_->listener());
+        services_->partitions->current_leader(*topic, PartitionIndex(part.request->index), context_->listener());
     part.response->current_leader = {.leader_id = hint.leader_id, .leader_epoch = hint.leader_epoch};
     endpoints.add(hint);
   }

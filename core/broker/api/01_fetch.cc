@@ -32,7 +32,7 @@
 #include "core/broker/fetch/fetch_sessions.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/runtime/metrics.h"
-#include "core/broker/runtime/parking.h"
+#include "core/broker/runtime/purgatory.h"
 #include "core/broker/services.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/messages/01_fetch.h"
@@ -70,7 +70,7 @@ class FetchOperation {
     if (cold_count_ == 0 && !awaits_confirmation() && !is_paused()) served_since_ = services_->now;
   }
   bool resume() { return attempt(paused_->wait_policy); }
-  [[nodiscard]] Parking& parking() const { return *services_->parking; }
+  [[nodiscard]] Purgatory& purgatory() const { return *services_->purgatory; }
   [[nodiscard]] bool abandoned() const { return !context_->open(); }
   [[nodiscard]] bool is_past_deadline() const { return services_->now >= deadline(); }
   FetchSession* session() { return session_id_ != 0 ? services_->fetch_sessions->find(session_id_) : nullptr; }
@@ -199,8 +199,8 @@ std::span<FetchPartition> FetchOperation::read_items() {
 // answered now. The session may be gone afterwards.
 void FetchOperation::complete_delayed_fetch(int32_t session_id) {
   const FetchSession* fetch_session = services_->fetch_sessions->find(session_id);
-  if (fetch_session == nullptr || fetch_session->parked == ParkedId(0)) return;
-  services_->parking->wake(fetch_session->parked, Parked::Wake::completed);
+  if (fetch_session == nullptr || fetch_session->parked == DelayedId(0)) return;
+  services_->purgatory->wake(fetch_session->parked, DelayedOperation::Wake::completed);
 }
 
 bool FetchOperation::continue_session() {
@@ -420,7 +420,7 @@ void FetchOperation::recheck(FetchPartition& item) {
 // --- Waiting for records
 
 // The session knows the fetch that is parked. So a log that advances can wake it, and so can the session's next fetch.
-class DelayedFetch final : public Parked {
+class DelayedFetch final : public DelayedOperation {
  public:
   using WaitPolicy = FetchOperation::WaitPolicy;
 
@@ -428,7 +428,7 @@ class DelayedFetch final : public Parked {
       : operation_(std::move(operation)), past_max_wait_(past_max_wait) {}
   ~DelayedFetch() override { leave_session(); }
 
-  void set_parked_id(ParkedId id) {
+  void set_parked_id(DelayedId id) {
     id_ = id;
     keep_waiting();
   }
@@ -483,16 +483,16 @@ class DelayedFetch final : public Parked {
     FetchSession* session = operation_.session();
     if (session != nullptr) session->parked = id_;
     if (operation_.is_paused() || (session != nullptr && !session->advanced.empty()))
-      operation_.parking().wake_later(id_);
+      operation_.purgatory().wake_later(id_);
   }
   void leave_session() {
     if (FetchSession* session = operation_.session(); session != nullptr && session->parked == id_) {
-      session->parked = ParkedId(0);
+      session->parked = DelayedId(0);
     }
   }
 
   FetchOperation operation_;
-  ParkedId id_{0};
+  DelayedId id_{0};
   bool past_max_wait_;
 };
 
@@ -517,11 +517,11 @@ void FetchOperation::wait(FetchOperation&& operation, bool past_max_wait) {
   Instant until = past_max_wait ? operation.context_->received() + kDiskWaitMax : operation.deadline();
   if (operation.awaits_confirmation()) until = operation.services_->now + kConfirmationWaitMax;
   if (operation.is_paused()) until = Instant::never();
-  Parking& parking = operation.parking();
-  auto* waiting = new (parking.memory()) DelayedFetch(std::move(operation), past_max_wait);
-  const ParkedId id = parking.park(std::unique_ptr<Parked>(waiting), until, logs);
+  Purgatory& purgatory = operation.purgatory();
+  auto* waiting = new (purgatory.memory()) DelayedFetch(std::move(operation), past_max_wait);
+  const DelayedId id = purgatory.park(std::unique_ptr<DelayedOperation>(waiting), until, logs);
   waiting->set_parked_id(id);
-  for (const LogNumber log : changed) parking.wake_later(id, log);
+  for (const LogNumber log : changed) purgatory.wake_later(id, log);
 }
 
 // Lists the logs that a parked request watches; a session watches its logs by itself. Returns false if the request
@@ -661,7 +661,7 @@ std::span<wire::FetchResponse::NodeEndpoint> FetchOperation::add_leader_hints(st
     const TopicImage* topic = refresh_topic(part);
     if (topic == nullptr) continue;
     const CurrentLeader hint =
-        find_current_leader(*services_, *topic, PartitionIndex(part.item->index), context_->listener());
+        services_->partitions->current_leader(*topic, PartitionIndex(part.item->index), context_->listener());
     part.response.current_leader = {.leader_id = hint.leader_id, .leader_epoch = hint.leader_epoch};
     endpoints.add(hint);
   }

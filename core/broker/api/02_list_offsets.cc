@@ -84,7 +84,7 @@ struct Operation {
 
 void continue_search(Operation&& operation);
 
-class DelayedSearch final : public Parked {
+class DelayedSearch final : public DelayedOperation {
  public:
   explicit DelayedSearch(Operation&& operation, JobQueue::Handle job = {})
       : operation_(std::move(operation)), job_(std::move(job)) {}
@@ -148,8 +148,8 @@ void continue_search(Operation&& operation) {
     if (job.ok()) {
       Services& services = *operation.services;
       JobQueue::Handle handle = services.jobs->assign_to(operation.context->account_name(), *job);
-      services.parking->await_job(*job, std::make_unique<DelayedSearch>(std::move(operation), std::move(handle)),
-                                  services.now + kSearchWaitMax);
+      services.purgatory->await_job(*job, std::make_unique<DelayedSearch>(std::move(operation), std::move(handle)),
+                                    services.now + kSearchWaitMax);
       return;
     }
     next.result->error_code =
@@ -314,7 +314,7 @@ class OffsetListing : public PartitionSteps<Request> {
                         .searches = searches_.first(search_count_)};
     operation.response.topics = topics_;
     if (is_stopping) {
-      DelayedSearch(std::move(operation)).wake(Parked::Wake::stopping, LogNumber(0));
+      DelayedSearch(std::move(operation)).wake(DelayedOperation::Wake::stopping, LogNumber(0));
     } else {
       continue_search(std::move(operation));
     }
@@ -322,9 +322,11 @@ class OffsetListing : public PartitionSteps<Request> {
 
  private:
   void look_up(const TopicImage* topic, const Request::Partition& partition, Response::Partition& result) {
-    const auto find = request_.replica_id == kDebuggingReplica ? access_replica : access_leader;
-    const PartitionAccess access =
-        find(services_, topic, PartitionIndex(partition.partition_index), LeaderEpoch(partition.current_leader_epoch));
+    const PartitionIndex index(partition.partition_index);
+    const LeaderEpoch epoch(partition.current_leader_epoch);
+    const PartitionAccess access = request_.replica_id == kDebuggingReplica
+                                       ? services_.partitions->access_replica(topic, index, epoch)
+                                       : services_.partitions->access_leader(topic, index, epoch);
     if (access.error != ErrorCode::none) {
       OffsetLookup::fail(result, access.error);
     } else if (!access.replica->ready()) {

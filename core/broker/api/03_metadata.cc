@@ -25,9 +25,10 @@
 #include "core/broker/api/audited_requests.h"
 #include "core/broker/api/cluster_view.h"
 #include "core/broker/api/handlers.h"
-#include "core/broker/api/mutation_charge.h"
+#include "core/broker/audit/audit_log.h"
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/metadata_cache.h"
+#include "core/broker/mutation_charge.h"
 #include "core/broker/runtime/metrics.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/base/varint.h"
@@ -355,7 +356,7 @@ class ResponseBuilder {
 };
 
 // Continues a response in the next turn.
-class UnfinishedMetadata final : public Parked {
+class UnfinishedMetadata final : public DelayedOperation {
  public:
   UnfinishedMetadata(Services& services, RequestContextPtr context, const Request& request, Draft draft)
       : services_(services), context_(std::move(context)), request_(request), draft_(std::move(draft)) {}
@@ -364,7 +365,7 @@ class UnfinishedMetadata final : public Parked {
                       bool must_finish) {
     if (ResponseBuilder(services, *context, request, draft).step(must_finish)) return;
     services.budget.spend(kOwnWork);
-    services.parking->park(
+    services.purgatory->park(
         std::make_unique<UnfinishedMetadata>(services, std::move(context), request, std::move(draft)),
         services.now + Duration::from_ns(1), {});
   }
@@ -383,7 +384,7 @@ class UnfinishedMetadata final : public Parked {
 
 // Waits until the controller has created the missing topics, and responds as if they had been there. Or waits until a
 // dead node's partitions have new leaders.
-class DelayedMetadata final : public Parked {
+class DelayedMetadata final : public DelayedOperation {
  public:
   DelayedMetadata(Services& services, RequestContextPtr context, const Request& request, MutationCharge mutations = {})
       : services_(services), context_(std::move(context)), request_(request), mutations_(std::move(mutations)) {}
@@ -471,7 +472,7 @@ void handle(Services& services, RequestContextPtr context, const wire::MetadataR
   }
   if (!all && request.allow_auto_topic_creation && services.settings->get(settings::kAutoCreateTopicsEnable)) {
     std::optional<Bytes> body = make_auto_create_request(services, *context, request);
-    if (body && is_within_audit_rate(services, context->principal(), context->client_host())) {
+    if (body && services.audit->is_within_rate(context->principal(), context->client_host())) {
       ForwardedRequest creation;
       creation.api_key = wire::CreateTopicsRequest::kApi.key;
       creation.api_version = kCreateVersion;
@@ -491,8 +492,8 @@ void handle(Services& services, RequestContextPtr context, const wire::MetadataR
     }
   }
   if (services.node_liveness->awaits_new_leaders(*services.image, services.now)) {
-    services.parking->park(std::make_unique<DelayedMetadata>(services, std::move(context), request),
-                           services.now + NodeLiveness::kDetectionMax, {&kMetadataChangeKey, 1});
+    services.purgatory->park(std::make_unique<DelayedMetadata>(services, std::move(context), request),
+                             services.now + NodeLiveness::kDetectionMax, {&kMetadataChangeKey, 1});
     return;
   }
   UnfinishedMetadata::respond(services, std::move(context), request, {}, false);

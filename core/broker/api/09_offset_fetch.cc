@@ -173,8 +173,8 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
     if (probe_number == 0) continue;
     probes.push_back({access.log, replica->leader_epoch(), probe_number});
   }
-  respond_when_confirmed(
-      services, std::move(probes), kConfirmationWait, true,
+  services.confirmations->respond_when_confirmed(
+      std::move(probes), kConfirmationWait, true,
       [&services, context = std::move(context), &request](std::span<const LeadershipStatus> outcomes) mutable {
         respond(services, std::move(context), request, !all_confirmed(outcomes));
       });

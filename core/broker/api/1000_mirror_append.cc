@@ -118,14 +118,14 @@ class MirrorOperation {
       context->respond(response);
     };
     if (is_stopping) return respond(std::vector(probes_.size(), LeadershipStatus::lost));
-    respond_when_confirmed(services_, std::move(probes_), timeout, false, std::move(respond));
+    services_.confirmations->respond_when_confirmed(std::move(probes_), timeout, false, std::move(respond));
   }
 
  private:
   ErrorCode serve(const TopicImage* topic, const Request::Topic& named, const Request::Partition& partition,
                   Response::Partition& result) {
     const PartitionIndex index(partition.index);
-    const PartitionAccess access = access_leader(services_, topic, index);
+    const PartitionAccess access = services_.partitions->access_leader(topic, index);
     if (access.error != ErrorCode::none) return access.error;
     Replica& replica = *access.replica;
     if (!replica.ready()) return ErrorCode::leader_not_available;
@@ -252,7 +252,7 @@ class MirrorOperation {
   std::vector<Response::Partition*> waiting_;  // one for each probe
 };
 
-class DelayedMirrorCheck final : public Parked {
+class DelayedMirrorCheck final : public DelayedOperation {
  public:
   DelayedMirrorCheck(Services& services, RequestContextPtr context, const Request& request, JobQueue::Handle job,
                      size_t run_count)
@@ -308,7 +308,7 @@ void handle(Services& services, RequestContextPtr context, const wire::MirrorApp
       std::make_unique<MirrorCheckJob>(std::move(runs), uncompressed_size_max(services.memory)));
   const JobId id = job.id();
   const Instant deadline = deadline_of(*context, request);
-  services.parking->await_job(
+  services.purgatory->await_job(
       id, std::make_unique<DelayedMirrorCheck>(services, std::move(context), request, std::move(job), count), deadline);
 }
 

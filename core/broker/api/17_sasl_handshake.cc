@@ -35,8 +35,9 @@ void handle(Services& services, RequestContextPtr context, const wire::SaslHands
     return context->end_authentication(SaslStep::refuse("this listener does not offer the mechanism"));
   }
   authenticator->begin(std::string(request.mechanism.view()),
-                       make_sasl_server(services, listener, request.mechanism.view()), *services.password_checks,
-                       context->version() < kSaslAuthenticateMinVersion, listener.session_max);
+                       make_sasl_server(services, *services.password_checks, listener, request.mechanism.view()),
+                       *services.password_checks, context->version() < kSaslAuthenticateMinVersion,
+                       listener.session_max);
   context->respond(response);
 }
 

@@ -60,7 +60,8 @@ class RecordDeletion : public PartitionSteps<Request> {
     for (size_t at = run.begin; at < run.end; ++at) {
       const Request::Partition& partition = topic.partitions[at];
       Response::Partition& result = results_[at];
-      const PartitionAccess access = access_leader(services_, image, PartitionIndex(partition.partition_index));
+      const PartitionAccess access =
+          services_.partitions->access_leader(image, PartitionIndex(partition.partition_index));
       ErrorCode error = allowed ? access.error : ErrorCode::topic_authorization_failed;
       if (error == ErrorCode::none && !access.replica->ready()) {
         waits_.push_back(access.number);
@@ -104,8 +105,8 @@ class RecordDeletion : public PartitionSteps<Request> {
       context->respond(response);
     };
     if (is_stopping) return respond(std::vector(probes_.size(), LeadershipStatus::lost));
-    respond_when_confirmed(services_, std::move(probes_), std::min(timeout, kConfirmationWait), false,
-                           std::move(respond));
+    services_.confirmations->respond_when_confirmed(std::move(probes_), std::min(timeout, kConfirmationWait), false,
+                                                    std::move(respond));
   }
 
  private:

@@ -48,7 +48,9 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
     const bool is_isolated = services.isolation->is_isolated();
     if (is_isolated) context->close_after_response();
     if (last_attempt || is_isolated) return respond(*context, request, {ErrorCode::coordinator_load_in_progress});
-    return ids.wait<Request>(services, std::move(context), request, &try_handle);
+    const Instant received = context->received();
+    return ids.wait(std::make_unique<DelayedUntilLoaded<Request>>(services, std::move(context), request, &try_handle),
+                    received);
   }
   if (!transactional) return respond(*context, request, {ErrorCode::none, {*ids.take(), ProducerEpoch(0)}});
   std::optional<ProducerIdAndEpoch> known;

@@ -42,8 +42,8 @@ class EpochLookup : public PartitionSteps<Request> {
     for (size_t at = run.begin; at < run.end; ++at) {
       const Request::Partition& partition = topic.partitions[at];
       Response::Partition& result = results_[at];
-      const PartitionAccess access = access_leader(services_, image, PartitionIndex(partition.partition),
-                                                   LeaderEpoch(partition.current_leader_epoch));
+      const PartitionAccess access = services_.partitions->access_leader(image, PartitionIndex(partition.partition),
+                                                                         LeaderEpoch(partition.current_leader_epoch));
       result.partition = partition.partition;
       ErrorCode error = allowed ? access.error : ErrorCode::topic_authorization_failed;
       if (error == ErrorCode::none && !access.replica->ready()) {

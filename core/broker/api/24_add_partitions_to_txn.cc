@@ -104,9 +104,10 @@ class AddPartitionsReply final : public TransactionReply {
       : services_(services), log_(log), shared_(std::move(shared)), transaction_(transaction) {}
   void prepare(const TransactionResult& result) override { error_ = result.error; }
   void send() override {
-    report_when_confirmed(services_, log_, error_, [shared = shared_, transaction = transaction_](ErrorCode error) {
-      shared->set_all_errors(transaction, error);
-    });
+    services_.confirmations->report_when_confirmed(log_, error_,
+                                                   [shared = shared_, transaction = transaction_](ErrorCode error) {
+                                                     shared->set_all_errors(transaction, error);
+                                                   });
   }
   void refuse(ErrorCode error) override { shared_->set_all_errors(transaction_, error); }
   [[nodiscard]] std::string user() const override { return shared_->user(); }
@@ -165,11 +166,10 @@ void act(Services& services, const RequestAuthorizer& auth, const Request::Trans
         };
       });
     };
-    return check_transaction_locally(services,
-                                     {.id = std::string(transaction.transactional_id.view()),
-                                      .producer = producer,
-                                      .partitions = std::move(partitions)},
-                                     on_verified);
+    return services.transaction_checks->check_locally({.id = std::string(transaction.transactional_id.view()),
+                                                       .producer = producer,
+                                                       .partitions = std::move(partitions)},
+                                                      on_verified);
   }
   access.coordinator->add_partitions(transaction.transactional_id.view(), producer, partitions,
                                      from_broker ? kTransactionsV2 : int16_t{0},

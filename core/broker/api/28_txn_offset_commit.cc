@@ -98,12 +98,11 @@ void try_handle(Services& services, RequestContextPtr context, const Request& re
     const bool abortable = (*kept)->version() >= kAbortableErrorMinVersion;
     refuse(**kept, request, error_for_producer(error, abortable, ErrorCode::coordinator_load_in_progress));
   };
-  check_transaction(services,
-                    {.id = std::string(request.transactional_id.view()),
-                     .producer = producer,
-                     .adds = version >= kTransactionV2MinVersion,
-                     .partitions = {{std::string(kOffsetsTopic), access.partition}}},
-                    on_checked);
+  services.transaction_checks->check({.id = std::string(request.transactional_id.view()),
+                                      .producer = producer,
+                                      .adds = version >= kTransactionV2MinVersion,
+                                      .partitions = {{std::string(kOffsetsTopic), access.partition}}},
+                                     on_checked);
 }
 
 }  // namespace

@@ -121,7 +121,7 @@ class ConfigDescriber {
     if (!keys.empty() && std::ranges::count(keys, wire::String(broker_loggers::kRoot)) == 0) return;
     const auto configs = arena_.array<Response::Config>(1);
     configs[0].name = broker_loggers::kRoot;
-    configs[0].value = broker_loggers::kLevelNames[static_cast<size_t>(services_.limit_monitor->level())];
+    configs[0].value = broker_loggers::kLevelNames[static_cast<size_t>(services_.limit_monitor.level())];
     configs[0].config_source = broker_loggers::kConfigSource;
     configs[0].documentation = wire::null;
     result.configs = configs;

@@ -128,7 +128,7 @@ class DirectoryListing {
     const auto percent = [](size_t part, size_t whole) {
       return static_cast<int8_t>(std::min(part, whole) * 100 / whole);
     };
-    const MemoryCheck check = MemoryCheck::of(*services_);
+    const MemoryCheck check = MemoryCheck::of(*services_, *services_->replicas, services_->groups->memory_size());
     std::vector<Response::Shortage> found;
     if (!check.could_take_failover()) {
       const CoordinatorMemory::Holder holder = services_->groups->memory().largest_holder();
@@ -180,7 +180,7 @@ class DirectoryListing {
       return;
     }
     result.total_bytes = space->capacity;
-    result.usable_bytes = services_->are_disks_set_full ? 0 : space->available;
+    result.usable_bytes = services_->directory_health->is_set_full() ? 0 : space->available;
     result.topics = topics;
     result.is_cordoned = is_cordoned(*services_->image, services_->self);
     if (includes_health_) add_health(directory, result);

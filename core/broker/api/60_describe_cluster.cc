@@ -93,7 +93,7 @@ void describe(Services& services, RequestContextPtr context, const wire::Describ
   if (request.ottla_confirm_no_schemas && !has_schemas && !last_attempt && !listener.is_controller_listener) {
     // This node's image may lag behind the first registration. The request changes nothing, and its response waits for
     // the controller's image. Without a controller this image has to do, because topics must stay writable.
-    services.parking->send_to_controller(
+    services.purgatory->send_to_controller(
         {make_internal_topic_request(services, "schema-registry", kSchemasTopic, true)},
         std::make_unique<DelayedTopicCreation<wire::DescribeClusterRequest>>(services, std::move(context), request,
                                                                              describe),

@@ -59,7 +59,7 @@ class ProducerLookup : public PartitionSteps<Request> {
     Response::Partition& result = results_[described.partitions.size()];
     described.partitions = results_.first(described.partitions.size() + 1);
     result.partition_index = index;
-    const PartitionAccess access = access_replica(services_, image, PartitionIndex(index), kNoLeaderEpoch);
+    const PartitionAccess access = services_.partitions->access_replica(image, PartitionIndex(index), kNoLeaderEpoch);
     ErrorCode error = allowed ? access.error : ErrorCode::topic_authorization_failed;
     if (error == ErrorCode::none && !access.replica->ready()) {
       waits_.push_back(access.number);

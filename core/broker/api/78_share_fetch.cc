@@ -43,7 +43,7 @@ class ShareFetchOperation final : public ShareOperation {
   void fail(const ShareTopicPartition& id, ErrorCode error);
   void wait() { wait_ > Duration() ? park(context_->received() + wait_) : finish(); }
   void park(Instant deadline);
-  void stop_waiting() { services_.parking->wake(parked_, Parked::Wake::completed); }
+  void stop_waiting() { services_.purgatory->wake(parked_, DelayedOperation::Wake::completed); }
   void on_available(SharePartitionLeader& partition) override;
   void on_save_failed() override { stop_waiting(); }
 
@@ -58,11 +58,11 @@ class ShareFetchOperation final : public ShareOperation {
   size_t unread_count_ = 0;
   bool is_any_busy_ = false;
   size_t error_count_ = 0;
-  ParkedId parked_{0};
+  DelayedId parked_{0};
 };
 
 // The wait for records, or for the next turn. It watches no log: the share-partitions find it in its session.
-class ShareFetchOperation::Wait final : public Parked {
+class ShareFetchOperation::Wait final : public DelayedOperation {
  public:
   explicit Wait(std::shared_ptr<ShareFetchOperation> fetch) : fetch_(std::move(fetch)) {}
 
@@ -155,7 +155,7 @@ void ShareFetchOperation::continue_acquiring() {
   if (limits_.demand.has_records) return finish();
   if (unread_count_ == 0) return request_.min_bytes > 0 || is_any_busy_ ? wait() : finish();
   park(Instant::never());
-  services_.parking->wake_later(parked_);
+  services_.purgatory->wake_later(parked_);
 }
 
 void ShareFetchOperation::acquire(const ShareTopicPartition& id, SharePartitionLeader*& leader, TurnBudget& budget) {
@@ -190,9 +190,9 @@ void ShareFetchOperation::fail(const ShareTopicPartition& id, ErrorCode error) {
 }
 
 void ShareFetchOperation::park(Instant deadline) {
-  Parking& parking = *services_.parking;
-  auto* waiting = new (parking.memory()) Wait(std::static_pointer_cast<ShareFetchOperation>(shared_from_this()));
-  parked_ = parking.park(std::unique_ptr<Parked>(waiting), deadline, {});
+  Purgatory& purgatory = *services_.purgatory;
+  auto* waiting = new (purgatory.memory()) Wait(std::static_pointer_cast<ShareFetchOperation>(shared_from_this()));
+  parked_ = purgatory.park(std::unique_ptr<DelayedOperation>(waiting), deadline, {});
   if (session_ == nullptr) return;
   session_->parked = parked_;
   session_->waiting = {.fetch = this, .number = ++services_.shares->context().wait_count};

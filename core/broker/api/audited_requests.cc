@@ -7,7 +7,6 @@
 #include "core/broker/api/broker_loggers.h"
 #include "core/broker/api/served.h"
 #include "core/broker/audit/audit_log.h"
-#include "core/foundation/json/json.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits.h"
 #include "core/protocol/wire/json.h"
@@ -216,7 +215,7 @@ class AuditedRequest final : public RequestObserver {
   const size_t paid_size_;
 };
 
-class DelayedAdmission final : public Parked {
+class DelayedAdmission final : public DelayedOperation {
  public:
   DelayedAdmission(Services& services, RequestContextPtr context) : services_(services), context_(std::move(context)) {}
 
@@ -241,10 +240,10 @@ class DelayedAdmission final : public Parked {
 };
 
 // The request that has caused the creation may have ended when the controller responds.
-class AuditedCreation final : public Parked {
+class AuditedCreation final : public DelayedOperation {
  public:
   AuditedCreation(Services& services, const RequestContext& cause, ForwardedRequest creation,
-                  std::unique_ptr<Parked> parked)
+                  std::unique_ptr<DelayedOperation> parked)
       : services_(services),
         entry_(entry_for(services, cause, AuditEvent::change)),
         creation_(std::move(creation)),
@@ -278,43 +277,17 @@ class AuditedCreation final : public Parked {
   Services& services_;
   AuditEntry entry_;
   const ForwardedRequest creation_;
-  const std::unique_ptr<Parked> parked_;
+  const std::unique_ptr<DelayedOperation> parked_;
   const size_t paid_size_ = services_.audit->admit(creation_.principal, creation_.client_host, creation_.body.size());
 };
 
-void add_short_member(JsonValue& to, std::string_view name, const JsonValue& value) {
-  to.add(name, value.text().size() <= limits::kAuditNameSizeMax ? value : JsonValue());
-}
-
-// Schemas, their rules and their metadata are left out. They are large, and may have secrets. False: the body is too
-// large to be read on the event loop.
-bool add_registry_members(JsonValue& to, std::string_view body) {
-  if (body.size() > limits::kRegistryInlineBodySizeMax) return false;
-  const auto parsed = parse_json(body);
-  if (!parsed.ok()) return true;
-  if (!parsed->is_object() && to.members().empty()) to.add("versions", *parsed);  // the response to a deletion
-  for (const auto& [name, value] : parsed->members()) {
-    if (!value.is_array() && !value.is_object() &&
-        is_one_of(name, {"id", "version", "schemaType", "compatibility", "alias", "normalize", "mode", "error_code"}))
-      add_short_member(to, name, value);
-  }
-  return true;
-}
-
 }  // namespace
-
-bool is_within_audit_rate(Services& services, const Principal& principal, std::string_view client) {
-  AuditLog& log = *services.audit;
-  if (!log.records(AuditEvent::change) || log.next_admission(principal, client) <= services.now) return true;
-  report_limit(*services.sink, Limit::audit_rate, principal.account_name(client));
-  return false;
-}
 
 const void* begin_audited_change(Services& services, RequestContextPtr& context) {
   AuditLog& log = *services.audit;
-  if (!is_within_audit_rate(services, context->principal(), context->client_host())) {
+  if (!services.audit->is_within_rate(context->principal(), context->client_host())) {
     const Instant admission = log.next_admission(context->principal(), context->client_host());
-    services.parking->park(std::make_unique<DelayedAdmission>(services, std::move(context)), admission, {});
+    services.purgatory->park(std::make_unique<DelayedAdmission>(services, std::move(context)), admission, {});
     return nullptr;
   }
   const void* request = decode_body(*context, services);
@@ -350,35 +323,10 @@ const void* begin_audited_commit(Services& services, RequestContextPtr& context)
 }
 
 void send_audited_creation(Services& services, const RequestContext& cause, ForwardedRequest creation,
-                           std::unique_ptr<Parked> parked, Instant deadline) {
+                           std::unique_ptr<DelayedOperation> parked, Instant deadline) {
   if (services.audit->records(AuditEvent::change))
     parked = std::make_unique<AuditedCreation>(services, cause, creation, std::move(parked));
-  services.parking->send_to_controller({std::move(creation)}, std::move(parked), deadline);
-}
-
-void audit_registry_write(Services& services, const Principal& principal, std::string_view client,
-                          const HttpRequest& request, const HttpResponse* response, size_t paid_size) {
-  // The query may have anything, even a token.
-  const HttpTarget target = HttpTarget::parse(request.target).value_or(HttpTarget());
-  std::string path;
-  for (const std::string& segment : target.path) path += '/' + percent_encode(segment);
-  JsonValue asked = JsonValue::object();
-  asked.add("path", JsonValue::of_string(path));
-  for (const char* name : {"permanent", "force"}) {
-    if (const auto value = target.parameter(name)) add_short_member(asked, name, JsonValue::of_string(*value));
-  }
-  JsonValue got = JsonValue::object();
-  bool is_whole = add_registry_members(asked, request.body);
-  if (response != nullptr) is_whole &= add_registry_members(got, response->body);
-  const AuditEntry entry{.operation = request.method,
-                         .outcome = response == nullptr ? AuditOutcome::unknown : outcome_of_status(response->status),
-                         .principal = principal,
-                         .client = client,
-                         .via = "registry",
-                         .request = asked.dump(),
-                         .response = response == nullptr ? "" : got.dump(),
-                         .is_truncated = !is_whole};
-  services.audit->add_admitted(entry, paid_size);
+  services.purgatory->send_to_controller({std::move(creation)}, std::move(parked), deadline);
 }
 
 }  // namespace ottla

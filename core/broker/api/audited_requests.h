@@ -6,7 +6,6 @@
 
 #include "core/broker/audit/audit_entry.h"
 #include "core/broker/services.h"
-#include "core/foundation/http/message.h"
 
 namespace ottla {
 
@@ -16,14 +15,8 @@ const void* begin_audited_change(Services& services, RequestContextPtr& context)
 // The same for OffsetCommit, which never waits. Only commits from outside a group's membership get an entry.
 const void* begin_audited_commit(Services& services, RequestContextPtr& context);
 
-// Whether the client is within its rate. Otherwise the broker creates no topic for it.
-bool is_within_audit_rate(Services& services, const Principal& principal, std::string_view client);
-// Sends a CreateTopics that the broker has made for such a client, as Parking::send_to_controller() does.
+// Sends a CreateTopics that the broker has made for such a client, as Purgatory::send_to_controller() does.
 void send_audited_creation(Services& services, const RequestContext& cause, ForwardedRequest creation,
-                           std::unique_ptr<Parked> parked, Instant deadline);
-
-// Adds the entry of a write to the schema registry, which was admitted. `response` is null if the client has gone.
-void audit_registry_write(Services& services, const Principal& principal, std::string_view client,
-                          const HttpRequest& request, const HttpResponse* response, size_t paid_size);
+                           std::unique_ptr<DelayedOperation> parked, Instant deadline);
 
 }  // namespace ottla

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "core/broker/api/mutation_charge.h"
 #include "core/broker/health/isolation_check.h"
+#include "core/broker/mutation_charge.h"
 #include "core/broker/runtime/metrics.h"
 #include "core/protocol/wire/messages/55_describe_quorum.h"
 
@@ -24,7 +24,7 @@ void count_errors_in_body(RequestContext& context, BytesView body, Metrics& metr
   }
 }
 
-class DelayedForward final : public Parked {
+class DelayedForward final : public DelayedOperation {
  public:
   DelayedForward(RequestContextPtr context, const void* request, ForwardErrorResponder refuse, Metrics& metrics,
                  MutationCharge mutations)
@@ -84,7 +84,7 @@ void forward(Services& services, RequestContextPtr context, const void* request,
     return refuse(*context, request, ErrorCode::throttling_quota_exceeded,
                   "The client has exceeded its controller_mutation_rate. Retry after the throttle time.");
   }
-  services.parking->send_to_controller(
+  services.purgatory->send_to_controller(
       {std::move(forwarded)},
       std::make_unique<DelayedForward>(std::move(context), request, refuse, *services.metrics, std::move(mutations)),
       services.now + wait);

@@ -83,7 +83,7 @@ class RequestReply final : public GroupReply {
 template <class M>
 void wait_for_groups(Services& services, RequestContextPtr context, const M& request, RetryHandler<M> again) {
   const Instant deadline = context->received() + kGroupLoadWait;
-  services.groups->wake_after_load(services.parking->park(
+  services.groups->wake_after_load(services.purgatory->park(
       std::make_unique<DelayedUntilLoaded<M>>(services, std::move(context), request, again), deadline, {}));
 }
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "core/broker/connection/request_context.h"
-#include "core/broker/runtime/parking.h"
+#include "core/broker/runtime/purgatory.h"
 #include "core/broker/services.h"
 #include "core/replication/replica/replica_manager.h"
 
@@ -21,7 +21,7 @@ template <class M>
 using RetryHandler = void (*)(Services&, RequestContextPtr, const M&, bool last_attempt);
 
 template <class M>
-class DelayedUntilLoaded final : public Parked {
+class DelayedUntilLoaded final : public DelayedOperation {
  public:
   // Waits until all of `logs` are ready. They lie in the request's arena.
   DelayedUntilLoaded(Services& services, RequestContextPtr context, const M& request, RetryHandler<M> again,
@@ -56,14 +56,14 @@ void wait_until_ready(Services& services, RequestContextPtr context, const M& re
   const Instant deadline = context->received() + kReadyWaitMax;
   const std::span<LogNumber> kept = context->arena().template array<LogNumber>(logs.size());
   std::copy(logs.begin(), logs.end(), kept.begin());
-  const ParkedId id = services.parking->park(
+  const DelayedId id = services.purgatory->park(
       std::make_unique<DelayedUntilLoaded<M>>(services, std::move(context), request, again, kept), deadline, kept);
   // A request that took several turns has missed the notices of those turns.
   const auto is_done = [&](LogNumber log) {
     const Replica* replica = services.replicas->find(log);
     return replica == nullptr || replica->ready() || replica->state() == ReplicaState::failed;
   };
-  if (std::any_of(kept.begin(), kept.end(), is_done)) services.parking->wake_later(id);
+  if (std::any_of(kept.begin(), kept.end(), is_done)) services.purgatory->wake_later(id);
 }
 
 }  // namespace ottla

@@ -10,7 +10,7 @@
 
 #include "core/broker/auth/request_authorizer.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/runtime/parking.h"
+#include "core/broker/runtime/purgatory.h"
 #include "core/broker/services.h"
 
 namespace ottla {
@@ -20,24 +20,24 @@ namespace ottla {
 //   bool done() const;
 //   int64_t step();                   // returns its work, in units of TurnBudget
 //   void finish(bool is_stopping);    // responds, or parks the request; it must respond if the broker is stopping
-//   bool abandoned() const;           // optional: as in Parked
+//   bool abandoned() const;           // optional: as in DelayedOperation
 template <class Operation>
-class DelayedSteps final : public Parked {
+class DelayedSteps final : public DelayedOperation {
  public:
   // Allocates nothing if the operation ends in this turn.
   static void run(Services& services, Operation operation) {
     if (take_steps(services, operation, false)) return;
     auto delayed = std::make_unique<DelayedSteps>(services, std::move(operation));
     DelayedSteps& parked = *delayed;
-    parked.id_ = services.parking->park(std::move(delayed), Instant::never(), {});
-    services.parking->wake_later(parked.id_);
+    parked.id_ = services.purgatory->park(std::move(delayed), Instant::never(), {});
+    services.purgatory->wake_later(parked.id_);
   }
 
   DelayedSteps(Services& services, Operation&& operation) : services_(services), operation_(std::move(operation)) {}
 
   bool wake(Wake why, LogNumber) override {
     if (take_steps(services_, operation_, why == Wake::stopping)) return true;
-    services_.parking->wake_later(id_);
+    services_.purgatory->wake_later(id_);
     return false;
   }
   [[nodiscard]] bool abandoned() const override {
@@ -57,7 +57,7 @@ class DelayedSteps final : public Parked {
 
   Services& services_;
   Operation operation_;
-  ParkedId id_{0};
+  DelayedId id_{0};
 };
 
 // The base of an operation that goes through request.topics, a run of partitions in each step.

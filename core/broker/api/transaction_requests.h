@@ -8,8 +8,8 @@
 
 #include "core/broker/api/ready_wait.h"
 #include "core/broker/auth/request_authorizer.h"
+#include "core/broker/confirmation_wait.h"
 #include "core/broker/connection/request_context.h"
-#include "core/broker/coordinators/fatal_errors.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
 #include "core/broker/services.h"
 
@@ -32,10 +32,10 @@ class TransactionRequest final : public TransactionReply {
   void prepare(const TransactionResult& result) override { result_ = result; }
   void send() override {
     if (result_.error == ErrorCode::none) return respond_(*context_, request_, result_);
-    report_when_confirmed(services_, log_, result_.error,
-                          [context = std::move(context_), &request = request_, respond = respond_](ErrorCode error) {
-                            respond(*context, request, {error});
-                          });
+    services_.confirmations->report_when_confirmed(
+        log_, result_.error, [context = std::move(context_), &request = request_, respond = respond_](ErrorCode error) {
+          respond(*context, request, {error});
+        });
   }
   void refuse(ErrorCode error) override { respond_(*context_, request_, {error}); }
   [[nodiscard]] std::string user() const override { return context_->account_name(); }
@@ -54,7 +54,7 @@ class TransactionRequest final : public TransactionReply {
 template <class M>
 void wait_for_transactions(Services& services, RequestContextPtr context, const M& request, RetryHandler<M> again) {
   const Instant deadline = context->received() + kTransactionLoadWait;
-  services.transactions->wake_after_load(services.parking->park(
+  services.transactions->wake_after_load(services.purgatory->park(
       std::make_unique<DelayedUntilLoaded<M>>(services, std::move(context), request, again), deadline, {}));
 }
 

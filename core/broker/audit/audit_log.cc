@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "core/broker/api/internal_topics.h"
+#include "core/broker/runtime/internal_topics.h"
 #include "core/broker/runtime/prometheus_page.h"
-#include "core/broker/share/share_router.h"
+#include "core/broker/runtime/purgatory.h"
 #include "core/foundation/base/ascii.h"
 #include "core/foundation/base/endian.h"
 #include "core/foundation/base/json_writer.h"
@@ -23,7 +23,7 @@ constexpr Duration kAuditRetryDelay = Duration::from_ms(200);
 constexpr Duration kAuditWarningInterval = Duration::from_s(60);
 constexpr Duration kAuditBurst = Duration::from_s(limits::kAuditBurstSize / limits::kAuditBytesPerSecond);
 
-class DelayedAuditTopic final : public Parked {
+class DelayedAuditTopic final : public DelayedOperation {
  public:
   explicit DelayedAuditTopic(std::function<void()> done) : done_(std::move(done)) {}
   bool wake(Wake, LogNumber) override {
@@ -64,7 +64,7 @@ void AuditLog::reconfigure() {
     const auto has_word = [&](const SettingSynonym& each) {
       return lower_case(each.value.value_or("")).find(word) != std::string::npos;
     };
-    const auto values = services_.settings->synonyms(*find_setting(SettingScope::node, setting));
+    const auto values = broker_.settings->synonyms(*find_setting(SettingScope::node, setting));
     return unsigned{std::ranges::any_of(values, has_word)} << static_cast<int>(event);
   };
   events_ = bit_if(settings::kAuditEnable.name, "true", AuditEvent::change);
@@ -79,9 +79,9 @@ void AuditLog::reconfigure() {
 
 // Users beyond the limit share one rate.
 AuditLog::Rate& AuditLog::rate_of(AuditEvent event, std::string account) {
-  if (rates_.size() >= limits::kAuditRatesMax && services_.now >= prune_at_) {
-    prune_at_ = services_.now + Duration::from_s(1);
-    std::erase_if(rates_, [&](const auto& each) { return each.second.tokens.is_full(kAuditBurst, services_.now); });
+  if (rates_.size() >= limits::kAuditRatesMax && broker_.now >= prune_at_) {
+    prune_at_ = broker_.now + Duration::from_s(1);
+    std::erase_if(rates_, [&](const auto& each) { return each.second.tokens.is_full(kAuditBurst, broker_.now); });
   }
   account.resize(std::min(account.size(), limits::kAuditNameSizeMax));
   std::pair key(event, std::move(account));
@@ -91,12 +91,18 @@ AuditLog::Rate& AuditLog::rate_of(AuditEvent event, std::string account) {
 
 void AuditLog::charge(Rate& rate, size_t size) const {
   rate.tokens.take(TokenBucket::cost(static_cast<double>(size), limits::kAuditBytesPerSecond), kAuditBurst,
-                   services_.now);
+                   broker_.now);
 }
 
 Instant AuditLog::next_admission(const Principal& principal, std::string_view client) {
   return std::max(rate_of(AuditEvent::change, principal.account_name(client)).tokens.paid_until(),
                   all_changes_.paid_until());
+}
+
+bool AuditLog::is_within_rate(const Principal& principal, std::string_view client) {
+  if (!records(AuditEvent::change) || next_admission(principal, client) <= broker_.now) return true;
+  report_limit(*broker_.sink, Limit::audit_rate, principal.account_name(client));
+  return false;
 }
 
 size_t AuditLog::admit(const Principal& principal, std::string_view client, size_t size) {
@@ -113,12 +119,12 @@ void AuditLog::add(const AuditEntry& entry) {
   const bool is_claimed = entry.event == AuditEvent::login && entry.outcome != AuditOutcome::success;
   Rate& rate =
       rate_of(entry.event, is_claimed ? std::string(entry.client) : entry.principal.account_name(entry.client));
-  if (rate.tokens.paid_until() > services_.now) {
+  if (rate.tokens.paid_until() > broker_.now) {
     ++rate.suppressed_count;
     ++counts_[static_cast<size_t>(Fate::suppressed)];
-    if (services_.now < warn_at_) return;
-    warn_at_ = services_.now + kAuditWarningInterval;
-    return services_.sink->warn(
+    if (broker_.now < warn_at_) return;
+    warn_at_ = broker_.now + kAuditWarningInterval;
+    return broker_.sink->warn(
         "the audit log leaves out events of a client that causes too many",
         {{"event", kAuditEventNames[static_cast<size_t>(entry.event)]}, {"client", entry.client}});
   }
@@ -164,7 +170,7 @@ std::string AuditLog::format(const AuditEntry& entry, uint64_t suppressed_count)
     if (!value.empty()) json.key(key), json.string(value.substr(0, limits::kAuditNameSizeMax));
   };
   json.begin_object();
-  write("time", utc_text(services_.wall));
+  write("time", utc_text(broker_.wall));
   write("event", kAuditEventNames[static_cast<size_t>(entry.event)]);
   write("operation", entry.operation);
   write("outcome", kAuditOutcomeNames[static_cast<size_t>(entry.outcome)]);
@@ -172,7 +178,7 @@ std::string AuditLog::format(const AuditEntry& entry, uint64_t suppressed_count)
   write("client", entry.client);
   write("clientId", entry.client_id);
   write("via", entry.via);
-  json.key("node"), json.number(services_.self.value());
+  json.key("node"), json.number(broker_.self.value());
   if (!entry.request.empty()) text.append(R"(,"request":)").append(entry.request);
   if (!entry.response.empty()) text.append(R"(,"response":)").append(entry.response);
   if (entry.is_truncated) json.key("truncated"), json.boolean(true);
@@ -185,24 +191,23 @@ void AuditLog::enqueue(const AuditEntry& entry, std::string text) {
   const bool is_change = entry.event <= AuditEvent::console && entry.outcome < AuditOutcome::failure;
   const size_t partition = is_change ? kAuditChangesPartition : 1;
   if (is_change) {
-    services_.sink->info("audit", {{"entry", text}});
+    broker_.sink->info("audit", {{"entry", text}});
     // Refused requests do not count here, or a user without any permission could delay everybody's changes.
     all_changes_.take(TokenBucket::cost(static_cast<double>(text.size()), limits::kAuditAllBytesPerSecond),
-                      Duration::from_s(limits::kAuditAllBurstSize / limits::kAuditAllBytesPerSecond), services_.now);
+                      Duration::from_s(limits::kAuditAllBurstSize / limits::kAuditAllBytesPerSecond), broker_.now);
   }
   Queue& queue = queues_[partition];
   if (is_stopped_) return lose(partition, text, "the node stops");
   if (queue.size + text.size() > limits::kAuditQueueSizeMax) return lose(partition, text, "too many entries wait");
   queue.size += text.size();
   text.shrink_to_fit();
-  queue.entries.emplace_back(services_.wall, std::move(text));
+  queue.entries.emplace_back(broker_.wall, std::move(text));
 }
 
 void AuditLog::lose(size_t partition, std::string_view text, std::string_view why) {
   const uint64_t count = ++counts_[static_cast<size_t>(Fate::lost)];
-  if (partition != kAuditChangesPartition && !loss_log_.try_acquire(services_.now)) return;
-  services_.sink->error("an entry may be missing from the audit log",
-                        {{"why", why}, {"count", count}, {"entry", text}});
+  if (partition != kAuditChangesPartition && !loss_log_.try_acquire(broker_.now)) return;
+  broker_.sink->error("an entry may be missing from the audit log", {{"why", why}, {"count", count}, {"entry", text}});
 }
 
 void AuditLog::stop() {
@@ -218,18 +223,18 @@ void AuditLog::stop() {
 Instant AuditLog::next_deadline() const {
   Instant next = Instant::never();
   for (const Queue& queue : queues_) {
-    if (queue.size > 0) next = std::min(next, std::max(queue.send_at, services_.now));
+    if (queue.size > 0) next = std::min(next, std::max(queue.send_at, broker_.now));
   }
   return next;
 }
 
 bool AuditLog::send() {
   bool has_sent = false;
-  const TopicImage* topic = find_internal_topic(services_, kAuditTopic);
+  const TopicImage* topic = find_internal_topic(broker_, kAuditTopic);
   for (size_t partition = 0; partition < queues_.size(); ++partition) {
     Queue& queue = queues_[partition];
-    if (queue.size == 0 || queue.send_at > services_.now) continue;
-    if (topic == nullptr && !can_create_internal_topic(services_, kAuditTopic)) {
+    if (queue.size == 0 || queue.send_at > broker_.now) continue;
+    if (topic == nullptr && !can_create_internal_topic(broker_, kAuditTopic)) {
       on_response(queue, ErrorCode::invalid_replication_factor);
       continue;
     }
@@ -240,12 +245,11 @@ bool AuditLog::send() {
       continue;
     }
     const auto done = [this, &queue] {
-      if (find_internal_topic(services_, kAuditTopic) != nullptr) return void(queue.send_at = services_.now);
+      if (find_internal_topic(broker_, kAuditTopic) != nullptr) return void(queue.send_at = broker_.now);
       on_response(queue, ErrorCode::unknown_topic_or_partition);
     };
-    services_.parking->send_to_controller({make_internal_topic_request(services_, "audit-log", kAuditTopic)},
-                                          std::make_unique<DelayedAuditTopic>(done),
-                                          services_.now + kInternalTopicWait);
+    purgatory_.send_to_controller({make_internal_topic_request(broker_, "audit-log", kAuditTopic)},
+                                  std::make_unique<DelayedAuditTopic>(done), broker_.now + kInternalTopicWait);
   }
   return has_sent;
 }
@@ -260,7 +264,7 @@ void AuditLog::send_batch(TopicId topic, size_t partition) {
   if (queue.producer == kNoProducer) {
     // No client writes to the topic, so a random id will do. It needs no controller.
     std::array<uint8_t, sizeof(uint64_t)> random{};
-    services_.entropy->fill(random);
+    broker_.entropy->fill(random);
     queue.producer = ProducerId(static_cast<int64_t>(load_be<uint64_t>(random.data()) >> 1));
     queue.sequence = 0;
   }
@@ -273,13 +277,13 @@ void AuditLog::send_batch(TopicId topic, size_t partition) {
   for (size_t at = 0; at < queue.batch_count; ++at)
     builder.append({.timestamp = queue.entries[at].first, .value = BytesView::of(queue.entries[at].second)});
   builder.finish();
-  services_.share_router->write_dead_letters(topic, PartitionIndex(static_cast<int32_t>(partition)), batch.freeze(),
-                                             [this, &queue](ErrorCode error) { on_response(queue, error); });
+  write_batch_(topic, PartitionIndex(static_cast<int32_t>(partition)), batch.freeze(),
+               [this, &queue](ErrorCode error) { on_response(queue, error); });
 }
 
 void AuditLog::on_response(Queue& queue, ErrorCode error) {
   if (is_stopped_) return;
-  queue.send_at = services_.now;
+  queue.send_at = broker_.now;
   if (error == ErrorCode::none) {
     counts_[static_cast<size_t>(Fate::stored)] += queue.batch_count;
     queue.sequence += static_cast<int64_t>(queue.batch_count);
@@ -293,11 +297,11 @@ void AuditLog::on_response(Queue& queue, ErrorCode error) {
   if (error == ErrorCode::out_of_order_sequence_number || error == ErrorCode::invalid_producer_epoch ||
       error == ErrorCode::unknown_producer_id)
     queue.producer = kNoProducer;
-  queue.send_at = services_.now + kAuditRetryDelay;
-  if (services_.now < queue.warn_at) return;
-  queue.warn_at = services_.now + kAuditWarningInterval;
-  services_.sink->warn("entries of the audit log wait for their topic",
-                       {{"error", error_name(error)}, {"entries", queue.entries.size()}});
+  queue.send_at = broker_.now + kAuditRetryDelay;
+  if (broker_.now < queue.warn_at) return;
+  queue.warn_at = broker_.now + kAuditWarningInterval;
+  broker_.sink->warn("entries of the audit log wait for their topic",
+                     {{"error", error_name(error)}, {"entries", queue.entries.size()}});
 }
 
 void AuditLog::write_metrics(std::string& text) const {

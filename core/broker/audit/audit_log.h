@@ -11,22 +11,30 @@
 
 #include <array>
 #include <deque>
+#include <functional>
 #include <map>
 #include <string>
 #include <utility>
 
 #include "core/access/authorizer.h"
 #include "core/broker/audit/audit_entry.h"
-#include "core/broker/services.h"
+#include "core/broker/runtime/broker_state.h"
 #include "core/foundation/base/log_rate_limiter.h"
 #include "core/foundation/base/token_bucket.h"
 
 namespace ottla {
 
+class Purgatory;
+
 class AuditLog {
  public:
-  // The services outlive this object, and must be complete before the first turn.
-  explicit AuditLog(Services& services) : services_(services) { reconfigure(); }
+  // Sends a record batch to the leader of a partition. The callback is called once, in a later step of the turn.
+  using WriteBatch = std::function<void(TopicId, PartitionIndex, Bytes, std::function<void(ErrorCode)>)>;
+
+  // The broker's state and the purgatory must outlive this object.
+  AuditLog(const BrokerState& broker, Purgatory& purgatory) : broker_(broker), purgatory_(purgatory) { reconfigure(); }
+  // Must be called before the first turn.
+  void set_writer(WriteBatch write_batch) { write_batch_ = std::move(write_batch); }
 
   // Reads the node's settings again.
   void reconfigure();
@@ -34,6 +42,8 @@ class AuditLog {
 
   // When the client's next change may begin.
   [[nodiscard]] Instant next_admission(const Principal& principal, std::string_view client);
+  // Whether the client may begin a change now. If not, the limit is reported.
+  bool is_within_rate(const Principal& principal, std::string_view client);
   // A change begins, whose request takes `size` bytes in the entry. Returns the size that the user has paid for.
   size_t admit(const Principal& principal, std::string_view client, size_t size);
   // A change that was admitted has ended. It gets its entry even if it has turned the log off.
@@ -80,7 +90,9 @@ class AuditLog {
   void send_batch(TopicId topic, size_t partition);
   void on_response(Queue& queue, ErrorCode error);
 
-  Services& services_;
+  const BrokerState& broker_;
+  Purgatory& purgatory_;
+  WriteBatch write_batch_;
   unsigned events_ = 0;                                       // a bit for each that is recorded
   std::map<std::pair<AuditEvent, std::string>, Rate> rates_;  // by the user
   TokenBucket all_changes_;

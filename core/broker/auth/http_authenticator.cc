@@ -60,14 +60,14 @@ bool HttpAuthenticator::has_token(const HttpRequest& request) {
 HttpAuthenticator::Pending HttpAuthenticator::authenticate(const HttpRequest& request, ListenerId listener_id,
                                                            const ClientAddress& address,
                                                            std::function<void(Outcome)> done) {
-  const BrokerListener& listener = (*services_.listeners)[listener_id.value()];
+  const BrokerListener& listener = (*broker_.listeners)[listener_id.value()];
   if (listener.mechanisms.empty()) {
     const std::string& name = address.certificate_subject;
     if (name.empty()) {
       done({Outcome::What::authenticated, Principal::anonymous()});
       return nullptr;
     }
-    const auto certified = principal_of_certificate(*services_.image, listener, name);
+    const auto certified = principal_of_certificate(*broker_.image, listener, name);
     if (!certified.ok()) {
       done(refuse(name, address.text, certified.error()));
       return nullptr;
@@ -93,10 +93,10 @@ HttpAuthenticator::Pending HttpAuthenticator::authenticate(const HttpRequest& re
                                                   --*count;
                                                   delete ended;
                                                 });
-  sasl->begin(std::string(credentials->mechanism), make_sasl_server(services_, listener, credentials->mechanism),
-              *services_.password_checks, false);
+  sasl->begin(std::string(credentials->mechanism),
+              make_sasl_server(broker_, passwords_, listener, credentials->mechanism), passwords_, false);
   sasl->evaluate(credentials->message,
-                 [this, done, running = sasl.get(), image = services_.image, client = address.text](
+                 [this, done, running = sasl.get(), image = broker_.image, client = address.text](
                      const SaslStep& step) { done(conclude(step, std::string(running->user()), *image, client)); });
   if (!sasl->waits()) return nullptr;
   // Clients that know no password must not take the places of those whose passwords are cached.
@@ -111,16 +111,16 @@ HttpAuthenticator::Outcome HttpAuthenticator::conclude(const SaslStep& step, std
     const Outcome refused = refuse(user, client, step.why);
     return step.is_temporary ? Outcome{Outcome::What::overloaded} : refused;
   }
-  if (&image_before != services_.image.get() && !has_same_password(image_before, *services_.image, user))
+  if (&image_before != broker_.image.get() && !has_same_password(image_before, *broker_.image, user))
     return refuse(user, client, "its user's password has changed");
   return {Outcome::What::authenticated, {"User", std::move(user), step.groups}};
 }
 
 HttpAuthenticator::Outcome HttpAuthenticator::refuse(std::string_view user, std::string_view client,
                                                      std::string_view why) {
-  services_.audit->add_login({"User", std::string(user)}, client, "", "HTTP", false);
-  if (failure_log_.try_acquire(services_.now)) {
-    services_.sink->warn(
+  audit_.add_login({"User", std::string(user)}, client, "", "HTTP", false);
+  if (failure_log_.try_acquire(broker_.now)) {
+    broker_.sink->warn(
         "authentication failed",
         {{"user", user}, {"client", client}, {"why", why}, {"suppressed", failure_log_.take_suppressed_count()}});
   }
@@ -129,7 +129,7 @@ HttpAuthenticator::Outcome HttpAuthenticator::refuse(std::string_view user, std:
 
 HttpResponse HttpAuthenticator::refusal(ListenerId listener_id,
                                         const std::function<HttpResponse(const std::string& why)>& error) const {
-  const BrokerListener& listener = (*services_.listeners)[listener_id.value()];
+  const BrokerListener& listener = (*broker_.listeners)[listener_id.value()];
   std::string expected = takes_passwords(listener) ? "Basic with a user of the cluster and its password" : "";
   if (takes_tokens(listener)) expected += std::string(expected.empty() ? "" : ", or ") + "Bearer with a valid token";
   HttpResponse response = error("The header Authorization is missing or was refused; expects " + expected);

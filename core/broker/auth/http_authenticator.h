@@ -7,12 +7,16 @@
 #include <string>
 
 #include "core/access/sasl.h"
-#include "core/broker/services.h"
+#include "core/broker/runtime/broker_state.h"
 #include "core/foundation/base/log_rate_limiter.h"
 #include "core/foundation/http/message.h"
+#include "core/foundation/model/client_address.h"
+#include "core/foundation/model/principal.h"
 
 namespace ottla {
 
+class AuditLog;
+class PasswordVerifier;
 class SaslAuthenticator;
 
 class HttpAuthenticator {
@@ -25,8 +29,9 @@ class HttpAuthenticator {
   // Dropping it cancels the authentication. It may outlive the authenticator.
   using Pending = std::shared_ptr<void>;
 
-  // The services outlive this object.
-  explicit HttpAuthenticator(Services& services) : services_(services) {}
+  // All arguments must outlive this object.
+  HttpAuthenticator(const BrokerState& broker, PasswordVerifier& passwords, AuditLog& audit)
+      : broker_(broker), passwords_(passwords), audit_(audit) {}
 
   // Calls `done` exactly once, either at once or in a later turn. Returns null in the first case.
   [[nodiscard]] Pending authenticate(const HttpRequest& request, ListenerId listener, const ClientAddress& address,
@@ -42,7 +47,9 @@ class HttpAuthenticator {
   Outcome conclude(const SaslStep& step, std::string user, const MetadataImage& image_before, std::string_view client);
   Outcome refuse(std::string_view user, std::string_view client, std::string_view why);
 
-  Services& services_;
+  const BrokerState& broker_;
+  PasswordVerifier& passwords_;
+  AuditLog& audit_;
   const std::shared_ptr<size_t> pending_count_ = std::make_shared<size_t>(0);
   LogRateLimiter failure_log_;
 };

@@ -5,12 +5,14 @@
 #include <string_view>
 
 #include "core/access/sasl.h"
-#include "core/broker/services.h"
+#include "core/broker/runtime/broker_state.h"
 
 namespace ottla {
 
-// `mechanism` is one that the settings allow. The services and the listener outlive the result.
-std::unique_ptr<SaslServer> make_sasl_server(Services& services, const BrokerListener& listener,
-                                             std::string_view mechanism);
+class PasswordVerifier;
+
+// `mechanism` is one that the settings allow. The other arguments must outlive the result.
+std::unique_ptr<SaslServer> make_sasl_server(const BrokerState& broker, PasswordVerifier& passwords,
+                                             const BrokerListener& listener, std::string_view mechanism);
 
 }  // namespace ottla

@@ -467,7 +467,7 @@ void Connection::release_completed() {
   }
 }
 
-void Connection::flush(Effects& effects) {
+void Connection::flush(ConnectionEffects& effects) {
   if (out_.empty() && gaps_.empty()) return;
   out_expected_ = std::min(out_.size(), BlockPool::kSizes[2]);
   unsent_memory_.newer += out_.capacity();
@@ -485,7 +485,7 @@ void Connection::flush(Effects& effects) {
   gap_bytes_ = 0;
 }
 
-void Connection::push(Effects& effects, Output output) {
+void Connection::push(ConnectionEffects& effects, Output output) {
   unsent_ += output.size();
   all_.unsent_ += output.size();
   effects.outputs.push_back(std::move(output));
@@ -526,7 +526,7 @@ void Connection::update_reading() {
   }
 }
 
-void Connection::report_reading(Effects& effects) {
+void Connection::report_reading(ConnectionEffects& effects) {
   if (reading_ == Reading::pausing) {
     reading_ = Reading::paused;
     effects.reading.emplace_back(id_, ReadingChange::stop);

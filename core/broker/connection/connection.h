@@ -22,13 +22,13 @@
 #include <string_view>
 #include <vector>
 
-#include "core/broker/api/served.h"
 #include "core/broker/connection/client_throttle.h"
 #include "core/broker/connection/connection_memory.h"
 #include "core/broker/connection/receive_buffer.h"
 #include "core/broker/connection/request_context.h"
 #include "core/broker/connection/sasl_authenticator.h"
-#include "core/broker/effects.h"
+#include "core/broker/connection/supported_api.h"
+#include "core/broker/runtime/output.h"
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/time.h"
 #include "core/foundation/model/principal.h"
@@ -128,15 +128,15 @@ class Connection final : public RequestOwner, public std::enable_shared_from_thi
   void throttle_until(Instant end);
   void release_completed();
   // Hands the responses to the host: the bytes in pieces, with the slices of files between them.
-  void flush(Effects& effects);
-  void push(Effects& effects, Output output);
+  void flush(ConnectionEffects& effects);
+  void push(ConnectionEffects& effects, Output output);
   void fail(std::string_view reason);
   // Bytes of responses that the client does not have yet.
   [[nodiscard]] size_t output_size() const { return unsent_ + out_.size() + gap_bytes_ + waiting_size_; }
   [[nodiscard]] bool is_paused() const { return reading_ == Reading::pausing || reading_ == Reading::paused; }
   void update_reading();
   // Adds a change of reading_ to the effects.
-  void report_reading(Effects& effects);
+  void report_reading(ConnectionEffects& effects);
   // Returns the SASL user, even if the client has only claimed the name and not yet proved it. Nothing if the listener
   // has no SASL.
   [[nodiscard]] std::optional<std::string_view> sasl_user() const;

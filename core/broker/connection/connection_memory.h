@@ -20,7 +20,7 @@
 #include <optional>
 #include <string>
 
-#include "core/broker/effects.h"
+#include "core/broker/runtime/output.h"
 #include "core/foundation/base/fair_queue.h"
 #include "core/foundation/base/memory_account.h"
 #include "core/foundation/base/time.h"

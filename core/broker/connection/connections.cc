@@ -65,7 +65,7 @@ void Connections::log_authentication_failure(const Connection& connection, std::
                                        {"suppressed", failure_log_.take_suppressed_count()}});
 }
 
-void Connections::evict_unauthenticated(Effects& effects) {
+void Connections::evict_unauthenticated(ConnectionEffects& effects) {
   if (pending_.size() > limits::kPendingAuthenticationsMax) report_limit(sink_, Limit::pending_authentications);
   while (const auto id = pending_.evict_one(now_)) {
     if (const auto* found = connections_.find(*id)) {
@@ -144,7 +144,7 @@ void Connections::admit_waiting() {
   }
 }
 
-void Connections::collect(Effects& effects) {
+void Connections::collect(ConnectionEffects& effects) {
   evict_unauthenticated(effects);
   // This comes before the turn's outputs, which no client has had time to read.
   if (memory_.is_stalled() && now_ >= next_stuck_check_) close_stuck();
@@ -201,7 +201,7 @@ void Connections::close_largest(const ConnectionMemory::Eviction& eviction) {
   }
 }
 
-void Connections::collect_touched(Effects& effects) {
+void Connections::collect_touched(ConnectionEffects& effects) {
   for (size_t i = 0; i < touched_.size(); ++i) {
     Connection& connection = *touched_[i];
     connection.touched_ = false;

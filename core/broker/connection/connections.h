@@ -87,7 +87,7 @@ class Connections {
   // again. Users take turns, and so do the connections of each.
   void admit_waiting();
   // Adds the turn's outputs, closed connections and changes of reading to `effects`.
-  void collect(Effects& effects);
+  void collect(ConnectionEffects& effects);
   void close_all(std::string_view reason);
   // Ends the connections of these users, also those that are still authenticating.
   void revoke_sessions(const std::function<bool(std::string_view user)>& matches);
@@ -116,10 +116,10 @@ class Connections {
 
   void authentication_ended(const Connection& connection, const SaslAuthenticator& authenticator, const SaslStep& step);
   void log_authentication_failure(const Connection& connection, std::string_view user, std::string_view why);
-  void evict_unauthenticated(Effects& effects);
+  void evict_unauthenticated(ConnectionEffects& effects);
   void shorten_throttle(Connection& connection, Instant end);
   void end_throttles();
-  void collect_touched(Effects& effects);
+  void collect_touched(ConnectionEffects& effects);
   void admit_frames();
   void close_stuck();
   void close_largest(const ConnectionMemory::Eviction& eviction);

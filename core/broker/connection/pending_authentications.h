@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "core/broker/effects.h"
+#include "core/broker/runtime/output.h"
 #include "core/foundation/base/time.h"
 
 namespace ottla {

@@ -2,7 +2,7 @@
 // handler builds live exactly as long as it does. Requests are pooled.
 //
 // A handler responds once, by one of the respond functions or by closing the connection. Or it parks the request
-// (parking.h), and responds later. A connection's responses are sent in the order of its requests, whatever the order
+// (purgatory.h), and responds later. A connection's responses are sent in the order of its requests, whatever the order
 // in which they are made. If the connection has closed meanwhile, responding does no harm, and open() is false.
 #pragma once
 
@@ -12,7 +12,8 @@
 #include <string_view>
 #include <vector>
 
-#include "core/broker/effects.h"
+#include "core/broker/runtime/listener.h"
+#include "core/broker/runtime/output.h"
 #include "core/foundation/base/bytes.h"
 #include "core/foundation/base/time.h"
 #include "core/foundation/model/errors.h"

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <span>
 
-#include "core/broker/api/served.h"
+#include "core/broker/connection/supported_api.h"
 #include "core/foundation/base/time.h"
 
 namespace ottla {

@@ -263,8 +263,8 @@ bool CoordinatorShards::turn() {
   }
   deactivate_idle();
   if (!std::exchange(load_ended_, false) || waiting_.empty()) return moved;
-  for (const ParkedId waiting : std::exchange(waiting_, {})) {
-    options_.parking->wake(waiting, Parked::Wake::completed);
+  for (const DelayedId waiting : std::exchange(waiting_, {})) {
+    options_.purgatory->wake(waiting, DelayedOperation::Wake::completed);
   }
   return true;
 }

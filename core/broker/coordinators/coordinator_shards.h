@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/broker/runtime/parking.h"
+#include "core/broker/runtime/purgatory.h"
 #include "core/metadata/delta.h"
 #include "core/replication/replica/replica_manager.h"
 #include "core/replication/state_machine/coordinator_runtime.h"
@@ -32,7 +32,7 @@ class CoordinatorShards {
     std::string_view topic;
     CoordinatorShardFactory* factory = nullptr;  // this and the following outlive the shards
     ReplicaManager* replicas = nullptr;
-    Parking* parking = nullptr;
+    Purgatory* purgatory = nullptr;
     LogSink* sink = nullptr;
     CompressionType compression = CompressionType::none;
     Duration commit_timeout = Duration::from_s(5);
@@ -75,8 +75,8 @@ class CoordinatorShards {
   std::string catch_up(uint64_t round);
   // Why a coordinator cannot follow its log any more; empty if all can.
   [[nodiscard]] std::string error() const;
-  // Wakes the request (Parked::Wake::completed) when any coordinator has loaded.
-  void wake_after_load(ParkedId waiting) { waiting_.push_back(waiting); }
+  // Wakes the request (DelayedOperation::Wake::completed) when any coordinator has loaded.
+  void wake_after_load(DelayedId waiting) { waiting_.push_back(waiting); }
 
   // Refuses requests that wait for other clients. Requests that wait for a commit are still answered.
   void stop_waiting();
@@ -110,7 +110,7 @@ class CoordinatorShards {
   std::vector<PartitionIndex> active_;            // some may have been dropped
   Instant inactive_deadline_ = Instant::never();  // no later than the first deadline of the others
   uint64_t tick_count_ = 1;
-  std::vector<ParkedId> waiting_;
+  std::vector<DelayedId> waiting_;
   bool load_ended_ = false;  // a coordinator was dropped or lost its leadership, so waiting requests start again
   bool stopped_ = false;
   Instant now_;

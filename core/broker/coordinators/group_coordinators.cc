@@ -19,7 +19,7 @@ GroupCoordinators::GroupCoordinators(const Options& options, Instant now, Timest
                .topic = kOffsetsTopic,
                .factory = this,
                .replicas = options.replicas,
-               .parking = options.parking,
+               .purgatory = options.purgatory,
                .sink = options.sink,
                .compression = static_cast<CompressionType>(options.node->get(settings::kOffsetsTopicCompressionCodec)),
                .commit_timeout = Duration::from_ms(options.node->get(settings::kOffsetsCommitTimeoutMs)),

@@ -20,7 +20,7 @@ class GroupCoordinators final : private CoordinatorShardFactory {
     BrokerId self = kNoBroker;
     const SettingValues* node = nullptr;  // this and the following outlive the coordinators
     ReplicaManager* replicas = nullptr;
-    Parking* parking = nullptr;
+    Purgatory* purgatory = nullptr;
     Entropy* entropy = nullptr;
     LogSink* sink = nullptr;
     int64_t turn_work_max = kTurnWorkDefault;
@@ -59,7 +59,7 @@ class GroupCoordinators final : private CoordinatorShardFactory {
   }
   // One for each partition that this broker leads; those that cannot serve now have an error.
   std::vector<Access> all();
-  void wake_after_load(ParkedId waiting) { shards_.wake_after_load(waiting); }
+  void wake_after_load(DelayedId waiting) { shards_.wake_after_load(waiting); }
   // The coordinators of transactions share it.
   [[nodiscard]] CoordinatorMemory& memory() { return memory_; }
   [[nodiscard]] size_t memory_size() const { return memory_.all.size(); }

@@ -6,7 +6,6 @@
 #include "core/broker/coordinators/group_coordinators.h"
 #include "core/broker/partition_access.h"
 #include "core/broker/produce/internal_append.h"
-#include "core/broker/services.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla {
@@ -52,12 +51,12 @@ void Markers::write_markers(const TransactionMarkers& markers, MarkerReplyPtr re
 void Markers::write(const Marker& marker, const TopicPartition& partition, Done done) {
   if (partition.topic == kOffsetsTopic) {
     if (marker.leader_epoch != kNoLeaderEpoch) {
-      const TopicImage* topic = services_.image->find_topic(partition.topic);
-      const ErrorCode error = access_leader(services_, topic, partition.partition, marker.leader_epoch).error;
+      const TopicImage* topic = broker_.image->find_topic(partition.topic);
+      const ErrorCode error = partitions_.access_leader(topic, partition.partition, marker.leader_epoch).error;
       if (error != ErrorCode::none) return done(error);
     }
-    return services_.groups->end_transaction(partition.partition, marker.end, marker.transaction_version,
-                                             std::make_unique<GroupMarkerReply>(std::move(done)));
+    return groups_.end_transaction(partition.partition, marker.end, marker.transaction_version,
+                                   std::make_unique<GroupMarkerReply>(std::move(done)));
   }
   // A producer can add a mirror's partition to its transaction, but cannot write there. Its coordinator would retry a
   // refusal for ever.
@@ -65,25 +64,25 @@ void Markers::write(const Marker& marker, const TopicPartition& partition, Done 
     const auto known = replica.log().producers().find(producer);
     return known && known->transaction_first_offset ? kMirrorRefusal : ErrorCode::none;
   };
-  append_and_commit(services_, {.partition = partition,
-                                .leader_epoch = marker.leader_epoch,
-                                .link = marker.link,
-                                .timeout = kMarkerWaitMax,
-                                .append = [this, marker](Replica& replica) { return append(marker, replica); },
-                                .outcome_in_mirror = outcome_in_mirror,
-                                .done = std::move(done)});
+  appends_.append_and_commit({.partition = partition,
+                              .leader_epoch = marker.leader_epoch,
+                              .link = marker.link,
+                              .timeout = kMarkerWaitMax,
+                              .append = [this, marker](Replica& replica) { return append(marker, replica); },
+                              .outcome_in_mirror = outcome_in_mirror,
+                              .done = std::move(done)});
 }
 
 Result<AppendedBatch, ErrorCode> Markers::append(const Marker& marker, Replica& replica) {
   TransactionEnd end = marker.end;
-  end.timestamp = services_.wall;
+  end.timestamp = broker_.wall;
   BytesBuffer out;
   append_transaction_end(end, builder_, out);
   const auto appended = replica.append({.batch = out.freeze(),
                                         .origin = BatchOrigin::coordinator,
                                         .transaction_version = marker.transaction_version,
-                                        .max_timestamp = services_.wall,
-                                        .now = services_.wall});
+                                        .max_timestamp = broker_.wall,
+                                        .now = broker_.wall});
   if (!appended.ok()) return Failure(error_code(appended.error()));
   return *appended;
 }

@@ -1,5 +1,5 @@
 // Writes the markers that end transactions into the partitions that this broker leads. A marker is a control record
-// after all records of the transaction; it lets readers of committed records go on. A partition refuses markers of
+// after all records of the transaction; it lets read_committed consumers continue. A partition refuses markers of
 // earlier epochs.
 //
 // A marker for __consumer_offsets goes through the coordinator of groups in that partition, because it also decides
@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 
+#include "core/broker/runtime/broker_state.h"
 #include "core/coordinators/transaction/marker_channel.h"
 #include "core/protocol/record/control_records.h"
 #include "core/replication/replica/replica.h"
@@ -16,7 +17,9 @@
 
 namespace ottla {
 
-struct Services;
+class GroupCoordinators;
+class InternalAppends;
+class PartitionLookup;
 
 class Markers final : public MarkerChannel {
  public:
@@ -33,8 +36,9 @@ class Markers final : public MarkerChannel {
   // Gets an error as MarkerReply::on_result() does.
   using Done = std::function<void(ErrorCode)>;
 
-  // The services outlive this object and must be complete before the first marker.
-  explicit Markers(Services& services) : services_(services) {}
+  // All arguments must outlive this object.
+  Markers(const BrokerState& broker, PartitionLookup& partitions, InternalAppends& appends, GroupCoordinators& groups)
+      : broker_(broker), partitions_(partitions), appends_(appends), groups_(groups) {}
 
   void write_markers(const TransactionMarkers& markers, MarkerReplyPtr reply) override;
   // Writes one marker into one partition. `done` is called once, perhaps before this returns: when the marker is
@@ -44,7 +48,10 @@ class Markers final : public MarkerChannel {
  private:
   [[nodiscard]] Result<AppendedBatch, ErrorCode> append(const Marker& marker, Replica& replica);
 
-  Services& services_;
+  const BrokerState& broker_;
+  PartitionLookup& partitions_;
+  InternalAppends& appends_;
+  GroupCoordinators& groups_;
   BatchBuilder builder_;
 };
 

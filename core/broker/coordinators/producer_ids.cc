@@ -2,25 +2,24 @@
 
 namespace ottla {
 
-class ProducerIdManager::BlockRequest final : public Parked {
+class ProducerIdManager::BlockRequest final : public DelayedOperation {
  public:
-  BlockRequest(ProducerIdManager& ids, Services& services) : ids_(ids), services_(services) {}
+  explicit BlockRequest(ProducerIdManager& ids) : ids_(ids) {}
 
   bool wake(Wake, LogNumber) override {
-    ids_.end_request(services_, Wake::deadline);
+    ids_.end_request(Wake::deadline);
     return true;
   }
   bool on_response(const ControllerResponse& response) override {
     const auto* block = std::get_if<ProducerIdBlock>(&response.what);
     const bool given = response.error == ErrorCode::none && block != nullptr && block->count > 0;
     if (given) ids_.blocks_.push_back(*block);
-    ids_.end_request(services_, given ? Wake::advanced : Wake::deadline);
+    ids_.end_request(given ? Wake::advanced : Wake::deadline);
     return true;
   }
 
  private:
   ProducerIdManager& ids_;
-  Services& services_;
 };
 
 std::optional<ProducerId> ProducerIdManager::take() {
@@ -32,16 +31,20 @@ std::optional<ProducerId> ProducerIdManager::take() {
   return id;
 }
 
-void ProducerIdManager::request_block(Services& services) {
+void ProducerIdManager::request_block() {
   if (std::exchange(requesting_, true)) return;
-  services.parking->send_to_controller(
-      {.what = AllocateProducerIds{.id = services.self, .epoch = services.broker_epoch}},
-      std::make_unique<BlockRequest>(*this, services), services.now + kProducerIdWaitMax);
+  purgatory_.send_to_controller({.what = AllocateProducerIds{.id = broker_.self, .epoch = broker_.broker_epoch}},
+                                std::make_unique<BlockRequest>(*this), broker_.now + kProducerIdWaitMax);
 }
 
-void ProducerIdManager::end_request(Services& services, Parked::Wake why) {
+void ProducerIdManager::wait(std::unique_ptr<DelayedOperation> request, Instant received) {
+  waiting_.push_back(purgatory_.park(std::move(request), received + kProducerIdWaitMax, {}));
+  request_block();
+}
+
+void ProducerIdManager::end_request(DelayedOperation::Wake why) {
   requesting_ = false;
-  for (const ParkedId id : std::exchange(waiting_, {})) services.parking->wake(id, why);
+  for (const DelayedId id : std::exchange(waiting_, {})) purgatory_.wake(id, why);
 }
 
 }  // namespace ottla

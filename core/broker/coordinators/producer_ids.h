@@ -9,7 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "core/broker/api/ready_wait.h"
+#include "core/broker/runtime/broker_state.h"
+#include "core/broker/runtime/purgatory.h"
 #include "core/foundation/model/ids.h"
 #include "core/replication/controller/channel.h"
 
@@ -20,28 +21,27 @@ inline constexpr Duration kProducerIdWaitMax = Duration::from_s(10);
 
 class ProducerIdManager {
  public:
+  // Both arguments must outlive this object.
+  ProducerIdManager(const BrokerState& broker, Purgatory& purgatory) : broker_(broker), purgatory_(purgatory) {}
+
   [[nodiscard]] bool empty() const { return blocks_.empty(); }
   // Nothing if all blocks are used up: then request_block() for another.
   std::optional<ProducerId> take();
   // Requests a block from the controller, unless a request is in flight.
-  void request_block(Services& services);
+  void request_block();
 
-  // Retries the request when a block has arrived. If the broker could not get one, that retry is the last attempt.
-  template <class M>
-  void wait(Services& services, RequestContextPtr context, const M& request, RetryHandler<M> again) {
-    const Instant deadline = context->received() + kProducerIdWaitMax;
-    waiting_.push_back(services.parking->park(
-        std::make_unique<DelayedUntilLoaded<M>>(services, std::move(context), request, again), deadline, {}));
-    request_block(services);
-  }
+  // Wakes the request when a block has arrived, or with Wake::deadline if the broker could not get one.
+  void wait(std::unique_ptr<DelayedOperation> request, Instant received);
 
  private:
   class BlockRequest;
-  void end_request(Services& services, Parked::Wake why);
+  void end_request(DelayedOperation::Wake why);
 
+  const BrokerState& broker_;
+  Purgatory& purgatory_;
   std::deque<ProducerIdBlock> blocks_;  // none is empty
   bool requesting_ = false;
-  std::vector<ParkedId> waiting_;
+  std::vector<DelayedId> waiting_;
 };
 
 }  // namespace ottla

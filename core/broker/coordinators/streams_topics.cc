@@ -4,9 +4,10 @@
 #include <utility>
 
 #include "core/broker/api/audited_requests.h"
-#include "core/broker/api/mutation_charge.h"
+#include "core/broker/audit/audit_log.h"
 #include "core/broker/connection/client_throttle.h"
 #include "core/broker/coordinators/group_coordinators.h"
+#include "core/broker/mutation_charge.h"
 #include "core/coordinators/group/state/wire_values.h"
 #include "core/protocol/wire/messages/19_create_topics.h"
 
@@ -15,7 +16,7 @@ namespace {
 
 constexpr wire::Version kStreamsCreationVersion = wire::CreateTopicsRequest::kApi.versions.last;
 
-class DelayedStreamsTopics final : public Parked {
+class DelayedStreamsTopics final : public DelayedOperation {
  public:
   DelayedStreamsTopics(Services& services, std::string_view group, MutationCharge mutations)
       : services_(services), group_(group), mutations_(std::move(mutations)) {}
@@ -71,7 +72,7 @@ bool create_streams_topics(Services& services, RequestContext& member, std::stri
                            std::span<const StreamsTopic> topics) {
   const auto quota = member.throttle() == nullptr ? nullptr : member.throttle()->mutation_bucket();
   if (quota != nullptr && quota->tokens.paid_until() > services.now) return false;
-  if (!is_within_audit_rate(services, member.principal(), member.client_host())) return false;
+  if (!services.audit->is_within_rate(member.principal(), member.client_host())) return false;
   topics = topics_of_one_request(topics);
   wire::Arena& arena = member.arena();
   wire::CreateTopicsRequest request;

@@ -4,10 +4,9 @@
 #include <memory>
 #include <utility>
 
-#include "core/broker/coordinators/fatal_errors.h"
+#include "core/broker/confirmation_wait.h"
 #include "core/broker/coordinators/transaction_coordinators.h"
 #include "core/broker/coordinators/transaction_router.h"
-#include "core/broker/services.h"
 #include "core/foundation/model/settings_handles.h"
 
 namespace ottla {
@@ -15,16 +14,18 @@ namespace {
 
 constexpr Duration kFirstBackoff = Duration::from_ms(1);
 
-class PendingCheck : public std::enable_shared_from_this<PendingCheck> {
+}  // namespace
+
+class TransactionChecks::Pending : public std::enable_shared_from_this<Pending> {
  public:
-  PendingCheck(Services& services, TransactionCheck check, TransactionCheckCallback checked)
-      : services_(services),
+  Pending(TransactionChecks& checks, TransactionCheck check, TransactionCheckCallback checked)
+      : checks_(checks),
         check_(std::move(check)),
         checked_(std::move(checked)),
-        until_(services.now + span(settings::kAddPartitionsToTxnRetryBackoffMaxMs)) {}
+        until_(checks.broker_.now + span(settings::kAddPartitionsToTxnRetryBackoffMaxMs)) {}
 
   void attempt() {
-    const TransactionCoordinators::Access access = services_.transactions->find(check_.id);
+    const TransactionCoordinators::Access access = checks_.coordinators_.find(check_.id);
     if (access.error != ErrorCode::none) return finish(access.error);
     result_.coordinator_epoch = access.coordinator->epoch();
     log_ = access.log;
@@ -46,7 +47,7 @@ class PendingCheck : public std::enable_shared_from_this<PendingCheck> {
   void finish() {
     const auto refused = std::ranges::find_if(result_.errors, is_non_retriable);
     const ErrorCode error = refused == result_.errors.end() ? ErrorCode::none : *refused;
-    report_when_confirmed(services_, log_, error, [self = shared_from_this(), error](ErrorCode now) {
+    checks_.confirmations_.report_when_confirmed(log_, error, [self = shared_from_this(), error](ErrorCode now) {
       if (now != error) std::ranges::replace_if(self->result_.errors, is_non_retriable, now);
       self->checked_(self->result_);
     });
@@ -54,39 +55,39 @@ class PendingCheck : public std::enable_shared_from_this<PendingCheck> {
 
   class AddPartitionsCallback final : public TransactionReply {
    public:
-    explicit AddPartitionsCallback(std::shared_ptr<PendingCheck> owner) : owner_(std::move(owner)) {}
+    explicit AddPartitionsCallback(std::shared_ptr<Pending> owner) : owner_(std::move(owner)) {}
     void prepare(const TransactionResult& result) override { error_ = result.error; }
     void send() override { owner_->added(error_); }
     void refuse(ErrorCode error) override { owner_->added(error); }
 
    private:
-    std::shared_ptr<PendingCheck> owner_;
+    std::shared_ptr<Pending> owner_;
     ErrorCode error_ = ErrorCode::none;
   };
-  class Retry final : public Parked {
+  class Retry final : public DelayedOperation {
    public:
-    explicit Retry(std::shared_ptr<PendingCheck> owner) : owner_(std::move(owner)) {}
+    explicit Retry(std::shared_ptr<Pending> owner) : owner_(std::move(owner)) {}
     bool wake(Wake why, LogNumber) override {
       why == Wake::deadline ? owner_->attempt() : owner_->finish(ErrorCode::coordinator_not_available);
       return true;
     }
 
    private:
-    std::shared_ptr<PendingCheck> owner_;
+    std::shared_ptr<Pending> owner_;
   };
 
   [[nodiscard]] Duration span(const settings::IntegerSetting& handle) const {
-    return Duration::from_ms(services_.settings->get(handle));
+    return Duration::from_ms(checks_.broker_.settings->get(handle));
   }
   void added(ErrorCode error) {
-    if (error != ErrorCode::concurrent_transactions || services_.now >= until_) return finish(error);
-    const Instant at = services_.now + backoff_;
+    if (error != ErrorCode::concurrent_transactions || checks_.broker_.now >= until_) return finish(error);
+    const Instant at = checks_.broker_.now + backoff_;
     backoff_ =
         std::min(backoff_ + backoff_, std::max(span(settings::kAddPartitionsToTxnRetryBackoffMs), kFirstBackoff));
-    services_.parking->park(std::make_unique<Retry>(shared_from_this()), std::min(at, until_), {});
+    checks_.purgatory_.park(std::make_unique<Retry>(shared_from_this()), std::min(at, until_), {});
   }
 
-  Services& services_;
+  TransactionChecks& checks_;
   const TransactionCheck check_;
   const TransactionCheckCallback checked_;
   const Instant until_;
@@ -95,15 +96,24 @@ class PendingCheck : public std::enable_shared_from_this<PendingCheck> {
   LogNumber log_{0};  // of the coordinator's partition
 };
 
-}  // namespace
-
-void check_transaction(Services& services, TransactionCheck check, TransactionCheckCallback checked) {
-  if (services.transaction_router != nullptr && services.transaction_router->check(check, checked)) return;
-  check_transaction_locally(services, std::move(check), std::move(checked));
+TransactionChecks::TransactionChecks(const BrokerState& broker, TransactionCoordinators& coordinators,
+                                     LeadershipConfirmations& confirmations, Purgatory& purgatory,
+                                     TransactionRouter* router)
+    : broker_(broker),
+      coordinators_(coordinators),
+      confirmations_(confirmations),
+      purgatory_(purgatory),
+      router_(router) {
+  if (router != nullptr) router->serve_checks(std::bind_front(&TransactionChecks::check_locally, this));
 }
 
-void check_transaction_locally(Services& services, TransactionCheck check, TransactionCheckCallback checked) {
-  std::make_shared<PendingCheck>(services, std::move(check), std::move(checked))->attempt();
+void TransactionChecks::check(TransactionCheck check, TransactionCheckCallback checked) {
+  if (router_ != nullptr && router_->check(check, checked)) return;
+  check_locally(std::move(check), std::move(checked));
+}
+
+void TransactionChecks::check_locally(TransactionCheck check, TransactionCheckCallback checked) {
+  std::make_shared<Pending>(*this, std::move(check), std::move(checked))->attempt();
 }
 
 ErrorCode effective_error(const TransactionCheckResult& result, size_t partition, const ProducerState& producers,

@@ -16,6 +16,8 @@
 #include <string>
 #include <vector>
 
+#include "core/broker/peers/peer_message.h"
+#include "core/broker/runtime/broker_state.h"
 #include "core/foundation/model/errors.h"
 #include "core/foundation/model/ids.h"
 #include "core/protocol/wire/versions.h"
@@ -24,23 +26,32 @@
 
 namespace ottla {
 
-struct Services;
+class LeadershipConfirmations;
+class Purgatory;
+class TransactionCoordinators;
+class TransactionRouter;
 
-struct TransactionCheck {
-  std::string id;
-  ProducerIdAndEpoch producer;
-  bool adds = false;  // transactions v2
-  std::vector<TopicPartition> partitions;
-};
-struct TransactionCheckResult {
-  std::vector<ErrorCode> errors;                   // of each partition
-  LeaderEpoch coordinator_epoch = kNoLeaderEpoch;  // of the coordinator that responded, if one was reached
-};
-// May be called before check_transaction() returns, and is not called at all if the broker is destroyed.
+// May be called before TransactionChecks::check() returns, and is not called at all if the broker is destroyed.
 using TransactionCheckCallback = std::function<void(const TransactionCheckResult&)>;
-void check_transaction(Services& services, TransactionCheck check, TransactionCheckCallback checked);
-// The same, if the coordinator is on this node. Otherwise the response is an error.
-void check_transaction_locally(Services& services, TransactionCheck check, TransactionCheckCallback checked);
+class TransactionChecks {
+ public:
+  // All arguments must outlive this object. `router` is null in a single-node cluster.
+  TransactionChecks(const BrokerState& broker, TransactionCoordinators& coordinators,
+                    LeadershipConfirmations& confirmations, Purgatory& purgatory, TransactionRouter* router);
+
+  void check(TransactionCheck check, TransactionCheckCallback checked);
+  // The same, but it fails unless the coordinator is on this node.
+  void check_locally(TransactionCheck check, TransactionCheckCallback checked);
+
+ private:
+  class Pending;
+
+  const BrokerState& broker_;
+  TransactionCoordinators& coordinators_;
+  LeadershipConfirmations& confirmations_;
+  Purgatory& purgatory_;
+  TransactionRouter* const router_;
+};
 
 // The error for one partition, checked against the partition's producer state. A deposed coordinator may report a
 // transaction as open although its successor has ended it. If this partition has the marker already, the result is

@@ -1,7 +1,6 @@
 #include "core/broker/coordinators/transaction_coordinators.h"
 
 #include "core/broker/coordinators/producer_ids.h"
-#include "core/broker/services.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/topic_name.h"
 
@@ -29,7 +28,7 @@ TransactionCoordinators::TransactionCoordinators(const Options& options, Instant
                .topic = kTransactionStateTopic,
                .factory = this,
                .replicas = options.replicas,
-               .parking = options.parking,
+               .purgatory = options.purgatory,
                .sink = options.sink,
                .turn_work_max = options.turn_work_max,
                .memory = options.memory},
@@ -40,8 +39,8 @@ std::unique_ptr<CoordinatorShard> TransactionCoordinators::make(Timeline& timeli
 }
 
 std::optional<ProducerId> TransactionCoordinators::take() {
-  const auto id = options_.services->producer_ids->take();
-  if (!id) options_.services->producer_ids->request_block(*options_.services);
+  const auto id = options_.producer_ids->take();
+  if (!id) options_.producer_ids->request_block();
   return id;
 }
 

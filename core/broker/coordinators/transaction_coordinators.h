@@ -12,16 +12,16 @@
 
 namespace ottla {
 
-struct Services;
+class ProducerIdManager;
 
 class TransactionCoordinators final : private CoordinatorShardFactory, private ProducerIdSource {
  public:
   struct Options {
     BrokerId self = kNoBroker;
     const SettingValues* node = nullptr;  // this and the following outlive the coordinators
-    Services* services = nullptr;
+    ProducerIdManager* producer_ids = nullptr;
     ReplicaManager* replicas = nullptr;
-    Parking* parking = nullptr;
+    Purgatory* purgatory = nullptr;
     MarkerChannel* markers = nullptr;
     LogSink* sink = nullptr;
     int64_t turn_work_max = kTurnWorkDefault;
@@ -53,7 +53,7 @@ class TransactionCoordinators final : private CoordinatorShardFactory, private P
   Access find(std::string_view transactional_id) { return access(shards_.find(transactional_id)); }
   // One for each partition that this broker leads; those that cannot serve now have an error.
   std::vector<Access> all();
-  void wake_after_load(ParkedId waiting) { shards_.wake_after_load(waiting); }
+  void wake_after_load(DelayedId waiting) { shards_.wake_after_load(waiting); }
   [[nodiscard]] std::string error() const { return shards_.error(); }
   void stop() { shards_.stop(); }
 

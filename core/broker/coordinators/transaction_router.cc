@@ -45,15 +45,20 @@ class TransactionRouter::CombinedResult {
   size_t left_;
 };
 
-TransactionRouter::TransactionRouter(Services& services) : services_(services) {
-  services.peer_requests->serve<WriteMarkersRequest>(
+TransactionRouter::TransactionRouter(const BrokerState& broker, PeerRequests& peers, Markers* markers)
+    : broker_(broker), peers_(peers), markers_(markers) {
+  peers.serve<WriteMarkersRequest>(
       [this](const Requester& requester, const WriteMarkersRequest& request) { write(requester, request); });
-  services.peer_requests->serve<TransactionCheck>(
+}
+
+void TransactionRouter::serve_checks(CheckLocally check_locally) {
+  check_locally_ = std::move(check_locally);
+  peers_.serve<TransactionCheck>(
       [this](const Requester& requester, TransactionCheck check) { look_up(requester, std::move(check)); });
 }
 
 const PartitionImage* TransactionRouter::find(const TopicPartition& partition) const {
-  const TopicImage* topic = services_.image->find_topic(partition.topic);
+  const TopicImage* topic = broker_.image->find_topic(partition.topic);
   return topic == nullptr ? nullptr : topic->find(partition.partition);
 }
 
@@ -61,7 +66,7 @@ const PartitionImage* TransactionRouter::find(const TopicPartition& partition) c
 
 void TransactionRouter::send(BrokerId node, PeerMessage request, size_t partition_count,
                              TransactionCheckCallback on_result) {
-  services_.peer_requests->send<TransactionCheckResult>(
+  peers_.send<TransactionCheckResult>(
       node, std::move(request),
       [partition_count, on_result = std::move(on_result)](PeerRequests::Outcome<TransactionCheckResult> outcome) {
         TransactionCheckResult result = outcome.ok() ? std::move(*outcome) : TransactionCheckResult();
@@ -76,9 +81,9 @@ void TransactionRouter::write_markers(const TransactionMarkers& markers, MarkerR
   std::map<BrokerId, WriteMarkersRequest> elsewhere;
   for (const TopicPartition& partition : markers.partitions) {
     const PartitionImage* image = find(partition);
-    if (image == nullptr || image->leader == kNoBroker || image->leader == services_.self) {
-      services_.markers->write(
-          marker, partition, [shared_reply, partition](ErrorCode error) { shared_reply->on_result(partition, error); });
+    if (image == nullptr || image->leader == kNoBroker || image->leader == broker_.self) {
+      markers_->write(marker, partition,
+                      [shared_reply, partition](ErrorCode error) { shared_reply->on_result(partition, error); });
       continue;
     }
     WriteMarkersRequest& request = elsewhere[image->leader];
@@ -108,10 +113,10 @@ void TransactionRouter::send_markers(BrokerId leader, WriteMarkersRequest reques
 }
 
 bool TransactionRouter::check(const TransactionCheck& check, const TransactionCheckCallback& checked) {
-  const TopicImage* topic = services_.image->find_topic(kTransactionStateTopic);
+  const TopicImage* topic = broker_.image->find_topic(kTransactionStateTopic);
   if (topic == nullptr) return false;
   const BrokerId coordinator = topic->find(coordinating_partition(check.id, topic->partitions.size()))->leader;
-  if (coordinator == kNoBroker || coordinator == services_.self) return false;
+  if (coordinator == kNoBroker || coordinator == broker_.self) return false;
   const size_t count = check.partitions.size();
   const auto split = std::make_shared<CombinedResult>(count, checked);
   for (size_t begin = 0; begin < count; begin += limits::kPeerPartitionsMax) {
@@ -131,28 +136,26 @@ void TransactionRouter::write(const Requester& coordinator, const WriteMarkersRe
   const std::vector<TopicPartition>& partitions = request.markers.partitions;
   OTTLA_ASSERT(partitions.size() == request.leader_epochs.size(), partitions.size(), request.leader_epochs.size());
   const auto all = std::make_shared<CombinedResult>(
-      partitions.size(), [&peers = *services_.peer_requests, coordinator](const TransactionCheckResult& result) {
-        peers.respond(coordinator, result);
-      });
+      partitions.size(),
+      [&peers = peers_, coordinator](const TransactionCheckResult& result) { peers.respond(coordinator, result); });
   Markers::Marker marker = Markers::Marker::of(request.markers);
   marker.link = coordinator.link;
   for (size_t i = 0; i < partitions.size(); ++i) {
     marker.leader_epoch = request.leader_epochs[i];
-    services_.markers->write(marker, partitions[i],
-                             [all, i](ErrorCode error) { all->on_result(i, result_of(1, error)); });
+    markers_->write(marker, partitions[i], [all, i](ErrorCode error) { all->on_result(i, result_of(1, error)); });
   }
 }
 
 // This node may not know a new partition yet. If it were added, the coordinator would take it for a deleted one, and
 // end the transaction without a marker there.
 void TransactionRouter::look_up(const Requester& leader, TransactionCheck check) {
-  const auto respond = [&peers = *services_.peer_requests, leader](const TransactionCheckResult& result) {
+  const auto respond = [&peers = peers_, leader](const TransactionCheckResult& result) {
     peers.respond(leader, result);
   };
   const auto is_unknown = [&](const TopicPartition& partition) { return find(partition) == nullptr; };
   if (check.adds && std::ranges::any_of(check.partitions, is_unknown))
     return respond(result_of(check.partitions.size(), ErrorCode::coordinator_not_available));
-  check_transaction_locally(services_, std::move(check), respond);
+  check_locally_(std::move(check), respond);
 }
 
 }  // namespace ottla

@@ -20,15 +20,23 @@
 
 #include <memory>
 
+#include "core/broker/coordinators/transaction_check.h"
 #include "core/broker/peers/peer_requests.h"
-#include "core/broker/services.h"
+#include "core/broker/runtime/broker_state.h"
 
 namespace ottla {
 
+class Markers;
+
 class TransactionRouter final : public MarkerChannel {
  public:
-  // The services outlive the route and must be complete before the first call.
-  explicit TransactionRouter(Services& services);
+  using CheckLocally = std::function<void(TransactionCheck, TransactionCheckCallback)>;
+
+  // All arguments must outlive this object.
+  TransactionRouter(const BrokerState& broker, PeerRequests& peers, Markers* markers);
+
+  // Passes the checks that other nodes send to this function.
+  void serve_checks(CheckLocally check_locally);
 
   void write_markers(const TransactionMarkers& markers, MarkerReplyPtr reply) override;
   // False: no other node has the coordinator, and nothing was sent.
@@ -44,7 +52,10 @@ class TransactionRouter final : public MarkerChannel {
   void look_up(const Requester& leader, TransactionCheck check);
   [[nodiscard]] const PartitionImage* find(const TopicPartition& partition) const;
 
-  Services& services_;
+  const BrokerState& broker_;
+  PeerRequests& peers_;
+  Markers* const markers_;
+  CheckLocally check_locally_;
 };
 
 }  // namespace ottla

@@ -151,8 +151,9 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
   }
   const PartitionIndex index(item.index);
   const bool any_replica = limits.version >= kFollowerMinVersion && serves_as_follower(services, topic, index);
-  const PartitionAccess access =
-      (any_replica ? access_replica : access_leader)(services, topic, index, item.current_leader_epoch);
+  const PartitionAccess access = any_replica
+                                     ? services.partitions->access_replica(topic, index, item.current_leader_epoch)
+                                     : services.partitions->access_leader(topic, index, item.current_leader_epoch);
   read.log = access.number;
   if (read.log != item.log) item.probe_epoch = kNoLeaderEpoch;  // a recreated topic has the same epochs again
   if (access.error != ErrorCode::none) {

@@ -213,7 +213,7 @@ void FetchSessions::unwatch(const FetchSession& session, uint32_t slot) {
 void FetchSessions::on_log_advanced(LogNumber log) {
   const std::vector<Watcher>* watchers = watchers_.find(log);
   if (watchers == nullptr) return;
-  std::vector<ParkedId> waking = std::exchange(waking_, {});
+  std::vector<DelayedId> waking = std::exchange(waking_, {});
   waking.clear();
   for (const Watcher& watcher : *watchers) {
     FetchSession& session = *find(watcher.session);
@@ -222,14 +222,14 @@ void FetchSessions::on_log_advanced(LogNumber log) {
     session.advanced.push_back(watcher.item);
     waking.push_back(session.parked);
   }
-  for (const ParkedId id : waking) parking_.wake(id, Parked::Wake::advanced);
+  for (const DelayedId id : waking) purgatory_.wake(id, DelayedOperation::Wake::advanced);
   waking_ = std::move(waking);
 }
 
 // A fetch that waits looks for the missing partitions again, and watches their logs if they are there. A missing
 // partition has an error, and so is dirty: the session's next fetch looks for it anyway.
 void FetchSessions::partitions_added() {
-  std::vector<ParkedId> waking;
+  std::vector<DelayedId> waking;
   for (const auto& [id, session] : sessions_) {
     if (session->parked.value() == 0) continue;
     const size_t advanced = session->advanced.size();
@@ -239,7 +239,7 @@ void FetchSessions::partitions_added() {
     }
     if (session->advanced.size() > advanced) waking.push_back(session->parked);
   }
-  for (const ParkedId id : waking) parking_.wake(id, Parked::Wake::advanced);
+  for (const DelayedId id : waking) purgatory_.wake(id, DelayedOperation::Wake::advanced);
 }
 
 }  // namespace ottla

@@ -18,7 +18,7 @@
 #include <string_view>
 #include <vector>
 
-#include "core/broker/runtime/parking.h"
+#include "core/broker/runtime/purgatory.h"
 #include "core/foundation/base/entropy.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/base/log_sink.h"
@@ -73,9 +73,9 @@ class FetchSession {
   };
 
   int32_t id = 0;
-  int32_t epoch = 1;   // which the next request must have
-  bool by_id = false;  // the client names topics by id
-  ParkedId parked{0};  // the fetch that waits in this session; 0: none
+  int32_t epoch = 1;    // which the next request must have
+  bool by_id = false;   // the client names topics by id
+  DelayedId parked{0};  // the fetch that waits in this session; 0: none
   std::vector<FetchPartition> items;
   std::vector<uint32_t>
       advanced;  // slots of items whose logs advanced while a fetch waited, until it has looked at them
@@ -123,8 +123,9 @@ class FetchSessions {
  public:
   static constexpr Duration kEvictableAfter = Duration::from_s(120);
 
-  FetchSessions(size_t sessions_max, Parking& parking, Entropy& entropy, LogSink& sink, size_t memory_max = SIZE_MAX)
-      : sessions_max_(sessions_max), memory_max_(memory_max), parking_(parking), entropy_(entropy), sink_(sink) {}
+  FetchSessions(size_t sessions_max, Purgatory& purgatory, Entropy& entropy, LogSink& sink,
+                size_t memory_max = SIZE_MAX)
+      : sessions_max_(sessions_max), memory_max_(memory_max), purgatory_(purgatory), entropy_(entropy), sink_(sink) {}
 
   // Creates a session with the items in their state after the first response. Returns null if the cache is full.
   FetchSession* create(std::span<const FetchPartition> items, bool by_id, Instant now);
@@ -160,13 +161,13 @@ class FetchSessions {
   size_t sessions_max_;
   size_t memory_max_;
   MemoryAccount memory_;
-  Parking& parking_;
+  Purgatory& purgatory_;
   Entropy& entropy_;
   LogSink& sink_;
   std::map<int32_t, std::unique_ptr<FetchSession>> sessions_;
   CounterMap<LogNumber, std::vector<Watcher>> watchers_;
   size_t partition_count_ = 0;
-  std::vector<ParkedId> waking_;  // empty between two calls; kept for its memory
+  std::vector<DelayedId> waking_;  // empty between two calls; kept for its memory
 };
 
 }  // namespace ottla

@@ -13,16 +13,16 @@
 
 namespace ottla {
 
-DirectoryHealth::DirectoryHealth(Services& services, bool is_ephemeral) : services_(services) {
-  for (const OpenDirectory& directory : services.directories->directories) {
-    if (!is_ephemeral) disks_.emplace_back(*directory.logs, *services.settings, *services.jobs, services.now);
-    stalls_.emplace_back(IsrTimeouts::of(*services.settings).stall);
+DirectoryHealth::DirectoryHealth(const BrokerState& broker, const OpenDirectories& directories,
+                                 ReplicaManager& replicas, JobQueue& jobs, bool is_ephemeral)
+    : broker_(broker), directories_(directories), replicas_(replicas) {
+  for (const OpenDirectory& directory : directories.directories) {
+    if (!is_ephemeral) disks_.emplace_back(*directory.logs, *broker.settings, jobs, broker.now);
+    stalls_.emplace_back(IsrTimeouts::of(*broker.settings).stall);
   }
 }
 
-LogDirectory& DirectoryHealth::logs(size_t directory) const {
-  return *services_.directories->directories[directory].logs;
-}
+LogDirectory& DirectoryHealth::logs(size_t directory) const { return *directories_.directories[directory].logs; }
 
 void DirectoryHealth::report(Registration& registration) const {
   std::vector<Uuid> working;
@@ -30,9 +30,9 @@ void DirectoryHealth::report(Registration& registration) const {
   std::vector<Uuid> stalled;
   for (size_t at = 0; at < stalls_.size(); ++at) {
     if (logs(at).has_failed()) continue;
-    const Uuid& id = services_.directories->directories[at].id;
+    const Uuid& id = directories_.directories[at].id;
     working.push_back(id);
-    if (services_.are_disks_set_full || (!disks_.empty() && disks_[at].is_full())) full.push_back(id);
+    if (is_set_full_ || (!disks_.empty() && disks_[at].is_full())) full.push_back(id);
     if (stalls_[at].is_stalled()) stalled.push_back(id);
   }
   registration.set_directories(std::move(working), std::move(full), std::move(stalled));
@@ -40,25 +40,31 @@ void DirectoryHealth::report(Registration& registration) const {
 
 // --- Space and failure
 
+void DirectoryHealth::set_full(bool is_full, Registration& registration) {
+  if (std::exchange(is_set_full_, is_full) == is_full) return;
+  report(registration);
+  registration.hurry();
+}
+
 void DirectoryHealth::watch_disks(Registration& registration) {
   bool has_changed = false;
   for (size_t at = 0; at < disks_.size(); ++at) {
     DiskMonitor& disk = disks_[at];
     if (logs(at).has_failed()) continue;
-    has_changed |= disk.tick(services_.now);
+    has_changed |= disk.tick(broker_.now);
     if (disk.failure().empty()) continue;
     const std::string_view name = logs(at).disk.name();
     if (at == 0)
       fatal_error_ =
           "the disk of " + std::string(name) + " has failed, and it holds the metadata log: " + disk.failure();
-    if (at == 0 || services_.image->feature(kOttlaVersion) < ottla_version::kRepair) continue;
-    report_event(*services_.sink, NodeEvent::disk_failed, {{"directory", name}, {"error", disk.failure()}});
-    services_.replicas->fail_directory(at);
+    if (at == 0 || broker_.image->feature(kOttlaVersion) < ottla_version::kRepair) continue;
+    report_event(*broker_.sink, NodeEvent::disk_failed, {{"directory", name}, {"error", disk.failure()}});
+    replicas_.fail_directory(at);
     has_changed = true;
   }
   critical_.clear();
   for (size_t at = 0; at < stalls_.size(); ++at) {
-    const bool is_critical = services_.are_disks_set_full || (!disks_.empty() && disks_[at].is_critical());
+    const bool is_critical = is_set_full_ || (!disks_.empty() && disks_[at].is_critical());
     if (is_critical && !logs(at).has_failed()) critical_.push_back(at);
   }
   if (has_changed) report(registration);
@@ -67,10 +73,10 @@ void DirectoryHealth::watch_disks(Registration& registration) {
 
 void DirectoryHealth::report_usage(Registration& registration) {
   constexpr Duration kUsageInterval = Duration::from_s(30);
-  if (services_.now < next_usage_ || services_.image->brokers().size() < 2) return;
-  if (!services_.settings->get(settings::kBalanceAuto)) return;
-  next_usage_ = services_.now + kUsageInterval;
-  DiskUsage usage = services_.replicas->logs().disk_usage();
+  if (broker_.now < next_usage_ || broker_.image->brokers().size() < 2) return;
+  if (!broker_.settings->get(settings::kBalanceAuto)) return;
+  next_usage_ = broker_.now + kUsageInterval;
+  DiskUsage usage = replicas_.logs().disk_usage();
   usage.free_size = disks_.empty() ? INT64_MAX : 0;
   for (const DiskMonitor& disk : disks_) usage.free_size += disk.plannable_size();
   registration.set_usage(std::move(usage));
@@ -83,40 +89,39 @@ Instant DirectoryHealth::next_disk_deadline() const {
 }
 
 bool DirectoryHealth::completed(JobId id, const Job& result) {
-  return std::ranges::any_of(disks_, [&](DiskMonitor& disk) { return disk.completed(id, result, services_.now); });
+  return std::ranges::any_of(disks_, [&](DiskMonitor& disk) { return disk.completed(id, result, broker_.now); });
 }
 
 // --- Syncs
 
 bool DirectoryHealth::compares_syncs() const {
-  return services_.image->brokers().size() > 1 &&
-         services_.image->feature(kOttlaVersion) >= ottla_version::kGrayFailures;
+  return broker_.image->brokers().size() > 1 && broker_.image->feature(kOttlaVersion) >= ottla_version::kGrayFailures;
 }
 
 void DirectoryHealth::watch_syncs(Registration& registration, Quorum& quorum, const MetadataImage& latest) {
   constexpr Duration kResignationInterval = Duration::from_s(2);
   if (!compares_syncs()) return;
-  const Instant now = services_.now;
+  const Instant now = broker_.now;
   for (size_t at = 0; at < stalls_.size(); ++at) {
     const auto has_synced_less = [&] {
-      return (at == 0 && quorum.has_synced_less()) || services_.replicas->is_behind_follower_syncs(at);
+      return (at == 0 && quorum.has_synced_less()) || replicas_.is_behind_follower_syncs(at);
     };
     if (!stalls_[at].tick(now, logs(at).oldest_sync_began(), has_synced_less)) continue;
     if (stalls_[at].is_stalled()) {
-      report_event(*services_.sink, NodeEvent::disk_stalled, {{"directory", logs(at).disk.name()}});
+      report_event(*broker_.sink, NodeEvent::disk_stalled, {{"directory", logs(at).disk.name()}});
     } else {
-      services_.sink->info("the syncs of a disk are quick again", {{"directory", logs(at).disk.name()}});
+      broker_.sink->info("the syncs of a disk are quick again", {{"directory", logs(at).disk.name()}});
     }
     report(registration);
     registration.hurry();
   }
   if (!stalls_[0].is_stalled() || !stalls_[0].is_slow() || now < next_resignation_) return;
-  if (quorum.leader() != services_.self || !quorum.has_synced_less()) return;
+  if (quorum.leader() != broker_.self || !quorum.has_synced_less()) return;
   next_resignation_ = now + kResignationInterval;
   // As for a partition (remove_stalled_leader()), storage that is slow for all gains nothing by an election.
   const auto stalled_count = std::ranges::count_if(quorum.voters(), [&](const Voter& voter) {
     const BrokerImage* broker = latest.find_broker(voter.id);
-    return voter.id == services_.self || (broker != nullptr && !broker->fenced && !broker->stalled.empty());
+    return voter.id == broker_.self || (broker != nullptr && !broker->fenced && !broker->stalled.empty());
   });
   if (2 * static_cast<size_t>(stalled_count) <= quorum.voters().count()) quorum.resign();
 }

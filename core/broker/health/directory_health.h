@@ -7,19 +7,22 @@
 #include <vector>
 
 #include "core/broker/health/stall_check.h"
-#include "core/broker/services.h"
+#include "core/broker/runtime/broker_state.h"
+#include "core/broker/runtime/job_queue.h"
 #include "core/replication/replica/disk_monitor.h"
 
 namespace ottla {
 
+struct OpenDirectories;
 class Quorum;
 class Registration;
+class ReplicaManager;
 
 class DirectoryHealth {
  public:
-  // The services have their directories and replicas, and outlive this object. Ephemeral directories never count as full
-  // or failed.
-  DirectoryHealth(Services& services, bool is_ephemeral);
+  // The references must outlive this object. Ephemeral directories never count as full or failed.
+  DirectoryHealth(const BrokerState& broker, const OpenDirectories& directories, ReplicaManager& replicas,
+                  JobQueue& jobs, bool is_ephemeral);
 
   void watch_disks(Registration& registration);
   [[nodiscard]] Instant next_disk_deadline() const;
@@ -30,6 +33,9 @@ class DirectoryHealth {
   // False if the job belongs to another owner.
   bool completed(JobId id, const Job& result);
   void report(Registration& registration) const;
+  // Treats all directories as full, or stops doing so (Broker::set_disks_full()).
+  void set_full(bool is_full, Registration& registration);
+  [[nodiscard]] bool is_set_full() const { return is_set_full_; }
 
   [[nodiscard]] const std::vector<StallCheck>& stalls() const { return stalls_; }           // by directory
   [[nodiscard]] std::span<const size_t> critical_directories() const { return critical_; }  // see NodeHealth
@@ -41,13 +47,16 @@ class DirectoryHealth {
   [[nodiscard]] bool compares_syncs() const;
   void report_usage(Registration& registration);
 
-  Services& services_;
+  const BrokerState& broker_;
+  const OpenDirectories& directories_;
+  ReplicaManager& replicas_;
   std::vector<DiskMonitor> disks_;  // by directory
   std::vector<StallCheck> stalls_;
   std::vector<size_t> critical_;
   Instant next_usage_;
   Instant next_resignation_;
   std::string fatal_error_;
+  bool is_set_full_ = false;
 };
 
 }  // namespace ottla

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/foundation/model/node_event.h"
-#include "core/replication/replica/data_directories.h"
 
 namespace ottla {
 namespace {
@@ -16,22 +15,22 @@ constexpr Duration kClaimablePeriod = Duration::from_s(60);
 
 }  // namespace
 
-void ForeignNodes::add(BrokerId node, std::string_view address, bool is_caller) {
-  const bool is_new_cluster = services_.directories->formatted || services_.now - kClaimablePeriod < started_at_;
-  if (is_caller && (is_new_cluster || is_claimed())) claimed_until_ = services_.now + kForeignNodeRetention;
+void ForeignNodes::add(BrokerId node, std::string_view address, bool is_caller, bool is_formatted) {
+  const bool is_new_cluster = is_formatted || broker_.now - kClaimablePeriod < started_at_;
+  if (is_caller && (is_new_cluster || is_claimed())) claimed_until_ = broker_.now + kForeignNodeRetention;
   const std::string name =
       "node " + std::to_string(node.value()) + " at " + std::string(address.substr(0, kForeignAddressSizeMax));
   if (!refused_at_.contains(name)) {
     if (refused_at_.size() == kForeignNodesMax) return;
-    report_event(*services_.sink, NodeEvent::foreign_node_refused, {{"other", name}});
+    report_event(*broker_.sink, NodeEvent::foreign_node_refused, {{"other", name}});
   }
-  refused_at_[name] = services_.now;
+  refused_at_[name] = broker_.now;
 }
 
 void ForeignNodes::tick() {
-  started_at_ = std::min(started_at_, services_.now);
+  started_at_ = std::min(started_at_, broker_.now);
   if (refused_at_.empty()) return;
-  std::erase_if(refused_at_, [this](const auto& each) { return each.second + kForeignNodeRetention < services_.now; });
+  std::erase_if(refused_at_, [this](const auto& each) { return each.second + kForeignNodeRetention < broker_.now; });
 }
 
 std::vector<std::string> ForeignNodes::list() const {
@@ -40,8 +39,6 @@ std::vector<std::string> ForeignNodes::list() const {
   return names;
 }
 
-bool ForeignNodes::is_claimed() const {
-  return services_.now < claimed_until_ && services_.image->brokers().size() <= 1;
-}
+bool ForeignNodes::is_claimed() const { return broker_.now < claimed_until_ && broker_.image->brokers().size() <= 1; }
 
 }  // namespace ottla

@@ -1,4 +1,4 @@
-// Keeps the nodes of other clusters with which this node has lately refused a link.
+// Lists the nodes of other clusters with which this node has recently refused a link.
 //
 // A node that starts without its volume and without ottla.join founds a second cluster at its old address. Its former
 // peers keep calling it. Both sides report that, and neither stops. While a new single-node cluster is claimed in this
@@ -10,17 +10,17 @@
 #include <string_view>
 #include <vector>
 
-#include "core/broker/services.h"
+#include "core/broker/runtime/broker_state.h"
 
 namespace ottla {
 
 class ForeignNodes {
  public:
-  // The services outlive this object.
-  explicit ForeignNodes(Services& services) : services_(services) {}
+  explicit ForeignNodes(const BrokerState& broker) : broker_(broker) {}
 
-  // `is_caller`: that node takes this one for a member of its cluster.
-  void add(BrokerId node, std::string_view address, bool is_caller);
+  // `is_caller`: that node takes this one for a member of its cluster. `is_formatted`: this process formatted the
+  // data directories.
+  void add(BrokerId node, std::string_view address, bool is_caller, bool is_formatted);
   void tick();
 
   // Each as "node 1 at host:port".
@@ -28,7 +28,7 @@ class ForeignNodes {
   [[nodiscard]] bool is_claimed() const;
 
  private:
-  Services& services_;
+  const BrokerState& broker_;
   std::map<std::string, Instant> refused_at_;
   Instant started_at_ = Instant::never();
   Instant claimed_until_ = Instant::from_ns(INT64_MIN);

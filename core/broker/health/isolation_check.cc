@@ -16,22 +16,23 @@ constexpr Duration kFencingRequestTimeout = Duration::from_s(1);
 
 }  // namespace
 
-IsolationCheck::IsolationCheck(Services& services)
-    : services_(services),
-      session_timeout_(Duration::from_ms(services.settings->get(settings::kBrokerSessionTimeoutMs))) {
-  services.peer_requests->serve<FencingRequest>([this](const Requester& sender, const FencingRequest& request) {
-    const BrokerImage* broker = services_.image->find_broker(sender.node);
-    const bool is_fenced = services_.image->end() > request.metadata_end && (broker == nullptr || broker->fenced);
-    services_.peer_requests->respond(sender, FencingResponse{is_fenced});
+IsolationCheck::IsolationCheck(const BrokerState& broker, PeerRequests& requests)
+    : broker_(broker),
+      requests_(requests),
+      session_timeout_(Duration::from_ms(broker.settings->get(settings::kBrokerSessionTimeoutMs))) {
+  requests.serve<FencingRequest>([this](const Requester& sender, const FencingRequest& request) {
+    const BrokerImage* broker = broker_.image->find_broker(sender.node);
+    const bool is_fenced = broker_.image->end() > request.metadata_end && (broker == nullptr || broker->fenced);
+    requests_.respond(sender, FencingResponse{is_fenced});
   });
 }
 
-// The wait for a peer begins with the first request. So a process that was paused takes nobody for silent.
+// The wait for a peer begins with the first request. So a process that was paused does not suspect its peers.
 bool IsolationCheck::tick(Instant confirmed_at, bool may_be_replaced, Duration election_timeout) {
-  const Instant now = services_.now;
+  const Instant now = broker_.now;
   if (!may_be_replaced) replaceable_since_ = now;
   confirmed_at = std::max(confirmed_at, replaceable_since_);
-  if (now - confirmed_at < session_timeout_ || services_.image->feature(kOttlaVersion) < ottla_version::kGrayFailures) {
+  if (now - confirmed_at < session_timeout_ || broker_.image->feature(kOttlaVersion) < ottla_version::kGrayFailures) {
     peers_.clear();
     next_round_ = confirmed_at + session_timeout_ > now ? confirmed_at + session_timeout_ : Instant::never();
     return set_cut_off_from({});
@@ -41,8 +42,8 @@ bool IsolationCheck::tick(Instant confirmed_at, bool may_be_replaced, Duration e
   std::vector<BrokerId> cut_off_from;
   size_t broker_count = 1;
   bool is_fenced = false;
-  for (const auto& [id, broker] : services_.image->brokers()) {
-    if (id == services_.self || broker->directories.empty()) continue;
+  for (const auto& [id, broker] : broker_.image->brokers()) {
+    if (id == broker_.self || broker->directories.empty()) continue;
     ++broker_count;
     Peer& peer = peers_.try_emplace(id, Peer{now}).first->second;
     if (!peer.is_asked) ask(id, peer);
@@ -55,22 +56,22 @@ bool IsolationCheck::tick(Instant confirmed_at, bool may_be_replaced, Duration e
 
 void IsolationCheck::ask(BrokerId id, Peer& peer) {
   peer.is_asked = true;
-  services_.peer_requests->send<FencingResponse>(
-      id, {.timeout = kFencingRequestTimeout, .what = FencingRequest{services_.image->end()}},
-      [this, id](PeerRequests::Outcome<FencingResponse> outcome) {
-        const auto asked = peers_.find(id);
-        if (asked == peers_.end()) return;
-        asked->second.is_asked = false;
-        if (outcome.ok()) asked->second = {.responded_at = services_.now, .says_fenced = outcome->is_fenced};
-      });
+  requests_.send<FencingResponse>(id, {.timeout = kFencingRequestTimeout, .what = FencingRequest{broker_.image->end()}},
+                                  [this, id](PeerRequests::Outcome<FencingResponse> outcome) {
+                                    const auto asked = peers_.find(id);
+                                    if (asked == peers_.end()) return;
+                                    asked->second.is_asked = false;
+                                    if (outcome.ok())
+                                      asked->second = {.responded_at = broker_.now, .says_fenced = outcome->is_fenced};
+                                  });
 }
 
 bool IsolationCheck::set_cut_off_from(std::vector<BrokerId> brokers) {
   if (brokers == cut_off_from_) return false;
   if (cut_off_from_.empty()) {
-    report_event(*services_.sink, NodeEvent::node_isolated);
+    report_event(*broker_.sink, NodeEvent::node_isolated);
   } else if (brokers.empty()) {
-    services_.sink->info("is not cut off from the cluster any more");
+    broker_.sink->info("is not cut off from the cluster any more");
   }
   cut_off_from_ = std::move(brokers);
   return true;

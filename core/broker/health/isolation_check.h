@@ -12,14 +12,16 @@
 #include <span>
 #include <vector>
 
-#include "core/broker/services.h"
+#include "core/broker/runtime/broker_state.h"
 
 namespace ottla {
 
+class PeerRequests;
+
 class IsolationCheck {
  public:
-  // The services outlive this object.
-  explicit IsolationCheck(Services& services);
+  // Both arguments must outlive this object.
+  IsolationCheck(const BrokerState& broker, PeerRequests& requests);
 
   // `confirmed_at`: when the metadata were last known to be current. `may_be_replaced`: the broker serves, and other
   // nodes could take over from it. Returns whether cut_off_from() has changed.
@@ -39,7 +41,8 @@ class IsolationCheck {
   void ask(BrokerId id, Peer& peer);
   bool set_cut_off_from(std::vector<BrokerId> brokers);
 
-  Services& services_;
+  const BrokerState& broker_;
+  PeerRequests& requests_;
   const Duration session_timeout_;
   std::map<BrokerId, Peer> peers_;  // empty while the metadata are current
   std::vector<BrokerId> cut_off_from_;

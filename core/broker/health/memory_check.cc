@@ -1,25 +1,23 @@
 #include "core/broker/health/memory_check.h"
 
-#include "core/broker/coordinators/group_coordinators.h"
 #include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 
-MemoryCheck MemoryCheck::of(const Services& services) {
+MemoryCheck MemoryCheck::of(const BrokerState& broker, const ReplicaManager& replicas, size_t size) {
   size_t broker_count = 0;
   bool is_one_down = false;
-  for (const auto& [id, broker] : services.image->brokers()) {
-    if (broker->directories.empty()) continue;
+  for (const auto& [id, each] : broker.image->brokers()) {
+    if (each->directories.empty()) continue;
     ++broker_count;
-    is_one_down |= broker->fenced || broker->shutting_down;
+    is_one_down |= each->fenced || each->shutting_down;
   }
-  const size_t size = services.groups->memory_size();
   MemoryCheck check{.size = size,
                     .failover_size = size + (broker_count < 2 || is_one_down ? 0 : size / (broker_count - 1)),
-                    .size_max = services.memory.of(MemoryShare::coordinators),
-                    .producers_max = services.memory.producers_max()};
+                    .size_max = broker.memory.of(MemoryShare::coordinators),
+                    .producers_max = broker.memory.producers_max()};
   // Each data directory has an equal part of the limit, so the fullest one decides.
-  const auto& directories = services.replicas->logs().directories();
+  const auto& directories = replicas.logs().directories();
   for (const OpenDirectory& directory : directories)
     check.producer_count = std::max(check.producer_count, directory.logs->producers.count * directories.size());
   return check;

@@ -3,9 +3,11 @@
 
 #include <cstddef>
 
-#include "core/broker/services.h"
+#include "core/broker/runtime/broker_state.h"
 
 namespace ottla {
+
+class ReplicaManager;
 
 struct MemoryCheck {
   // The share `coordinators`, and what this node would hold after it took its part of a node like itself. While a broker is
@@ -16,7 +18,8 @@ struct MemoryCheck {
   size_t producer_count = 0;
   size_t producers_max = 0;
 
-  static MemoryCheck of(const Services& services);
+  // `size` is what the coordinators hold now.
+  static MemoryCheck of(const BrokerState& broker, const ReplicaManager& replicas, size_t size);
   // From three quarters on, the largest holder gets no new groups or transactional ids.
   [[nodiscard]] bool could_take_failover() const { return failover_size <= size_max / 10 * 7; }
   [[nodiscard]] bool has_room_for_producers() const { return producer_count <= producers_max / 10 * 9; }

@@ -4,7 +4,6 @@
 
 #include "core/broker/runtime/metrics.h"
 #include "core/broker/runtime/prometheus_page.h"
-#include "core/broker/services.h"
 #include "core/foundation/model/limits.h"
 #include "core/metadata/delta.h"
 #include "core/metadata/mirror_topics.h"
@@ -22,14 +21,15 @@ struct MirrorCounts {
   int64_t stalled = 0;
 };
 
-void count_mirror(const Services& services, const TopicImage& topic, MirrorCounts& counts) {
+void count_mirror(const BrokerState& broker, const MirrorReports& reports, ReplicaManager& replicas,
+                  const TopicImage& topic, MirrorCounts& counts) {
   for (int32_t at = 0; at < std::ssize(topic.partitions); ++at) {
     const PartitionIndex index(at);
-    if (topic.find(index)->leader != services.self) continue;
-    const MirrorReports::Report* report = services.mirror_reports->find(topic.id, index);
-    const Replica* replica = services.replicas->table().peek({topic.id, index});
+    if (topic.find(index)->leader != broker.self) continue;
+    const MirrorReports::Report* report = reports.find(topic.id, index);
+    const Replica* replica = replicas.table().peek({topic.id, index});
     ++counts.partitions;
-    if (report == nullptr || !report->problem.empty() || services.now - report->received > kMirrorReportAgeMax)
+    if (report == nullptr || !report->problem.empty() || broker.now - report->received > kMirrorReportAgeMax)
       ++counts.stalled;
     if (report != nullptr && replica != nullptr && replica->ready())
       counts.lag +=
@@ -60,14 +60,16 @@ void MirrorReports::changed(const MetadataDelta& delta) {
   }
 }
 
-void write_mirror_metrics(std::string& text, const Services& services) {
+void write_mirror_metrics(std::string& text, const BrokerState& broker, const MirrorReports& reports,
+                          ReplicaManager& replicas) {
   std::map<std::string_view, MirrorCounts> topics;
-  services.image->for_each_configs([&](const ConfigResource& resource, const ConfigMap& configs) {
+  broker.image->for_each_configs([&](const ConfigResource& resource, const ConfigMap& configs) {
     if (resource.type != ConfigResource::Type::topic || !configs.contains(settings::kMirrorSource.name)) return;
-    const TopicImage* topic = services.image->find_topic(resource.name);
-    if (topic == nullptr || mirror_source_of(*services.image, topic->name).empty()) return;
+    const TopicImage* topic = broker.image->find_topic(resource.name);
+    if (topic == nullptr || mirror_source_of(*broker.image, topic->name).empty()) return;
     const bool has_own_series = topics.size() < limits::kTopicsWithMetricsMax;
-    count_mirror(services, *topic, topics[has_own_series ? std::string_view(topic->name) : Metrics::kOtherTopics]);
+    count_mirror(broker, reports, replicas, *topic,
+                 topics[has_own_series ? std::string_view(topic->name) : Metrics::kOtherTopics]);
   });
   PrometheusPage page(text);
   const auto each = [&](std::string_view name, std::string_view help, int64_t MirrorCounts::* number) {

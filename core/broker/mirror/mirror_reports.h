@@ -6,14 +6,15 @@
 #include <string>
 #include <utility>
 
+#include "core/broker/runtime/broker_state.h"
 #include "core/foundation/base/time.h"
 #include "core/foundation/model/ids.h"
 
 namespace ottla {
 
-class MetadataDelta;
-struct Services;
+class ReplicaManager;
 
+class MetadataDelta;
 class MirrorReports {
  public:
   struct Report {
@@ -34,6 +35,7 @@ class MirrorReports {
   std::map<std::pair<TopicId, PartitionIndex>, Report> reports_;
 };
 
-void write_mirror_metrics(std::string& text, const Services& services);
+void write_mirror_metrics(std::string& text, const BrokerState& broker, const MirrorReports& reports,
+                          ReplicaManager& replicas);
 
 }  // namespace ottla

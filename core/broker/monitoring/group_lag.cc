@@ -56,19 +56,22 @@ void EndOffsetHistory::forget_below(Offset offset) {
 
 // --- Rounds
 
-GroupLagMonitor::GroupLagMonitor(Services& services, bool is_enabled, int64_t turn_work_max)
-    : services_(services),
+GroupLagMonitor::GroupLagMonitor(const BrokerState& broker, GroupCoordinators& groups, LogBoundsRouter& log_bounds,
+                                 bool is_enabled, int64_t turn_work_max)
+    : broker_(broker),
+      groups_(groups),
+      log_bounds_(log_bounds),
       batch_count_max_(static_cast<size_t>(
           std::clamp<int64_t>(turn_work_max / kWorkPerCommit, 1, limits::kEndOffsetsPartitionsMax))),
-      due_(is_enabled ? services.now : Instant::never()) {}
+      due_(is_enabled ? broker.now : Instant::never()) {}
 
 // A turn does one step: a batch, or a part of the pruning.
 void GroupLagMonitor::tick() {
-  if (services_.now < due_) return;
+  if (broker_.now < due_) return;
   if (!round_.has_value()) {
     round_.emplace(Round());
     // A part of the lag would mislead.
-    round_->has_walked = !services_.log_bounds->may_ask_others() && services_.image->brokers().size() > 1;
+    round_->has_walked = !log_bounds_.may_ask_others() && broker_.image->brokers().size() > 1;
     ++round_number_;
   }
   Round& round = *round_;
@@ -79,13 +82,13 @@ void GroupLagMonitor::tick() {
   } else if (prune(round)) {
     result_ = std::move(round.result);
     round_.reset();
-    due_ = services_.now + Duration::from_ms(services_.settings->get(settings::kMetricsLagIntervalMs));
+    due_ = broker_.now + Duration::from_ms(broker_.settings->get(settings::kMetricsLagIntervalMs));
   }
 }
 
 void GroupLagMonitor::read_batch(Round& round) {
   size_t left = batch_count_max_;
-  for (const GroupCoordinators::Access& access : services_.groups->all()) {
+  for (const GroupCoordinators::Access& access : groups_.all()) {
     if (access.coordinator == nullptr || access.partition < round.coordinator) continue;
     if (access.partition != std::exchange(round.coordinator, access.partition)) {
       round.from = first_key_of({});
@@ -106,7 +109,7 @@ void GroupLagMonitor::read_offsets(Round& round, const GroupState& state, size_t
                                             return false;
                                           }
                                           --left;
-                                          const TopicImage* topic = services_.image->find_topic(key.topic);
+                                          const TopicImage* topic = broker_.image->find_topic(key.topic);
                                           if (topic != nullptr && committed.offset >= Offset(0))
                                             round.batch.push_back({key, {topic->id, key.partition}, committed.offset});
                                           return true;
@@ -123,7 +126,7 @@ void GroupLagMonitor::read_shares(Round& round, const ShareState& state, size_t&
           return false;
         }
         left -= std::min(left, 1 + stored.snapshot.size() / kSizePerCommit);
-        const TopicImage* topic = services_.image->find_topic(key.topic);
+        const TopicImage* topic = broker_.image->find_topic(key.topic);
         std::optional<ShareSnapshot> snapshot = decode_share_snapshot(stored.snapshot);
         if (topic == nullptr || !snapshot || snapshot->next == ShareSnapshot::kUnsettled) return true;
         round.batch.push_back({{key.group, topic->name, key.partition},
@@ -141,14 +144,14 @@ void GroupLagMonitor::request_ends(Round& round) {
     Watched& watched = at->second;
     const bool is_first = std::exchange(watched.round, round_number_) != round_number_;
     watched.least_committed = is_first ? commit.offset : std::min(watched.least_committed, commit.offset);
-    const PartitionImage* image = services_.image->find_topic(commit.partition.topic)->find(commit.partition.index);
+    const PartitionImage* image = broker_.image->find_topic(commit.partition.topic)->find(commit.partition.index);
     if (image != nullptr && !round.unresponsive.contains(image->leader))
       by_leader[image->leader].push_back(commit.partition);
   }
   round.awaited_count = by_leader.size();
-  due_ = by_leader.empty() ? services_.now : Instant::never();
+  due_ = by_leader.empty() ? broker_.now : Instant::never();
   for (const auto& asked : by_leader) {
-    services_.log_bounds->request(asked.first, {asked.second}, [this, asked](const EndOffsetsResponse& bounds) {
+    log_bounds_.request(asked.first, {asked.second}, [this, asked](const EndOffsetsResponse& bounds) {
       on_bounds(asked.first, asked.second, bounds);
     });
   }
@@ -160,14 +163,14 @@ void GroupLagMonitor::on_bounds(BrokerId leader, const std::vector<Partition>& p
   for (size_t at = 0; at < bounds.ends.size(); ++at) {
     if (bounds.ends[at] < Offset(0)) continue;
     Watched& watched = watched_.at(partitions[at]);
-    watched.history.add(bounds.ends[at], services_.now);
+    watched.history.add(bounds.ends[at], broker_.now);
     watched.log_start = bounds.starts[at];
   }
-  if (--round_->awaited_count == 0) due_ = services_.now;
+  if (--round_->awaited_count == 0) due_ = broker_.now;
 }
 
 void GroupLagMonitor::add_batch(Round& round) {
-  const auto partitions_max = static_cast<size_t>(services_.settings->get(settings::kMetricsPartitionsMax));
+  const auto partitions_max = static_cast<size_t>(broker_.settings->get(settings::kMetricsPartitionsMax));
   std::vector<Lag>& topics = round.result.topics;
   for (const Commit& commit : round.batch) {
     const Watched& watched = watched_.at(commit.partition);
@@ -176,7 +179,7 @@ void GroupLagMonitor::add_batch(Round& round) {
     const OffsetKey& key = commit.key;
     const int64_t records = commit.share ? backlog_of(*commit.share, watched.log_start, *history.end()).lag()
                                          : std::max<int64_t>(*history.end() - commit.offset, 0);
-    const Duration time = records == 0 ? Duration() : history.age_of(commit.offset, services_.now);
+    const Duration time = records == 0 ? Duration() : history.age_of(commit.offset, broker_.now);
     const bool is_next =
         topics.empty() || round.last_summed.first != key.group || round.last_summed.second != key.topic;
     if (is_next && topics.size() <= limits::kGroupTopicsWithMetricsMax) {

@@ -16,11 +16,14 @@
 #include <vector>
 
 #include "core/broker/peers/end_offsets_messages.h"
-#include "core/broker/services.h"
+#include "core/broker/runtime/broker_state.h"
 #include "core/coordinators/group/state/group_state.h"
 #include "core/foundation/base/turn_budget.h"
 
 namespace ottla {
+
+class GroupCoordinators;
+class LogBoundsRouter;
 
 // Keeps samples of a partition's end offset, each with the time when it was first seen. When it is full, it drops the
 // sample whose loss causes the smallest relative error in the ages.
@@ -58,8 +61,9 @@ class GroupLagMonitor {
     std::vector<Lag> partitions;  // the first ottla.metrics.partitions.max
   };
 
-  // The services outlive this object. Unless `is_enabled`, it does nothing.
-  GroupLagMonitor(Services& services, bool is_enabled, int64_t turn_work_max);
+  // The references must outlive this object. It does nothing unless `is_enabled`.
+  GroupLagMonitor(const BrokerState& broker, GroupCoordinators& groups, LogBoundsRouter& log_bounds, bool is_enabled,
+                  int64_t turn_work_max);
 
   void tick();
   [[nodiscard]] Instant next_deadline() const { return due_; }
@@ -102,7 +106,9 @@ class GroupLagMonitor {
   void add_batch(Round& round);
   bool prune(Round& round);
 
-  Services& services_;
+  const BrokerState& broker_;
+  GroupCoordinators& groups_;
+  LogBoundsRouter& log_bounds_;
   const size_t batch_count_max_;
   Instant due_;  // of the next step; never while responses are awaited
   std::optional<Round> round_;

@@ -388,7 +388,7 @@ void write_memory_metrics(std::string& text, const Services& services, const Con
       "the registry's waiting requests here, and not the buffers of the ports.");
   for (size_t at = 0; at < std::size(used); ++at)
     page.value("ottla_memory_used_bytes", label("share", kMemoryShareNames[at]), used[at]);
-  const MemoryCheck check = MemoryCheck::of(services);
+  const MemoryCheck check = MemoryCheck::of(services, *services.replicas, services.groups->memory_size());
   page.describe("ottla_memory_failover_bytes", "gauge",
                 "An estimate of what a share would hold if another broker failed.");
   page.value("ottla_memory_failover_bytes", label("share", "coordinators"), check.failover_size);

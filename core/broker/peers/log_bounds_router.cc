@@ -5,20 +5,20 @@
 
 namespace ottla {
 
-LogBoundsRouter::LogBoundsRouter(Services& services) : services_(services) {
-  services.peer_requests->serve<EndOffsetsRequest>(
-      [this](const Requester& requester, const EndOffsetsRequest& request) {
-        services_.peer_requests->respond(requester, serve(request));
-      });
+LogBoundsRouter::LogBoundsRouter(const BrokerState& broker, PeerRequests& peers, ReplicaManager& replicas)
+    : broker_(broker), peers_(peers), replicas_(replicas) {
+  peers.serve<EndOffsetsRequest>([this](const Requester& requester, const EndOffsetsRequest& request) {
+    peers_.respond(requester, serve(request));
+  });
 }
 
 bool LogBoundsRouter::may_ask_others() const {
-  return services_.image->feature(kOttlaVersion) >= ottla_version::kEndOffsets;
+  return broker_.image->feature(kOttlaVersion) >= ottla_version::kEndOffsets;
 }
 
 void LogBoundsRouter::request(BrokerId leader, EndOffsetsRequest request, Callback done) {
   constexpr Duration kTimeout = Duration::from_s(1);
-  if (leader == services_.self) return done(serve(request));
+  if (leader == broker_.self) return done(serve(request));
   if (leader == kNoBroker || !may_ask_others()) return done({});
   auto on_outcome = [count = request.partitions.size(),
                      done = std::move(done)](PeerRequests::Outcome<EndOffsetsResponse> outcome) {
@@ -27,8 +27,7 @@ void LogBoundsRouter::request(BrokerId leader, EndOffsetsRequest request, Callba
     outcome->starts.resize(count, Offset(-1));
     done(*outcome);
   };
-  services_.peer_requests->send<EndOffsetsResponse>(leader, {.timeout = kTimeout, .what = std::move(request)},
-                                                    std::move(on_outcome));
+  peers_.send<EndOffsetsResponse>(leader, {.timeout = kTimeout, .what = std::move(request)}, std::move(on_outcome));
 }
 
 EndOffsetsResponse LogBoundsRouter::serve(const EndOffsetsRequest& request) {
@@ -45,18 +44,18 @@ EndOffsetsResponse LogBoundsRouter::serve(const EndOffsetsRequest& request) {
 // so the log is loaded for the next request.
 std::pair<Offset, Offset> LogBoundsRouter::local_bounds(const EndOffsetsRequest::Partition& partition) {
   constexpr std::pair kUnknown{Offset(-1), Offset(-1)};
-  const TopicImage* topic = services_.image->find_topic(partition.topic);
+  const TopicImage* topic = broker_.image->find_topic(partition.topic);
   const PartitionImage* image = topic == nullptr ? nullptr : topic->find(partition.index);
-  if (image == nullptr || image->leader != services_.self) return kUnknown;
-  if (const Replica* replica = services_.replicas->table().peek({partition.topic, partition.index})) {
+  if (image == nullptr || image->leader != broker_.self) return kUnknown;
+  if (const Replica* replica = replicas_.table().peek({partition.topic, partition.index})) {
     const bool knows = replica->state() == ReplicaState::leading && replica->is_high_watermark_current();
     return knows ? std::pair(replica->log_start(), replica->high_watermark()) : kUnknown;
   }
-  const Log* log = services_.replicas->logs().find(*topic, partition.index);
+  const Log* log = replicas_.logs().find(*topic, partition.index);
   if (image->replicas().size() > 1) return kUnknown;
   if (log == nullptr) return {Offset(0), Offset(0)};  // it is created at its first use
   if (log->ends_known()) return {log->log_start(), log->log_end()};
-  (void)services_.replicas->find(*topic, partition.index);
+  (void)replicas_.find(*topic, partition.index);
   return kUnknown;
 }
 

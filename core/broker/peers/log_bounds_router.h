@@ -6,17 +6,19 @@
 #include <utility>
 
 #include "core/broker/peers/peer_requests.h"
-#include "core/broker/services.h"
+#include "core/broker/runtime/broker_state.h"
 
 namespace ottla {
+
+class ReplicaManager;
 
 class LogBoundsRouter {
  public:
   // Both lists have an entry for each partition, or are empty if the leader has not responded within a second.
   using Callback = std::function<void(const EndOffsetsResponse&)>;
 
-  // The services outlive the router.
-  explicit LogBoundsRouter(Services& services);
+  // All arguments must outlive this object.
+  LogBoundsRouter(const BrokerState& broker, PeerRequests& peers, ReplicaManager& replicas);
 
   // `leader` may be this node, or kNoBroker. `done` is called once, perhaps before this returns.
   void request(BrokerId leader, EndOffsetsRequest request, Callback done);
@@ -26,7 +28,9 @@ class LogBoundsRouter {
   EndOffsetsResponse serve(const EndOffsetsRequest& request);
   std::pair<Offset, Offset> local_bounds(const EndOffsetsRequest::Partition& partition);
 
-  Services& services_;
+  const BrokerState& broker_;
+  PeerRequests& peers_;
+  ReplicaManager& replicas_;
 };
 
 }  // namespace ottla

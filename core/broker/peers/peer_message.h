@@ -14,7 +14,6 @@
 #include <variant>
 #include <vector>
 
-#include "core/broker/coordinators/transaction_check.h"
 #include "core/broker/peers/end_offsets_messages.h"
 #include "core/broker/peers/fencing_messages.h"
 #include "core/broker/peers/registry_messages.h"
@@ -26,6 +25,18 @@
 #include "core/replication/replica/replication_messages.h"
 
 namespace ottla {
+
+// A partition's leader checks a transaction with its coordinator (core/broker/coordinators/transaction_check.h).
+struct TransactionCheck {
+  std::string id;
+  ProducerIdAndEpoch producer;
+  bool adds = false;  // transactions v2
+  std::vector<TopicPartition> partitions;
+};
+struct TransactionCheckResult {
+  std::vector<ErrorCode> errors;                   // of each partition
+  LeaderEpoch coordinator_epoch = kNoLeaderEpoch;  // of the coordinator that responded, if one was reached
+};
 
 // A transaction's coordinator asks the leader of these partitions to write the markers.
 struct WriteMarkersRequest {

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "core/broker/broker.h"
 #include "core/broker/peers/controller_router.h"
+#include "core/broker/runtime/listener.h"
 #include "core/protocol/wire/messages/55_describe_quorum.h"
 #include "core/protocol/wire/messages/80_add_raft_voter.h"
 #include "core/protocol/wire/messages/81_remove_raft_voter.h"

@@ -141,7 +141,7 @@ bool Registration::on_response(const ControllerReply& reply) {
     if (!unfenced_ && !heartbeat->fenced) unfenced_end_ = response.applied_end;
     unfenced_ = !heartbeat->fenced;
     if (!unconfirmed_end_.has_value()) unconfirmed_end_ = response.applied_end;
-    clock_.on_comparison(heartbeat->clock, sent_at_);
+    on_clock_(heartbeat->clock, sent_at_);
     next_ = now_ + (has_joined() && !shutting_down_ ? times_.heartbeat_interval : kPollDelay);
   }
   if (shutting_down_) on_shutdown_response(response);

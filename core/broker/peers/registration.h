@@ -8,11 +8,11 @@
 // two would go on replacing each other.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "core/broker/health/clock_check.h"
 #include "core/foundation/base/log_sink.h"
 #include "core/foundation/base/time.h"
 #include "core/metadata/image.h"
@@ -23,14 +23,20 @@ namespace ottla {
 
 class Registration {
  public:
+  // Receives the controller's comparison of the clocks, and the time at which the heartbeat was sent.
+  using OnClockComparison = std::function<void(const ClockComparison&, Instant sent_at)>;
   struct Times {
     Duration heartbeat_interval;
     Duration registration_timeout;  // how long it tries to register while its id is taken
   };
 
   Registration(RegisterBroker broker, const Times& times, ControllerChannel& controller, LogSink& sink,
-               ClockCheck& clock)
-      : broker_(std::move(broker)), times_(times), controller_(controller), sink_(sink), clock_(clock) {}
+               OnClockComparison on_clock)
+      : broker_(std::move(broker)),
+        times_(times),
+        controller_(controller),
+        sink_(sink),
+        on_clock_(std::move(on_clock)) {}
 
   void tick(Instant now, Timestamp wall) { now_ = now, wall_ = wall; }
   // An overdue message sets no deadline. It waits for the controller or the image, and a change of either causes a
@@ -93,7 +99,7 @@ class Registration {
   Times times_;
   ControllerChannel& controller_;
   LogSink& sink_;
-  ClockCheck& clock_;
+  const OnClockComparison on_clock_;
   std::optional<DiskUsage> usage_;
   bool is_usage_sent_ = false;
   bool has_just_registered_ = false;  // a heartbeat comes next, so that the session lasts whatever the image says

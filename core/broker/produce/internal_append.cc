@@ -3,16 +3,14 @@
 #include <utility>
 
 #include "core/broker/partition_access.h"
+#include "core/broker/runtime/purgatory.h"
 #include "core/broker/runtime/topic_log_config.h"
-#include "core/broker/services.h"
 
 namespace ottla {
-namespace {
 
-class DelayedInternalAppend final : public Parked {
+class InternalAppends::Delayed final : public DelayedOperation {
  public:
-  DelayedInternalAppend(Services& services, InternalAppend request)
-      : services_(services), request_(std::move(request)) {}
+  Delayed(InternalAppends& owner, InternalAppend request) : owner_(owner), request_(std::move(request)) {}
 
   // True: `done` was called.
   bool advance() { return (end_ != Offset(0) || append()) && check_committed(); }
@@ -34,12 +32,14 @@ class DelayedInternalAppend final : public Parked {
   // False: not yet.
   bool append() {
     if (is_dropped()) return finish(ErrorCode::network_exception);
-    const TopicImage* topic = services_.image->find_topic(request_.partition.topic);
-    const PartitionAccess access = access_leader(services_, topic, request_.partition.partition, request_.leader_epoch);
+    const TopicImage* topic = owner_.broker_.image->find_topic(request_.partition.topic);
+    const PartitionAccess access =
+        owner_.partitions_.access_leader(topic, request_.partition.partition, request_.leader_epoch);
     log_ = access.number;
     if (access.error != ErrorCode::none) return finish(access.error);
     if (!access.replica->ready()) return false;  // the log's notice wakes it
-    if (services_.topic_log_config(*topic).is_mirror) return finish(request_.outcome_in_mirror(*access.replica));
+    if (owner_.topics_.rules(*owner_.broker_.image, *topic).is_mirror)
+      return finish(request_.outcome_in_mirror(*access.replica));
     if (!access.replica->has_min_isr()) return finish(ErrorCode::not_enough_replicas);
     const auto appended = request_.append(*access.replica);
     if (!appended.ok()) return finish(appended.error());
@@ -49,7 +49,7 @@ class DelayedInternalAppend final : public Parked {
   }
   bool check_committed() {
     if (finished_) return true;
-    const Replica* replica = services_.replicas->find(log_);
+    const Replica* replica = owner_.replicas_.find(log_);
     if (replica == nullptr) return finish(ErrorCode::not_leader_or_follower);
     // The epoch comes first: after a change of the leader the batch may be truncated, and the high watermark may rise
     // past its offset nevertheless.
@@ -64,7 +64,7 @@ class DelayedInternalAppend final : public Parked {
     return true;
   }
 
-  Services& services_;
+  InternalAppends& owner_;
   InternalAppend request_;
   bool finished_ = false;
   LogNumber log_{0};
@@ -72,14 +72,12 @@ class DelayedInternalAppend final : public Parked {
   Offset end_{0};  // after the batch; 0: not appended yet
 };
 
-}  // namespace
-
-void append_and_commit(Services& services, InternalAppend request) {
-  const Instant deadline = services.now + request.timeout;
-  auto delayed = std::make_unique<DelayedInternalAppend>(services, std::move(request));
+void InternalAppends::append_and_commit(InternalAppend request) {
+  const Instant deadline = broker_.now + request.timeout;
+  auto delayed = std::make_unique<Delayed>(*this, std::move(request));
   if (delayed->advance()) return;
   const LogNumber log = delayed->log();
-  services.parking->park(std::move(delayed), deadline, {&log, 1});
+  purgatory_.park(std::move(delayed), deadline, {&log, 1});
 }
 
 }  // namespace ottla

@@ -5,12 +5,16 @@
 #include <functional>
 #include <memory>
 
+#include "core/broker/runtime/broker_state.h"
 #include "core/metadata/mirror_topics.h"
 #include "core/replication/replica/replica.h"
 
 namespace ottla {
 
-struct Services;
+class PartitionLookup;
+class Purgatory;
+class ReplicaManager;
+class TopicConfigCache;
 
 struct InternalAppend {
   TopicPartition partition;
@@ -23,6 +27,23 @@ struct InternalAppend {
   std::function<void(ErrorCode)> done;  // called once, perhaps before append_and_commit() returns
 };
 
-void append_and_commit(Services& services, InternalAppend request);
+class InternalAppends {
+ public:
+  // All arguments must outlive this object.
+  InternalAppends(const BrokerState& broker, PartitionLookup& partitions, ReplicaManager& replicas,
+                  TopicConfigCache& topics, Purgatory& purgatory)
+      : broker_(broker), partitions_(partitions), replicas_(replicas), topics_(topics), purgatory_(purgatory) {}
+
+  void append_and_commit(InternalAppend request);
+
+ private:
+  class Delayed;
+
+  const BrokerState& broker_;
+  PartitionLookup& partitions_;
+  ReplicaManager& replicas_;
+  TopicConfigCache& topics_;
+  Purgatory& purgatory_;
+};
 
 }  // namespace ottla

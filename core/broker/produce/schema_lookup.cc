@@ -8,8 +8,8 @@
 namespace ottla {
 
 const std::shared_ptr<const KnownSchemas>& SchemaLookup::cached() {
-  if (services_.schema_registry == nullptr) return cached_;
-  RegistryView& view = services_.schema_registry->view();
+  if (registry_ == nullptr) return cached_;
+  RegistryView& view = registry_->view();
   if (view.generation() != generation_ || view.is_outdated()) {
     if (!cached_->by_key.empty()) cached_ = std::make_shared<KnownSchemas>();
     generation_ = view.generation();
@@ -19,15 +19,15 @@ const std::shared_ptr<const KnownSchemas>& SchemaLookup::cached() {
 }
 
 void SchemaLookup::look_up(Query query, std::weak_ptr<JobQueue::Handle> owner, Done done) {
-  if (services_.schema_registry == nullptr) return done({.schemas = cached_, .is_current = true, .are_parsed = true});
-  services_.schema_registry->view().catch_up(
+  if (registry_ == nullptr) return done({.schemas = cached_, .is_current = true, .are_parsed = true});
+  registry_->view().catch_up(
       [this, query = std::move(query), owner = std::move(owner), done = std::move(done)](bool is_current) {
         if (const auto job = owner.lock()) read_view(query, is_current, *job, done);
       });
 }
 
 void SchemaLookup::read_view(const Query& query, bool is_current, JobQueue::Handle& job, Done done) {
-  RegistryView& view = services_.schema_registry->view();
+  RegistryView& view = registry_->view();
   registry::State& state = view.state();
   const int64_t visits_before = state.visit_count();
   const KnownSchemas& earlier = *cached();
@@ -70,7 +70,7 @@ void SchemaLookup::read_view(const Query& query, bool is_current, JobQueue::Hand
              static_cast<int64_t>((earlier.by_key.size() + held_.size()) / 16 + found->memory_size / 1024));
   if (!shares_.has_value()) shares_.emplace(state.environment().lookups_size_max);
   if (analysis.is_cut_short() || !hold(found, query.user)) {
-    report_limit(*services_.sink, Limit::schema_memory, query.user);
+    report_limit(*broker_.sink, Limit::schema_memory, query.user);
     return done({.schemas = cached_, .is_refused = true});
   }
 
@@ -94,7 +94,7 @@ void SchemaLookup::read_view(const Query& query, bool is_current, JobQueue::Hand
     }
     return workspace.list();
   };
-  job = services_.schema_registry->jobs().start(query.user, std::move(parse), std::move(finish));
+  job = registry_->jobs().start(query.user, std::move(parse), std::move(finish));
 }
 
 bool SchemaLookup::hold(const std::shared_ptr<const KnownSchemas>& schemas, const std::string& user) {
@@ -115,13 +115,13 @@ size_t SchemaLookup::memory_size() const {
 // Jobs may hold the cache, so it is copied.
 void SchemaLookup::remember(const KnownSchemas& found, uint64_t generation) {
   const KnownSchemas& earlier = *cached();
-  const size_t size_max = services_.schema_registry->view().state().environment().lookups_size_max / 4;
+  const size_t size_max = registry_->view().state().environment().lookups_size_max / 4;
   if (generation != generation_ || found.by_key.empty() || found.memory_size > size_max) return;
   const auto merged = std::make_shared<KnownSchemas>(found);
   if (found.by_key.size() + earlier.by_key.size() <= limits::kKnownSchemasMax &&
       found.memory_size + earlier.memory_size <= size_max) {
     merged->memory_size += earlier.memory_size;
-    services_.budget.spend(static_cast<int64_t>(earlier.by_key.size() / 16));
+    broker_.budget.spend(static_cast<int64_t>(earlier.by_key.size() / 16));
     merged->by_key.insert(earlier.by_key.begin(), earlier.by_key.end());
   }
   if (hold(merged, {})) cached_ = merged;

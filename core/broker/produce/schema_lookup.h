@@ -9,11 +9,12 @@
 
 #include "core/broker/produce/schema_check.h"
 #include "core/broker/registry/user_shares.h"
+#include "core/broker/runtime/broker_state.h"
 #include "core/broker/runtime/job_queue.h"
 
 namespace ottla {
 
-struct Services;
+class SchemaRegistry;
 
 class SchemaLookup {
  public:
@@ -31,7 +32,8 @@ class SchemaLookup {
   };
   using Done = std::function<void(Answer)>;
 
-  explicit SchemaLookup(Services& services) : services_(services) {}
+  // Both arguments must outlive this object. `registry` is null if the node has none.
+  SchemaLookup(BrokerState& broker, SchemaRegistry* registry) : broker_(broker), registry_(registry) {}
 
   // What earlier queries have found. Any change of the registry empties it.
   const std::shared_ptr<const KnownSchemas>& cached();
@@ -51,7 +53,8 @@ class SchemaLookup {
   void read_view(const Query& query, bool is_current, JobQueue::Handle& job, Done done);
   void remember(const KnownSchemas& found, uint64_t generation);
 
-  Services& services_;
+  BrokerState& broker_;
+  SchemaRegistry* const registry_;
   std::optional<UserShares> shares_;  // from the first lookup on
   std::list<Held> held_;
   std::shared_ptr<const KnownSchemas> cached_ = std::make_shared<KnownSchemas>();

@@ -16,20 +16,20 @@ bool RegistryPermissions::on_cluster(AclOperation operation) const {
 
 bool RegistryPermissions::authorize(AclOperation operation, ResourceType type, std::string_view name,
                                     bool is_quiet) const {
-  if (services_.authorizer == nullptr) return true;
+  if (context_.broker.authorizer == nullptr) return true;
   const Authorizer::Client client{principal_, host_};
-  const Authorizer::Decision decision = services_.authorizer->authorize(client, operation, type, name);
+  const Authorizer::Decision decision = context_.broker.authorizer->authorize(client, operation, type, name);
   if (!decision.allowed && !is_quiet && !is_quiet_) {
-    services_.denials->log(*services_.sink, services_.now, client, {operation, type, name, decision});
-    services_.audit->add_denial(client, "HTTP", operation, type, name);
+    context_.denials.log(*context_.broker.sink, context_.broker.now, client, {operation, type, name, decision});
+    context_.audit.add_denial(client, "HTTP", operation, type, name);
   }
   return decision.allowed;
 }
 
-HttpResponse refuse_registry_request(const Services& services, std::string_view user, bool is_too_large) {
+HttpResponse refuse_registry_request(LogSink& sink, std::string_view user, bool is_too_large) {
   constexpr int32_t kUnavailable = 503;
   constexpr int32_t kTooLarge = 42209;
-  report_limit(*services.sink, Limit::http_memory, user);
+  report_limit(sink, Limit::http_memory, user);
   if (!is_too_large)
     return registry::error_response(kUnavailable, "Too many requests are waiting at this node. Try again");
   return registry::error_response(kTooLarge,

@@ -3,17 +3,27 @@
 
 #include <string>
 
-#include "core/broker/services.h"
+#include "core/broker/runtime/broker_state.h"
 #include "core/coordinators/registry/registry.h"
 
 namespace ottla {
 
+class AuditLog;
+class DenialLog;
+
+// What an authorization needs: the broker's ACLs, and the two logs that record denials.
+struct AccessContext {
+  const BrokerState& broker;
+  DenialLog& denials;
+  AuditLog& audit;
+};
+
 class RegistryPermissions final : public registry::Permissions {
  public:
-  // All three outlive this object. `is_quiet`: no denial is logged.
-  RegistryPermissions(const Services& services, const Principal& principal, const std::string& host,
+  // The principal and the host must outlive this object. `is_quiet`: no denial is logged.
+  RegistryPermissions(const AccessContext& context, const Principal& principal, const std::string& host,
                       bool is_quiet = false)
-      : services_(services), principal_(principal), host_(host), is_quiet_(is_quiet) {}
+      : context_(context), principal_(principal), host_(host), is_quiet_(is_quiet) {}
 
   [[nodiscard]] bool on_topic(AclOperation operation, std::string_view topic, bool is_quiet) const override;
   [[nodiscard]] bool on_cluster(AclOperation operation) const override;
@@ -21,13 +31,13 @@ class RegistryPermissions final : public registry::Permissions {
  private:
   [[nodiscard]] bool authorize(AclOperation operation, ResourceType type, std::string_view name, bool is_quiet) const;
 
-  const Services& services_;
+  const AccessContext context_;
   const Principal& principal_;
   const std::string& host_;
   const bool is_quiet_;
 };
 
 // Reports that a request gets no place to wait (user_shares.h), and returns its response.
-HttpResponse refuse_registry_request(const Services& services, std::string_view user, bool is_too_large);
+HttpResponse refuse_registry_request(LogSink& sink, std::string_view user, bool is_too_large);
 
 }  // namespace ottla

@@ -70,23 +70,27 @@ class RegistryCoordinator::WriteReply final : public Reply {
   const bool has_written_;
 };
 
-RegistryCoordinator::RegistryCoordinator(Services& services, registry::Environment& environment, RegistryRouter& router,
-                                         SchemaJobs& jobs, int64_t turn_work_max)
-    : services_(services),
+RegistryCoordinator::RegistryCoordinator(const AccessContext& access, PeerRequests& peers, ReplicaManager& replicas,
+                                         Purgatory& purgatory, registry::Environment& environment,
+                                         RegistryRouter& router, SchemaJobs& jobs, int64_t turn_work_max)
+    : broker_(access.broker),
+      access_(access),
+      peers_(peers),
+      replicas_(replicas),
       environment_(environment),
       router_(router),
       jobs_(jobs),
       budget_(turn_work_max),
       shares_(environment.requests_size_max),
-      shards_({.self = services.self,
+      shards_({.self = broker_.self,
                .topic = kSchemasTopic,
                .factory = this,
-               .replicas = services.replicas.get(),
-               .parking = services.parking.get(),
-               .sink = services.sink,
+               .replicas = &replicas,
+               .purgatory = &purgatory,
+               .sink = broker_.sink,
                .turn_work_max = turn_work_max},
-              services.now, services.wall) {
-  services.peer_requests->serve<RegistryRequest>(
+              broker_.now, broker_.wall) {
+  peers.serve<RegistryRequest>(
       [this](const Requester& sender, RegistryRequest request) { receive(sender, std::move(request)); });
 }
 
@@ -98,9 +102,8 @@ std::unique_ptr<CoordinatorShard> RegistryCoordinator::make(Timeline& timeline, 
 
 void RegistryCoordinator::receive(const Requester& sender, RegistryRequest request) {
   if (sender.timeout == Duration()) return abandon(sender);
-  if (is_stopped_)
-    return services_.peer_requests->respond(sender, RegistryResponse{.error = ErrorCode::coordinator_not_available});
-  const RequestPtr added(new Request{sender, services_.now + sender.timeout, std::move(request)});
+  if (is_stopped_) return peers_.respond(sender, RegistryResponse{.error = ErrorCode::coordinator_not_available});
+  const RequestPtr added(new Request{sender, broker_.now + sender.timeout, std::move(request)});
   // A node has one fetch at a time, so fetches need no bound, and writes cannot crowd them out.
   if (const auto* write = std::get_if<RegistryWrite>(&added->message.what)) {
     added->user = write->principal.account_name(write->client_host);
@@ -111,7 +114,7 @@ void RegistryCoordinator::receive(const Requester& sender, RegistryRequest reque
 
 bool RegistryCoordinator::hold(Request& request, size_t size) {
   if (request.place.take(shares_, request.user, size)) return true;
-  const HttpResponse refusal = refuse_registry_request(services_, request.user, shares_.is_too_large(size));
+  const HttpResponse refusal = refuse_registry_request(*broker_.sink, request.user, shares_.is_too_large(size));
   respond(request, {.what = RegistryWriteResult{refusal.status, refusal.content_type, refusal.body}});
   return false;
 }
@@ -126,7 +129,7 @@ void RegistryCoordinator::abandon(const Requester& sender) {
 void RegistryCoordinator::respond(Request& request, RegistryResponse response) {
   if (std::exchange(request.stage, Request::Stage::done) == Request::Stage::done) return;
   request.job = {};
-  services_.peer_requests->respond(request.sender, std::move(response));
+  peers_.respond(request.sender, std::move(response));
 }
 
 void RegistryCoordinator::stop() {
@@ -139,7 +142,7 @@ void RegistryCoordinator::stop() {
 
 void RegistryCoordinator::tick() {
   budget_.renew();
-  shards_.tick(services_.now, services_.wall);
+  shards_.tick(broker_.now, broker_.wall);
 }
 
 // Whatever a request waits for happens in a turn of this broker, so nothing has to wake it.
@@ -147,10 +150,10 @@ bool RegistryCoordinator::turn() {
   bool moved = false;
   next_deadline_ = Instant::never();
   for (const RequestPtr& request : requests_) {
-    const bool has_given_up = request->deadline <= services_.now || !request->sender.is_connected();
+    const bool has_given_up = request->deadline <= broker_.now || !request->sender.is_connected();
     if (has_given_up) request->stage = Request::Stage::done;
     if (request->stage == Request::Stage::waiting && !budget_.has_left()) {
-      next_deadline_ = services_.now;
+      next_deadline_ = broker_.now;
     } else if (request->stage == Request::Stage::waiting) {
       moved |= advance(request);
     }
@@ -173,7 +176,7 @@ bool RegistryCoordinator::advance(const RequestPtr& request) {
     respond(*request, {.error = access.error});
     return true;
   }
-  Replica& replica = *services_.replicas->find(access.log);
+  Replica& replica = *replicas_.find(access.log);
   auto& shard = static_cast<Shard&>(*access.coordinator);
   // The shard of the last leadership ends when its log's observer is notified.
   if (!replica.is_leader() || replica.leader_epoch() != epoch || shard.writer.epoch() != epoch) return false;
@@ -224,12 +227,12 @@ void RegistryCoordinator::write(const RequestPtr& request, Shard& shard, const R
     request->call.emplace(
         HttpRequest{
             .method = std::move(wanted.method), .target = std::move(wanted.target), .body = std::move(wanted.body)},
-        services_.cluster_id);
+        broker_.cluster_id);
   }
   registry::Call::Step step =
-      request->call->advance(shard.state, RegistryPermissions(services_, wanted.principal, wanted.client_host));
+      request->call->advance(shard.state, RegistryPermissions(access_, wanted.principal, wanted.client_host));
   budget_.spend(step.cost + static_cast<int64_t>(step.records.size_in_batch() / kReplayedPerUnit));
-  if (step.limit) report_limit(*services_.sink, *step.limit, request->user);
+  if (step.limit) report_limit(*broker_.sink, *step.limit, request->user);
   if (!step.work) request->call.reset();
   if (!hold(*request, step.work ? request->call->memory_size() : sizeof(Request) + step.response.body.size())) return;
   if (step.work) {

@@ -10,9 +10,11 @@
 #include <vector>
 
 #include "core/broker/coordinators/coordinator_shards.h"
+#include "core/broker/registry/registry_access.h"
 #include "core/broker/registry/registry_router.h"
 #include "core/broker/registry/schema_jobs.h"
 #include "core/broker/registry/user_shares.h"
+#include "core/broker/runtime/broker_state.h"
 #include "core/coordinators/registry/state.h"
 
 namespace ottla {
@@ -20,11 +22,12 @@ namespace ottla {
 class RegistryCoordinator final : private CoordinatorShardFactory {
  public:
   // All references outlive the coordinator.
-  RegistryCoordinator(Services& services, registry::Environment& environment, RegistryRouter& router, SchemaJobs& jobs,
+  RegistryCoordinator(const AccessContext& access, PeerRequests& peers, ReplicaManager& replicas, Purgatory& purgatory,
+                      registry::Environment& environment, RegistryRouter& router, SchemaJobs& jobs,
                       int64_t turn_work_max);
   ~RegistryCoordinator() override;
 
-  void apply(const MetadataDelta& delta) { shards_.apply(services_.image, delta); }
+  void apply(const MetadataDelta& delta) { shards_.apply(broker_.image, delta); }
   void tick();
   [[nodiscard]] Instant next_deadline() const { return std::min(next_deadline_, shards_.next_deadline()); }
   // True if anything happened.
@@ -55,7 +58,10 @@ class RegistryCoordinator final : private CoordinatorShardFactory {
   void abandon(const Requester& sender);
   void respond(Request& request, RegistryResponse response);
 
-  Services& services_;
+  const BrokerState& broker_;
+  const AccessContext access_;
+  PeerRequests& peers_;
+  ReplicaManager& replicas_;
   registry::Environment& environment_;
   RegistryRouter& router_;
   SchemaJobs& jobs_;

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <optional>
 
-#include "core/broker/api/audited_requests.h"
 #include "core/broker/audit/audit_log.h"
+#include "core/broker/audit/registry_writes.h"
 #include "core/broker/registry/registry_access.h"
 #include "core/broker/registry/registry_times.h"
 
@@ -45,9 +45,17 @@ struct RegistryRequests::Request {
   JobQueue::Handle job{};
 };
 
-RegistryRequests::RegistryRequests(Services& services, RegistryRouter& router, RegistryView& view, SchemaJobs& jobs,
-                                   size_t size_max, int64_t turn_work_max)
-    : services_(services), router_(router), view_(view), jobs_(jobs), budget_(turn_work_max), shares_(size_max) {}
+RegistryRequests::RegistryRequests(const AccessContext& access, HttpAuthenticator& authenticator,
+                                   RegistryRouter& router, RegistryView& view, SchemaJobs& jobs, size_t size_max,
+                                   int64_t turn_work_max)
+    : broker_(access.broker),
+      access_(access),
+      authenticator_(authenticator),
+      router_(router),
+      view_(view),
+      jobs_(jobs),
+      budget_(turn_work_max),
+      shares_(size_max) {}
 
 RegistryRequests::~RegistryRequests() = default;
 
@@ -56,12 +64,12 @@ void RegistryRequests::add(HttpCallId id, HttpRequest request, ListenerId listen
   const size_t size = request.target.size() + request.body.size();
   const uint64_t number = ++last_number_;
   std::unique_ptr<Request> added(
-      new Request{number, id, services_.now + kRegistryRequestTimeout, size, listener, address, std::move(request)});
+      new Request{number, id, broker_.now + kRegistryRequestTimeout, size, listener, address, std::move(request)});
   // Until its authentication begins, the credentials stand for it.
   const std::string client = address.text + ' ' + std::string(added->http.header("authorization").value_or(""));
   const size_t held_size = registry::request_size(added->http) + client.size();
   if (!added->place.take(shares_, client, held_size))
-    return send(id, refuse_registry_request(services_, address.text, shares_.is_too_large(held_size)));
+    return send(id, refuse_registry_request(*broker_.sink, address.text, shares_.is_too_large(held_size)));
   requests_.emplace(number, std::move(added));
   runnable_.push_back(number);
 }
@@ -78,7 +86,7 @@ void RegistryRequests::abandon(HttpCallId id) {
 bool RegistryRequests::hold(Request& request) {
   const size_t size = request.call->memory_size();
   if (request.place.take(shares_, request.user, size)) return true;
-  respond(request, refuse_registry_request(services_, request.user, shares_.is_too_large(size)));
+  respond(request, refuse_registry_request(*broker_.sink, request.user, shares_.is_too_large(size)));
   return false;
 }
 
@@ -90,21 +98,21 @@ RegistryRequests::Request* RegistryRequests::find(uint64_t number) const {
 // --- Turns
 
 Instant RegistryRequests::next_deadline() const {
-  if (!responses_.empty() || (is_ready_ && !runnable_.empty())) return services_.now;
+  if (!responses_.empty() || (is_ready_ && !runnable_.empty())) return broker_.now;
   if (requests_.empty()) return Instant::never();
   return std::min(requests_.begin()->second->deadline, retrying_.empty() ? Instant::never() : next_retry_);
 }
 
 bool RegistryRequests::turn(bool is_ready) {
   is_ready_ = is_ready;
-  while (!requests_.empty() && requests_.begin()->second->deadline <= services_.now) {
+  while (!requests_.empty() && requests_.begin()->second->deadline <= broker_.now) {
     Request& late = *requests_.begin()->second;
     give_up(late, !is_ready                ? "The node has not joined its cluster yet"
                   : !late.call.has_value() ? "The check of the password took too long"
                   : late.is_working        ? "The check of the schema took too long"
                                            : "The schema registry has no leader with enough replicas");
   }
-  if (next_retry_ <= services_.now) runnable_.splice(runnable_.end(), retrying_);
+  if (next_retry_ <= broker_.now) runnable_.splice(runnable_.end(), retrying_);
   bool moved = false;
   while (!runnable_.empty() && budget_.has_left()) {
     Request* request = find(runnable_.front());
@@ -134,16 +142,16 @@ void RegistryRequests::authenticate(Request& request) {
   constexpr int64_t kTokenCost = 50;  // of its signature
   if (HttpAuthenticator::has_token(request.http)) budget_.spend(kTokenCost);
   const uint64_t number = request.number;
-  auto pending = services_.http_authenticator->authenticate(request.http, request.listener, request.address,
-                                                            [this, number](HttpAuthenticator::Outcome outcome) {
-                                                              if (Request* found = find(number))
-                                                                end_authentication(*found, std::move(outcome));
-                                                            });
+  auto pending = authenticator_.authenticate(request.http, request.listener, request.address,
+                                             [this, number](HttpAuthenticator::Outcome outcome) {
+                                               if (Request* found = find(number))
+                                                 end_authentication(*found, std::move(outcome));
+                                             });
   if (pending == nullptr) return;
   request.authentication = std::move(pending);
   // Anybody can make up passwords, so all requests that wait for a check count as one user.
   if (!request.place.take(shares_, "", registry::request_size(request.http)))
-    respond(request, refuse_registry_request(services_, request.address.text, false));
+    respond(request, refuse_registry_request(*broker_.sink, request.address.text, false));
 }
 
 void RegistryRequests::end_authentication(Request& request, HttpAuthenticator::Outcome outcome) {
@@ -153,7 +161,7 @@ void RegistryRequests::end_authentication(Request& request, HttpAuthenticator::O
   if (outcome.what == What::authenticated) return accept(request, std::move(outcome.principal));
   if (outcome.what == What::overloaded)
     return respond(request, registry_unavailable("This node cannot check the credentials now"));
-  respond(request, services_.http_authenticator->refusal(request.listener, [](const std::string& why) {
+  respond(request, authenticator_.refusal(request.listener, [](const std::string& why) {
     return registry::error_response(kUnauthenticated, why);
   }));
 }
@@ -162,13 +170,13 @@ void RegistryRequests::accept(Request& request, Principal principal) {
   constexpr size_t kParsedPerUnit = 128;  // bytes
   budget_.spend(static_cast<int64_t>(std::min(request.size, limits::kRegistryInlineBodySizeMax) / kParsedPerUnit));
   request.principal = std::move(principal);
-  request.call.emplace(std::move(request.http), services_.cluster_id);
+  request.call.emplace(std::move(request.http), broker_.cluster_id);
   request.user = request.principal.account_name(request.address.text);
-  if (request.call->needs() == registry::Call::Needs::leader && services_.audit->records(AuditEvent::change)) {
-    if (!is_within_audit_rate(services_, request.principal, request.address.text))
+  if (request.call->needs() == registry::Call::Needs::leader && access_.audit.records(AuditEvent::change)) {
+    if (!access_.audit.is_within_rate(request.principal, request.address.text))
       return respond(request, registry_unavailable("This user makes more changes than the audit log takes"));
     request.audit_size =
-        services_.audit->admit(request.principal, request.address.text, request.call->request().target.size());
+        access_.audit.admit(request.principal, request.address.text, request.call->request().target.size());
   }
   if (hold(request)) runnable_.push_front(request.number);
 }
@@ -191,9 +199,9 @@ void RegistryRequests::advance(Request& request) {
   if (is_stale && view_.loaded_state() == nullptr) return no_leader();
 
   registry::Call::Step step = request.call->advance(
-      view_.state(), RegistryPermissions(services_, request.principal, request.address.text, is_unconfirmed));
+      view_.state(), RegistryPermissions(access_, request.principal, request.address.text, is_unconfirmed));
   budget_.spend(step.cost);
-  if (step.limit) report_limit(*services_.sink, *step.limit, request.user);
+  if (step.limit) report_limit(*broker_.sink, *step.limit, request.user);
   if (step.work) {
     if (!hold(request)) return;
     request.is_working = true;
@@ -238,7 +246,7 @@ void RegistryRequests::forward(Request& request) {
   const HttpRequest& http = request.call->request();
   request.forwarded_as =
       router_.send(RegistryWrite{http.method, http.target, http.body, request.principal, request.address.text},
-                   request.deadline - services_.now,
+                   request.deadline - broker_.now,
                    [this, sent = &request](RegistryResponse response) { on_forwarded(*sent, std::move(response)); });
 }
 
@@ -260,7 +268,7 @@ void RegistryRequests::on_forwarded(Request& request, RegistryResponse response)
 
 void RegistryRequests::retry_later(Request& request) {
   request.view = Request::View::unconfirmed;
-  if (retrying_.empty()) next_retry_ = services_.now + kRegistryRetryDelay;
+  if (retrying_.empty()) next_retry_ = broker_.now + kRegistryRetryDelay;
   retrying_.push_back(request.number);
 }
 
@@ -284,7 +292,7 @@ void RegistryRequests::respond(Request& request, HttpResponse response) {
 
 void RegistryRequests::audit(const Request& request, const HttpResponse* response) {
   if (request.audit_size == 0) return;
-  audit_registry_write(services_, request.principal, request.address.text, request.call->request(), response,
+  audit_registry_write(access_.audit, request.principal, request.address.text, request.call->request(), response,
                        request.audit_size);
 }
 

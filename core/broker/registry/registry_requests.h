@@ -13,9 +13,12 @@
 #include <vector>
 
 #include "core/broker/auth/http_authenticator.h"
+#include "core/broker/effects.h"
+#include "core/broker/registry/registry_access.h"
 #include "core/broker/registry/registry_view.h"
 #include "core/broker/registry/schema_jobs.h"
 #include "core/broker/registry/user_shares.h"
+#include "core/broker/runtime/broker_state.h"
 
 namespace ottla {
 
@@ -27,14 +30,14 @@ class RegistryRequests {
   };
 
   // All references outlive this object.
-  RegistryRequests(Services& services, RegistryRouter& router, RegistryView& view, SchemaJobs& jobs, size_t size_max,
-                   int64_t turn_work_max);
+  RegistryRequests(const AccessContext& access, HttpAuthenticator& authenticator, RegistryRouter& router,
+                   RegistryView& view, SchemaJobs& jobs, size_t size_max, int64_t turn_work_max);
   ~RegistryRequests();
 
   void add(HttpCallId id, HttpRequest request, ListenerId listener, const ClientAddress& address);
   // Ends a request whose client has gone.
   void abandon(HttpCallId id);
-  void on_leader_changed() { next_retry_ = services_.now; }
+  void on_leader_changed() { next_retry_ = broker_.now; }
   void tick() { budget_.renew(); }
   [[nodiscard]] Instant next_deadline() const;
   // True if anything happened. While the broker is not ready it knows neither users nor ACLs, so requests wait.
@@ -68,7 +71,9 @@ class RegistryRequests {
   void remove(const Request& request);
   void send(HttpCallId id, HttpResponse response);
 
-  Services& services_;
+  const BrokerState& broker_;
+  const AccessContext access_;
+  HttpAuthenticator& authenticator_;
   RegistryRouter& router_;
   RegistryView& view_;
   SchemaJobs& jobs_;

@@ -1,12 +1,12 @@
 #include "core/broker/registry/registry_router.h"
 
-#include "core/broker/api/internal_topics.h"
+#include "core/broker/runtime/internal_topics.h"
 #include "core/foundation/model/topic_name.h"
 
 namespace ottla {
 namespace {
 
-class DelayedSchemasTopic final : public Parked {
+class DelayedSchemasTopic final : public DelayedOperation {
  public:
   explicit DelayedSchemasTopic(std::function<void(bool)> callback) : callback_(std::move(callback)) {}
   bool wake(Wake, LogNumber) override {
@@ -27,12 +27,12 @@ class DelayedSchemasTopic final : public Parked {
 // --- The topic
 
 const PartitionImage* RegistryRouter::partition() const {
-  const TopicImage* topic = services_.image->find_topic(kSchemasTopic);
+  const TopicImage* topic = broker_.image->find_topic(kSchemasTopic);
   return topic == nullptr ? nullptr : topic->find(PartitionIndex(0));
 }
 
 void RegistryRouter::create_topic() {
-  if (is_creating_ || !can_create_internal_topic(services_, kSchemasTopic)) return;
+  if (is_creating_ || !can_create_internal_topic(broker_, kSchemasTopic)) return;
   is_creating_ = true;
   ask_controller(false, kInternalTopicWait, [this](bool) { is_creating_ = false; });
 }
@@ -43,9 +43,8 @@ void RegistryRouter::confirm_topic(Duration timeout, std::function<void(bool)> c
 }
 
 void RegistryRouter::ask_controller(bool validate_only, Duration timeout, std::function<void(bool)> callback) {
-  services_.parking->send_to_controller(
-      {make_internal_topic_request(services_, "schema-registry", kSchemasTopic, validate_only)},
-      std::make_unique<DelayedSchemasTopic>(std::move(callback)), services_.now + timeout);
+  purgatory_.send_to_controller({make_internal_topic_request(broker_, "schema-registry", kSchemasTopic, validate_only)},
+                                std::make_unique<DelayedSchemasTopic>(std::move(callback)), broker_.now + timeout);
 }
 
 // --- Requests
@@ -54,7 +53,7 @@ uint64_t RegistryRouter::send(decltype(RegistryRequest::what) what, Duration tim
   const PartitionImage* image = partition();
   if (image == nullptr || image->leader == kNoBroker) return 0;
   const auto id = std::make_shared<uint64_t>();
-  *id = services_.peer_requests->send<RegistryResponse>(
+  *id = peers_.send<RegistryResponse>(
       image->leader, {.timeout = timeout, .what = RegistryRequest{image->leader_epoch, std::move(what)}},
       [this, id, callback = std::move(callback)](PeerRequests::Outcome<RegistryResponse> outcome) {
         pending_.erase(*id);
@@ -67,17 +66,17 @@ uint64_t RegistryRouter::send(decltype(RegistryRequest::what) what, Duration tim
 
 void RegistryRouter::cancel(uint64_t id) {
   pending_.erase(id);
-  services_.peer_requests->cancel(id);
+  peers_.cancel(id);
 }
 
 void RegistryRouter::withdraw(uint64_t id) {
   pending_.erase(id);
-  services_.peer_requests->withdraw(id, RegistryRequest());
+  peers_.withdraw(id, RegistryRequest());
 }
 
 // The old leader may be paused, and would never respond.
 void RegistryRouter::on_leader_changed() {
-  for (const uint64_t id : std::exchange(pending_, {})) services_.peer_requests->abort(id);
+  for (const uint64_t id : std::exchange(pending_, {})) peers_.abort(id);
 }
 
 }  // namespace ottla

@@ -6,7 +6,8 @@
 #include <set>
 
 #include "core/broker/peers/peer_requests.h"
-#include "core/broker/services.h"
+#include "core/broker/runtime/broker_state.h"
+#include "core/broker/runtime/purgatory.h"
 
 namespace ottla {
 
@@ -14,8 +15,9 @@ class RegistryRouter {
  public:
   using Callback = std::function<void(RegistryResponse)>;
 
-  // The services outlive the router.
-  explicit RegistryRouter(Services& services) : services_(services) {}
+  // All arguments must outlive this object.
+  RegistryRouter(const BrokerState& broker, PeerRequests& peers, Purgatory& purgatory)
+      : broker_(broker), peers_(peers), purgatory_(purgatory) {}
 
   // Null if this node's image does not have the topic.
   [[nodiscard]] const PartitionImage* partition() const;
@@ -35,7 +37,9 @@ class RegistryRouter {
  private:
   void ask_controller(bool validate_only, Duration timeout, std::function<void(bool)> callback);
 
-  Services& services_;
+  const BrokerState& broker_;
+  PeerRequests& peers_;
+  Purgatory& purgatory_;
   std::set<uint64_t> pending_;  // their correlation ids
   bool is_creating_ = false;
 };

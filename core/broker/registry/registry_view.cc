@@ -38,9 +38,9 @@ struct RegistryView::Contents {
   DecompressionScratch scratch;
 };
 
-RegistryView::RegistryView(Services& services, registry::Environment& environment, RegistryRouter& router,
+RegistryView::RegistryView(const BrokerState& broker, registry::Environment& environment, RegistryRouter& router,
                            int64_t turn_work_max)
-    : services_(services), environment_(environment), router_(router), budget_(turn_work_max) {}
+    : broker_(broker), environment_(environment), router_(router), budget_(turn_work_max) {}
 
 RegistryView::~RegistryView() = default;
 
@@ -62,14 +62,14 @@ Offset RegistryView::position() const { return contents_ == nullptr ? Offset(0) 
 
 // A fetch that is under way does not count. The leader may have answered it before the caller's write.
 void RegistryView::catch_up(std::function<void(bool)> callback) {
-  waiters_.push_back({attempt_count_ + 1, services_.now, std::move(callback)});
+  waiters_.push_back({attempt_count_ + 1, broker_.now, std::move(callback)});
 }
 
-void RegistryView::refresh_if_old() { continues_ |= services_.now >= next_refresh_; }
+void RegistryView::refresh_if_old() { continues_ |= broker_.now >= next_refresh_; }
 
 void RegistryView::on_leader_changed() {
   if (attempt_.has_value()) end_attempt();
-  next_attempt_ = services_.now;
+  next_attempt_ = broker_.now;
 }
 
 // --- Turns
@@ -88,7 +88,7 @@ Instant RegistryView::deadline_of(const Waiter& waiter) const {
 
 Instant RegistryView::next_deadline() const {
   const Instant next = waiters_.empty() ? Instant::never() : deadline_of(waiters_.front());
-  if (attempt_.has_value()) return std::min(next, attempt_->records.has_value() ? services_.now : attempt_->deadline);
+  if (attempt_.has_value()) return std::min(next, attempt_->records.has_value() ? broker_.now : attempt_->deadline);
   return is_wanted() ? std::min(next, next_attempt_) : next;
 }
 
@@ -96,8 +96,8 @@ bool RegistryView::turn(bool is_ready) {
   is_ready_ = is_ready;
   bool moved = false;
   if (attempt_.has_value() && attempt_->records.has_value()) replay_records();
-  if (attempt_.has_value() && !attempt_->records.has_value() && attempt_->deadline <= services_.now) fail_attempt();
-  while (!waiters_.empty() && deadline_of(waiters_.front()) <= services_.now && (is_stopped_ || budget_.has_left())) {
+  if (attempt_.has_value() && !attempt_->records.has_value() && attempt_->deadline <= broker_.now) fail_attempt();
+  while (!waiters_.empty() && deadline_of(waiters_.front()) <= broker_.now && (is_stopped_ || budget_.has_left())) {
     const Waiter waiter = std::move(waiters_.front());
     waiters_.pop_front();
     waiter.callback(waiter.attempt <= completed_attempt_);
@@ -110,7 +110,7 @@ bool RegistryView::turn(bool is_ready) {
     failing_since_.reset();
     return moved;
   }
-  if (services_.now < next_attempt_) return moved;
+  if (broker_.now < next_attempt_) return moved;
   begin_attempt();
   return true;
 }
@@ -119,8 +119,8 @@ bool RegistryView::turn(bool is_ready) {
 
 void RegistryView::begin_attempt() {
   const uint64_t number = ++attempt_count_;
-  attempt_ = Attempt{.deadline = services_.now + kRegistryFetchTimeout};
-  next_refresh_ = services_.now + kRegistryRefreshInterval;
+  attempt_ = Attempt{.deadline = broker_.now + kRegistryFetchTimeout};
+  next_refresh_ = broker_.now + kRegistryRefreshInterval;
   continues_ = false;
   const PartitionImage* partition = router_.partition();
   if (partition == nullptr) {
@@ -165,10 +165,10 @@ void RegistryView::replay_records() {
     if (loading_ == nullptr) ++generation_;
     const auto batch = BatchView::first_of(batches.view());
     if (!batch.ok() || !contents.replay(*batch)) {
-      services_.sink->error("a batch of the schema registry is damaged",
-                            {{"log", kSchemasTopic}, {"offset", contents.position.value()}});
+      broker_.sink->error("a batch of the schema registry is damaged",
+                          {{"log", kSchemasTopic}, {"offset", contents.position.value()}});
       fail_attempt();
-      next_attempt_ = services_.now + kRegistryStaleAfter;
+      next_attempt_ = broker_.now + kRegistryStaleAfter;
       return;
     }
     budget_.spend(1 + static_cast<int64_t>(batch->size() / kReplayedPerUnit));
@@ -199,8 +199,8 @@ void RegistryView::complete_attempt() {
 void RegistryView::fail_attempt() {
   end_attempt();
   continues_ = false;
-  failing_since_ = failing_since_.value_or(services_.now);
-  next_attempt_ = services_.now + kRegistryRetryDelay;
+  failing_since_ = failing_since_.value_or(broker_.now);
+  next_attempt_ = broker_.now + kRegistryRetryDelay;
 }
 
 }  // namespace ottla

@@ -11,6 +11,7 @@
 #include <optional>
 
 #include "core/broker/registry/registry_router.h"
+#include "core/broker/runtime/broker_state.h"
 #include "core/coordinators/registry/state.h"
 
 namespace ottla {
@@ -18,7 +19,8 @@ namespace ottla {
 class RegistryView {
  public:
   // All references outlive the view.
-  RegistryView(Services& services, registry::Environment& environment, RegistryRouter& router, int64_t turn_work_max);
+  RegistryView(const BrokerState& broker, registry::Environment& environment, RegistryRouter& router,
+               int64_t turn_work_max);
   ~RegistryView();
 
   // The state may lack recent changes, and is empty until the view has caught up once. Valid until the next turn().
@@ -79,7 +81,7 @@ class RegistryView {
   void complete_attempt();
   void fail_attempt();
 
-  Services& services_;
+  const BrokerState& broker_;
   registry::Environment& environment_;
   RegistryRouter& router_;
   TurnBudget budget_;

@@ -4,14 +4,16 @@
 
 namespace ottla {
 
-SchemaRegistry::SchemaRegistry(Services& services, const SchemaParser& parser, int64_t turn_work_max)
-    : self_(services.self),
-      environment_(parser, services.memory),
-      router_(services),
-      jobs_(*services.jobs, environment_.cache),
-      coordinator_(services, environment_, router_, jobs_, turn_work_max),
-      view_(services, environment_, router_, turn_work_max),
-      requests_(services, router_, view_, jobs_, environment_.requests_size_max, turn_work_max) {}
+SchemaRegistry::SchemaRegistry(const AccessContext& access, HttpAuthenticator& authenticator, PeerRequests& peers,
+                               ReplicaManager& replicas, Purgatory& purgatory, JobQueue& jobs,
+                               const SchemaParser& parser, int64_t turn_work_max)
+    : self_(access.broker.self),
+      environment_(parser, access.broker.memory),
+      router_(access.broker, peers, purgatory),
+      jobs_(jobs, environment_.cache),
+      coordinator_(access, peers, replicas, purgatory, environment_, router_, jobs_, turn_work_max),
+      view_(access.broker, environment_, router_, turn_work_max),
+      requests_(access, authenticator, router_, view_, jobs_, environment_.requests_size_max, turn_work_max) {}
 
 void SchemaRegistry::apply(const MetadataDelta& delta) {
   coordinator_.apply(delta);

@@ -18,8 +18,10 @@ namespace ottla {
 
 class SchemaRegistry {
  public:
-  // The parser and the services outlive the registry. Its destructor calls no callback.
-  SchemaRegistry(Services& services, const SchemaParser& parser, int64_t turn_work_max);
+  // All arguments must outlive the registry. Its destructor calls no callback.
+  SchemaRegistry(const AccessContext& access, HttpAuthenticator& authenticator, PeerRequests& peers,
+                 ReplicaManager& replicas, Purgatory& purgatory, JobQueue& jobs, const SchemaParser& parser,
+                 int64_t turn_work_max);
 
   RegistryRequests& requests() { return requests_; }
   [[nodiscard]] const RegistryRequests& requests() const { return requests_; }

@@ -12,7 +12,7 @@ namespace {
 
 // Precedes each parked object and records where its memory came from.
 struct alignas(std::max_align_t) Origin {
-  ParkedMemoryPool* memory;
+  DelayedOperationPool* memory;
   size_t size;
 };
 
@@ -22,13 +22,13 @@ constexpr Duration kSweepIntervalMin = Duration::from_ms(20);
 
 }  // namespace
 
-ParkedMemoryPool::~ParkedMemoryPool() {
+DelayedOperationPool::~DelayedOperationPool() {
   for (auto& list : free_) {
     for (void* memory : list) ::operator delete(memory);
   }
 }
 
-void* ParkedMemoryPool::allocate(size_t size) {
+void* DelayedOperationPool::allocate(size_t size) {
   if (size > kSizeMax) return ::operator new(size);
   auto& list = free_[(size - 1) / kStep];
   if (list.empty()) return ::operator new((size + kStep - 1) / kStep * kStep);
@@ -37,7 +37,7 @@ void* ParkedMemoryPool::allocate(size_t size) {
   return memory;
 }
 
-void ParkedMemoryPool::release_to_pool(void* memory, size_t size) {
+void DelayedOperationPool::release_to_pool(void* memory, size_t size) {
   if (size <= kSizeMax) {
     auto& list = free_[(size - 1) / kStep];
     if (list.size() < kPooledMax) {
@@ -49,15 +49,15 @@ void ParkedMemoryPool::release_to_pool(void* memory, size_t size) {
 }
 
 // Not inlined: g++ 12 would see that the memory comes from ::operator new, and warn about our operator delete.
-[[gnu::noinline]] void* Parked::operator new(size_t size) {
+[[gnu::noinline]] void* DelayedOperation::operator new(size_t size) {
   return new (::operator new(sizeof(Origin) + size)) Origin{nullptr, sizeof(Origin) + size} + 1;
 }
 
-void* Parked::operator new(size_t size, ParkedMemoryPool& memory) {
+void* DelayedOperation::operator new(size_t size, DelayedOperationPool& memory) {
   return new (memory.allocate(sizeof(Origin) + size)) Origin{&memory, sizeof(Origin) + size} + 1;
 }
 
-[[gnu::noinline]] void Parked::operator delete(void* parked) {
+[[gnu::noinline]] void DelayedOperation::operator delete(void* parked) {
   Origin* origin = static_cast<Origin*>(parked) - 1;
   if (origin->memory != nullptr) {
     origin->memory->release_to_pool(origin, origin->size);
@@ -72,7 +72,7 @@ Purgatory::~Purgatory() {
   for (Entry& entry : entries_) entry.parked.reset();
 }
 
-ParkedId Purgatory::add(std::unique_ptr<Parked> parked, Instant deadline) {
+DelayedId Purgatory::add(std::unique_ptr<DelayedOperation> parked, Instant deadline) {
   uint32_t slot = 0;
   if (free_entries_.empty()) {
     slot = static_cast<uint32_t>(entries_.size());
@@ -88,7 +88,7 @@ ParkedId Purgatory::add(std::unique_ptr<Parked> parked, Instant deadline) {
   entry.deadline = deadline;
   entry.first_watch = kNone;
   ++count_;
-  const ParkedId id(uint64_t{entry.generation} << 32 | slot);
+  const DelayedId id(uint64_t{entry.generation} << 32 | slot);
   if (deadline != Instant::never()) {
     deadlines_.push_back({.at = deadline, .sequence = next_sequence_++, .id = id});
     std::push_heap(deadlines_.begin(), deadlines_.end(), std::greater<>());
@@ -97,14 +97,14 @@ ParkedId Purgatory::add(std::unique_ptr<Parked> parked, Instant deadline) {
   return id;
 }
 
-Purgatory::Entry* Purgatory::find(ParkedId id) {
+Purgatory::Entry* Purgatory::find(DelayedId id) {
   const uint32_t slot = slot_of(id);
   if (slot >= entries_.size()) return nullptr;
   Entry& entry = entries_[slot];
   return entry.used && entry.generation == id.value() >> 32 ? &entry : nullptr;
 }
 
-void Purgatory::free(ParkedId id) {
+void Purgatory::free(DelayedId id) {
   Entry& entry = *find(id);
   while (entry.first_watch != kNone) {
     const uint32_t at = entry.first_watch;
@@ -119,10 +119,10 @@ void Purgatory::free(ParkedId id) {
 }
 
 template <class Wake>
-void Purgatory::wake_with(ParkedId id, Wake&& wake) {
+void Purgatory::wake_with(DelayedId id, Wake&& wake) {
   Entry* entry = find(id);
   if (entry == nullptr || entry->parked == nullptr) return;
-  std::unique_ptr<Parked> parked = std::move(entry->parked);
+  std::unique_ptr<DelayedOperation> parked = std::move(entry->parked);
   if (wake(*parked)) {
     free(id);
   } else {
@@ -130,7 +130,7 @@ void Purgatory::wake_with(ParkedId id, Wake&& wake) {
   }
 }
 
-void Purgatory::wake_later(ParkedId id, LogNumber log) {
+void Purgatory::wake_later(DelayedId id, LogNumber log) {
   if (deferred_set_.emplace(id, log).second) paused_.emplace_back(id, log);
 }
 
@@ -141,32 +141,32 @@ void Purgatory::wake_deferred() {
     const auto [id, log] = queue.front();
     deferred_set_.erase(queue.front());
     queue.pop_front();
-    wake(id, Parked::Wake::advanced, log);
+    wake(id, DelayedOperation::Wake::advanced, log);
   }
 }
 
-void Purgatory::wake(ParkedId id, Parked::Wake why, LogNumber log) {
-  if (why == Parked::Wake::advanced && !budget_.has_left()) {
+void Purgatory::wake(DelayedId id, DelayedOperation::Wake why, LogNumber log) {
+  if (why == DelayedOperation::Wake::advanced && !budget_.has_left()) {
     if (deferred_set_.emplace(id, log).second) deferred_.emplace_back(id, log);
     return;
   }
-  wake_with(id, [&](Parked& parked) {
+  wake_with(id, [&](DelayedOperation& parked) {
     const bool done = parked.wake(why, log);
     budget_.spend(1);
-    OTTLA_ASSERT(done || why == Parked::Wake::advanced || why == Parked::Wake::completed, why);
+    OTTLA_ASSERT(done || why == DelayedOperation::Wake::advanced || why == DelayedOperation::Wake::completed, why);
     return done;
   });
 }
 
 // --- Logs
 
-ParkedId Purgatory::park(std::unique_ptr<Parked> parked, Instant deadline, std::span<const LogNumber> logs) {
-  const ParkedId id = add(std::move(parked), deadline);
+DelayedId Purgatory::park(std::unique_ptr<DelayedOperation> parked, Instant deadline, std::span<const LogNumber> logs) {
+  const DelayedId id = add(std::move(parked), deadline);
   for (const LogNumber log : logs) watch(id, log);
   return id;
 }
 
-void Purgatory::watch(ParkedId id, LogNumber log) {
+void Purgatory::watch(DelayedId id, LogNumber log) {
   uint32_t at = 0;
   if (free_watches_.empty()) {
     at = static_cast<uint32_t>(watches_.size());
@@ -198,52 +198,53 @@ void Purgatory::unwatch(uint32_t at) {
 void Purgatory::on_log_advanced(LogNumber log) {
   const Watched* watched = by_log_.find(log);
   if (watched == nullptr || watched->first == kNone) return;
-  std::vector<ParkedId> waking = std::exchange(waking_, {});
+  std::vector<DelayedId> waking = std::exchange(waking_, {});
   waking.clear();
   for (uint32_t at = watched->first; at != kNone; at = watches_[at].after) {
     const uint32_t slot = watches_[at].entry;
-    const ParkedId id(uint64_t{entries_[slot].generation} << 32 | slot);
+    const DelayedId id(uint64_t{entries_[slot].generation} << 32 | slot);
     // A request that watches the log twice has both entries in a row.
     if (waking.empty() || waking.back() != id) waking.push_back(id);
   }
-  for (const ParkedId id : waking) wake(id, Parked::Wake::advanced, log);
+  for (const DelayedId id : waking) wake(id, DelayedOperation::Wake::advanced, log);
   waking_ = std::move(waking);
 }
 
 // --- Jobs and the controller
 
-ParkedId Purgatory::await_job(JobId job, std::unique_ptr<Parked> parked, Instant deadline) {
-  const ParkedId id = add(std::move(parked), deadline);
+DelayedId Purgatory::await_job(JobId job, std::unique_ptr<DelayedOperation> parked, Instant deadline) {
+  const DelayedId id = add(std::move(parked), deadline);
   jobs_[job] = id;
   find(id)->job = job;
   return id;
 }
 
 void Purgatory::job_ended(JobId id, const Job& job) {
-  const ParkedId* waiting = jobs_.find(id);
+  const DelayedId* waiting = jobs_.find(id);
   if (waiting == nullptr) return;
-  const ParkedId parked = *waiting;
+  const DelayedId parked = *waiting;
   jobs_.erase(id);
-  wake_with(parked, [&](Parked& request) { return request.job_ended(job); });
+  wake_with(parked, [&](DelayedOperation& request) { return request.job_ended(job); });
 }
 
-ParkedId Purgatory::send_to_controller(ControllerRequest request, std::unique_ptr<Parked> parked, Instant deadline) {
+DelayedId Purgatory::send_to_controller(ControllerRequest request, std::unique_ptr<DelayedOperation> parked,
+                                        Instant deadline) {
   OTTLA_ASSERT(controller_ != nullptr);
-  const ParkedId id = add(std::move(parked), deadline);
+  const DelayedId id = add(std::move(parked), deadline);
   controller_requests_[controller_->send(std::move(request))] = id;
   return id;
 }
 
 void Purgatory::on_response(ControllerReply reply, Offset image_end) {
-  const ParkedId* waiting = controller_requests_.find(reply.id);
+  const DelayedId* waiting = controller_requests_.find(reply.id);
   if (waiting == nullptr) return;
-  const ParkedId id = *waiting;
+  const DelayedId id = *waiting;
   controller_requests_.erase(reply.id);
   if (reply.response.applied_end > image_end) {
     wait_for_image_.push_back({.end = reply.response.applied_end, .id = id, .response = std::move(reply.response)});
     return;
   }
-  wake_with(id, [&](Parked& parked) { return parked.on_response(reply.response); });
+  wake_with(id, [&](DelayedOperation& parked) { return parked.on_response(reply.response); });
 }
 
 void Purgatory::image_reached(Offset image_end) {
@@ -253,7 +254,7 @@ void Purgatory::image_reached(Offset image_end) {
     if (waiter.end > image_end) {
       wait_for_image_.push_back(std::move(waiter));
     } else {
-      wake_with(waiter.id, [&](Parked& parked) { return parked.on_response(waiter.response); });
+      wake_with(waiter.id, [&](DelayedOperation& parked) { return parked.on_response(waiter.response); });
     }
   }
 }
@@ -263,10 +264,10 @@ void Purgatory::image_reached(Offset image_end) {
 void Purgatory::tick(Instant now) {
   now_ = now;
   while (!deadlines_.empty() && deadlines_.front().at <= now && budget_.has_left()) {
-    const ParkedId id = deadlines_.front().id;
+    const DelayedId id = deadlines_.front().id;
     std::pop_heap(deadlines_.begin(), deadlines_.end(), std::greater<>());
     deadlines_.pop_back();
-    wake(id, Parked::Wake::deadline);
+    wake(id, DelayedOperation::Wake::deadline);
   }
   if (now >= next_sweep_) {
     drop_abandoned();
@@ -293,8 +294,8 @@ void Purgatory::drop_abandoned() {
   for (size_t slot = 0; slot < entries_.size(); ++slot) {
     Entry& entry = entries_[slot];
     if (!entry.used || entry.parked == nullptr || !entry.parked->abandoned()) continue;
-    const ParkedId id(uint64_t{entry.generation} << 32 | slot);
-    const std::unique_ptr<Parked> gone = std::move(entry.parked);
+    const DelayedId id(uint64_t{entry.generation} << 32 | slot);
+    const std::unique_ptr<DelayedOperation> gone = std::move(entry.parked);
     free(id);
   }
 }

@@ -1,4 +1,4 @@
-// The broker's Parking: knows which requests wait, for what, and until when.
+// Holds the delayed operations of a broker. It knows what each one waits for, and until when.
 //
 // A request that is woken may park other requests, or itself again. It is taken out of its slot meanwhile, so nothing
 // moves under it. Requests that wait for the same thing are woken in the order in which they were parked.
@@ -9,31 +9,41 @@
 #include <utility>
 #include <vector>
 
-#include "core/broker/runtime/parking.h"
+#include "core/broker/runtime/delayed_operation.h"
 #include "core/foundation/base/hash_map.h"
+#include "core/foundation/base/time.h"
 #include "core/foundation/base/turn_budget.h"
 
 namespace ottla {
 
-class Purgatory final : public Parking {
+class Purgatory {
  public:
-  // Without a budget nothing is left to a later turn.
-  explicit Purgatory(ControllerChannel* controller = nullptr, TurnBudget* budget = nullptr)
-      : controller_(controller), budget_(budget != nullptr ? *budget : unlimited_) {}
-  ~Purgatory() override;
+  // The budget outlives the purgatory. Once it is used up, operations are woken in a later turn.
+  explicit Purgatory(TurnBudget& budget) : budget_(budget) {}
+  ~Purgatory();
   Purgatory(const Purgatory&) = delete;
   Purgatory& operator=(const Purgatory&) = delete;
 
-  ParkedId park(std::unique_ptr<Parked> parked, Instant deadline, std::span<const LogNumber> logs) override;
-  ParkedId send_to_controller(ControllerRequest request, std::unique_ptr<Parked> parked, Instant deadline) override;
-  ParkedId await_job(JobId job, std::unique_ptr<Parked> parked, Instant deadline) override;
+  // Must be called before send_to_controller(). The channel must outlive the last call of that.
+  void set_controller(ControllerChannel& controller) { controller_ = &controller; }
+  [[nodiscard]] DelayedOperationPool& memory() { return memory_; }
 
-  void wake(ParkedId id, Parked::Wake why) override { wake(id, why, LogNumber(0)); }
-  void wake_later(ParkedId id, LogNumber log = LogNumber(0)) override;
+  // --- For handlers
+
+  // The operation is woken whenever one of the logs advances.
+  DelayedId park(std::unique_ptr<DelayedOperation> parked, Instant deadline, std::span<const LogNumber> logs);
+  // Sends a request to the controller and waits for the response.
+  DelayedId send_to_controller(ControllerRequest request, std::unique_ptr<DelayedOperation> parked, Instant deadline);
+  // Waits for a job to end. The job's owner takes the result afterwards, so job_ended() may only read it.
+  DelayedId await_job(JobId job, std::unique_ptr<DelayedOperation> parked, Instant deadline);
+  // Wakes the operation if it is still parked.
+  void wake(DelayedId id, DelayedOperation::Wake why, LogNumber log = LogNumber(0));
+  // Wakes it with Wake::advanced in a later turn. An operation that has used up the budget continues this way.
+  void wake_later(DelayedId id, LogNumber log = LogNumber(0));
+
+  // --- For the broker
 
   void on_log_advanced(LogNumber log);
-  // Wakes the request if it is still parked.
-  void wake(ParkedId id, Parked::Wake why, LogNumber log);
   void job_ended(JobId id, const Job& job);
   // The controller has answered. The request is woken when the image has caught up with the response.
   void on_response(ControllerReply reply, Offset image_end);
@@ -46,10 +56,10 @@ class Purgatory final : public Parking {
   [[nodiscard]] Instant next_deadline() const;
   // Makes all requests respond now, or only those that read.
   void stop() {
-    stop([](const Parked&) { return true; });
+    stop([](const DelayedOperation&) { return true; });
   }
   void complete_read_only() {
-    stop([](const Parked& parked) { return parked.is_read_only(); });
+    stop([](const DelayedOperation& parked) { return parked.is_read_only(); });
   }
 
   [[nodiscard]] size_t count() const { return count_; }
@@ -70,7 +80,7 @@ class Purgatory final : public Parking {
     uint32_t last = kNone;
   };
   struct Entry {
-    std::unique_ptr<Parked> parked;  // null while it is being woken
+    std::unique_ptr<DelayedOperation> parked;  // null while it is being woken
     uint32_t generation = 1;
     uint32_t first_watch = kNone;
     bool used = false;
@@ -80,41 +90,41 @@ class Purgatory final : public Parking {
   struct Deadline {
     Instant at;
     uint64_t sequence;  // equal deadlines come in the order of parking
-    ParkedId id;
+    DelayedId id;
     friend bool operator>(const Deadline& a, const Deadline& b) {
       return a.at != b.at ? a.at > b.at : a.sequence > b.sequence;
     }
   };
   struct ImageWaiter {
     Offset end;
-    ParkedId id;
+    DelayedId id;
     ControllerResponse response;
   };
 
-  ParkedId add(std::unique_ptr<Parked> parked, Instant deadline);
-  [[nodiscard]] Entry* find(ParkedId id);
+  DelayedId add(std::unique_ptr<DelayedOperation> parked, Instant deadline);
+  [[nodiscard]] Entry* find(DelayedId id);
   // Calls `wake` with the parked request, and frees its slot if the request is done.
   template <class Wake>
-  void wake_with(ParkedId id, Wake&& wake);
-  void free(ParkedId id);
-  void watch(ParkedId id, LogNumber log);
+  void wake_with(DelayedId id, Wake&& wake);
+  void free(DelayedId id);
+  void watch(DelayedId id, LogNumber log);
   void unwatch(uint32_t at);
   void drop_stale_deadlines();
   void drop_abandoned();
   template <class Which>
   void stop(Which&& which);
-  static uint32_t slot_of(ParkedId id) { return static_cast<uint32_t>(id.value()); }
-  [[nodiscard]] bool is_parked(ParkedId id) { return find(id) != nullptr; }
+  static uint32_t slot_of(DelayedId id) { return static_cast<uint32_t>(id.value()); }
+  [[nodiscard]] bool is_parked(DelayedId id) { return find(id) != nullptr; }
 
-  ControllerChannel* controller_;
-  TurnBudget unlimited_{INT64_MAX};
+  DelayedOperationPool memory_;  // declared first, so that it outlives the operations
+  ControllerChannel* controller_ = nullptr;
   TurnBudget& budget_;
   // Requests that have used up a budget themselves, and those that found it used up. The two go first in turn, so a
   // small request does not wait behind all large ones.
-  std::deque<std::pair<ParkedId, LogNumber>> paused_;
-  std::deque<std::pair<ParkedId, LogNumber>> deferred_;
+  std::deque<std::pair<DelayedId, LogNumber>> paused_;
+  std::deque<std::pair<DelayedId, LogNumber>> deferred_;
   bool are_paused_first_ = false;
-  std::set<std::pair<ParkedId, LogNumber>> deferred_set_;  // both, so that none is listed twice
+  std::set<std::pair<DelayedId, LogNumber>> deferred_set_;  // both, so that none is listed twice
   std::vector<Entry> entries_;
   std::vector<uint32_t> free_entries_;
   std::vector<Watch> watches_;
@@ -123,10 +133,10 @@ class Purgatory final : public Parking {
   size_t watched_count_ = 0;
   std::vector<Deadline> deadlines_;  // a heap with the nearest on top; some are of requests that have gone since
   uint64_t next_sequence_ = 0;
-  HashMap<ControllerRequestId, ParkedId> controller_requests_;
-  CounterMap<JobId, ParkedId> jobs_;
+  HashMap<ControllerRequestId, DelayedId> controller_requests_;
+  CounterMap<JobId, DelayedId> jobs_;
   std::vector<ImageWaiter> wait_for_image_;  // in the order of responses
-  std::vector<ParkedId> waking_;
+  std::vector<DelayedId> waking_;
   size_t count_ = 0;
   Instant now_;
   Instant last_sweep_;
@@ -137,7 +147,7 @@ template <class Which>
 void Purgatory::stop(Which&& which) {
   for (size_t slot = 0; slot < entries_.size(); ++slot) {
     if (!entries_[slot].used || entries_[slot].parked == nullptr || !which(*entries_[slot].parked)) continue;
-    wake(ParkedId(uint64_t{entries_[slot].generation} << 32 | slot), Parked::Wake::stopping);
+    wake(DelayedId(uint64_t{entries_[slot].generation} << 32 | slot), DelayedOperation::Wake::stopping);
   }
 }
 

@@ -16,20 +16,20 @@ namespace {
 constexpr size_t kDeadLettersSize = 256 * limits::kKiB;  // about what one job reads and writes
 constexpr std::string_view kDeadLetterHeaderPrefix = "__dlq.errors.";
 
-Result<const TopicImage*, std::string> find_dead_letter_topic(const Services& services,
+Result<const TopicImage*, std::string> find_dead_letter_topic(const ShareContext& context,
                                                               const DeadLetterSource& source) {
   const std::string& name = source.settings.dead_letter_topic;
   const auto unfit = [&](const std::string& why) { return Failure("the topic " + name + " " + why); };
-  if (services.image->feature(kShareVersion) < share_version::kDeadLetters) return unfit("needs share.version 2");
-  const std::string prefix(services.settings->find(settings::kDeadLetterTopicNamePrefix).value_or(""));
+  if (context.broker.image->feature(kShareVersion) < share_version::kDeadLetters) return unfit("needs share.version 2");
+  const std::string prefix(context.broker.settings->find(settings::kDeadLetterTopicNamePrefix).value_or(""));
   if (!name.starts_with(prefix)) return unfit("needs a name that begins with " + prefix);
-  const TopicImage* topic = services.image->find_topic(name);
+  const TopicImage* topic = context.broker.image->find_topic(name);
   if (topic == nullptr || topic->partitions.empty()) return unfit("does not exist");
-  if (!services.topic_settings(*topic).get(settings::kDeadLetterGroupEnable)) {
+  if (!context.topics.values(*context.broker.image, *topic).get(settings::kDeadLetterGroupEnable)) {
     return unfit("needs errors.deadletterqueue.group.enable=true");
   }
   if (name == source.log.partition().topic) return unfit("cannot take its own dead letters");
-  const TopicLogConfig& config = services.topic_log_config(*topic);
+  const TopicLogConfig& config = context.topics.rules(*context.broker.image, *topic);
   if (config.is_mirror) return unfit("is a read-only mirror");
   if (config.compacted) return unfit("is compacted, which would remove dead letters");
   if (config.schemas.is_on()) return unfit("validates schemas, which dead letters need not have");
@@ -37,9 +37,9 @@ Result<const TopicImage*, std::string> find_dead_letter_topic(const Services& se
 }
 
 // Dead letters that were turned on while no ACLs were enforced have no owner.
-Result<void, std::string> authorize_dead_letter_owner(const Services& services, const DeadLetterSource& source) {
-  const ConfigMap* configs = services.image->configs(ConfigResource::Type::group, source.group);
-  if (services.authorizer == nullptr || configs == nullptr) return {};
+Result<void, std::string> authorize_dead_letter_owner(const ShareContext& context, const DeadLetterSource& source) {
+  const ConfigMap* configs = context.broker.image->configs(ConfigResource::Type::group, source.group);
+  if (context.broker.authorizer == nullptr || configs == nullptr) return {};
   const auto name = configs->find(dead_letter_owner::kPrincipal);
   const auto host = configs->find(dead_letter_owner::kHost);
   if (name == configs->end() || host == configs->end()) return {};
@@ -48,7 +48,7 @@ Result<void, std::string> authorize_dead_letter_owner(const Services& services, 
     owner->groups = groups->second;
   const auto may = [&](AclOperation operation, const std::string& topic) {
     return owner &&
-           services.authorizer->authorize({*owner, host->second}, operation, ResourceType::topic, topic).allowed;
+           context.broker.authorizer->authorize({*owner, host->second}, operation, ResourceType::topic, topic).allowed;
   };
   const std::string needs = name->second + " has turned on the dead letters, and needs ";
   const std::string& from = source.log.partition().topic;
@@ -79,18 +79,19 @@ Result<bool, ReadStop> read_dead_records(const DeadLetterSource& source, DeadLet
 
 }  // namespace
 
-Result<std::unique_ptr<DeadLetterJob>, std::string> DeadLetterJob::prepare(const Services& services,
+Result<std::unique_ptr<DeadLetterJob>, std::string> DeadLetterJob::prepare(const ShareContext& context,
                                                                            const DeadLetterSource& source,
                                                                            std::vector<UnfinishedRange> due) {
-  OTTLA_TRY(const TopicImage* topic, find_dead_letter_topic(services, source));
+  OTTLA_TRY(const TopicImage* topic, find_dead_letter_topic(context, source));
   const TopicPartition& origin = source.log.partition();
   Input input{.group = std::string(source.group),
               .source = origin,
               .topic = topic->id,
               .partition = PartitionIndex(origin.partition.value() % static_cast<int32_t>(topic->partitions.size())),
-              .batch_size_max = std::min(services.topic_log_config(*topic).batch_size_max, limits::kBatchSizeMax),
-              .source_size_max = uncompressed_size_max(services.memory),
-              .now = services.wall,
+              .batch_size_max =
+                  std::min(context.topics.rules(*context.broker.image, *topic).batch_size_max, limits::kBatchSizeMax),
+              .source_size_max = uncompressed_size_max(context.broker.memory),
+              .now = context.broker.wall,
               .due = std::move(due),
               .bare_end = source.log.log_end(),
               .reasons = source.reasons};
@@ -98,14 +99,13 @@ Result<std::unique_ptr<DeadLetterJob>, std::string> DeadLetterJob::prepare(const
   if (topic->find(input.partition)->leader == kNoBroker) {
     return Failure("the topic " + source.settings.dead_letter_topic + " has a partition without a leader");
   }
-  if (const auto allowed = authorize_dead_letter_owner(services, source); !allowed.ok())
-    return Failure(allowed.error());
+  if (const auto allowed = authorize_dead_letter_owner(context, source); !allowed.ok()) return Failure(allowed.error());
   if (source.settings.copies_dead_records) {
     const auto read = read_dead_records(source, input);
     if (!read.ok() && read.error() == ReadStop::cold) return std::unique_ptr<DeadLetterJob>();
     if (!read.ok()) return Failure("the records cannot be read from " + origin.text());
     if (!*read) {
-      report_limit(*services.sink, Limit::job_memory, source.group, input.source_size_max);
+      report_limit(*context.broker.sink, Limit::job_memory, source.group, input.source_size_max);
       return Failure(source_too_large(input));
     }
   }

@@ -51,7 +51,7 @@ class DeadLetterJob final : public Job {
   };
   explicit DeadLetterJob(Input input);
   // Checks the topic and reads the log. Null: a cold read runs. The error tells operators what is wrong.
-  static Result<std::unique_ptr<DeadLetterJob>, std::string> prepare(const Services& services,
+  static Result<std::unique_ptr<DeadLetterJob>, std::string> prepare(const ShareContext& context,
                                                                      const DeadLetterSource& source,
                                                                      std::vector<UnfinishedRange> due);
 

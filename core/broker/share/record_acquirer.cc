@@ -111,8 +111,7 @@ Result<bool, ReadStop> RecordAcquirer::is_deliverable(Log& log, const Header& ba
     auto list = log.aborted_in(offsets.first, offsets.end);
     if (!list.ok()) return Failure(ReadStop::failed);
     if (list->needs_cold_read) {
-      const bool runs =
-          context_.services.cold_reads->start(log, {.offset = list->cold_offset, .end = end, .size_max = 1});
+      const bool runs = context_.cold_reads.start(log, {.offset = list->cold_offset, .end = end, .size_max = 1});
       return Failure(runs ? ReadStop::cold : ReadStop::failed);
     }
     aborted_ = std::move(list->aborted);

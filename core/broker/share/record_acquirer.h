@@ -34,7 +34,7 @@ class RecordAcquirer {
  public:
   // The log must not be truncated while this object lives.
   RecordAcquirer(ShareContext& context, SharePartition& state, bool skips_aborted)
-      : context_(context), state_(state), skips_aborted_(skips_aborted), reader_(*context.services.cold_reads) {}
+      : context_(context), state_(state), skips_aborted_(skips_aborted), reader_(context.cold_reads) {}
   ~RecordAcquirer() { drop_unpacked(); }
   RecordAcquirer(const RecordAcquirer&) = delete;
   RecordAcquirer& operator=(const RecordAcquirer&) = delete;

@@ -8,7 +8,7 @@ namespace ottla {
 
 bool ShareSettings::refresh(const ShareContext& context, std::string_view group) {
   if (std::exchange(version_, context.settings_version) == context.settings_version) return false;
-  const SettingValues values = group_setting_values(*context.services.image, *context.services.settings, group);
+  const SettingValues values = group_setting_values(*context.broker.image, *context.broker.settings, group);
   const std::string_view reset = values.get(settings::kShareAutoOffsetReset);
   starts_at_earliest = reset == "earliest";
   start_age = reset.starts_with(kByDuration) ? parse_iso_duration(reset.substr(kByDuration.size())) : std::nullopt;

@@ -6,19 +6,38 @@
 #include <optional>
 #include <string>
 
-#include "core/broker/services.h"
+#include "core/broker/runtime/broker_state.h"
+#include "core/broker/runtime/job_queue.h"
+#include "core/broker/runtime/purgatory.h"
 #include "core/coordinators/share/share_partition.h"
 #include "core/foundation/base/log_rate_limiter.h"
 #include "core/protocol/record/decompression_scratch.h"
 
 namespace ottla {
 
+class ColdReads;
+class Metrics;
+class PartitionLookup;
 class SharePartitionLeader;
+class ShareRouter;
+class TopicConfigCache;
 
-struct ShareContext {
-  explicit ShareContext(Services& of_broker) : services(of_broker) {}
+// The other parts of the broker that share groups use. They must outlive the ShareManager.
+struct ShareDependencies {
+  const BrokerState& broker;
+  PartitionLookup& partitions;
+  TopicConfigCache& topics;
+  ColdReads& cold_reads;
+  JobQueue& jobs;
+  Purgatory& purgatory;
+  ShareRouter& router;
+  Metrics& metrics;
+};
 
-  Services& services;
+struct ShareContext : ShareDependencies {
+  ShareContext(const ShareDependencies& dependencies, int64_t turn_work_max)
+      : ShareDependencies(dependencies), budget(turn_work_max) {}
+
   TurnBudget budget;              // for polling share-partitions, and for the reads of the fetches that they wake
   uint64_t settings_version = 1;  // rises when a group's settings may have changed
   uint64_t wait_count = 0;        // numbers the fetches that wait

@@ -6,10 +6,6 @@
 
 namespace ottla {
 
-ShareManager::ShareManager(Services& services, int64_t turn_work_max) : context_(services), sessions_(context_) {
-  context_.budget = TurnBudget(turn_work_max);
-}
-
 SharePartitionLeader& ShareManager::partition(const std::string& group, const ShareTopicPartition& id) {
   const SharePartitionKey key{group, id.first, id.second};
   return partitions_.try_emplace(key, context_, key).first->second;
@@ -32,7 +28,7 @@ void ShareManager::on_log_advanced(LogNumber log) {
 void ShareManager::tick() {
   context_.budget.renew();
   auto& timers = context_.timers;
-  while (!timers.empty() && timers.begin()->first <= context_.services.now) timers.begin()->second->on_timer();
+  while (!timers.empty() && timers.begin()->first <= context_.broker.now) timers.begin()->second->on_timer();
 }
 
 bool ShareManager::turn() {
@@ -49,7 +45,7 @@ bool ShareManager::turn() {
 }
 
 Instant ShareManager::next_deadline() const {
-  if (!context_.due.empty()) return context_.services.now;
+  if (!context_.due.empty()) return context_.broker.now;
   return context_.timers.empty() ? Instant::never() : context_.timers.begin()->first;
 }
 
@@ -65,7 +61,7 @@ void ShareManager::write_metrics(std::string& text) const {
   page.one("ottla_share_sessions", "gauge", "Open share sessions.", sessions_.count());
   page.one("ottla_share_partitions", "gauge", "Share-partitions that are in use at this node.", partitions_.size());
   page.one("ottla_share_loads_total", "counter", "Loads of share-partitions from their coordinators.",
-           context_.services.metrics->share_loads());
+           context_.metrics.share_loads());
   page.one("ottla_share_failed_saves_total", "counter",
            "Saves of share-partitions that were refused or timed out. Each ends the partition's locks.",
            context_.failed_save_count);

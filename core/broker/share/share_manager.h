@@ -13,7 +13,8 @@ class MetadataDelta;
 
 class ShareManager {
  public:
-  ShareManager(Services& services, int64_t turn_work_max);
+  ShareManager(const ShareDependencies& dependencies, int64_t turn_work_max)
+      : context_(dependencies, turn_work_max), sessions_(context_) {}
 
   [[nodiscard]] ShareContext& context() { return context_; }
   [[nodiscard]] ShareSessions& sessions() { return sessions_; }

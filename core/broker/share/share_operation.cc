@@ -75,7 +75,7 @@ ErrorCode ShareOperation::check_access(const ShareTopicPartition& id) const {
   const TopicLookup topic = RequestAuthorizer(services_, *context_).find_topic(AclOperation::read, id.first);
   if (!topic.allowed) return ErrorCode::topic_authorization_failed;
   if (topic.image == nullptr) return ErrorCode::unknown_topic_id;
-  return access_leader(services_, topic.image, id.second).error;
+  return services_.partitions->access_leader(topic.image, id.second).error;
 }
 
 void ShareOperation::acknowledge() {
@@ -136,7 +136,8 @@ int32_t ShareOperation::lock_duration_ms() const {
 CurrentLeader ShareOperation::current_leader(const ShareTopicPartition& id) const {
   const TopicImage* topic =
       RequestAuthorizer(services_, *context_).quiet().find_topic(AclOperation::read, id.first).image;
-  return topic == nullptr ? CurrentLeader() : find_current_leader(services_, *topic, id.second, context_->listener());
+  return topic == nullptr ? CurrentLeader()
+                          : services_.partitions->current_leader(*topic, id.second, context_->listener());
 }
 
 }  // namespace ottla

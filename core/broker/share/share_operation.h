@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/broker/partition_access.h"
+#include "core/broker/services.h"
 #include "core/broker/share/share_sessions.h"
 
 namespace ottla {

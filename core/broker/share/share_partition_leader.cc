@@ -19,7 +19,7 @@ constexpr Duration kDeadLetterPause = Duration::from_s(1);
 constexpr Duration kTokenCheckInterval = Duration::from_s(60);
 
 template <class AwaitedJob>
-class ShareJobWait final : public Parked {
+class ShareJobWait final : public DelayedOperation {
  public:
   explicit ShareJobWait(std::function<void(const AwaitedJob&)> ended) : ended_(std::move(ended)) {}
   bool wake(Wake, LogNumber) override { return true; }  // the broker stops
@@ -39,7 +39,7 @@ class ShareJobWait final : public Parked {
 SharePartitionLeader::SharePartitionLeader(ShareContext& context, SharePartitionKey key)
     : context_(context),
       key_(std::move(key)),
-      dead_letter_reader_(*context.services.cold_reads),
+      dead_letter_reader_(context.cold_reads),
       log_entry_(context.by_log.emplace(LogNumber(0), this)),
       timer_(context.timers.end()) {}
 
@@ -116,8 +116,8 @@ void SharePartitionLeader::keep(RejectionReason reason) {
 
 // Brings the state up to date with the image, the settings and the log's start.
 Result<Replica*, ErrorCode> SharePartitionLeader::refresh() {
-  const TopicImage* topic = context_.has_stopped ? nullptr : context_.services.image->find_topic(key_.topic);
-  const PartitionAccess access = access_leader(context_.services, topic, key_.partition);
+  const TopicImage* topic = context_.has_stopped ? nullptr : context_.broker.image->find_topic(key_.topic);
+  const PartitionAccess access = context_.partitions.access_leader(topic, key_.partition);
   const LeaderEpoch epoch = access.replica != nullptr ? access.replica->leader_epoch() : kNoLeaderEpoch;
   if (epoch != leader_epoch_ || access.number != log_entry_->first) {
     drop();
@@ -155,8 +155,8 @@ void SharePartitionLeader::skip_deleted(const Replica& replica) {
   if (count == 0) return;
   request_poll();
   if (!context_.warnings.try_acquire(now())) return;
-  context_.services.sink->warn("records were deleted before a share group had finished them",
-                               {{"group", key_.group}, {"partition", replica.partition().text()}, {"count", count}});
+  context_.broker.sink->warn("records were deleted before a share group had finished them",
+                             {{"group", key_.group}, {"partition", replica.partition().text()}, {"count", count}});
 }
 
 Offset SharePartitionLeader::readable_end(const Replica& replica) const {
@@ -180,7 +180,7 @@ void SharePartitionLeader::load() {
     token_ = result.token;
     loaded_ = std::move(result.snapshot);
   };
-  context_.services.share_router->load(key_, leader_epoch_, guarded(on_loaded));
+  context_.router.load(key_, leader_epoch_, guarded(on_loaded));
 }
 
 // Clients do not expect a coordinator's errors here. After one of those the fetch waits, and the load is repeated.
@@ -191,8 +191,8 @@ void SharePartitionLeader::on_load_failed(ErrorCode error) {
     load_error_ = error == ErrorCode::fenced_leader_epoch ? ErrorCode::not_leader_or_follower : error;
     must_reload_ = false;
   } else if (context_.warnings.try_acquire(now())) {
-    context_.services.sink->warn("cannot load the state of a share group, so its consumers wait",
-                                 {{"group", key_.group}, {"error", error_name(error)}});
+    context_.broker.sink->warn("cannot load the state of a share group, so its consumers wait",
+                               {{"group", key_.group}, {"error", error_name(error)}});
   }
 }
 
@@ -206,7 +206,7 @@ void SharePartitionLeader::install(Replica& replica) {
   acquirer_.emplace(context_, *state_, settings_.reads_committed);
   loaded_.reset();
   must_reload_ = false;
-  context_.services.metrics->share_partition_loaded();
+  context_.metrics.share_partition_loaded();
   next_token_check_ = now() + kTokenCheckInterval;
   request_poll();
 }
@@ -219,7 +219,7 @@ void SharePartitionLeader::settle_start(Replica& replica) {
     loaded_->next = settings_.starts_at_earliest ? replica.log_start() : end;
     return;
   }
-  const int64_t since_ms = std::max<int64_t>(context_.services.wall.ms() - settings_.start_age->ms(), 0);
+  const int64_t since_ms = std::max<int64_t>(context_.broker.wall.ms() - settings_.start_age->ms(), 0);
   const auto job = replica.log().start_offset_for_time(Timestamp::from_ms(since_ms), end);
   if (!job.ok()) return poll_at(now() + kShareLoadPause);
   is_loading_ = true;
@@ -227,15 +227,14 @@ void SharePartitionLeader::settle_start(Replica& replica) {
     is_loading_ = false;
     loaded_->next = search.found().has_value() ? search.found()->offset : end;
     if (!search.has_failed()) return;
-    const Services& services = context_.services;
     if (search.exceeds_memory())
-      report_limit(*services.sink, Limit::job_memory, key_.group, services.memory.of_one_job());
+      report_limit(*context_.broker.sink, Limit::job_memory, key_.group, context_.broker.memory.of_one_job());
     loaded_.reset();
     load_error_ = ErrorCode::kafka_storage_error;
     next_load_ = now() + kShareLoadPause;
   };
-  context_.services.parking->await_job(*job, std::make_unique<ShareJobWait<OffsetForTime>>(guarded(on_found)),
-                                       Instant::never());
+  context_.purgatory.await_job(*job, std::make_unique<ShareJobWait<OffsetForTime>>(guarded(on_found)),
+                               Instant::never());
 }
 
 // --- Polling
@@ -323,13 +322,13 @@ void SharePartitionLeader::save(const Log& log) {
   const auto on_saved = [this](ErrorCode error) {
     if (error == ErrorCode::none) return state_->save_committed();
     ++context_.failed_save_count;
-    context_.services.sink->debug("dropped a share-partition", {{"group", key_.group}, {"error", error_name(error)}});
+    context_.broker.sink->debug("dropped a share-partition", {{"group", key_.group}, {"error", error_name(error)}});
     drop();
   };
   const SaveSequence sequence = state_->begin_save();
   ShareSnapshot snapshot = state_->snapshot();
   snapshot.epochs = epochs_below(snapshot.next, log.epochs());
-  const size_t size = context_.services.share_router->save(key_, token_, sequence, snapshot, guarded(on_saved));
+  const size_t size = context_.router.save(key_, token_, sequence, snapshot, guarded(on_saved));
   next_save_ = std::max(next_save_, now() - kBurst) + Duration::from_us(static_cast<int64_t>(size));
   next_token_check_ = now() + kTokenCheckInterval;
 }
@@ -343,8 +342,7 @@ void SharePartitionLeader::prepare_dead_letters(Log& log) {
   const std::vector<UnfinishedRange> due = state_->due_dead_letters();
   if (due.empty()) return (void)state_->set_dead_letter_problem("");
   if (context_.dead_letter_write_count >= limits::kDeadLetterWritesMax) return poll_at(now() + kWaitForOthers);
-  auto job =
-      DeadLetterJob::prepare(context_.services, {key_.group, settings_, log, dead_letter_reader_, reasons_}, due);
+  auto job = DeadLetterJob::prepare(context_, {key_.group, settings_, log, dead_letter_reader_, reasons_}, due);
   if (!job.ok()) return report_dead_letter_problem(job.error());
   if (*job == nullptr) return;
   const DeadLetterJob::Input& input = job.value()->input();
@@ -356,14 +354,14 @@ void SharePartitionLeader::prepare_dead_letters(Log& log) {
   auto wait = std::make_unique<ShareJobWait<DeadLetterJob>>(
       counted([this](const DeadLetterJob& letters) { send_dead_letters(letters); }));
   // The letters of all groups take their turns as one user.
-  wait->handle = context_.services.jobs->start_for("dead letters", std::move(*job));
+  wait->handle = context_.jobs.start_for("dead letters", std::move(*job));
   const JobId id = wait->handle.id();
-  context_.services.parking->await_job(id, std::move(wait), Instant::never());
+  context_.purgatory.await_job(id, std::move(wait), Instant::never());
 }
 
 void SharePartitionLeader::send_dead_letters(const DeadLetterJob& letters) {
   if (letters.is_source_too_large())
-    report_limit(*context_.services.sink, Limit::job_memory, key_.group, letters.input().source_size_max);
+    report_limit(*context_.broker.sink, Limit::job_memory, key_.group, letters.input().source_size_max);
   if (letters.offsets().empty()) return report_dead_letter_problem(letters.problem(settings_.dead_letter_topic));
   auto on_written = counted([this, offsets = letters.offsets()](ErrorCode error) {
     if (error != ErrorCode::none) {
@@ -374,26 +372,26 @@ void SharePartitionLeader::send_dead_letters(const DeadLetterJob& letters) {
     state_->set_dead_letter_problem("");
     next_dead_letters_ = now();
   });
-  context_.services.share_router->write_dead_letters(letters.input().topic, letters.input().partition, letters.batch(),
-                                                     std::move(on_written));
+  context_.router.write_dead_letters(letters.input().topic, letters.input().partition, letters.batch(),
+                                     std::move(on_written));
 }
 
 void SharePartitionLeader::report_dead_letter_problem(const std::string& problem) {
   next_dead_letters_ = now() + kDeadLetterPause;
   poll_at(next_dead_letters_);
   if (!state_->set_dead_letter_problem(problem) || !context_.warnings.try_acquire(now())) return;
-  context_.services.sink->warn("dead letters cannot be written, so their records stay unfinished",
-                               {{"group", key_.group}, {"reason", problem}});
+  context_.broker.sink->warn("dead letters cannot be written, so their records stay unfinished",
+                             {{"group", key_.group}, {"reason", problem}});
 }
 
 void SharePartitionLeader::report_dropped(const Replica& replica) {
   const SharePartition::Dropped dropped = state_->dropped();
   if (dropped.count == 0 || !context_.warnings.try_acquire(now())) return;
-  context_.services.sink->warn("a share group has given records up, and has no dead-letter topic",
-                               {{"group", key_.group},
-                                {"partition", replica.partition().text()},
-                                {"count", dropped.count},
-                                {"last_offset", dropped.last.value()}});
+  context_.broker.sink->warn("a share group has given records up, and has no dead-letter topic",
+                             {{"group", key_.group},
+                              {"partition", replica.partition().text()},
+                              {"count", dropped.count},
+                              {"last_offset", dropped.last.value()}});
 }
 
 }  // namespace ottla

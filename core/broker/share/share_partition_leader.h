@@ -97,7 +97,7 @@ class SharePartitionLeader {
   void report_dead_letter_problem(const std::string& problem);
   void report_dropped(const Replica& replica);
   void poll_at(Instant at);
-  [[nodiscard]] Instant now() const { return context_.services.now; }
+  [[nodiscard]] Instant now() const { return context_.broker.now; }
 
   ShareContext& context_;
   const SharePartitionKey key_;

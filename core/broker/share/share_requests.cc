@@ -7,9 +7,9 @@
 #include "core/broker/produce/batch_validator.h"
 #include "core/broker/produce/internal_append.h"
 #include "core/broker/runtime/metrics.h"
-#include "core/broker/services.h"
 #include "core/foundation/model/settings_handles.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/replication/replica/replica_manager.h"
 
 namespace ottla {
 namespace {
@@ -37,33 +37,34 @@ ShareResponse::Outcome apply_share_operation(ShareOffsets& offsets, const ShareS
   return {ErrorCode::none, loaded->token, std::move(loaded->snapshot)};
 }
 
-Result<AppendedBatch, ErrorCode> append_dead_letters(Services& services, Replica& replica,
-                                                     const DeadLettersRequest& request) {
-  const TopicImage* topic = services.image->find_topic(request.topic);
+}  // namespace
+
+Result<AppendedBatch, ErrorCode> ShareRequests::append_dead_letters(Replica& replica,
+                                                                    const DeadLettersRequest& request) {
+  const TopicImage* topic = broker_.image->find_topic(request.topic);
   if (topic == nullptr) return Failure(ErrorCode::unknown_topic_or_partition);
   // No group can name the audit log, because the name of a dead-letter topic never begins with two underscores.
   if (is_internal_topic(topic->name) && topic->name != kAuditTopic) return Failure(ErrorCode::invalid_topic_exception);
-  if (!services.replicas->full_disk_of(replica).empty()) return Failure(ErrorCode::kafka_storage_error);
-  const BatchToValidate input{.batch = request.batch, .rules = services.topic_log_config(*topic), .now = services.wall};
+  if (!replicas_.full_disk_of(replica).empty()) return Failure(ErrorCode::kafka_storage_error);
+  const BatchToValidate input{
+      .batch = request.batch, .rules = topics_.rules(*broker_.image, *topic), .now = broker_.wall};
   // Readers rely on the schemas of such a topic, and a dead letter may hold anything.
   if (input.rules.schemas.is_on()) return Failure(ErrorCode::invalid_record);
   // The batch is not compressed, so max.message.bytes bounds the work, and the event loop's limit is not needed.
-  const auto validated = services.validator->validate(input, BatchValidator::Where::background_job);
+  const auto validated = validator_.validate(input, BatchValidator::Where::background_job);
   if (!validated.ok()) return Failure(validated.error().code);
   const auto appended = replica.append(*validated);
   if (!appended.ok()) return Failure(error_code(appended.error()));
-  TopicMetrics& counts = services.metrics->topic(topic->name);
+  TopicMetrics& counts = metrics_.topic(topic->name);
   counts.bytes_in += validated->batch.size();
   counts.records_in += static_cast<uint64_t>(appended->last_offset - appended->first_offset + 1);
   return *appended;
 }
 
-}  // namespace
-
-void serve_share_request(Services& services, const ShareStateRequest& request, ShareResponder respond) {
+void ShareRequests::serve(const ShareStateRequest& request, ShareResponder respond) {
   auto reply = std::make_unique<ShareStateReply>(request.operations.size(), std::move(respond));
   if (request.operations.empty()) return reply->send();
-  const GroupCoordinators::Access access = services.groups->find(request.operations.front().key.group);
+  const GroupCoordinators::Access access = groups_.find(request.operations.front().key.group);
   if (access.error != ErrorCode::none) return reply->refuse(access.error);
   ShareOffsets& offsets = access.coordinator->share_offsets();
   for (size_t i = 0; i < request.operations.size(); ++i)
@@ -71,16 +72,15 @@ void serve_share_request(Services& services, const ShareStateRequest& request, S
   offsets.respond(std::move(reply));
 }
 
-void serve_share_request(Services& services, const DeadLettersRequest& request, ShareResponder respond) {
+void ShareRequests::serve(const DeadLettersRequest& request, ShareResponder respond) {
   auto done = [respond = std::move(respond)](ErrorCode error) { respond({{ShareResponse::Outcome{error}}}); };
-  const TopicImage* topic = services.image->find_topic(request.topic);
+  const TopicImage* topic = broker_.image->find_topic(request.topic);
   // This node's image may be older than the sender's.
   if (topic == nullptr || topic->find(request.partition) == nullptr) return done(ErrorCode::not_leader_or_follower);
-  append_and_commit(
-      services,
+  appends_.append_and_commit(
       {.partition = {topic->name, request.partition},
-       .timeout = Duration::from_ms(services.settings->get(settings::kOffsetsCommitTimeoutMs)),
-       .append = [&services, request](Replica& replica) { return append_dead_letters(services, replica, request); },
+       .timeout = Duration::from_ms(broker_.settings->get(settings::kOffsetsCommitTimeoutMs)),
+       .append = [this, request](Replica& replica) { return append_dead_letters(replica, request); },
        .done = std::move(done)});
 }
 

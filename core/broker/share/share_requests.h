@@ -4,18 +4,47 @@
 #include <functional>
 
 #include "core/broker/peers/share_messages.h"
+#include "core/broker/produce/internal_append.h"
+#include "core/broker/runtime/broker_state.h"
 
 namespace ottla {
 
-struct Services;
+class BatchValidator;
+class GroupCoordinators;
+class Metrics;
 
-// The responder is called once, perhaps before serve_share_request() returns. The request is not used after that call,
-// or after the return.
+// The responder is called once, perhaps before serve() returns. The request is not used after that call, or after the
+// return.
 using ShareResponder = std::function<void(ShareResponse)>;
 
-// Responds when the loads and saves are committed.
-void serve_share_request(Services& services, const ShareStateRequest& request, ShareResponder respond);
-// Responds when the batch is committed. The topic's rules apply as they do to a producer, but ACLs do not.
-void serve_share_request(Services& services, const DeadLettersRequest& request, ShareResponder respond);
+class ShareRequests {
+ public:
+  // All arguments must outlive this object.
+  ShareRequests(const BrokerState& broker, GroupCoordinators& groups, ReplicaManager& replicas,
+                InternalAppends& appends, TopicConfigCache& topics, BatchValidator& validator, Metrics& metrics)
+      : broker_(broker),
+        groups_(groups),
+        replicas_(replicas),
+        appends_(appends),
+        topics_(topics),
+        validator_(validator),
+        metrics_(metrics) {}
+
+  // Responds when the loads and saves are committed.
+  void serve(const ShareStateRequest& request, ShareResponder respond);
+  // Responds when the batch is committed. The topic's rules apply as they do to a producer, but ACLs do not.
+  void serve(const DeadLettersRequest& request, ShareResponder respond);
+
+ private:
+  Result<AppendedBatch, ErrorCode> append_dead_letters(Replica& replica, const DeadLettersRequest& request);
+
+  const BrokerState& broker_;
+  GroupCoordinators& groups_;
+  ReplicaManager& replicas_;
+  InternalAppends& appends_;
+  TopicConfigCache& topics_;
+  BatchValidator& validator_;
+  Metrics& metrics_;
+};
 
 }  // namespace ottla

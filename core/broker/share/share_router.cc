@@ -19,16 +19,18 @@ bool is_retriable_outcome(const ShareResponse::Outcome& outcome) {
 
 }  // namespace
 
-ShareRouter::ShareRouter(Services& services)
-    : services_(services), timeout_(Duration::from_ms(services.settings->get(settings::kOffsetsCommitTimeoutMs))) {
+ShareRouter::ShareRouter(const BrokerState& broker, PeerRequests& peers, ShareRequests* local)
+    : broker_(broker),
+      peers_(peers),
+      local_(local),
+      timeout_(Duration::from_ms(broker.settings->get(settings::kOffsetsCommitTimeoutMs))) {
   const auto serve = [this](const Requester& requester, const auto& request) {
     if (is_stopped_) return;
-    serve_share_request(services_, request, [this, requester](ShareResponse response) {
-      services_.peer_requests->respond(requester, std::move(response));
-    });
+    local_->serve(request,
+                  [this, requester](ShareResponse response) { peers_.respond(requester, std::move(response)); });
   };
-  services.peer_requests->serve<ShareStateRequest>(serve);
-  services.peer_requests->serve<DeadLettersRequest>(serve);
+  peers.serve<ShareStateRequest>(serve);
+  peers.serve<DeadLettersRequest>(serve);
 }
 
 // --- New requests
@@ -55,7 +57,7 @@ void ShareRouter::write_dead_letters(TopicId topic, PartitionIndex partition, By
 // A request is for one partition of __consumer_offsets, so a coordinator that cannot commit delays no other.
 void ShareRouter::add_operation(ShareStateRequest::Operation operation, Callback callback) {
   Request wanted;
-  if (const TopicImage* topic = services_.image->find_topic(kOffsetsTopic)) {
+  if (const TopicImage* topic = broker_.image->find_topic(kOffsetsTopic)) {
     wanted.topic = topic->id;
     wanted.partition = coordinating_partition(operation.key.group, topic->partitions.size());
   }
@@ -72,23 +74,23 @@ void ShareRouter::add_operation(ShareStateRequest::Operation operation, Callback
 // --- Attempts
 
 bool ShareRouter::turn() {
-  if (services_.now >= check_at_) check_pending();
+  if (broker_.now >= check_at_) check_pending();
   if (unsent_.empty() && finished_.empty()) return false;
   for (const auto& [callback, outcome] : std::exchange(finished_, {})) call(callback, outcome);
   for (Request& request : std::exchange(unsent_, {})) {
-    request.deadline = services_.now + timeout_;
+    request.deadline = broker_.now + timeout_;
     send(std::move(request));
   }
   return true;
 }
 
 Instant ShareRouter::next_deadline() const {
-  if (!unsent_.empty() || !finished_.empty()) return services_.now;
+  if (!unsent_.empty() || !finished_.empty()) return broker_.now;
   return pending_.empty() ? Instant::never() : check_at_;
 }
 
 const PartitionImage* ShareRouter::destination_of(const Request& request) const {
-  const TopicImage* topic = services_.image->find_topic(request.topic);
+  const TopicImage* topic = broker_.image->find_topic(request.topic);
   return topic == nullptr ? nullptr : topic->find(request.partition);
 }
 
@@ -96,8 +98,8 @@ const PartitionImage* ShareRouter::destination_of(const Request& request) const 
 void ShareRouter::send(Request attempt) {
   const PartitionImage* destination = destination_of(attempt);
   if (destination == nullptr) return fail(attempt, ErrorCode::unknown_topic_or_partition);
-  if (services_.now >= attempt.deadline) return fail(attempt, ErrorCode::request_timed_out);
-  services_.peer_requests->cancel(attempt.correlation_id);
+  if (broker_.now >= attempt.deadline) return fail(attempt, ErrorCode::request_timed_out);
+  peers_.cancel(attempt.correlation_id);
   const uint64_t id = ++last_attempt_;
   Request& request = pending_.emplace(id, std::move(attempt)).first->second;
   const BrokerId to = destination->leader;
@@ -106,16 +108,15 @@ void ShareRouter::send(Request attempt) {
   check_at_ = std::min(check_at_, request.retry_at);
   if (to == kNoBroker) return;
   const auto deliver = [&](const auto& what) {
-    if (to == services_.self) {
-      return serve_share_request(services_, what,
-                                 [this, id](ShareResponse response) { on_response(id, std::move(response)); });
+    if (to == broker_.self) {
+      return local_->serve(what, [this, id](ShareResponse response) { on_response(id, std::move(response)); });
     }
     // A request that has failed has no outcomes, and is repeated.
-    request.correlation_id = services_.peer_requests->send<ShareResponse>(
-        to, {.timeout = request.deadline - services_.now, .what = what},
-        [this, id](PeerRequests::Outcome<ShareResponse> outcome) {
-          on_response(id, outcome.ok() ? std::move(*outcome) : ShareResponse());
-        });
+    request.correlation_id =
+        peers_.send<ShareResponse>(to, {.timeout = request.deadline - broker_.now, .what = what},
+                                   [this, id](PeerRequests::Outcome<ShareResponse> outcome) {
+                                     on_response(id, outcome.ok() ? std::move(*outcome) : ShareResponse());
+                                   });
   };
   std::visit(deliver, request.what);
 }
@@ -127,7 +128,7 @@ void ShareRouter::check_pending() {
     const auto at = next++;
     const PartitionImage* destination = destination_of(at->second);
     const bool has_moved = destination == nullptr || destination->leader_epoch != at->second.leader_epoch;
-    if (has_moved || services_.now >= at->second.retry_at) {
+    if (has_moved || broker_.now >= at->second.retry_at) {
       due.push_back(std::move(pending_.extract(at).mapped()));
     } else {
       check_at_ = std::min(check_at_, at->second.retry_at);
@@ -138,8 +139,8 @@ void ShareRouter::check_pending() {
 
 // The wait grows with the request's age, so it adds at most an eighth to the pause of a failover.
 void ShareRouter::retry_later(Request& request) {
-  const Duration age = timeout_ - (request.deadline - services_.now);
-  request.retry_at = std::min(request.deadline, services_.now + Duration::from_ms(std::max<int64_t>(5, age.ms() / 8)));
+  const Duration age = timeout_ - (request.deadline - broker_.now);
+  request.retry_at = std::min(request.deadline, broker_.now + Duration::from_ms(std::max<int64_t>(5, age.ms() / 8)));
   check_at_ = std::min(check_at_, request.retry_at);
 }
 

@@ -15,9 +15,11 @@
 #include <vector>
 
 #include "core/broker/peers/peer_requests.h"
-#include "core/broker/services.h"
+#include "core/broker/runtime/broker_state.h"
 
 namespace ottla {
+
+class ShareRequests;
 
 struct LoadedShareState {
   // UNKNOWN_TOPIC_OR_PARTITION: the group has no such state. FENCED_LEADER_EPOCH: a newer leader has loaded it.
@@ -31,8 +33,8 @@ class ShareRouter {
   using LoadCallback = std::function<void(LoadedShareState)>;
   using WriteCallback = std::function<void(ErrorCode)>;
 
-  // The services outlive the router and must be complete before the first call.
-  explicit ShareRouter(Services& services);
+  // All arguments must outlive this object. `local` serves the requests for this node.
+  ShareRouter(const BrokerState& broker, PeerRequests& peers, ShareRequests* local);
 
   // Fences every earlier load, and returns the state when that is committed.
   void load(const SharePartitionKey& key, LeaderEpoch leader_epoch, LoadCallback loaded);
@@ -48,7 +50,7 @@ class ShareRouter {
   bool turn();
   [[nodiscard]] Instant next_deadline() const;
   // Coordinators and leaders may have changed.
-  void on_new_image() { check_at_ = services_.now; }
+  void on_new_image() { check_at_ = broker_.now; }
   // Requests of other nodes are ignored from now on.
   void stop() { is_stopped_ = true; }
 
@@ -75,7 +77,9 @@ class ShareRouter {
   void fail(Request& request, ErrorCode error);
   static void call(const Callback& callback, const ShareResponse::Outcome& outcome);
 
-  Services& services_;
+  const BrokerState& broker_;
+  PeerRequests& peers_;
+  ShareRequests* const local_;
   const Duration timeout_;
   std::vector<Request> unsent_;
   std::map<uint64_t, Request> pending_;  // by the number of the last attempt

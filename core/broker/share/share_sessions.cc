@@ -12,7 +12,7 @@ ShareSessionPtr ShareSessions::find(std::string_view group, std::string_view mem
 
 ShareSessionPtr ShareSessions::open(std::string_view group, std::string_view member, ConnectionId connection) {
   if (ShareSessionPtr old = find(group, member)) end(std::move(old));
-  if (std::cmp_greater_equal(count(), context_.services.settings->get(settings::kGroupShareMaxShareSessions)))
+  if (std::cmp_greater_equal(count(), context_.broker.settings->get(settings::kGroupShareMaxShareSessions)))
     return nullptr;
   auto session = std::make_shared<ShareSession>();
   session->id = ShareSessionId(++opened_count_);
@@ -25,7 +25,7 @@ ShareSessionPtr ShareSessions::open(std::string_view group, std::string_view mem
 }
 
 void ShareSessions::begin_request(ShareSession& session) {
-  context_.services.parking->wake(session.parked, Parked::Wake::completed);
+  context_.purgatory.wake(session.parked, DelayedOperation::Wake::completed);
   session.epoch = session.epoch == INT32_MAX ? 1 : session.epoch + 1;
   std::erase_if(session.forgotten, [&](const auto& entry) {
     const SharePartition* state = entry.second != nullptr ? entry.second->state() : nullptr;
@@ -38,7 +38,7 @@ void ShareSessions::begin_request(ShareSession& session) {
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the copy outlives the entries of the maps
 void ShareSessions::end(ShareSessionPtr session) {
   session->has_ended = true;
-  context_.services.parking->wake(session->parked, Parked::Wake::completed);
+  context_.purgatory.wake(session->parked, DelayedOperation::Wake::completed);
   session->fetched.merge(session->forgotten);
   for (const auto& entry : std::exchange(session->fetched, {})) leave(*session, entry.second);
   by_member_.erase({session->group, session->member});
@@ -57,7 +57,7 @@ bool ShareSessions::add(ShareSession& session, const ShareTopicPartition& partit
   }
   if (!session.fetched.try_emplace(partition).second) return true;
   // The node's limit exempts small sessions, so that a few large ones cannot lock the others out.
-  const size_t memory_max = context_.services.memory.of(MemoryShare::sessions) / 2;
+  const size_t memory_max = context_.broker.memory.of(MemoryShare::sessions) / 2;
   const bool is_node_full = ++partition_count_ > limits::kShareSessionsPartitionsMax || memory_size() > memory_max / 2;
   constexpr size_t kAlwaysAllowed = 8;  // partitions; the number of sessions bounds them
   if (memory_size() > memory_max) return session.fetched.size() + session.forgotten.size() <= kAlwaysAllowed;
@@ -81,7 +81,7 @@ void ShareSessions::forget(ShareSession& session, const ShareTopicPartition& par
 void ShareSessions::leave(const ShareSession& session, SharePartitionLeader* partition) {
   --partition_count_;
   if (partition == nullptr) return;
-  if (SharePartition* state = partition->change()) state->end_session(session.id, context_.services.now);
+  if (SharePartition* state = partition->change()) state->end_session(session.id, context_.broker.now);
   partition->unsubscribe(session.waiting);
   partition->unpin();
 }

@@ -28,7 +28,7 @@ struct ShareSession {
   Partitions forgotten;             // no longer fetched, but the session may still hold locks in them
   ShareTopicPartition last_served;  // the next fetch begins after it
   ShareWaitSlot waiting;
-  ParkedId parked{0};  // the fetch that waits
+  DelayedId parked{0};  // the fetch that waits
 };
 using ShareSessionPtr = std::shared_ptr<ShareSession>;
 

@@ -180,7 +180,7 @@ void note_rejected_batches(const Request& request, Services& services) {
     if (!target.is_withheld() || !target.partition || !is_retriable(target.error)) continue;
     services.append_queue->flush();  // an earlier batch that is appended later would clear the note
     const TopicImage* topic = services.image->find_topic(target.topic);
-    const Replica* replica = access_leader(services, topic, PartitionIndex(*target.partition)).replica;
+    const Replica* replica = services.partitions->access_leader(topic, PartitionIndex(*target.partition)).replica;
     const auto& partition = *static_cast<const wire::ProduceRequest::Partition*>(target.elements[1]);
     const auto batch = BatchView::only(partition.records.or_empty().view());
     if (replica != nullptr && batch.ok()) services.rejected_batches->refused(replica->log(), *batch, target.error);

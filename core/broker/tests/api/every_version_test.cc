@@ -55,7 +55,7 @@ TEST(EveryVersion, of_every_api_responds_to_random_requests) {
         }
         ASSERT_TRUE(broker.has_response()) << where;
         ASSERT_TRUE(broker.response_is_readable()) << where;
-        ASSERT_EQ(broker.services.parking->count(), 0U) << where;
+        ASSERT_EQ(broker.services.purgatory->count(), 0U) << where;
       }
     }
   }

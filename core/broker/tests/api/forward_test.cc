@@ -63,7 +63,7 @@ TEST(Forward, returns_the_response_unchanged_when_the_image_has_caught_up) {
   broker.controller_responds(std::move(reply));
   EXPECT_FALSE(broker.has_response());
   broker.add_topic("a", 17);
-  broker.services.parking->image_reached(broker.services.image->end());
+  broker.services.purgatory->image_reached(broker.services.image->end());
   ASSERT_TRUE(broker.has_response());
   EXPECT_EQ(broker.response<wire::CreateTopicsResponse>().topics[0].num_partitions, 17);
 }
@@ -157,7 +157,7 @@ TEST(Forward, refuses_every_item_of_the_request_by_name) {
 TEST(Forward, responds_to_waiting_clients_when_the_broker_stops) {
   Handlers broker;
   broker.send(Creation().request, 7);
-  broker.services.parking->stop();
+  broker.services.purgatory->stop();
   EXPECT_EQ(broker.response<wire::CreateTopicsResponse>().topics[0].error_code,
             static_cast<int16_t>(ErrorCode::request_timed_out))
       << "the controller may still create it";

@@ -1,5 +1,7 @@
 #include "core/broker/tests/api/handler_testing.h"
 
+#include "core/broker/confirmation_wait.h"
+#include "core/broker/coordinators/transaction_check.h"
 #include "core/broker/metadata_cache.h"
 #include "core/metadata/tests/image_testing.h"
 #include "core/protocol/wire/frame.h"
@@ -58,23 +60,29 @@ Handlers::Handlers(BrokerId self) : services(self, settings, log, entropy) {
   services.cluster_id = "a-cluster";
   services.listeners = &listeners;
   services.image = MetadataImage::empty();
-  services.parking = std::make_unique<Purgatory>(&controller);
-  Parking* parking = services.parking.get();
+  services.purgatory->set_controller(controller);
+  Purgatory* purgatory = services.purgatory.get();
   services.groups = std::make_unique<GroupCoordinators>(
       GroupCoordinators::Options{
-          .self = self, .node = &settings, .parking = parking, .entropy = &entropy, .sink = &log},
+          .self = self, .node = &settings, .purgatory = purgatory, .entropy = &entropy, .sink = &log},
       services.now, services.wall);
   services.transactions = std::make_unique<TransactionCoordinators>(
-      TransactionCoordinators::Options{
-          .self = self, .node = &settings, .services = &services, .parking = parking, .sink = &log},
+      TransactionCoordinators::Options{.self = self,
+                                       .node = &settings,
+                                       .producer_ids = services.producer_ids.get(),
+                                       .purgatory = purgatory,
+                                       .sink = &log},
       services.now, services.wall);
+  services.confirmations = std::make_unique<LeadershipConfirmations>(services, nullptr, *purgatory);
+  services.transaction_checks = std::make_unique<TransactionChecks>(services, *services.transactions,
+                                                                    *services.confirmations, *purgatory, nullptr);
   RecordList records;
   records.add(wire::FeatureLevelRecord{.name = kMetadataVersion, .feature_level = kMetadataVersionLevel});
   apply(records);
   add_broker({.id = self.value()});
 }
 
-Handlers::~Handlers() { services.parking->stop(); }
+Handlers::~Handlers() { services.purgatory->stop(); }
 
 void Handlers::add_broker(const BrokerSpec& broker) {
   std::vector<wire::RegisterBrokerRecord::Endpoint> endpoints;
@@ -127,7 +135,7 @@ void Handlers::apply(const RecordList& records) {
   const ImagePtr before = std::exchange(services.image, metadata_testing::applied(services.image, records));
   services.node_liveness->apply(*MetadataDelta::between(before, services.image), services.now);
   services.topics->invalidate_all();
-  services.parking->on_log_advanced(kMetadataChangeKey);
+  services.purgatory->on_log_advanced(kMetadataChangeKey);
 }
 
 void Handlers::send(int16_t key, wire::Version version, BytesView body) {
@@ -161,13 +169,13 @@ void Handlers::controller_responds(ControllerResponse response) {
   OTTLA_ASSERT(!controller.requests.empty());
   const ControllerRequestId id(controller.last_id - controller.requests.size() + 1);
   controller.requests.pop_front();
-  services.parking->on_response({id, std::move(response)}, services.image->end());
+  services.purgatory->on_response({id, std::move(response)}, services.image->end());
 }
 
 void Handlers::pass(Duration time) {
   services.now = services.now + time;
   services.metadata_cache->budget.renew();
-  services.parking->tick(services.now);
+  services.purgatory->tick(services.now);
 }
 
 }  // namespace ottla

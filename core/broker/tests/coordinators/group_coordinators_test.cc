@@ -17,22 +17,14 @@
 namespace ottla::group_coordinators_test {
 namespace {
 
-// Records which requests begin again. The coordinators park nothing themselves.
-struct RecordingParking final : Parking {
-  ParkedId park(std::unique_ptr<Parked>, Instant, std::span<const LogNumber>) override { return unexpected(); }
-  ParkedId send_to_controller(ControllerRequest, std::unique_ptr<Parked>, Instant) override { return unexpected(); }
-  ParkedId await_job(JobId, std::unique_ptr<Parked>, Instant) override { return unexpected(); }
-  void wake_later(ParkedId, LogNumber) override { (void)unexpected(); }
-  void wake(ParkedId id, Parked::Wake why) override {
-    EXPECT_EQ(why, Parked::Wake::completed);
-    woken.push_back(id);
-  }
-  static ParkedId unexpected() {
-    ADD_FAILURE() << "the coordinators may only wake requests";
-    return ParkedId(0);
+struct WaitingCommit final : DelayedOperation {
+  explicit WaitingCommit(std::vector<Wake>& record) : wakes(record) {}
+  bool wake(Wake why, LogNumber) override {
+    wakes.push_back(why);
+    return true;
   }
 
-  std::vector<ParkedId> woken;
+  std::vector<Wake>& wakes;
 };
 
 // The client goes on at the new leader. If its commit stayed parked, it would run when this broker leads again, and
@@ -46,12 +38,14 @@ TEST(GroupCoordinatorLoad, rejects_waiting_requests_when_the_leadership_ends) {
   world.assign(topic, 0, {1, 2}, {1, 2});
   ASSERT_TRUE(world.append(topic, 0, {"a"}).ok());
 
-  RecordingParking parking;
+  std::vector<DelayedOperation::Wake> wakes;
+  TurnBudget budget;
+  Purgatory purgatory(budget);
   sim::SeededEntropy entropy(1);
   GroupCoordinators groups({.self = BrokerId(1),
                             .node = &world.node,
                             .replicas = &world.replicas(),
-                            .parking = &parking,
+                            .purgatory = &purgatory,
                             .entropy = &entropy,
                             .sink = &world.lines},
                            world.now, world.wall);
@@ -69,16 +63,15 @@ TEST(GroupCoordinatorLoad, rejects_waiting_requests_when_the_leadership_ends) {
   apply_image();
   turn();
   ASSERT_TRUE(groups.find("group").loading);
-  const ParkedId commit(7);
-  groups.wake_after_load(commit);
+  groups.wake_after_load(purgatory.park(std::make_unique<WaitingCommit>(wakes), Instant::never(), {}));
   turn();
-  ASSERT_TRUE(parking.woken.empty());
+  ASSERT_TRUE(wakes.empty());
 
   // This broker keeps its replica, and so its coordinator.
   world.assign(topic, 0, {1, 2}, {1, 2}, 2);
   apply_image();
   turn();
-  EXPECT_EQ(parking.woken, std::vector<ParkedId>{commit}) << "the request still waits for the load";
+  EXPECT_EQ(wakes, std::vector{DelayedOperation::Wake::completed}) << "the request still waits for the load";
   const GroupCoordinators::Access retried = groups.find("group");
   EXPECT_FALSE(retried.loading);
   EXPECT_EQ(retried.error, ErrorCode::not_coordinator);

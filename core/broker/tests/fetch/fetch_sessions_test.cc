@@ -53,10 +53,11 @@ TEST_F(Sessions, return_only_changes) {
 }
 
 TEST(SessionCache, makes_room_for_partitions_by_dropping_unused_sessions) {
-  Purgatory parking;
+  TurnBudget budget;
+  Purgatory purgatory(budget);
   sim::SeededEntropy entropy(1);
   sim::SimLog log;
-  FetchSessions sessions(1000, parking, entropy, log);
+  FetchSessions sessions(1000, purgatory, entropy, log);
   std::vector<FetchPartition> items(limits::kFetchSessionPartitionsMax / 50);
   for (size_t at = 0; at < items.size(); ++at) items[at].index = static_cast<int32_t>(at);
   for (int i = 0; i < 50; ++i) ASSERT_NE(sessions.create(items, false, Instant()), nullptr);
@@ -67,10 +68,11 @@ TEST(SessionCache, makes_room_for_partitions_by_dropping_unused_sessions) {
 }
 
 TEST(SessionCache, keeps_no_long_names_and_counts_the_slots_that_were_freed) {
-  Purgatory parking;
+  TurnBudget budget;
+  Purgatory purgatory(budget);
   sim::SeededEntropy entropy(1);
   sim::SimLog log;
-  FetchSessions sessions(1000, parking, entropy, log, 600'000);
+  FetchSessions sessions(1000, purgatory, entropy, log, 600'000);
   std::vector<FetchPartition> items(1000);
   for (size_t at = 0; at < items.size(); ++at) items[at].index = static_cast<int32_t>(at);
   FetchSession* first = sessions.create(items, false, Instant());

@@ -76,12 +76,11 @@ class RegistrationTest : public testing::Test {
     registration.directories = {Uuid{{1}}};
     return registration;
   }
-  ClockCheck clock_{sink_};
   Registration registration_{broker(),
                              {.heartbeat_interval = kInterval, .registration_timeout = kRegistrationTimeout},
                              controller_,
                              sink_,
-                             clock_};
+                             [](const ClockComparison&, Instant) {}};
 };
 
 // After a hand-over a node may know the new controller without ever having known none.

@@ -43,8 +43,8 @@ class ShareCoordinatorElsewhere : public testing::Test {
   }
 
   Handlers broker;
-  ShareRouter& router = *broker.services.share_router;
   PeerRequests& peers = *broker.services.peer_requests;
+  ShareRouter router{broker.services, peers, nullptr};
   TopicId offsets_topic;
   std::vector<ErrorCode> results;
 };

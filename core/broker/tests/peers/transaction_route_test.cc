@@ -269,23 +269,23 @@ TEST_F(CoordinatorElsewhere, is_fenced_once_a_newer_one_has_ended_a_transaction)
 TEST_F(CoordinatorElsewhere, names_its_epoch_even_if_a_part_of_its_response_is_lost) {
   SettingValues settings(SettingScope::node, SettingProfile::node);
   sim::SeededEntropy entropy(1);
-  Services services(BrokerId(1), settings, host.log(), entropy);
-  services.image = host.broker().image();
-  TransactionRouter route(services);
+  BrokerState broker(BrokerId(1), settings, host.log(), entropy);
+  broker.image = host.broker().image();
+  PeerRequests peers(broker.self, broker.now);
+  TransactionRouter route(broker, peers, nullptr);
   TransactionCheck check{.id = id, .producer = producer, .partitions = {}};
   constexpr auto kInFirstPart = static_cast<int32_t>(limits::kPeerPartitionsMax);
   for (int32_t index = 0; index <= kInFirstPart; ++index) check.partitions.push_back({"a", PartitionIndex(index)});
   TransactionCheckResult response;
   ASSERT_TRUE(route.check(check, [&](const TransactionCheckResult& check_result) { response = check_result; }));
   std::vector<PeerEnvelope> request;
-  services.peer_requests->collect(request);
+  peers.collect(request);
   ASSERT_EQ(request.size(), 2U);
-  services.peer_requests->receive(
-      TwoNodeHost::kOther,
-      {.correlation_id = request[0].message.correlation_id,
-       .what = TransactionCheckResult{.errors = std::vector(limits::kPeerPartitionsMax, ErrorCode::none),
-                                      .coordinator_epoch = LeaderEpoch(5)}});
-  services.peer_requests->peer_closed(TwoNodeHost::kOther);
+  peers.receive(TwoNodeHost::kOther,
+                {.correlation_id = request[0].message.correlation_id,
+                 .what = TransactionCheckResult{.errors = std::vector(limits::kPeerPartitionsMax, ErrorCode::none),
+                                                .coordinator_epoch = LeaderEpoch(5)}});
+  peers.peer_closed(TwoNodeHost::kOther);
   ASSERT_EQ(response.errors.size(), limits::kPeerPartitionsMax + 1);
   EXPECT_EQ(response.errors.back(), ErrorCode::network_exception);
   EXPECT_EQ(response.coordinator_epoch, LeaderEpoch(5));

@@ -13,7 +13,7 @@
 #include <memory>
 #include <string>
 
-#include "core/broker/services.h"
+#include "core/broker/runtime/broker_state.h"
 
 namespace ottla {
 
@@ -23,7 +23,7 @@ class MutationCharge {
  public:
   MutationCharge() = default;
   // `request` is what the broker sends on behalf of the client of `context`. It may be of any API.
-  MutationCharge(const Services& services, const RequestContext& context, const ForwardedRequest& request);
+  MutationCharge(const BrokerState& broker, const RequestContext& context, const ForwardedRequest& request);
 
   // The request must not be sent, and nothing was charged. The client's connection is throttled.
   [[nodiscard]] bool is_refused() const { return is_refused_; }
@@ -34,7 +34,7 @@ class MutationCharge {
   void add(std::string_view topic, int64_t partition_count);
   void count_partitions(BytesView body);
 
-  const Services* services_ = nullptr;
+  const BrokerState* broker_ = nullptr;
   std::shared_ptr<QuotaBucket> bucket_;
   int16_t api_key_ = 0;
   wire::Version version_ = 0;

@@ -1,4 +1,4 @@
-#include "core/broker/api/mutation_charge.h"
+#include "core/broker/mutation_charge.h"
 
 #include <optional>
 
@@ -35,21 +35,22 @@ Message decode_if(int16_t api_key, wire::Version version, BytesView body, wire::
 
 }  // namespace
 
-MutationCharge::MutationCharge(const Services& services, const RequestContext& context, const ForwardedRequest& request)
-    : services_(&services), api_key_(request.api_key), version_(request.api_version) {
+MutationCharge::MutationCharge(const BrokerState& broker, const RequestContext& context,
+                               const ForwardedRequest& request)
+    : broker_(&broker), api_key_(request.api_key), version_(request.api_version) {
   ClientThrottle* throttle = context.throttle();
   if (throttle == nullptr) return;
   bucket_ = throttle->mutation_bucket();
   if (bucket_ == nullptr || !first_strict_version(api_key_)) return;
   // A refusal does not depend on the topics, or it would tell an unauthorized client which of them exist.
-  const Duration debt = bucket_->tokens.debt(services.now);
+  const Duration debt = bucket_->tokens.debt(broker.now);
   is_refused_ = debt > (knows_throttling_error(context) ? Duration() : ClientThrottle::kDebtMax);
   if (is_refused_) {
     throttle->wait_for_mutations();
     return;
   }
   count_partitions(request.body);
-  for (const auto& [topic, count] : partition_counts_) bucket_->take(static_cast<double>(count), services.now);
+  for (const auto& [topic, count] : partition_counts_) bucket_->take(static_cast<double>(count), broker.now);
 }
 
 void MutationCharge::add(std::string_view topic, int64_t partition_count) {
@@ -58,13 +59,13 @@ void MutationCharge::add(std::string_view topic, int64_t partition_count) {
 }
 
 void MutationCharge::count_partitions(BytesView body) {
-  const MetadataImage& image = *services_->image;
+  const MetadataImage& image = *broker_->image;
   wire::Arena arena;
   const auto creation = decode_if<wire::CreateTopicsRequest>(api_key_, version_, body, arena);
   for (const auto& topic : creation.topics) {
     if (creation.validate_only || image.find_topic(topic.name.view()) != nullptr) continue;
     const int64_t count = topic.assignments.empty() ? topic.num_partitions : std::ssize(topic.assignments);
-    add(topic.name, count == -1 ? services_->settings->get(settings::kNumPartitions) : count);
+    add(topic.name, count == -1 ? broker_->settings->get(settings::kNumPartitions) : count);
   }
   const auto growth = decode_if<wire::CreatePartitionsRequest>(api_key_, version_, body, arena);
   for (const auto& topic : growth.topics) {
@@ -92,7 +93,7 @@ void MutationCharge::settle(const ControllerResponse& reply, const RequestContex
   keep_charged(decode_if<wire::CreateTopicsResponse>(api_key_, version_, reply.body, arena).topics);
   keep_charged(decode_if<wire::CreatePartitionsResponse>(api_key_, version_, reply.body, arena).results);
   keep_charged(decode_if<wire::DeleteTopicsResponse>(api_key_, version_, reply.body, arena).responses);
-  for (const auto& [topic, count] : partition_counts_) bucket_->refund(static_cast<double>(count), services_->now);
+  for (const auto& [topic, count] : partition_counts_) bucket_->refund(static_cast<double>(count), broker_->now);
   ClientThrottle* throttle = context != nullptr ? context->throttle() : nullptr;
   if (throttle != nullptr && !knows_throttling_error(*context)) throttle->wait_for_mutations();
 }

@@ -1,4 +1,4 @@
-#include "core/broker/api/internal_topics.h"
+#include "core/broker/runtime/internal_topics.h"
 
 #include <algorithm>
 #include <set>
@@ -33,10 +33,10 @@ int64_t usable_machine_count(const MetadataImage& image) {
   return count;
 }
 
-Plan internal_topic_spec(const Services& services, std::string_view topic) {
-  const SettingValues& node = *services.settings;
+Plan internal_topic_spec(const BrokerState& state, std::string_view topic) {
+  const SettingValues& node = *state.settings;
   // The voters tell the size of a cluster whose brokers are still starting. But separate controllers may be fewer.
-  const int64_t replicas_max = std::max(services.voter_count, usable_machine_count(*services.image));
+  const int64_t replicas_max = std::max(state.voter_count, usable_machine_count(*state.image));
   const auto capped = [&](const settings::IntegerSetting& setting) {
     return std::min<int64_t>(node.get(setting), std::max<int64_t>(1, replicas_max));
   };
@@ -84,19 +84,19 @@ Plan internal_topic_spec(const Services& services, std::string_view topic) {
 
 }  // namespace
 
-const TopicImage* find_internal_topic(const Services& services, std::string_view topic) {
-  return is_internal_topic(topic) ? services.image->find_topic(topic) : nullptr;
+const TopicImage* find_internal_topic(const BrokerState& state, std::string_view topic) {
+  return is_internal_topic(topic) ? state.image->find_topic(topic) : nullptr;
 }
 
-bool can_create_internal_topic(const Services& services, std::string_view name) {
-  const auto& brokers = services.image->brokers();
+bool can_create_internal_topic(const BrokerState& state, std::string_view name) {
+  const auto& brokers = state.image->brokers();
   const auto count = std::ranges::count_if(brokers, [](const auto& each) { return takes_replicas(*each.second); });
-  return count >= internal_topic_spec(services, name).replica_count;
+  return count >= internal_topic_spec(state, name).replica_count;
 }
 
-ForwardedRequest make_internal_topic_request(const Services& services, std::string_view client_id,
+ForwardedRequest make_internal_topic_request(const BrokerState& state, std::string_view client_id,
                                              std::string_view name, bool validate_only) {
-  const Plan plan = internal_topic_spec(services, name);
+  const Plan plan = internal_topic_spec(state, name);
   std::vector<Creation::Config> configs;
   for (const auto& [key, value] : plan.configs) {
     Creation::Config& config = configs.emplace_back();

@@ -1,8 +1,7 @@
-// Requests that wait, like the delayed operations in Kafka's purgatory: for a partition to advance, for the controller,
-// for a job, or for a deadline. Each is an object of its handler's own class, which holds the request and knows when it
-// is done.
+// A request that waits in the purgatory, as in Kafka: for a partition to advance, for the controller, for a job, or for a
+// deadline. Each handler derives its own class, which holds the request and knows when it is complete.
 //
-//   parking.park(std::make_unique<DelayedProduce>(std::move(context), ...), deadline, logs);
+//   purgatory.park(std::make_unique<DelayedProduce>(std::move(context), ...), deadline, logs);
 //
 // A parked request is woken when a log that it watches has advanced, when the response or the image that it waits for
 // is there, and when its deadline has come. It then responds, or keeps waiting. A handler checks and parks in the same
@@ -18,29 +17,28 @@
 #include <vector>
 
 #include "core/foundation/base/strong_id.h"
-#include "core/foundation/base/time.h"
 #include "core/foundation/io/job.h"
 #include "core/replication/controller/channel.h"
 #include "core/storage/log/log_host.h"
 
 namespace ottla {
 
-using ParkedId = StrongId<struct ParkedIdTag, uint64_t>;
+using DelayedId = StrongId<struct DelayedIdTag, uint64_t>;
 
 // A pseudo log. A parked request that watches it is woken by every new image, and when a lost node reconnects.
 inline constexpr LogNumber kMetadataChangeKey{UINT64_MAX};
 
 // Memory for parked requests that is used again, since nearly every fetch parks one.
-class ParkedMemoryPool {
+class DelayedOperationPool {
  public:
   static constexpr size_t kStep = 64;
   static constexpr size_t kSizeMax = 1024;   // larger objects are allocated from the heap
   static constexpr size_t kPooledMax = 256;  // of each size
 
-  ParkedMemoryPool() = default;
-  ParkedMemoryPool(const ParkedMemoryPool&) = delete;
-  ParkedMemoryPool& operator=(const ParkedMemoryPool&) = delete;
-  ~ParkedMemoryPool();
+  DelayedOperationPool() = default;
+  DelayedOperationPool(const DelayedOperationPool&) = delete;
+  DelayedOperationPool& operator=(const DelayedOperationPool&) = delete;
+  ~DelayedOperationPool();
 
   void* allocate(size_t size);
   void release_to_pool(void* memory, size_t size);
@@ -49,17 +47,17 @@ class ParkedMemoryPool {
   std::array<std::vector<void*>, kSizeMax / kStep> free_;
 };
 
-class Parked {
+class DelayedOperation {
  public:
-  // Make one with std::make_unique<DelayedX>(...), or with new (parking.memory()) DelayedX(...) where it happens all
+  // Make one with std::make_unique<DelayedX>(...), or with new (purgatory.memory()) DelayedX(...) where it happens all
   // the time.
   static void* operator new(size_t size);
-  static void* operator new(size_t size, ParkedMemoryPool& memory);
+  static void* operator new(size_t size, DelayedOperationPool& memory);
   static void operator delete(void* parked);
-  static void operator delete(void* parked, ParkedMemoryPool&) { operator delete(parked); }
+  static void operator delete(void* parked, DelayedOperationPool&) { operator delete(parked); }
 
   enum class Wake : uint8_t { advanced, deadline, completed, stopping };
-  virtual ~Parked() = default;
+  virtual ~DelayedOperation() = default;
   // `log` is the one that advanced. Returns true if the request is answered or parked again, and this object is then
   // destroyed. On `deadline` and `stopping` it must return true.
   virtual bool wake(Wake why, LogNumber log) = 0;
@@ -71,25 +69,6 @@ class Parked {
   virtual bool on_response(const ControllerResponse&) { return wake(Wake::completed, LogNumber(0)); }
   // The job that it waits for has ended.
   virtual bool job_ended(const Job&) { return wake(Wake::completed, LogNumber(0)); }
-};
-
-class Parking {
- public:
-  virtual ~Parking() = default;
-  [[nodiscard]] ParkedMemoryPool& memory() { return memory_; }
-  // The request is woken whenever one of the logs advances.
-  virtual ParkedId park(std::unique_ptr<Parked> parked, Instant deadline, std::span<const LogNumber> logs) = 0;
-  // Sends a request to the controller and waits for the response.
-  virtual ParkedId send_to_controller(ControllerRequest request, std::unique_ptr<Parked> parked, Instant deadline) = 0;
-  // Waits for a job to end. The job's owner takes the result afterwards, so job_ended() may only look at it.
-  virtual ParkedId await_job(JobId job, std::unique_ptr<Parked> parked, Instant deadline) = 0;
-  // Wakes the request if it is still parked.
-  virtual void wake(ParkedId id, Parked::Wake why) = 0;
-  // The same with Wake::advanced, in a later turn. A request that has used up the budget continues this way.
-  virtual void wake_later(ParkedId id, LogNumber log = LogNumber(0)) = 0;
-
- private:
-  ParkedMemoryPool memory_;
 };
 
 }  // namespace ottla

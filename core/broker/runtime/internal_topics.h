@@ -1,0 +1,26 @@
+// The internal topics and their configurations. Each is created when it is first needed.
+#pragma once
+
+#include <string_view>
+
+#include "core/broker/runtime/broker_state.h"
+#include "core/replication/controller/channel.h"
+
+namespace ottla {
+
+inline constexpr Duration kInternalTopicWait = Duration::from_s(5);
+
+// Null if the topic is not there yet, or is no internal one. No permission is needed: the handler authorizes the group
+// or the transactional id that it looks for there.
+const TopicImage* find_internal_topic(const BrokerState& state, std::string_view topic);
+
+// Whether enough brokers are registered for the replication factor of `topic`. Otherwise the first client of a cluster
+// that still starts would leave it with too few replicas for ever.
+bool can_create_internal_topic(const BrokerState& state, std::string_view topic);
+
+// The request that creates `topic`, which is kOffsetsTopic, kTransactionStateTopic, kSchemasTopic or kAuditTopic. Its
+// replication factor is that of its setting, capped at the number of machines or of voters, whichever is higher.
+ForwardedRequest make_internal_topic_request(const BrokerState& state, std::string_view client_id,
+                                             std::string_view topic, bool validate_only = false);
+
+}  // namespace ottla
