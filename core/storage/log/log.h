@@ -110,7 +110,7 @@ class Log {
   // Empty for a log that was not shut down cleanly and has yet to be loaded.
   [[nodiscard]] std::optional<OldestSegment> oldest_segment() const;
 
-  // --- Loading and truncation (log_load.cc)
+  // --- Loading and truncation (log_loader.cc)
 
   // Begins to load a dormant log. The host runs a few loads at a time, and those with `request` before those with
   // `background`. A load that still waits takes the higher priority. In any other state nothing happens.
@@ -133,7 +133,7 @@ class Log {
   // log as after a clean shutdown. The host is not notified.
   bool unload(Instant now);
 
-  // --- Append (log_append.cc). One write each, and no allocation in steady state.
+  // --- Append (log_appender.cc). One write each, and no allocation in steady state.
 
   LogResult<AppendedBatch> append_as_leader(const LeaderAppend& append);
   // Appends the first of these batches with one write, and returns how many. It stops before a batch that is refused,
@@ -150,7 +150,7 @@ class Log {
   // Begins a new segment, unless the active one is empty.
   LogResult<> roll();
 
-  // --- Read (log_read.cc)
+  // --- Read (log_reader.cc)
 
   [[nodiscard]] LogResult<LogRead> read(const ReadRequest& request);
   // Readers that wait for the same place should share one cold read. The host is notified when it has ended.
@@ -195,7 +195,7 @@ class Log {
   // A follower that catches up receives old batches, and only its leader knows their age.
   void adopt_retries_start(Offset of_leader);
 
-  // --- Durability (log_journal.cc), for the sync rounds
+  // --- Durability (log_durability.cc), for the sync rounds
 
   // Whether the log has unsynced bytes or file names that no sync has taken yet. The journal may have copies of them.
   [[nodiscard]] bool dirty() const { return sync_.dirty(); }
@@ -222,7 +222,7 @@ class Log {
   void append_deferred_status();
   void append_to_checkpoint(bool is_shutdown);
 
-  // --- The files beside closed segments: indexes, snapshot, side file, epochs (log_seal.cc, seal_job.h)
+  // --- The files beside closed segments: indexes, snapshot, side file, epochs (log_sealer.cc, seal_job.h)
 
   // Writes what is missing beside closed segments, and unlinks files that left the log and are due. At a shutdown
   // (`all`) also what belongs to the active segment, with a snapshot at the log end. Starts no job if there is nothing
@@ -232,7 +232,7 @@ class Log {
   std::unique_ptr<SealJob> make_seal(Instant now, bool all);
   void on_seal_started(JobId id) { seal_job_ = id; }
 
-  // --- For retention and compaction (log.cc, log_load.cc)
+  // --- For retention and compaction (log.cc, log_loader.cc)
 
   [[nodiscard]] size_t segment_count() const { return segments_.size(); }
   [[nodiscard]] const Segment& segment(size_t index) const { return *segments_[index]; }
@@ -309,7 +309,7 @@ class Log {
   void forget_excess_producers();
   void count_producers();  // in the host, after they have changed
 
-  // log_append.cc
+  // log_appender.cc
   [[nodiscard]] bool has_room_for(ProducerId producer);
   LogResult<> write(std::span<const BytesView> parts, int64_t size);
   LogResult<> roll_back_write(File& file, IoError cause);
@@ -318,7 +318,7 @@ class Log {
   // Updates everything after a batch was written. `header` as it is in the file.
   void apply_appended(const BatchHeader& header, const std::optional<ProducerBatch>& producer, Bytes body);
 
-  // log_append.cc: rolling
+  // log_appender.cc: rolling
   LogResult<> begin_segment(Offset base);
   // Whether a test has advanced time between the last record and this batch. They must not share a segment then.
   [[nodiscard]] bool follows_time_advance(RecordPosition batch) const {
@@ -332,7 +332,7 @@ class Log {
   LogResult<> roll_for_offset_gap(Offset first_offset, Offset last_offset);
   bool undo_offset_gap_roll();
 
-  // log_load.cc
+  // log_loader.cc
   void begin_load(std::optional<Offset> truncate_to);
   void advance();
   void advance_replacement();
@@ -350,7 +350,7 @@ class Log {
   void install_segments(LoadedLog& log, bool is_truncation, bool is_rewrite);
   void rewrite_unsynced();
 
-  // log_read.cc
+  // log_reader.cc
   IoResult<FilePtr> open_segment(size_t index);
   // A segment's file for a job: it stays readable after it was unlinked. Null if no more files may stay open; the job
   // then opens it by its path.
@@ -364,7 +364,7 @@ class Log {
                                 Offset end);
   void search_done(const OffsetForTime& job);
 
-  // log_journal.cc
+  // log_durability.cc
   [[nodiscard]] LogStatus status() const;
   [[nodiscard]] LogManifest live_manifest() const;  // what the manifest will be when everything is synced
   [[nodiscard]] bool is_settled() const;            // everything is synced, and no job changes a file
@@ -381,7 +381,7 @@ class Log {
   void on_stale_sync(bool succeeded);
   void sync_failed(std::optional<Offset> then_truncate_to);
 
-  // log_seal.cc
+  // log_sealer.cc
   void sealed(const SealJob& job);
   [[nodiscard]] bool skips_seals() const;
 

@@ -1,4 +1,4 @@
-// A model of the journal's rules (log_journal.cc, log_load.cc) for one persisted log, explored in every order.
+// A model of the journal's rules (log_durability.cc, log_loader.cc) for one persisted log, explored in every order.
 //
 // A batch has one offset and fills one page. Its content is a version number, which counts the appends at its offset.
 // The journal is three manifests: the durable one, the one after the frame in flight, and the one in memory. The model
